@@ -13,7 +13,7 @@ namespace vordb {
 // The addressing of a message received from another node.
 struct Addressing {
   NodeNumber to = 0;      // the intended member; 0: any node at the address
-  uint64_t start_id = 0;  // the sender's start ID; 0: its version does not send one
+  uint64_t start_id = 0;  // random ID of the sender's process start; 0: not sent
   VORDB_FIELDS(Addressing, to, start_id)
 };
 

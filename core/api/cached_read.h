@@ -14,8 +14,8 @@ namespace vordb {
 struct KeyState;
 
 struct CachedRead {
-  PlacementId placement;
-  uint64_t pv = 0;  // placement version
+  PlacementId placement;  // partition and replication factor
+  uint64_t pv = 0;
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
   std::string_view key;

@@ -76,7 +76,7 @@ enum class ErrorCode : uint8_t {
   kCorrupt,          // the local data is corrupt and is not served
   kPurging,          // an expired key is still being purged
   kNotReady,         // this node is starting, joining, has left or is stopping
-  kForbidden,        // the user lacks a right, or tried to delete a default bucket
+  kForbidden,  // the user lacks a permission, or tried to delete a default bucket
   kLeft,             // this node has left its cluster
   kNotEmpty,         // a node that holds data cannot join another cluster
   kConflict,         // the cluster's current state does not allow this change
@@ -84,7 +84,7 @@ enum class ErrorCode : uint8_t {
   kUnauthenticated,  // credentials are missing or wrong; never sent between nodes
 };
 
-// The name of an error in the binary protocol ("BAD_REQUEST") and in HTTP bodies ("bad_request").
+// Return the error's name in the binary protocol ("BAD_REQUEST") and in HTTP ("bad_request").
 const char* tcp_code(ErrorCode code);
 const char* http_error_code(ErrorCode code);
 

@@ -1,9 +1,9 @@
-// The messages between the actors of a node: coordinators, vnodes and membership. Messages between
-// coordinators and vnodes may go to another node, in which case the dispatch layer encodes them as
-// pb::PeerMessage (core/wire/peer_codec.h). Vnode-to-vnode and membership-to-membership traffic
-// uses pb::PeerMessage directly.
+// The messages between the actors of a node: coordinators, vnodes and membership. Those between
+// coordinators and vnodes may go to another node, encoded as pb::PeerMessage
+// (core/wire/peer_codec.h). Vnode-to-vnode and membership traffic uses pb::PeerMessage directly.
 //
-// `pv` is the placement version under which the coordinator made the request (C11).
+// A placement is a partition with a replication factor. `partition_version` is the version of its
+// owner sets under which the coordinator made the request (C11).
 #pragma once
 
 #include <cstdint>
@@ -62,8 +62,8 @@ struct KeyMutationReply {
   uint64_t timestamp_ms = 0;
   std::string context;
   NodeNumber node = 0;  // the vnode's node; 0: this node
-  crdt::Dot dot;        // the mutation's dot; counter 0: the mutation was a no-op
-  // The mutation is durable, but the placement version has changed, so this reply does not count
+  crdt::Dot dot;  // the mutation's unique ID; counter 0: it was a no-op
+  // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool moved = false;
   VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, moved)
@@ -99,8 +99,8 @@ struct KeyReadReply {
   // The vnode's time. A key that had expired by then stays expired for every later read (D14).
   uint64_t now_ms = 0;
   NodeNumber node = 0;       // the vnode's node; 0: this node
-  crdt::VersionVector base;  // the vnode clock's base (D6); only if several replicas are read
-  bool moved = false;        // the placement version differs: ignore this reply (C14)
+  crdt::VersionVector base;  // contiguous part of the vnode clock (D6); only for R > 1
+  bool moved = false;        // the partition version differs: ignore this reply (C14)
   bool stale = false;        // the replica is catching up (D18)
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base, moved, stale)
 };
@@ -127,8 +127,8 @@ struct KeyListReply {
   VORDB_FIELDS(KeyListReply, op, error, keys, more)
 };
 
-// Coordinator -> vnode: send entries of one key, with their causal delta (D3), to `targets`. Each
-// target acknowledges to the coordinator once the entries are durable.
+// Coordinator -> vnode: send entries of one key and their causal dependencies (D3) to `targets`.
+// Each target acknowledges to the coordinator once the entries are durable.
 struct KeyPush {
   OpId op = 0;
   NodeNumber from = 0;
@@ -145,7 +145,7 @@ struct KeyPush {
 };
 
 // Vnode -> coordinator: `node` has durably stored the data that `source` sent for this operation,
-// under the placement version of the request.
+// under the partition version of the request.
 struct KeyAck {
   OpId op = 0;
   NodeNumber node = 0;    // 0: this node
@@ -174,8 +174,8 @@ struct ClusterChange {
   enum class Kind : uint8_t { kJoin, kLeave, kDown, kRemove, kReplace, kForce, kUser };
   Kind kind = Kind::kJoin;
   uint64_t request = 0;  // request ID, echoed in the reply
-  std::string node;      // a node ID; for kJoin, the seed's host:port or name@host[:port]
-  bool accept_loss = false;
+  std::string node;  // a node ID; for kJoin, the seed's host:port or name@host[:port]
+  bool accept_loss = false;  // proceed even if acknowledged writes may be lost
   UserChange user = {};  // for kUser, which does not use `node`
   VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss, user)
 };
@@ -197,7 +197,7 @@ struct ConfigurationInUse {
   VORDB_FIELDS(ConfigurationInUse, shard, epoch)
 };
 
-// Membership -> every shard: the accepted start ID and address of each other member.
+// Membership -> every shard: the address and start ID (process identity) of each other member.
 struct MemberEndpoints {
   std::map<NodeNumber, MemberEndpoint> members;
   VORDB_FIELDS(MemberEndpoints, members)

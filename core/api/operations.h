@@ -54,8 +54,8 @@ struct OperationRow {
   Operation operation;
   // Its field name in proto/client.proto; also used in metrics, errors and traces.
   const char* name;
-  // The required right. list_buckets and get_bucket also return a bucket to a user who has any
-  // right on it (core/coordinator/authorize.cc).
+  // The required permission. list_buckets and get_bucket also return a bucket to a user who has any
+  // permission on it (core/coordinator/authorize.cc).
   Right right;
   bool is_key_op;  // operates on a key, not on a bucket or the node
   bool mutates;

@@ -14,10 +14,10 @@ namespace vordb {
 struct PeersSuspected {
   using Link = std::pair<NodeNumber, NodeNumber>;  // the lower number first
 
-  // Not expected to respond: silent, marked down, or among `blocked`.
+  // Not expected to respond: unresponsive, marked down, or among `blocked_nodes`.
   std::vector<NodeNumber> nodes;
   // Running, but unable to store data from this node: its messages do not reach them, their disk is
-  // stalled, or they are quarantined.
+  // stalled, or they are quarantined because their timestamps are too far ahead.
   std::vector<NodeNumber> blocked;
   // Expected to respond late: they are starting, or their disk was slow recently.
   std::vector<NodeNumber> slow;

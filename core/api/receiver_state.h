@@ -1,6 +1,6 @@
-// Classifies the state of an actor at the time it receives a message, as far as the state affects
-// how the message is handled. Computing the state has no side effects. core/wire/message_table.h
-// lists the handling of each message type in each state.
+// Classifies the state of an actor that receives a message, as far as it affects the handling (see
+// core/wire/message_table.h). Computing the state has no side effects. A placement is a partition
+// with a replication factor, and a generation is one start of a vnode.
 #pragma once
 
 #include <cstddef>
@@ -19,10 +19,10 @@ enum class ReceiverState : uint8_t {
   kMisaddressed,      // for another member, which previously had this node's address
   kNonMember,         // the sender is not a member in this node's configuration
   kUnknownSender,     // membership: the sender is not even a removed member
-  kUnacceptedSender,  // from a start of the sender that this node has not accepted
+  kUnacceptedSender,  // from a process of the sender that this node has not accepted
   kUnrelatedSender,   // vnode: the sender has no role in the placement
   kRetiredSender,     // vnode: a newer generation of the sender is known
-  kFutureDots,        // vnode: refers to dots that the receiver has not issued yet (D7)
+  kFutureDots,  // vnode: refers to mutation IDs that it has not issued yet (D7)
 
   // ---- vnode states
   kAbsent,       // no vnode, and this node does not serve the placement

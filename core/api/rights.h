@@ -1,4 +1,4 @@
-// User IDs, and the rights (permissions) that operations require.
+// User IDs, and the permissions that operations require.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@ namespace vordb {
 
 // These values are stored in the configuration. Add new ones at the end.
 enum class Right : uint8_t {
-  kNone,     // no right is required, not even authentication
+  kNone,  // no permission is required, not even authentication
   kRead,     // read the keys of a bucket
   kWrite,    // does not include kRead
   kBuckets,  // create and delete buckets
@@ -21,7 +21,7 @@ constexpr const char* to_string(Right right) {
   return kNames[uint8_t(right)];
 }
 
-// Whether the right is granted per bucket rather than for the whole cluster.
+// Whether the permission is granted per bucket rather than for the whole cluster.
 constexpr bool is_bucket_scoped(Right right) {
   return right == Right::kRead || right == Right::kWrite || right == Right::kBuckets;
 }
@@ -32,7 +32,7 @@ using UserId = uint64_t;
 // The built-in administrator, which is not stored in the configuration. If authentication is
 // disabled, every client is this user.
 inline constexpr UserId kAdminUser = 0;
-// A user without any rights.
+// A user without any permissions.
 inline constexpr UserId kNoUser = 1;
 
 }  // namespace vordb

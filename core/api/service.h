@@ -7,15 +7,15 @@
 namespace vordb {
 
 enum class Service : uint8_t {
-  // The node has started, and the other members have not yet accepted this start (C24). Requests
-  // are held until they do.
+  // The node has started, and the other members have not yet accepted its process (C24). Requests
+  // are queued until they do.
   kHeld,
-  kUnconfirmed,  // like kHeld, but it has taken too long: requests are rejected
+  kUnconfirmed,  // like kStarting, but it has taken too long: requests are rejected
   kFull,
   kReadOnly,  // the node may be about to discard its data to join another cluster
   kNoData,    // the data was discarded: no vnodes until the node rejoins as a new member
   kClone,     // the disk is a clone of one that is serving elsewhere, or has served since
-  // Like kUnconfirmed, because the node's HLC is too far ahead of the other members' (C35).
+  // Like kUnconfirmed, because the node's timestamps are too far ahead of the other members' (C35).
   kQuarantined,
 };
 

@@ -54,7 +54,7 @@ absl::Status check_grant(const Grant& grant) {
           absl::StrCat(name, " does not take a bucket; use a separate grant: ", name));
     }
   }
-  if (known == 0 || known != grant.rights) return unknown_right("a grant's right");
+  if (known == 0 || known != grant.rights) return unknown_right("a grant's permission");
   return check_pattern(grant.pattern);
 }
 
@@ -68,7 +68,7 @@ absl::StatusOr<Grant> parse_grant(std::string_view text) {
         std::find_if(std::begin(kGrantable), std::end(kGrantable),
                      [&](Right candidate) { return name == to_string(candidate); });
     if (right == std::end(kGrantable))
-      return unknown_right(absl::StrCat("'", name, "' is not a right: it"));
+      return unknown_right(absl::StrCat("'", name, "' is not a permission: it"));
     grant.rights |= bit_of(*right);
   }
   if (absl::Status valid = check_grant(grant); !valid.ok()) return valid;

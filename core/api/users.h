@@ -22,7 +22,7 @@ inline constexpr size_t kSecretHashBytes = 32;
 
 constexpr uint32_t bit_of(Right right) { return 1u << uint8_t(right); }
 
-// A set of rights on the buckets that match a pattern, or on the cluster.
+// A set of permissions on the buckets that match a pattern, or on the cluster.
 struct Grant {
   uint32_t rights = 0;  // a mask of bit_of() values
   // A bucket name, or a name prefix followed by '*'. Empty for monitor and admin.
@@ -34,7 +34,7 @@ struct Grant {
   VORDB_FIELDS(Grant, rights, pattern)
 };
 
-// Parses a grant such as "read,write:cart*", "read:catalogue" or "monitor". Returns InvalidArgument
+// Parses a grant such as "read,write:cart*", "read:products" or "monitor". Returns InvalidArgument
 // if the text is malformed.
 absl::StatusOr<Grant> parse_grant(std::string_view text);
 // Returns InvalidArgument unless parse_grant() could have produced the grant.
@@ -57,7 +57,7 @@ struct UserChange {
   enum class Kind : uint8_t {
     kCreate,          // secret_hash, grants
     kGrant,           // grants
-    kRevoke,          // grants: each removes rights from the user's grant with the same pattern
+    kRevoke,  // grants: each is subtracted from the user's grant with the same pattern
     kRotate,          // secret_hash: valid in addition to the old one
     kFinishRotation,  // invalidates the old secret
     kDelete,

@@ -17,9 +17,9 @@ TEST_CASE("grants: parsing and formatting round-trip") {
 TEST_CASE("grants: parse errors explain the valid syntax") {
   const std::pair<std::string, const char*> cases[] = {
       {"", "must be read, write, buckets, monitor or admin"},
-      {"reed:a", "'reed' is not a right"},
-      {"none", "'none' is not a right"},
-      {"read,:a", "'' is not a right"},
+      {"reed:a", "'reed' is not a permission"},
+      {"none", "'none' is not a permission"},
+      {"read,:a", "'' is not a permission"},
       {"read", "read:cart*"},
       {"buckets:", "requires a bucket"},
       {"read,admin:a", "admin does not take a bucket"},

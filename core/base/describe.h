@@ -18,7 +18,7 @@
 
 namespace vordb {
 
-// Appends `value` to `out`, and stops once `out` has about `max` bytes.
+// Appends `value` to `out`, and stops once `out` has about `max_bytes`.
 template <typename T>
 void describe(const T& value, size_t max, std::string& out);
 
@@ -119,7 +119,7 @@ void describe(const T& value, size_t max, std::string& out) {
   }
 }
 
-// Formats `value`. Output longer than `max` bytes is truncated and followed by "...".
+// Formats `value`. Output longer than `max_bytes` is truncated and followed by "...".
 template <typename T>
 std::string debug_string(const T& value, size_t max) {
   std::string out;

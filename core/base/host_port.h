@@ -42,7 +42,7 @@ std::optional<Seed> parse_initial_member(std::string_view text);
 
 // Strips the brackets around an IPv6 address, if any.
 std::string_view without_brackets(std::string_view host);
-// 1 to 64 letters, digits, '.', '_' or '-'.
+// Whether `text` consists of 1 to 64 letters, digits, '.', '_' or '-'.
 bool is_node_id(std::string_view text);
 // Whether `host` is a host name or an IP address, without a port.
 bool is_host(std::string_view host);

@@ -1,4 +1,4 @@
-// Identifier types for nodes, buckets, placements, actors and operations.
+// Identifier types for nodes, buckets, units of replication, actors and operations.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,7 @@ inline bool contains(std::span<const NodeNumber> nodes, NodeNumber node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
-// The epoch of the configuration entry that created a bucket.
+// The epoch (sequence number) of the configuration entry that created a bucket.
 using BucketId = uint64_t;
 
 // The unit of replication: a partition, restricted to the buckets with replication factor n. It is

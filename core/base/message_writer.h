@@ -1,8 +1,7 @@
-// Writes protobuf messages that are written often, without an object of theirs in between. The
-// bytes are those that protobuf writes: fields in ascending order, without those that are 0 or
-// empty.
+// Serializes frequently written protobuf messages directly, without building a message object. The
+// output is identical to protobuf's: fields in ascending order, with zero and empty values omitted.
 //
-// protozero is not used because it moves each inner message once its length is known. With a stack
+// protozero is not used because it moves each nested message once its length is known. With a stack
 // buffer, it added 5.2% to the instructions of a get and 3.3% to those of a put.
 #pragma once
 
@@ -16,15 +15,15 @@
 
 namespace vordb {
 
-// The most bytes of a number.
+// The maximum size of an encoded varint.
 inline constexpr size_t kNumberBytesMax = 10;
 
-// Writes from the last byte to the first, so that the length of an inner message is known when its
-// turn comes. The caller therefore calls for the highest field first, and for the last element of a
-// repeated one.
+// Fills its buffer backwards, so that the length of a nested message is known before its prefix is
+// written. Callers must therefore write fields in descending order, and repeated elements in
+// reverse.
 class MessageWriter {
  public:
-  // `most`: an upper bound of the message's bytes.
+  // `max_bytes` must be an upper bound of the encoded size.
   explicit MessageWriter(size_t most) : buffer_(most), at_(most) {}
 
   void number(uint32_t field, uint64_t value) {
@@ -43,14 +42,14 @@ class MessageWriter {
     std::memcpy(take(value.size()), value.data(), value.size());
     length(field, value.size());
   }
-  // `write` writes the fields of the inner message.
+  // Writes a nested message, whose fields the callback `write` must write.
   template <typename Write>
   void message(uint32_t field, Write&& write) {
     const size_t end = at_;
     write();
     length(field, end - at_);
   }
-  // Numbers of a repeated field, in one piece.
+  // Writes a packed repeated field of varints.
   template <typename Numbers>
   void numbers(uint32_t field, const Numbers& values) {
     if (values.empty()) return;
@@ -59,14 +58,14 @@ class MessageWriter {
     length(field, end - at_);
   }
 
-  // What was written, valid as long as the writer.
+  // Returns the encoded message, which is valid for the lifetime of the writer.
   std::string_view written() const { return {buffer_.data() + at_, buffer_.size() - at_}; }
 
  private:
   enum WireType : uint32_t { kVarint = 0, kFixed64 = 1, kLength = 2 };
 
   char* take(size_t count) {
-    VORDB_ASSERT(count <= at_, "a message is not larger than its bound");
+    VORDB_ASSERT(count <= at_, "the message exceeds its declared maximum size");
     at_ -= count;
     return buffer_.data() + at_;
   }
@@ -81,8 +80,8 @@ class MessageWriter {
     tag(field, kLength);
   }
 
-  absl::FixedArray<char, 512> buffer_;  // no memory is allocated for short messages
-  size_t at_;                           // the message begins here
+  absl::FixedArray<char, 512> buffer_;  // short messages need no heap allocation
+  size_t at_;  // offset of the first byte written so far
 };
 
 }  // namespace vordb

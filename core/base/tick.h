@@ -1,4 +1,4 @@
-// The interval at which drivers call Shard::tick(), which drives the periodic work of all actors.
+// The interval at which the event loop calls Shard::tick(), which runs all periodic work.
 #pragma once
 
 #include <cstdint>

@@ -300,7 +300,8 @@ void Membership::force(const ClusterChange& change, Turn& turn) {
   }
   if (!change.accept_loss || installing_ || !is_member()) {
     const ClientError rejected{ErrorCode::kConflict, Outcome::kRejected,
-                               "data that only other members hold would be lost", "accept_loss"};
+                               "data that only other members hold would be lost",
+                               "set accept_loss to proceed"};
     return reply_operator(change.request, rejected, turn);
   }
   std::string cluster_id = current_->cluster_id;

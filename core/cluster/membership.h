@@ -10,7 +10,7 @@
 // - core/cluster/membership_handshake.cc: handshakes (AddressProber, StartTracker, CloneDetector)
 // - core/cluster/membership_join.cc: joining and admission (JoinAttempt)
 // - core/cluster/membership_bootstrap.cc: creating a cluster (Bootstrap)
-// - core/cluster/membership_maintenance.cc: periodic maintenance (MoveTracker, Rebuild)
+// - core/cluster/membership_maintenance.cc: periodic maintenance (MoveTracker, RebuildController)
 #pragma once
 
 #include <cstdint>
@@ -49,12 +49,11 @@ struct StartState;
 
 namespace vordb::cluster {
 
-struct Turn {
+struct Turn {  // the context of one iteration of the shard's event loop
   Env& env;
   std::vector<Envelope>& outbox;
 };
 
-// A message from another node, with its addressing.
 struct IncomingMessage {
   Addressing addressing;
   const pb::PeerMessage& message;
@@ -82,7 +81,7 @@ class Membership {
   // The highest epoch that another member has reported; 0: none.
   uint64_t epoch_of(NodeNumber node) const { return failure_detector_.epoch_of(node); }
 
-  // The members that must still accept this start before the node serves.
+  // The members that must still accept this process as the node's current one before it serves.
   const std::vector<NodeNumber>& awaited() const { return clone_detector_.awaited(); }
 
   // Explains why a join has not completed; empty if the node is not joining.

@@ -385,8 +385,8 @@ void Membership::report_quarantine(Turn& turn) {
     return turn.env.telemetry.log(
         LogLevel::kWarning,
         confirmed
-            ? "the quarantine has ended: a member has confirmed the node's time"
-            : "the quarantine is suspended: no member is reachable, so the node serves alone");
+            ? "the quarantine has ended: a member has confirmed the node's timestamps"
+            : "the quarantine is suspended: no member is reachable, so the node serves requests on its own");
   }
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const int64_t lead_ms =

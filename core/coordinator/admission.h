@@ -26,7 +26,7 @@ class AdmissionQueue {
   bool holds(uint64_t connection) const { return !empty() && queues_.contains(connection); }
 
   void push(ClientRequest&& request, uint64_t deadline_us);
-  // The queue must not be empty.
+  // Removes the next request in round-robin order. The queue must not be empty.
   ClientRequest pop();
   // Removes the requests whose deadline has passed.
   std::vector<ClientRequest> take_expired(uint64_t now_us);
@@ -40,7 +40,7 @@ class AdmissionQueue {
 
   std::map<uint64_t, std::deque<Queued>> queues_;  // none is empty
   uint64_t current_ = 0;                           // the connection that is being served
-  uint32_t served_ = 0;                            // of its quantum
+  uint32_t served_ = 0;  // requests served in its current quantum
   size_t size_ = 0;
   VORDB_FIELDS(AdmissionQueue, queues_, current_, served_, size_)
 };
@@ -54,9 +54,9 @@ class ConcurrencyLimit {
   static constexpr uint64_t kTargetUsMin = 100'000;
 
   size_t value(size_t max) const { return std::min(limit_, max); }
-  // `uncontended`: the request was admitted with at most kMin others in flight.
+  // `is_uncontended`: the request was admitted with at most kMin others in flight.
   void record_success(uint64_t latency_us, bool uncontended, uint64_t now_us);
-  // Called every tick. `limiting`: requests are waiting for admission.
+  // Called every tick. `has_waiters`: requests are waiting for admission.
   void adjust(size_t max, bool limiting, uint64_t now_us);
 
  private:

@@ -1,6 +1,6 @@
 // The coordinator executes client requests against the cluster. It resolves the bucket, the
-// placement and its owners (replicas), waits for a quorum, and builds the reply. Each shard has one
-// coordinator for the requests of its own connections.
+// placement (partition and replication factor) and its owners (replicas), waits for a quorum, and
+// builds the reply. Each shard has one coordinator for the requests of its own connections.
 //
 //   admission.h     the queue of requests that exceed the concurrency limit
 //   lock_table.h    locks that order the requests of a connection
@@ -14,7 +14,7 @@
 //   list_keys.cc    key listing
 //
 // Invariants (C11 to C16):
-// - Each attempt belongs to one placement version and has its own operation ID, so late messages of
+// - Each attempt belongs to one partition version and has its own operation ID, so late messages of
 //   an earlier attempt are ignored. The exception is a mutation, which is sent only once and keeps
 //   its ID across a version change; all acknowledgements are then ignored until its reply arrives.
 // - Quorums count distinct members of the owner sets (owner_sets.h) and are never lowered.
@@ -54,7 +54,7 @@ class PeerMessage;
 
 namespace vordb::coordinator {
 
-// The state and interfaces that the coordinator may use during one turn of its shard's event loop.
+// The state and interfaces available to the coordinator in one iteration of its shard's event loop.
 struct Turn {
   Env& env;
   const Configuration& configuration;
@@ -90,7 +90,7 @@ class Coordinator {
   // Returns the state of the operation that a response from another node refers to.
   ReceiverState state_for(const pb::PeerMessage& response) const;
   // Applies a new configuration to pending operations. An operation starts a new attempt if its
-  // placement version has changed, and stops counting members that were removed.
+  // partition version has changed, and stops counting members that were removed.
   void configuration_changed(Turn& turn);
   // Sends retries, fails over to other replicas, and fails operations that have timed out.
   void tick(Turn& turn);
@@ -102,7 +102,7 @@ class Coordinator {
   size_t waiting() const {
     return admission_.size() + pending_.size() + locks_.waiting() + (ready_.size() - next_ready_);
   }
-  // See Shard::saturated().
+  // Whether so many requests are waiting that the caller should apply backpressure.
   bool saturated() const {
     return admission_.size() + locks_.waiting() >= kSaturatedWindows * window_;
   }
@@ -222,7 +222,7 @@ class Coordinator {
   OpTable<Pending> pending_;
   AdmissionQueue admission_;
   size_t window_ = NodeOptions().max_requests_in_flight;
-  size_t released_ = 0;  // requests of `pending_` that no longer count toward `window_`
+  size_t released_ = 0;  // requests waiting only for unresponsive replicas; not counted
   RetryBudget retry_budget_;
   LoadStats load_;
   LockTable locks_;

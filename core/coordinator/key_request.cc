@@ -1,5 +1,5 @@
 // Validates and dispatches single-key requests. A request that a local vnode can serve alone is
-// sent to it directly. Any other request gets a Work (work.h) and involves other replicas.
+// sent to it directly. Any other request gets a QuorumState and involves other replicas.
 #include <algorithm>
 #include <utility>
 

@@ -2,7 +2,7 @@
 // hold the result.
 //
 // A response consists of an owner's durable entries and the contiguous base of its clock (D6). A
-// missing entry means that no dot is live in it as of that base.
+// missing entry means that no dot (mutation ID) is live, or still in effect, in it as of that base.
 //
 // An owner holds a merged entry if it has the same live dots and baseline, and has seen every dot
 // that is live in another response but not in the result. Merging its entry with any other response
@@ -50,8 +50,7 @@ struct MergedResponses {
   std::vector<EntryHolders> entries;
 };
 
-// `requested` lists the explicitly requested subkeys, sorted. The result's `entries` are sorted by
-// subkey.
+// `requested_subkeys` lists the explicitly requested entries, sorted. The result is sorted too.
 MergedResponses merge_responses(std::span<const OwnerResponse> responses,
                                 std::span<const std::string> requested, bool exact_absence);
 

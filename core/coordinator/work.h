@@ -1,5 +1,5 @@
 // The coordinator's per-request state. Most requests take one round trip to a local vnode and need
-// only a Pending. Requests that involve other replicas also have a Work.
+// only a RequestState. Requests that involve other replicas also have a QuorumState.
 #pragma once
 
 #include <algorithm>
@@ -27,11 +27,10 @@ enum class Stage : uint8_t {
   kRepairingOwner,  // pushing the quorum's state to the owner that will execute the mutation
   kWaiting,         // no owner has accepted the mutation; waiting to retry
   kMutating,        // the mutation was sent to one owner; waiting for its reply
-  kCollecting,      // waiting for W acknowledgements of the mutation's dot
+  kCollecting,  // waiting for W acknowledgements of the mutation's dot (unique ID)
   kWritingBack,     // waiting until W owners hold the state that the reply reports
 };
 
-// The quorum state of a request that involves other replicas.
 struct Work {
   Stage stage = Stage::kReadingOne;
   OwnerSets sets;                // of the current attempt
@@ -49,11 +48,11 @@ struct Work {
   unsigned largest_quorum() const {
     return mutation && !reads_first ? w : std::max(w, responses_needed);
   }
-  // True if the placement has too few replicas for the request until a handoff completes.
+  // Whether the partition has too few replicas for the request until a handoff completes.
   bool awaits_handoff() const { return sets.max_quorum() < largest_quorum(); }
 
   // ---- reads
-  OwnerMask tried = 0;  // owners that were tried without success; a mutation goes to another one
+  OwnerMask tried = 0;  // owners that failed; a mutation goes to another one
   OwnerMask responded = 0;
   std::vector<OwnerResponse> responses;
   CausalToken merged_token;          // join of the responses' causal tokens
@@ -74,9 +73,9 @@ struct Work {
   // ---- the mutation
   NodeNumber mutator = 0;
   bool sent_twice = false;   // if so, a rejection does not prove that nothing was applied
-  bool ignore_acks = false;  // the placement version changed after the mutation was sent
+  bool ignore_acks = false;  // the partition version changed after the mutation was sent
   // For the deletion of a set or counter: all entries that any owner reported, and those among them
-  // that the mutation's dot may not touch although other owners still have them.
+  // that the mutation's dot may not cover although other owners still have them.
   std::vector<std::string> reported_subkeys;
   std::vector<std::string> uncovered_subkeys;
   crdt::Dot dot;
@@ -114,7 +113,6 @@ struct ListingPart {
   VORDB_FIELDS(ListingPart, listing, after, limit, tried, next_us, done, keys)
 };
 
-// The state of a request in flight.
 struct Pending {
   ClientId client = 0;
   LockRequest locks;  // held until the reply is sent
@@ -123,10 +121,10 @@ struct Pending {
   PlacementId placement;
   uint32_t limit = 0;        // page size
   bool uncontended = false;  // see ConcurrencyLimit
-  bool released = false;     // see Coordinator::release_stuck()
+  bool released = false;  // waits only for unresponsive replicas: exempt from the limit
   uint64_t deadline_us = 0;
   uint64_t now_ms = 0;  // reads: the time at which expiry is evaluated
-  uint64_t pv = 0;      // placement version in the message to the vnode
+  uint64_t pv = 0;  // as sent to the vnode
   Box<Work> work;
   Box<Listing> listing;
   Box<ListingPart> part;

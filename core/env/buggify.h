@@ -1,7 +1,7 @@
-// Fault points ("sites"): places in the node's logic where the simulator can force rare but legal
-// behavior, such as a cache miss, a page of one record, a duplicated or dropped message, or
-// postponed work. Each simulation run enables some of them, which exposes code that depends on the
-// common case. They never fire in production.
+// Fault points: places in the node's logic where the simulator can force rare but legal behavior,
+// such as a cache miss, a page of one record, a duplicated or dropped message, or postponed work.
+// Each simulation run enables some of them, which exposes code that depends on the common case.
+// They never fire in production.
 //
 // The technique and the name "buggify" come from FoundationDB.
 #pragma once

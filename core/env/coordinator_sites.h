@@ -1,4 +1,4 @@
-// The fault points of coordinators (core/env/buggify.h).
+// Rare but legal behaviors of coordinators that the simulator can force (core/env/buggify.h).
 #pragma once
 
 #include <cstdint>
@@ -10,12 +10,12 @@ enum class CoordinatorSite : uint8_t {
   kReadsTwice,
   kIgnoresReadResponse,
   kIgnoresAck,
-  kRetriesAtOnce,  // retries have no delay
+  kRetriesAtOnce,
   kSkipsReadRepair,
   kMutatesTwice,  // a mutation for another node is sent twice
-  kListsOneByOne,
-  kListFailsOverEarly,
-  kRepeatsQuorumRead,  // a pending repair or write-back repeats the quorum read
+  kListsOneByOne,  // a key listing queries one partition at a time
+  kListFailsOverEarly,  // a key listing tries another replica without waiting
+  kRepeatsQuorumRead,  // instead of retrying a pending repair or write-back
 };
 
 }  // namespace vordb

@@ -86,8 +86,8 @@ class Disk {
  public:
   virtual ~Disk() = default;
 
-  // Queues `batch`; the event kCommitted reports that it is durable. Batches queued in one turn may
-  // share one sync.
+  // Queues `batch`; the event kCommitted reports that it is durable. Batches queued in one turn
+  // (iteration of the shard's event loop) may share one sync.
   virtual void commit(ActorId actor, OpId op, Batch batch) = 0;
 
   // Ends a turn: batches queued since the last call may now be written. Cheap if there are none.

@@ -1,4 +1,4 @@
-// The fault points of membership (core/env/buggify.h).
+// Rare but legal behaviors of membership that the simulator can force (core/env/buggify.h).
 #pragma once
 
 #include <cstdint>
@@ -7,17 +7,17 @@ namespace vordb {
 
 enum class MembershipSite : uint8_t {
   kSkipsHeartbeat,
-  kSendsConfigUpdate,  // sends the configuration unrequested
+  kSendsConfigUpdate,  // although the member has not requested it
   kRequestsConfigUpdate,
-  kSuspectsMember,
-  kReportsMoves,
-  kMoveReportFailsOver,  // the report on moves goes to the next member
-  kProposesAtOnce,
+  kSuspectsMember,  // a healthy member is treated as unresponsive
+  kReportsMoves,  // the progress report on partition moves
+  kMoveReportFailsOver,  // the report goes to the next member
+  kProposesAtOnce,  // completed moves are proposed without delay
   kAbandonsBallot,
   kRequestsTwice,
   kVotesTwice,
   kHousekeepsLater,
-  kResetsEmptyReports,
+  kResetsEmptyReports,  // a joining node verifies again that a shard has no data
   kBootstrapsLater,
 };
 

@@ -29,8 +29,8 @@ struct Peers {
   uint64_t cluster = 0;  // hash of the cluster ID; 0: not in a cluster
   uint64_t epoch = 0;
   NodeNumber self = 0;
-  uint64_t incarnation = 0;
-  uint64_t start_id = 0;  // this process's start ID
+  uint64_t incarnation = 0;  // the epoch at which this disk was admitted
+  uint64_t start_id = 0;  // random ID of this process start
   // Includes removed members, which must be notified of their removal and may still have data to
   // hand off.
   std::map<NodeNumber, std::string> addresses;

@@ -1,4 +1,4 @@
-// The fault points of shards (core/env/buggify.h).
+// Rare but legal behaviors of shards that the simulator can force (core/env/buggify.h).
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,7 @@
 namespace vordb {
 
 enum class ShardSite : uint8_t {
-  kResendsDigest,
+  kResendsDigest,  // an unchanged anti-entropy digest is sent early
   kReportsAgain,  // an unchanged report is sent to membership
   kReportsLater,
 };

@@ -19,8 +19,8 @@ class Telemetry {
   virtual void received(ActorKind actor, uint8_t tag) = 0;
   // Records that an actor sent a message.
   virtual void sent(ActorKind actor, uint8_t tag) = 0;
-  // Records a change of a field in the actor's field table. Called only by drivers that compare
-  // states.
+  // Records that a field of the actor's state has changed. `field` is its index in VORDB_FIELDS.
+  // Called only by tools that compare states.
   virtual void transition(ActorKind actor, uint8_t field) = 0;
   // Records that an input violated a schema constraint, given as "Message.field rule".
   virtual void violated(std::string_view constraint) = 0;

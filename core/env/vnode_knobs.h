@@ -1,4 +1,4 @@
-// The tuning constants of vnodes (core/env/knobs.h).
+// The tuning constants of vnodes (core/env/knobs.h). A dot is the unique ID of a mutation.
 #pragma once
 
 #include <cstdint>
@@ -6,28 +6,27 @@
 namespace vordb {
 
 struct VnodeKnobs {
-  // Lead of the HLC upper bound over the wall clock. A restart may wait this long.
+  // How far the stored HLC upper bound is ahead of the wall clock. A restart may wait this long.
   uint64_t hlc_bound_lead_ms = 500;
-  // Lead of the upper bound over the HLC when the HLC is already ahead of the wall clock. A larger
-  // lead would let repeated restarts push the clock further and further ahead.
+  // How far the bound is ahead of an HLC that is already ahead of the wall clock. A larger value
+  // would let repeated restarts push the clock further and further ahead.
   uint64_t hlc_bound_lead_ahead_ms = 250;
-  uint64_t own_clock_lead = 1000;     // in dots (core/vnode/state/own_clock_row.h)
-  uint64_t strips_max = 256;          // entries stripped at once
+  uint64_t own_clock_lead = 1000;  // dots that a sole owner reserves per counter write
+  uint64_t strips_max = 256;  // entries whose causal context is compacted at once
   uint64_t body_bytes_max = 1 << 20;  // an update message ends with the key that exceeds this size,
   uint64_t body_dots_max = 1000;      // or this number of dots,
   uint64_t body_requested_max = 128;  // or this number of requested dots
-  uint64_t entry_dots_max = 16;       // older dots per entry and replica in a causal delta
+  uint64_t entry_dots_max = 16;  // older dots per entry and replica in a repair message
   uint64_t gossip_dots_max = 4096;    // missing dots per gossip round
   uint64_t catch_up_timeout_intervals = 3;  // timeout of a catch-up request, in sync intervals
   uint64_t catch_up_threshold = 16;         // a backlog of more dots is sent only on request
   uint64_t catch_ups_max = 3;               // vnodes of one shard that catch up at once
-  uint64_t push_entries_max = 2000;         // a larger causal delta is left to gossip
+  uint64_t push_entries_max = 2000;  // a larger repair is left to gossip
   uint64_t fetches_max = 8;                 // snapshots received at once by one shard's vnodes
   uint64_t fetch_retry_us = 2'000'000;
   uint64_t fetch_attempts_max = 5;  // requests for one part before the transfer is abandoned
   uint64_t fetch_scan_records = 2000;
-  // The size of a snapshot part. Reading, sending and merging a part each take one turn, during
-  // which clients wait.
+  // The size of a snapshot part. Reading, sending or merging a part blocks the shard's event loop.
   uint64_t part_records = 100;
   uint64_t part_bytes = 128 << 10;
   // A disk snapshot occupies space, so the sender closes it if the receiver is idle for this long.
@@ -38,16 +37,16 @@ struct VnodeKnobs {
   uint64_t fast_page_records = 512;
   uint64_t fast_scans_max = 2;
   uint64_t step_entries_max = 1000;  // entries of one key removed per batch
-  uint64_t purge_steps_max = 64;     // an expired key that needs more steps is left to the sweep
+  uint64_t purge_steps_max = 64;  // an expired key that needs more is left to the periodic scan
   // The delay that each successive owner adds before it purges an expired key, so that normally
   // only the first owner does.
   uint64_t purge_stagger_ms = 30'000;
-  // Acks deferred until their placement version arrives; more are dropped.
+  // Acks deferred until their partition version arrives; more are dropped.
   uint64_t early_acks_max = 1000;
   uint64_t scrub_records = 1000;  // records compared at once
   uint64_t scrub_timeout_us = 3'000'000;
-  // The recheck of a suspected mismatch must first wait until all owners have announced a requested
-  // stable time.
+  // The recheck of a suspected replica mismatch first waits until all owners have merged all
+  // mutations up to a requested time.
   uint64_t scrub_recheck_timeout_us = 20'000'000;
   bool operator==(const VnodeKnobs&) const = default;
 };

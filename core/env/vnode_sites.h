@@ -1,4 +1,4 @@
-// The fault points of vnodes (core/env/buggify.h).
+// Rare but legal behaviors of vnodes that the simulator can force (core/env/buggify.h).
 #pragma once
 
 #include <cstdint>
@@ -15,26 +15,26 @@ enum class VnodeSite : uint8_t {
   kDeleteStepOfOne,    // a deletion removes one entry of the key per batch
   kListPageOfOne,
   // ---- writes and replication
-  kCommitsEmptyBatch,  // a batch is committed without any change
-  kRewritesRecord,     // the vnode's record is rewritten although it is unchanged
-  kAnnouncesLater,
+  kCommitsEmptyBatch,
+  kRewritesRecord,  // although it is unchanged
+  kAnnouncesLater,  // the periodic message with the vnode's replication state
   kAnnouncesAgain,
   kAnnouncementWantsReply,
-  kRepliesTwice,   // the reply to a mutation is sent twice
-  kAcksTwice,      // an acknowledgement is sent twice
-  kRejectsAck,     // an acknowledgement is sent as a rejection
-  kDropsEarlyAck,  // an ack for a future placement version is rejected instead of deferred
-  kDeltaTwice,
-  kDeltaEndsEarly,
-  kGossipsInFlight,  // gossips dots whose deltas are probably still in flight
-  kCatchesUpEarly,
+  kRepliesTwice,
+  kAcksTwice,
+  kRejectsAck,
+  kDropsEarlyAck,  // instead of deferring it until its partition version arrives
+  kDeltaTwice,  // a replication message is sent twice
+  kDeltaEndsEarly,  // a replication message is sent before it is full
+  kGossipsInFlight,  // although their replication is probably still in progress
+  kCatchesUpEarly,  // although the backlog is below the threshold
   kGossipsLater,
   kGossipOfOneDot,
   kBodyOfOneKey,
-  kRejectsPush,
+  kRejectsPush,  // a coordinator's request to repair other replicas
   kPushTwice,
   // ---- snapshots
-  kAbandonsFetch,  // an incoming transfer is abandoned
+  kAbandonsFetch,
   kFetchesLater,
   kFetchesAnyway,  // although the vnode's clock covers the peer's
   kPullTwice,
@@ -43,22 +43,22 @@ enum class VnodeSite : uint8_t {
   kSenderTimesOut,
   kPartOfOne,
   // ---- background work
-  kSweepsLater,
+  kSweepsLater,  // the periodic garbage collection scan
   kSweepPageOfOne,
   kTrimsLogLater,
-  kKeepsLogRecord,
-  kKeepsStoredResult,
-  kPurgesOutOfTurn,
+  kKeepsLogRecord,  // although it could be trimmed
+  kKeepsStoredResult,  // although its idempotency key has expired
+  kPurgesOutOfTurn,  // an expired key is purged without waiting for earlier owners
   kPurgesLater,
   kKeepsDroppableEntry,  // an entry that no longer has any effect is kept
-  kStripsLater,
+  kStripsLater,  // the compaction of entries' causal contexts
   kStripsOne,
-  kScrubsNow,
+  kScrubsNow,  // the comparison of the replicas' entries
   kAbandonsScrub,
   kScrubIncomparable,
   kHandsOffLater,
-  kDropsLater,  // data that was handed off is erased later
-  kStableLater,
+  kDropsLater,  // of data that was handed off
+  kStableLater,  // the time up to which all mutations are known to be merged
   kTicksLater,
 };
 

@@ -74,7 +74,7 @@ class RuleTables {
 
   // Null if there is no table for the type.
   const MessageRules* find(const google::protobuf::Descriptor* type) const;
-  // In order of discovery.
+  // Returns all message types that have a table, in order of discovery.
   const std::vector<const google::protobuf::Descriptor*>& types() const { return types_; }
 
  private:

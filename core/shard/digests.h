@@ -1,11 +1,11 @@
-// Digests are the anti-entropy heartbeat between owners. For all its vnodes that are unchanged
-// since their last announcement, a shard sends one digest per peer and replication factor, so the
-// traffic of an idle cluster does not depend on its data. A changed vnode sends a full announcement
-// instead (core/vnode/announcements.h). If a digest does not match the last announcement received,
-// the receiver requests a new one.
+// Digests are the anti-entropy heartbeat between owners. A vnode that has changed sends an
+// announcement: a message with its replication state (core/vnode/announcements.h). For all
+// unchanged vnodes, a shard sends only one digest of hashes per peer and replication factor, so the
+// traffic of an idle cluster does not depend on its data. If a hash does not match the last
+// announcement received, the receiver requests a new one.
 //
-// While the owners are in sync and no work waits for the stable time, an unchanged digest is resent
-// less often, because its loss delays nothing.
+// While the owners are in sync and no work waits for them, an unchanged digest is resent less
+// often.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ namespace vordb {
 
 class Digests {
  public:
-  // Sends digests to the nodes that share a placement with this shard. Call once per sync interval.
+  // Sends digests to the nodes that share data with this shard. Call once per sync interval.
   void send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::Turn& turn);
 
   bool operator==(const Digests&) const = default;

@@ -4,8 +4,8 @@
 // a node share only the disk, and communicate through Network::send_local.
 //
 // A driver calls start() once, then submit(), on_message(), on_peer_message() and on_disk() as
-// events occur, tick() every kTickMs, and end_turn() after each group of calls. All I/O goes
-// through the Env passed to each call. No method throws, and only start() blocks.
+// events occur, tick() every kTickMs, and end_turn() after each turn (event loop iteration). All
+// I/O goes through the Env passed to each call. No method throws, and only start() blocks.
 //
 // A shard is a deterministic value: given the same events and the same results from the Env, a copy
 // behaves like the original. Copying is cheap because actors are copy-on-write. All copies of a
@@ -62,8 +62,7 @@ class Shard {
   void on_disk(DiskEvent event, Env& env);
   void tick(Env& env);
   void end_turn(Env& env);
-  // Makes every vnode send an announcement immediately, which triggers anti-entropy in both
-  // directions, and start a scrub.
+  // Starts anti-entropy in both directions, and a scrub (replica comparison), on every vnode.
   void full_sync(Env& env);
 
   // Whether end_turn() has work to do. A driver may skip empty turns.
@@ -97,11 +96,11 @@ class Shard {
   // index in the actor's field table.
   using VisitDifference = std::function<void(ActorId, std::string_view field, uint8_t index)>;
   void diff_fields(const Shard& before, const VisitDifference& visit) const;
-  // Like diff_fields(), but passes the old and new values as text, each truncated to `max` bytes.
+  // Like diff_fields(), but passes the old and new values as text, each truncated to `max_bytes`.
   using VisitChange = std::function<void(ActorId, std::string_view field, const std::string& was,
                                          const std::string& is)>;
   void diff_values(const Shard& before, size_t max, const VisitChange& visit) const;
-  // Calls `visit` for every field of every actor, with its value as text truncated to `max` bytes.
+  // Calls `visit` for every field of every actor, with its value as text truncated to `max_bytes`.
   using VisitField = std::function<void(ActorId, std::string_view field, const std::string& value)>;
   void describe(size_t max, const VisitField& visit) const;
   // Returns the state of the receiving actor that determines how it handles this message

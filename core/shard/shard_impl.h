@@ -26,7 +26,7 @@ struct Shard::Impl {
         cache(options->cache_bytes) {}
 
   uint16_t shard_of(PlacementId id) const { return uint16_t(id.partition % options->shards); }
-  // Whether this is a valid placement that belongs to this shard.
+  // Whether this is a valid placement (partition and replication factor) of this shard.
   bool is_local(PlacementId id) const {
     return id.n > 0 && id.partition < options->ring_size && shard_of(id) == index;
   }
@@ -49,8 +49,8 @@ struct Shard::Impl {
   ClockChecked clock;
   KeyCache cache;
   uint64_t ticks = 0;
-  uint64_t configured_at = 0;  // the tick of the last configuration change
-  ShardReport last_report;     // the last report sent to the membership actor
+  uint64_t configured_at = 0;
+  ShardReport last_report;  // sent to the membership actor
   uint64_t reported_at = 0;
 
   std::vector<Envelope> outbox;

@@ -1,6 +1,6 @@
-// The vnodes of one shard. VnodeSet creates them on demand, looks them up by placement, runs their
-// periodic work, and aggregates their state for membership reports and stats. Copies share vnodes
-// copy-on-write.
+// The vnodes of one shard. VnodeSet creates them on demand, looks them up by placement (partition
+// and replication factor), runs their periodic work, and aggregates their state for membership
+// reports and stats. Copies share vnodes copy-on-write.
 #pragma once
 
 #include <cstdint>
@@ -41,16 +41,15 @@ class VnodeSet {
   vnode::Vnode* find_or_create(PlacementId id, vnode::Turn& turn);
   void configuration_changed(vnode::Turn& turn);
 
-  // Call every kTickMs. Each vnode is ticked once per sync interval and swept once per sweep
-  // interval; the calls are spread evenly over the interval.
+  // Call every kTickMs. Each vnode is ticked once per sync interval and garbage-collected once per
+  // sweep interval; the calls are spread evenly over the interval.
   void tick(vnode::Turn& turn);
-  // Commits the open commit groups.
+  // Commits the changes that each vnode has accumulated, as one batch per vnode.
   void flush(vnode::Turn& turn);
-  void announce_all(vnode::Turn& turn);
-  void scrub_all(vnode::Turn& turn);
+  void announce_all(vnode::Turn& turn);  // every vnode sends its replication state to its peers
+  void scrub_all(vnode::Turn& turn);     // every vnode starts comparing its entries with them
   void on_digest(const pb::PeerMessage& message, vnode::Turn& turn);
 
-  // See VnodeTable::for_each_pair.
   template <typename Visitor>
   void for_each_pair(const VnodeSet& other, Visitor&& visit) const {
     vnodes_.for_each_pair(other.vnodes_, std::forward<Visitor>(visit));
@@ -63,7 +62,7 @@ class VnodeSet {
 
   bool is_idle() const;
   void add_to(ShardReport& report, const Configuration& configuration) const;
-  // The lag of a vnode that has no stable time yet is reported as `initial_lag_ms`.
+  // The lag of a vnode that has never been in sync with its peers is reported as `initial_lag_ms`.
   void add_to(ShardStats& stats, const Configuration& configuration, uint64_t now_ms,
               uint64_t initial_lag_ms) const;
 

@@ -1,5 +1,5 @@
-// A table of a shard's vnodes, indexed by placement. Copies of the table share each vnode until one
-// of them edits it.
+// A table of a shard's vnodes, indexed by placement (partition and replication factor). Copies of
+// the table share each vnode until one of them edits it.
 #pragma once
 
 #include <algorithm>
@@ -75,8 +75,7 @@ class VnodeTable {
       if (slot) visit(*slot);
     }
   }
-  // Calls visit(const Slot& theirs, const Slot& ours) for each placement with a vnode in both
-  // tables.
+  // Calls visit(const Slot& in_other, const Slot& in_this) for each vnode that both tables have.
   template <typename Visitor>
   void for_each_pair(const VnodeTable& other, Visitor&& visit) const {
     for (size_t index = 0; index < std::min(slots_.size(), other.slots_.size()); ++index) {

@@ -33,7 +33,7 @@ class ClientCodec {
   ClientCodec(const ClientCodec&) = delete;
   ClientCodec& operator=(const ClientCodec&) = delete;
 
-  // Called for each request that violates a schema constraint (see Telemetry::violated).
+  // Called for each request that violates a schema constraint (see Telemetry::record_violation).
   using Observer = std::function<void(std::string_view constraint)>;
   void set_observer(Observer observer);
 

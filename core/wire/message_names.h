@@ -1,5 +1,5 @@
 // The names of shard events in metrics and traces, indexed by the tags of core/shard/shard.cc:
-// first the driver events, then the alternatives of Message in order.
+// first the events of the event loop, then the alternatives of Message in order.
 #pragma once
 
 #include <array>

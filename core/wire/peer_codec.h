@@ -18,7 +18,7 @@ namespace pb {
 class PeerMessage;
 }
 
-// Fills the body, placement, shard and pv; the caller adds the sender. Returns false if the message
+// Fills the body and the routing fields; the caller adds the sender. Returns false if the message
 // type is node-local.
 bool to_peer(const Message& message, const ActorId& to, pb::PeerMessage* out);
 
@@ -29,8 +29,7 @@ absl::StatusOr<Envelope> from_peer(const pb::PeerMessage& message);
 // Returns the kind of actor that receives the message.
 ActorKind peer_target(const pb::PeerMessage& message);
 
-// Returns true for messages from one vnode to another. Digests, which are between shards, are
-// excluded.
+// Whether the message is from one vnode to another, rather than between shards like a digest.
 bool is_between_vnodes(const pb::PeerMessage& message);
 
 }  // namespace vordb

@@ -1,6 +1,6 @@
-// Compression of replica IDs in peer messages. The full form writes every replica ID in full: node,
-// incarnation and generation, about 16 bytes. The short form writes each ID only at its first
-// occurrence, in the traversal order of peer_wire.cc, and uses a back-reference afterwards.
+// Compression of replica IDs in peer messages. The full form writes every replica ID in full, in
+// about 16 bytes. The short form writes each ID only at its first occurrence, in the traversal
+// order of peer_wire.cc, and uses a back-reference afterwards.
 //
 // Received messages are expanded to the full form before any actor sees them.
 #pragma once

@@ -134,7 +134,7 @@ TEST_CASE("users: each vordb-cli command requires exactly its listed right" *
       const bool allowed = required.right.empty() || required.right == right || right == "admin" ||
                            (required.right == "any" && !right.empty());
       const std::string description = fmt::format("{} with {}: {}", command, grant, result.err);
-      CHECK_MESSAGE(has_substring(result.err, "lacks the right") == !allowed, description);
+      CHECK_MESSAGE(has_substring(result.err, "lacks the permission") == !allowed, description);
       CHECK_MESSAGE(result.exit_status != kCliUsage, description);
     }
   }

@@ -34,7 +34,7 @@ ClientError forbidden_error(Right right, std::string_view bucket) {
   });
   if (is_bucket_scoped(right)) missing.pattern = bucket.empty() || !is_plain ? "BUCKET" : bucket;
   return {ErrorCode::kForbidden, Outcome::kRejected,
-          absl::StrCat("the user lacks the right ", to_string(right),
+          absl::StrCat("the user lacks the permission '", to_string(right), "'",
                        is_bucket_scoped(right) ? " on this bucket" : ""),
           absl::StrCat("an administrator can grant it with: vordb-cli user grant NAME ",
                        to_string(missing))};

@@ -10,15 +10,15 @@
 
 namespace vordb {
 
-// A user that is not in the configuration has only Right::kNone.
+// Whether the user has the permission. An unknown user has only Permission::kNone.
 bool has_right(const Configuration& configuration, UserId user, Right right,
                std::string_view bucket = {});
 
-// Whether the user may see the bucket's existence and settings. Requires any right on the bucket,
-// or Right::kMonitor.
+// Whether the user may see the bucket's existence and settings. Requires any permission on the
+// bucket, or Permission::kMonitor.
 bool can_see_bucket(const Configuration& configuration, UserId user, std::string_view bucket);
 
-// Returns a kForbidden error that names the missing right and the command that grants it.
+// Returns a kForbidden error that names the missing permission and the command that grants it.
 ClientError forbidden_error(Right right, std::string_view bucket = {});
 
 }  // namespace vordb

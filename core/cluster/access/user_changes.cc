@@ -17,11 +17,11 @@ absl::Status check_users_enabled(const Configuration& current) {
   for (const Member& m : current.members) {
     if (m.status == MemberStatus::kRemoved || has_feature(m.features, kUsers)) continue;
     return absl::FailedPreconditionError(absl::StrCat(
-        "member ", m.node_id, " does not support the feature users; upgrade all members"));
+        "member ", m.node_id, " does not support the feature 'users'; upgrade all members"));
   }
   if (has_feature(current.enabled_features, kUsers)) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "the feature users is not enabled yet; retry once all members are up");
+      "the feature 'users' is not enabled yet; retry once all members are up");
 }
 
 // Counts two hashes per user, so that a rotation never exceeds the limit.

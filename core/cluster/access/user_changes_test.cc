@@ -68,7 +68,7 @@ TEST_CASE("users: admin is built in, and only anonymous has no secret") {
     CHECK(users.try_change({Kind::kCreate, "shop", hash, {}}).starts_with("bad_request"));
   CHECK(users.try_change({Kind::kCreate, "anonymous", "", {}}) == "ok");
   CHECK(users.try_change(Kind::kRotate, "anonymous") ==
-        "bad_request: the user anonymous cannot have a secret");
+        "bad_request: the user 'anonymous' cannot have a secret");
 }
 
 TEST_CASE("users: grants accumulate, and every revoked grant must remove a right") {
@@ -121,7 +121,7 @@ TEST_CASE("users: rotation, revocation and deletion still work at the size limit
 TEST_CASE("users: creation fails while the feature is disabled or a leaving member lacks it") {
   Users users;
   users.current.enabled_features.clear();
-  CHECK(users.try_change(Kind::kCreate, "shop").starts_with("conflict: the feature users is not"));
+  CHECK(users.try_change(Kind::kCreate, "shop").starts_with("conflict: the feature 'users' is not"));
   users.current.enabled_features = supported_features();
   users.current.members[1].features.clear();
   users.current.members[1].status = MemberStatus::kLeaving;

@@ -320,7 +320,7 @@ absl::Status check_user_name(std::string_view name) {
     return absl::InvalidArgumentError("user name must be 1 to 64 letters, digits, '.', '_' or '-'");
   if (name == kAdminName)
     return absl::InvalidArgumentError(
-        "the user admin is built in; its secret is a file on each node");
+        "the user 'admin' is built in; its secret is stored in a file on each node");
   return absl::OkStatus();
 }
 
@@ -329,7 +329,7 @@ absl::Status check_user(const User& user) {
   const std::vector<std::string>& hashes = user.secret_hashes;
   if (user.name == kAnonymousName) {
     if (!hashes.empty())
-      return absl::InvalidArgumentError("the user anonymous cannot have a secret");
+      return absl::InvalidArgumentError("the user 'anonymous' cannot have a secret");
   } else if (hashes.empty() || hashes.size() > 2 || hashes.front().size() != kSecretHashBytes ||
              hashes.back().size() != kSecretHashBytes) {
     return absl::InvalidArgumentError("a user needs a secret, given as its 32-byte SHA-256 hash");

@@ -30,8 +30,8 @@ struct Bucket {
   BucketId id = 0;
   BucketConfig config;
   uint64_t ttl_ms() const { return config.ttl_seconds * 1000; }
-  // Whether each key has a separate deadline entry and expires as a whole. Registers store their
-  // deadline with the value instead.
+  // Whether each key has a separate expiry entry and expires as a whole. Registers store their
+  // expiration time with the value instead.
   bool has_deadlines() const { return config.type != BucketType::kLww && config.ttl_seconds > 0; }
   bool operator==(const Bucket&) const = default;
   VORDB_FIELDS(Bucket, id, config)
@@ -56,15 +56,15 @@ struct Member {
   VORDB_FIELDS(Member, node, node_id, address, zone, status, admitted, nonce, disk_id, features)
 };
 
-// The owners of one partition. The first n of `owners` hold the placement with n replicas. During a
-// move, the first n of `next` are that placement's pending owners.
+// The owners of one partition. The first n of `owners` store its placement for n: the data of the
+// buckets with n replicas. During a move, the first n of `next_owners` are the pending owners.
 struct Partition {
-  uint64_t pv = 0;    // version: epoch of the last change to its owner sets or idempotency owner
+  uint64_t pv = 0;  // epoch of the last change to its owner sets or idempotency owner
   uint64_t move = 0;  // epoch at which the current move began; 0: not moving
   std::vector<NodeNumber> owners;
   std::vector<NodeNumber> next;
   // Former owners that have not yet reported a complete handoff. They are not part of any quorum,
-  // but stable time waits for them, because they may hold data that no other node has.
+  // but garbage collection waits for them, because they may hold data that no other node has.
   std::vector<NodeNumber> draining;  // ascending
   // The epoch at which the idempotency owner last changed; 0: never.
   uint64_t idempotency_owner_since = 0;
@@ -148,7 +148,7 @@ Configuration successor(const Configuration& current);
 
 // Returns the members that are neither leaving nor removed.
 std::vector<const Member*> staying_members(const Configuration& configuration);
-// Returns the disabled features that all staying members support.
+// Returns the disabled features that all remaining members support.
 Features features_to_enable(const Configuration& configuration);
 
 // Validates the settings of a new bucket. Returns InvalidArgument with the valid range.

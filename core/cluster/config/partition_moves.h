@@ -26,16 +26,16 @@ OwnerLists target_owners(const Configuration& configuration);
 void move_partition(Configuration& next, uint16_t partition_index, std::vector<NodeNumber> target);
 
 // Moves every partition to the owners that assign_owners() selects among the current members. Moves
-// that already have this target continue, and a partition does not move if none of its placements
-// changes owners.
+// that already have this target continue. A partition does not move if its replica set is unchanged
+// for every replication factor in use.
 void rebalance(Configuration& next);
 
-// Extends the owner lists after a bucket has raised the largest replication_n above `before`. The
-// new positions hold no data, so nothing moves. Lists shorter than `before` are left unchanged
-// until their move completes, because their missing positions already have data.
+// Extends the owner lists after a bucket has raised the largest replication_n above `previous_n`.
+// The new positions hold no data, so nothing moves. Lists shorter than `previous_n` are left
+// unchanged until their move completes, because their missing positions already have data.
 void extend_owner_lists(Configuration& next, size_t before);
 
-// Promotes the pending owners to owners. Former owners start draining.
+// Promotes the pending owners to owners. Former owners start draining (handing off their data).
 void cut_over(Configuration& next, uint16_t partition);
 
 // Stops waiting for handoffs from a member whose disk is lost.
@@ -44,7 +44,7 @@ void stop_draining(Configuration& next, NodeNumber node);
 // Whether the node is an owner, pending owner or draining owner of any partition.
 bool has_role_in_ring(const Configuration& configuration, NodeNumber node);
 
-// Returns the `silent` members that have a role in a moving or draining partition.
+// Returns those of `unresponsive_nodes` that have a role in a moving or draining partition.
 std::vector<NodeNumber> blocking_members(const Configuration& configuration,
                                          const std::vector<NodeNumber>& silent);
 

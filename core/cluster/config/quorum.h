@@ -20,8 +20,8 @@ constexpr size_t min_to_overlap(size_t quorum, size_t n) { return n < quorum ? 0
 
 namespace quorum_laws {
 
-// The size of the largest subset of n members that is disjoint from a subset of size `some`, found
-// by brute force. By symmetry, it suffices to take the first `some` members.
+// The size of the largest subset of n members that is disjoint from a given subset, found by brute
+// force. By symmetry, it suffices to take the first `subset_size` members as the given subset.
 constexpr size_t largest_disjoint(size_t some, size_t n) {
   const unsigned first = (1u << some) - 1;
   int largest = 0;
@@ -31,7 +31,7 @@ constexpr size_t largest_disjoint(size_t some, size_t n) {
   return size_t(largest);
 }
 
-// Whether law(a, b, n, overlap) holds for every group size n and all subset sizes a and b.
+// Whether property(a, b, n, overlap) holds for every group size n and all subset sizes a and b.
 // `overlap`: every subset of size a intersects every subset of size b.
 template <typename Law>
 constexpr bool holds_for_all(Law law) {
@@ -49,11 +49,11 @@ constexpr bool holds_for_all(Law law) {
 static_assert(holds_for_all([](size_t a, size_t b, size_t n, bool overlap) {
                 return !is_majority(a, n) || !is_majority(b, n) || overlap;
               }),
-              "two majorities of one group share no member");
+              "two majorities of one group must overlap");
 static_assert(holds_for_all([](size_t a, size_t b, size_t n, bool overlap) {
                 return a != b || is_majority(a, n) == overlap;
               }),
-              "is_majority() rejects a size at which all subsets overlap");
+              "is_majority() must accept every size at which all subsets overlap");
 static_assert(holds_for_all([](size_t a, size_t, size_t n, bool) {
                 return is_majority(a, n) == (a >= smallest_majority(n));
               }),
@@ -61,7 +61,7 @@ static_assert(holds_for_all([](size_t a, size_t, size_t n, bool) {
 static_assert(holds_for_all([](size_t w, size_t r, size_t n, bool overlap) {
                 return quorums_overlap(w, r, n) == overlap;
               }),
-              "quorums_overlap() is wrong about a write quorum and a read quorum");
+              "quorums_overlap() disagrees with the brute-force result");
 static_assert(holds_for_all([](size_t quorum, size_t others, size_t n, bool overlap) {
                 return (others >= min_to_overlap(quorum, n)) == overlap;
               }),

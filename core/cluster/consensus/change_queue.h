@@ -1,7 +1,7 @@
-// The queue of configuration changes that this member proposes, on request or on its own
-// initiative. Changes are proposed one at a time (C7). The requester gets a response once every
-// local shard uses the resulting configuration. A leave request completes only when the member has
-// handed off all its data and a majority has stored its removal (C9).
+// The queue of configuration changes that this member proposes, on request or automatically.
+// Changes are proposed one at a time (C7). The requester gets a response once every local shard
+// uses the resulting configuration. A request to leave completes only when the member has handed
+// off all its data and a majority has stored its removal (C9).
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ struct Requester {
   VORDB_FIELDS(Requester, kind, request, shard, address)
 };
 
-struct ChangeEffects {
+struct ChangeEffects {  // the actions that the caller of ChangeQueue must perform
   struct Response {
     Requester to;
     std::optional<ClientError> error;
@@ -71,18 +71,18 @@ class ChangeQueue {
 
   // Whether an operator is waiting for a member to finish leaving.
   bool has_pending_leaves() const { return !pending_leaves_.empty(); }
-  // Completes the leaves of members that `current` has removed. A majority of the acceptors must
-  // have stored `current`.
+  // Completes the leave requests of members that `current` has removed. A majority of the acceptors
+  // must have stored `current`.
   ChangeEffects finish_leaves(const Configuration& current);
   ChangeEffects reject_leaves(const ClientError& error);
 
-  // Whether this node has queued such a change on its own initiative.
+  // Whether this node has queued such a change automatically.
   bool has_internal(ConfigOperation::Kind kind, NodeNumber node) const;
-  bool is_admitting(uint64_t nonce) const;
+  bool is_admitting(uint64_t nonce) const;  // whether this joiner's admission is queued
   bool is_empty() const { return queue_.empty() && decided_.empty(); }
   bool has_clients() const;
 
-  void check() const;
+  void check() const;  // asserts the invariants
 
  private:
   struct Change {

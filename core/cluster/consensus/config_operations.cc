@@ -179,7 +179,7 @@ Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
   for (const Partition& p : current.partitions) width = std::max(width, p.owners.size());
   if (to_be_replaced && others < width) {
     return absl::FailedPreconditionError(
-        "no other member can take its place; add a member first, or use remove instead");
+        "no other member can replace this member; add a member first, or use remove instead");
   }
   Configuration next = successor(current);
   remove_member(next, node);

@@ -16,13 +16,13 @@
 namespace vordb::cluster {
 
 // The number of current owners whose data a pending owner must hold to be caught up: q of C18, over
-// all buckets of the placement. It is capped at the number of owners that have not been removed,
-// which matters after an operator has accepted data loss.
+// all buckets of the placement (a partition and replication factor). It is capped at the number of
+// owners that have not been removed, which matters after an operator has accepted data loss.
 size_t handoff_quorum(const Configuration& configuration, PlacementId placement);
 // The same number without the cap.
 size_t full_handoff_quorum(const Configuration& configuration, PlacementId placement);
 
-// The number of pending owners that must be caught up before the cutover (C20).
+// The number of pending owners that must be caught up before they become owners (the cutover, C20).
 size_t cutover_quorum(const Configuration& configuration, PlacementId placement);
 // Whether every placement of the partition that is in use has a cutover quorum.
 using IsCaughtUp = std::function<bool(NodeNumber node, PlacementId placement)>;
@@ -65,16 +65,16 @@ struct ConfigOperation {
     kAdmit,            // joiner: adds a member without partitions or a vote
     kConfirm,          // node, nonce: the joiner has stored its admission and takes partitions
     kLeave,            // node: starts handing off its partitions
-    kLeaveForRebuild,  // node, exclusive: like kLeave, but rejected while partitions move
+    kLeaveForRebuild,  // node, is_exclusive: like kLeave, but rejected while partitions move
     kFinishLeave,      // node: removes it after its handoff
     kDown,             // node: marks it as down
     kUp,               // node: marks it as up again
     kRemove,           // node, accept_loss: its disk is lost
     kReplace,          // like kRemove, but requires a member that can take its place
-    kProgress,         // completed, drained: cutovers and finished handoffs
+    kProgress,  // completed_moves, completed_handoffs
     kSetLocation,      // node, address, zone
     kSetFeatures,      // node, features: those that its binary supports
-    kEnableFeatures,   // features: all staying members must support them
+    kEnableFeatures,  // features: all remaining members must support them
     kUser,             // user
   };
   Kind kind = Kind::kProgress;

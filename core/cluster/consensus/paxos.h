@@ -4,7 +4,7 @@
 // the state to persist.
 //
 // For safety, the caller must persist all earlier votes before it sends `responses`, and must
-// persist `chosen` before it uses it.
+// persist `chosen_configuration` before it uses it.
 #pragma once
 
 #include <cstdint>

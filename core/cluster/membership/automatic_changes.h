@@ -1,4 +1,4 @@
-// The configuration changes that a member proposes on its own initiative: confirming its join (C8),
+// The configuration changes that a member proposes automatically: confirming its join (C8),
 // removing members that have finished leaving, and updating its own status, location and features.
 #pragma once
 
@@ -10,8 +10,8 @@
 
 namespace vordb::cluster {
 
-// `self` must be a member of `current`. The node also completes the leaves of `silent` members,
-// which cannot do so themselves.
+// `self` must be a member of `current`. The node also completes the removal of leaving members in
+// `unresponsive_nodes`, which cannot do so themselves.
 std::vector<ConfigOperation> automatic_changes(const Configuration& current, NodeNumber self,
                                                const NodeOptions& options,
                                                const std::vector<NodeNumber>& silent);

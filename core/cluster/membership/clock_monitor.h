@@ -34,7 +34,7 @@ class ClockMonitor {
   enum class Verdict : uint8_t {
     kUnconfirmed,  // no reachable peer confirms or contradicts it
     kQuarantined,  // it is ahead of all reachable peers
-    kConfirmed,    // final until the next start or forget_history()
+    kConfirmed,  // final until the next start or reset_history()
   };
 
   // `stored_ms`: the latest wall time on this node's disk; 0: none.
@@ -42,9 +42,9 @@ class ClockMonitor {
       : stored_ms_(stored_ms), hlc_(Hlc::from_ms(stored_ms)), verdict_(verdict) {}
   // Called when the HLCs of the vnodes start to run.
   void start(uint64_t now_us) { observe(stored_ms_, now_us); }
-  // The node has become a member with an empty store.
+  // Called when the node has become a member with an empty store.
   void forget_history();
-  // The node is joining an established cluster, so its own clock loses the next tie.
+  // Called when the node joins an established cluster: the next tie goes to the peers' clocks.
   void defer_to_peers();
 
   // The clock fields of a peer's message (pb::Heartbeat).
@@ -74,7 +74,7 @@ class ClockMonitor {
   bool update(std::span<const std::string_view> peers, uint64_t drift_ms_max, const Instant& now);
   State state() const { return state_; }
   // The cluster time minus the local monotonic time; nullopt in a cluster of one node. While
-  // kUncompared, the cluster time follows the local wall clock.
+  // kAwaitingPeer, the cluster time follows the local wall clock.
   std::optional<int64_t> cluster_offset_ms() const { return cluster_offset_ms_; }
 
   // An upper bound of the node's HLCs, to within the allowed drift: it covers the stored time,

@@ -1,6 +1,6 @@
-// Clone detection: decides whether this start of the node may serve, or its disk is a stale clone,
-// such as a restored backup or a copy of a running machine (C24). The decision is based on the
-// other members' reports of which start of this node they accept (see StartTracker).
+// Clone detection: decides whether this start (process lifetime) of the node may serve, or its disk
+// is a stale clone, such as a restored backup or a copy of a running machine (C24). The decision is
+// based on the other members' reports of which start of this node they accept (see StartTracker).
 //
 // A start serves once all other members accept it. Members that respond to no handshake within the
 // timeout are skipped, even if their heartbeats arrive. A start votes only after a majority of the
@@ -26,8 +26,8 @@ namespace vordb::cluster {
 
 struct Timeouts {
   uint64_t heartbeat_us = 0;
-  uint64_t silence_us = 0;  // without a message for this long, a member is silent
-  uint64_t wait_us = 0;     // longer than silence_us: after this, a member is no longer awaited
+  uint64_t silence_us = 0;  // without a message for this long, a member is unresponsive
+  uint64_t wait_us = 0;  // after this longer time, a member is no longer awaited
 };
 
 class CloneDetector {
@@ -61,13 +61,13 @@ class CloneDetector {
     uint64_t clock_wait_ms_max = 0;
     Timeouts timeouts;
   };
-  // `address`: the node's current address.
+  // Returns the next action, given the reports so far. `address` is the node's current address.
   Action evaluate(const Configuration& configuration, NodeNumber self, const std::string& address,
                   const Now& now);
 
   enum class Verdict {
     kWait,              // for reachable members that have not accepted this start
-    kServeWithoutVote,  // no majority accepts it, and the other members are silent
+    kServeWithoutVote,  // no majority accepts it, and the other members are unresponsive
     kServe,
     kClone,
   };

@@ -1,7 +1,7 @@
 // Discovery probes the addresses in seed_nodes to find either an existing cluster or other empty
 // nodes. Empty nodes bootstrap a cluster only when a distinct empty node with the same settings has
-// responded at every address (C28). A silent address could belong to an existing cluster, and a
-// second one must not be created beside it.
+// responded at every address (C28). An unresponsive address could belong to an existing cluster,
+// and a second one must not be created beside it.
 #pragma once
 
 #include <cstdint>
@@ -37,7 +37,7 @@ class Discovery {
   void receive(const pb::DiscoveryProbe& probe, uint64_t now_us);
 
   // Returns the nodes at all addresses, including this one, sorted by node ID. Returns none while
-  // any address is silent, belongs to a member, or has different settings.
+  // any address is unresponsive, belongs to a member, or has different settings.
   std::vector<DiscoveredNode> initial_members(uint64_t now_us) const;
   // The addresses in seed_nodes, except this node's.
   std::vector<std::string> seeds() const;
@@ -61,7 +61,7 @@ class Discovery {
   VORDB_FIELDS(Discovery, self_, settings_, responses_, retry_us_)
 };
 
-// Returns a message for the operator of the node at `address`, naming the `silent` nodes.
+// Returns a message for the operator of the node at `address`, naming `unresponsive_nodes`.
 std::string no_response_message(const std::string& silent, const std::string& address);
 
 // Builds the response to a probe.

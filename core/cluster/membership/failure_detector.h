@@ -20,9 +20,9 @@ namespace vordb::cluster {
 // The health that a member reports in each heartbeat (pb::Heartbeat).
 struct HealthReport {
   bool disk_stalled = false;
-  bool slow = false;
+  bool slow = false;  // it is starting, or its disk was slow recently
   std::vector<NodeNumber> silent = {};
-  bool quarantined = false;
+  bool quarantined = false;  // its timestamps are too far ahead, so it rejects requests
 
   bool operator==(const HealthReport&) const = default;
   VORDB_FIELDS(HealthReport, disk_stalled, slow, silent, quarantined)
@@ -44,13 +44,13 @@ class FailureDetector {
   void make_due() { due_us_ = 0; }
 
   // Records a message from a member that uses `epoch`. The message proves liveness only if
-  // `is_verified`: it is from the accepted start and addressed to this member (C24, C27).
+  // `is_verified`: it is from the member's accepted process and addressed to this node (C24, C27).
   void record_message(NodeNumber from, uint64_t epoch, bool is_verified, uint64_t now_us);
   bool is_reachable(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
   bool is_silent(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const {
     return is_past_grace_period(now_us, timeouts) && !is_reachable(node, now_us, timeouts);
   }
-  // Records a handshake from a start of the member that was rejected.
+  // Records a handshake from a process (start) of the member that this node has not accepted.
   void record_rejected_start(NodeNumber node, uint64_t now_us) {
     peers_[node].rejected_start_us = now_us;
   }
@@ -69,14 +69,14 @@ class FailureDetector {
   void record_health(NodeNumber from, HealthReport report) {
     peers_[from].health = std::move(report);
   }
-  // Recomputes peer_health() from the members' last reports and from the members that are silent
-  // towards this node. Returns true if it has changed.
+  // Recomputes peer_health() from the members' last reports and from the members that this node
+  // receives no messages from. Returns true if it has changed.
   bool update_suspects(const Configuration& current, NodeNumber self,
                        const std::vector<NodeNumber>& silent);
   const PeersSuspected& peer_health() const { return suspected_; }
   const std::vector<NodeNumber>& suspected() const { return suspected_.nodes; }
 
-  void check() const;
+  void check() const;  // asserts the invariants
 
  private:
   struct Peer {

@@ -78,7 +78,7 @@ JoinEffects JoinAttempt::tick(const Now& now, const NodeState& node) {
   if (next_log_us_ == 0) next_log_us_ = now.us + kJoinLogDelayUs;
   if (now.us < next_log_us_) return effects;
   next_log_us_ = now.us + kJoinLogIntervalUs;
-  effects.warning = "still joining: " + wait_reason_;
+  effects.warning = "the node has not joined a cluster yet: " + wait_reason_;
   return effects;
 }
 

@@ -58,8 +58,8 @@ class JoinAttempt {
 
   // Holds back join requests until every shard has reported that it is paused and empty.
   void pause();
-  // Whether the attempt is waiting for this report. If so, and the shard is empty, the caller
-  // passes it to count_empty().
+  // Whether the attempt is waiting for this report. If so, and the shard is empty, the caller calls
+  // record_empty_report(). The pause ends after `reports_needed` of them from every shard.
   bool waits_for(const ShardReport& report) const {
     return phase_ == Phase::kPausing && report.paused;
   }
@@ -87,7 +87,7 @@ class JoinAttempt {
     return !request_ && current.epoch == 0 && phase_ == Phase::kRequesting;
   }
 
-  void check() const;
+  void check() const;  // asserts the invariants
 
  private:
   enum class Phase : uint8_t { kPausing, kRequesting, kStoring, kConfirming };

@@ -26,7 +26,7 @@ struct StartState {
   NodeNumber node = 0;
   uint64_t incarnation = 0;
   cluster::StartHistory history;
-  cluster::StartTracker peer_starts;  // accepted starts of the other members
+  cluster::StartTracker peer_starts;  // the accepted process of each other member
   uint64_t nonce = 0;                 // identifies this disk in join requests
   uint16_t column_families = 0;
   Service service = Service::kFull;  // initial service level
@@ -43,7 +43,8 @@ pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t n
 
 // The put_ functions add a record to `batch`.
 void put_node(const pb::NodeRecord& node, Batch* batch);
-// The current start is recorded as serving if it is also `history.last_serving`.
+// Records this disk's process starts and those accepted from other members. The current start is
+// marked as serving if it is also `history.last_serving`.
 void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& others,
                 Batch* batch);
 void put_configuration(const Configuration& configuration, Batch* batch);

@@ -1,8 +1,8 @@
-// Tracks which start of each other member this node accepts, and that start's address (C24).
+// Tracks which start (process lifetime) of each other member this node accepts, and its address.
 //
 // A disk and its clone can run as two processes with the same member number. To avoid counting
-// both, a node accepts one start per member until that start is gone, and ignores messages from any
-// other.
+// both, a node accepts one start per member until it ends, and ignores messages from any other
+// (C24).
 #pragma once
 
 #include <cstdint>
@@ -18,11 +18,11 @@
 namespace vordb::cluster {
 
 struct AcceptedStart {
-  uint64_t id = 0;  // start ID
+  uint64_t id = 0;  // random start ID
   std::string address;
   StartPoint last_serving;  // last start seen serving
   std::string serving_address;
-  bool gone = false;  // the accepted start has ended
+  bool gone = false;
   VORDB_FIELDS(AcceptedStart, id, address, last_serving, serving_address, gone)
 };
 
@@ -48,8 +48,8 @@ class StartTracker {
     bool accepted_is_silent = false;  // the accepted start has sent nothing recently
   };
   // Considers a start whose address has been verified. It replaces the accepted start if that one
-  // is gone and the candidate's disk descends from the last start seen serving. After kUpdated, the
-  // state must be persisted.
+  // has ended and the candidate's disk descends from the last start seen serving. After kUpdated,
+  // the state must be persisted.
   enum class Verdict { kUnchanged, kUpdated, kRejected };
   Verdict consider(const Candidate& candidate);
   // Records a heartbeat of the accepted start. Returns true if it is seen serving for the first

@@ -1,6 +1,6 @@
 // Tracks the progress of partition moves from the members' reports (C19, C22), and decides which
-// cutovers and completed handoffs to propose. Each report carries the sender's full state and is
-// repeated, so reports may be lost.
+// cutovers (ownership switches) and completed handoffs to propose. Each report carries the sender's
+// full state and is repeated, so reports may be lost.
 #pragma once
 
 #include <cstdint>
@@ -44,20 +44,18 @@ class MoveTracker {
 
   bool is_proposal_due(const Now& now) const;
   // Returns a kProgress operation with all cutovers and handoffs that are ready in `current`.
-  // Cutovers do not wait for `silent` members.
+  // Cutovers do not wait for `unresponsive_nodes`.
   ConfigOperation propose(const Configuration& current, const std::vector<NodeNumber>& silent,
                           const Now& now);
 
-  // Returns the silent members that have blocked moves for 30 s. Returns them at most once a
-  // minute, and an empty list otherwise.
+  // Returns the unresponsive members that have blocked moves for 30 s, at most once a minute.
   std::vector<NodeNumber> blockers_to_report(const Configuration& current,
                                              const std::vector<NodeNumber>& silent,
                                              uint64_t now_us);
 
-  void check() const;
+  void check() const;  // asserts the invariants
 
  private:
-  // A member's latest report.
   struct Progress {
     uint64_t epoch = 0;                            // lowest epoch among its shards
     std::vector<ShardReport::CaughtUp> caught_up;  // sorted by placement

@@ -26,10 +26,10 @@ class Rebuild {
     bool has_other_members = false;
   };
 
-  // `corrupt`: an earlier start has recorded corruption.
+  // `has_corruption`: an earlier start of the node has recorded corruption.
   explicit Rebuild(bool corrupt) : corrupt_(corrupt), leaving_(corrupt) {}
 
-  // `found_corruption`: a local vnode has detected corruption.
+  // Returns the action to take now. `found_corruption`: a local vnode has detected corruption.
   Action next(const MemberState& state, bool found_corruption) const;
   void set_corrupt(bool corrupt) { corrupt_ = corrupt; }
   // Records an attempt to leave. Returns true if the leave must be exclusive, that is, no other
@@ -45,7 +45,7 @@ class Rebuild {
   // Whether the node leaves in order to rebuild, rather than at an operator's request.
   bool is_leaving() const { return leaving_; }
 
-  void check() const;
+  void check() const;  // asserts the invariants
 
  private:
   bool corrupt_;

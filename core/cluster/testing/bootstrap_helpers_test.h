@@ -74,12 +74,11 @@ inline bool has_entry(const MembershipHarness& harness) {
 }
 
 // Random crashes, restarts and partitions during bootstrap, followed by a fault-free period.
-// `swaps`: a stopped node may restart at the address of another.
 struct FaultPlan {
   int rounds = 40;
   uint64_t pause_ms = 400;  // maximum between rounds
   uint64_t timeout_ms = 30'000;
-  bool swaps = false;
+  bool swaps = false;  // a stopped node may restart at the address of another
 };
 inline void bootstrap_with_faults(const FaultPlan& faults, MembershipHarness& harness) {
   harness.loss_percent = 20;

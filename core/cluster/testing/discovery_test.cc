@@ -34,7 +34,7 @@ TEST_CASE("discovery: a silent address prevents the bootstrap and is logged") {
   CHECK_FALSE(has_entry(harness));
   CHECK(harness.nodes[0]->warnings ==
         std::vector<std::string>(2,
-                                 "still joining: no response from h2:1 (seed_nodes); check that "
+                                 "the node has not joined a cluster yet: no response from h2:1 (seed_nodes); check that "
                                  "they are running and can reach this node at h0:1"));
   harness.start(2);
   CHECK(wait_until_all_serve(harness));

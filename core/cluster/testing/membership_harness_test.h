@@ -284,7 +284,7 @@ class MembershipHarness {
   const Knobs* knobs = &kDefaultKnobs;
   uint64_t loss_percent = 0;
   uint64_t delay_us = 20'000;
-  std::set<std::pair<size_t, size_t>> cut;  // from, to
+  std::set<std::pair<size_t, size_t>> cut;  // (from, to) node indexes
   pb::PeerMessage last_to_address;          // last message sent with send_to()
 
   void isolate(size_t index, bool isolated) {

@@ -189,7 +189,7 @@ class CoordinatorHarness {
 
   // ---- the cluster
   Configuration& configuration() { return configuration_; }
-  // Starts a move, or completes one if `next` is empty. The placement version becomes the new
+  // Starts a move, or completes one if `next` is empty. The partition version becomes the new
   // epoch.
   void change_owners(std::vector<NodeNumber> owners, std::vector<NodeNumber> next = {}) {
     Partition& partition = configuration_.partitions[0];

@@ -93,7 +93,7 @@ TEST_CASE("access: default buckets are authorized by name, and the error names t
   CHECK(harness.execute(request_as(user, Operation::kPut, "")).kind == ClientReply::Kind::kOk);
   const ClientError error =
       harness.execute(request_as(user, Operation::kCounterIncrement, "")).error;
-  CHECK(error.message == "the user lacks the right write on this bucket");
+  CHECK(error.message == "the user lacks the permission 'write' on this bucket");
   CHECK(error.hint.ends_with("vordb-cli user grant NAME write:__default_counter__"));
 }
 

@@ -104,7 +104,7 @@ ClientId ShardHarness::submit(ClientRequest request, uint16_t shard) {
 ClientReply ShardHarness::execute(ClientRequest request, uint16_t shard) {
   const ClientId client = submit(std::move(request), shard);
   settle();
-  VORDB_ASSERT(has_reply(client), "request has no reply after settle()");
+  VORDB_ASSERT(has_reply(client), "request has no reply after run_until_idle()");
   return replies_.at(client);
 }
 

@@ -30,7 +30,7 @@ class ShardHarness {
   // ---- requests
   // Submits the request to a shard without running anything else.
   ClientId submit(ClientRequest request, uint16_t shard = 0);
-  // Submits the request, calls settle(), and returns the reply, which must exist by then.
+  // Submits the request, calls run_until_idle(), and returns the reply, which must exist by then.
   ClientReply execute(ClientRequest request, uint16_t shard = 0);
   bool has_reply(ClientId client) const { return replies_.contains(client); }
   const ClientReply& reply(ClientId client) const { return replies_.at(client); }
@@ -53,12 +53,11 @@ class ShardHarness {
   void change_user(UserChange change);
 
   // ---- disk and inter-shard messages
-  // Ends the turn of every shard. The resulting batches stay pending.
+  // Calls Shard::end_turn() on every shard. The resulting batches stay pending.
   void flush();
   // Flushes, then does the first of these that is possible: deliver one message, make one batch
   // durable, complete all pending reads. Returns false if there was nothing to do.
   bool step();
-  // Calls step() until there is nothing left to do.
   void settle();
   MemoryDisk& disk() { return disk_; }
   size_t local_messages() const { return messages_.size(); }

@@ -1,4 +1,4 @@
-// For test networks that inspect messages or deliver them without read_peer_message().
+// Expands the compressed replica IDs of a peer message, for tests that bypass read_peer_message().
 #pragma once
 
 #include "core/wire/peer_wire.h"
