@@ -38,7 +38,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
       ->check(CLI::Range(1, 10000))
       ->capture_default_str();
   app.add_option("--depth", spec.depth,
-                 "Limit the requests in flight per connection; default 1, with --rate 1000")
+                 "Limit the requests in flight per connection; default: 1, or 1000 if --rate is given")
       ->check(CLI::Range(1u, kBenchDepthMax));
   app.add_option("--reads", spec.read_percent, "Set the percentage of reads")
       ->check(CLI::Range(0, 100))
@@ -59,7 +59,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
       ->excludes("--reads");
   app.add_option(
          "--rate", spec.rate,
-         "Offer this many requests per second, however fast the server responds (open loop)")
+         "Send this many requests per second, regardless of the response time (open loop)")
       ->check(CLI::Range(1, 100000000));
   app.add_option("--keys", spec.keys, "Use this many distinct keys")
       ->check(CLI::Range(1, 1000000000))
@@ -71,7 +71,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
       ->check(CLI::Range(1, 100000000))
       ->capture_default_str();
   app.add_option("--max-elements", arguments.options.elements_max,
-                 "Limit the set size in the run sets")
+                 "Limit the set size in the `sets` benchmark")
       ->check(CLI::Range(10, 100000000))
       ->capture_default_str();
   std::map<std::string, BucketType> types_by_name;
@@ -81,7 +81,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
       ->type_name("");
   app.add_option("--bucket", spec.bucket, "Use this bucket instead of the type's default bucket");
   app.add_option("--seconds", spec.seconds,
-                 "Set the duration of each measurement; default 5, report 8, soak 1200")
+                 "Set the duration of each measurement in seconds; default: 5 (8 for `report`, 1200 for `soak`)")
       ->check(CLI::Range(0.01, 86400.0));
   app.add_option("--operations", spec.operations,
                  "Stop each measurement after this many requests; 0 = no limit")
@@ -95,7 +95,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
   app.add_option("--seed", spec.seed, "Set the random seed for key selection")
       ->capture_default_str();
   app.add_option("--ring-size", arguments.options.ring_size,
-                 "Set the number of partitions for the run balance; 0 = query the node")
+                 "Set the number of partitions for the `balance` benchmark; 0 = query the node")
       ->check(CLI::Range(0, 4096))
       ->capture_default_str();
 }
@@ -113,8 +113,7 @@ void declare_cluster_options(CLI::App& app, Arguments& arguments) {
            for (const std::string& text : texts)
              arguments.options.nodes.push_back(node("--node", text));
          },
-         "Spread the connections over these nodes, each host:tcp_port:http_port. The runs cluster "
-         "and join default to the three nodes of `make cluster`")
+         "Spread the connections over these nodes, each host:tcp_port:http_port. The `cluster` and `join` benchmarks default to the three nodes of `make cluster`")
       ->type_name("NODE");
   app.add_option("--start-nodes", arguments.start_nodes,
                  "Start this many temporary nodes and measure them")
@@ -130,26 +129,25 @@ void declare_cluster_options(CLI::App& app, Arguments& arguments) {
          [&arguments, node](const std::string& text) {
            arguments.options.joiner = node("--joiner", text);
          },
-         "Add this running, empty node to the cluster in the run join")
+         "Add this running, empty node to the cluster in the `join` benchmark")
       ->type_name("NODE");
   app.add_flag("--quiet-join", arguments.options.quiet_join,
                "Generate no client load during the join");
   app.add_option("--away-pid", arguments.options.away_pid,
-                 "Pause this process (the last --node) during writes in the run cluster, and "
-                 "measure its catch-up")
+                 "Pause the process with this ID (the last --node) during writes in the `cluster` benchmark, and measure its catch-up")
       ->check(CLI::Range(1, 1 << 30));
   app.add_option("--away-writes", arguments.options.away_writes,
-                 "Send this many writes during the pause")
+                 "Send this many writes while the --away-pid process is paused")
       ->check(CLI::Range(1, 100000000))
       ->capture_default_str();
   app.add_option("--cache-mb", arguments.options.cache_mb,
-                 "Set each node's caches in the run soak, in MiB; it preloads ten times as much")
+                 "Set each node's cache size for the `soak` benchmark, in MiB; ten times as much data is preloaded")
       ->check(CLI::Range(1, 1024))
       ->capture_default_str();
 }
 
 void declare_options(CLI::App& app, Arguments& arguments) {
-  std::string runs = "Select one or more runs:";
+  std::string runs = "Select one or more benchmarks:";
   std::vector<std::string> names = {"all"};
   for (const BenchRun& run : bench_runs()) {
     runs += fmt::format("\n  {}: {}", run.name, run.description);
@@ -194,7 +192,7 @@ absl::Status check_arguments(const CLI::App& app, const Arguments& arguments) {
     for (const char* flag : flags) {
       if (app.count(flag) > 0)
         return absl::InvalidArgumentError(fmt::format(
-            "{} does not apply to the run {}; remove it, or use the run load", flag, run.name));
+            "{} does not apply to the `{}` benchmark; remove it, or use `load`", flag, run.name));
     }
   }
   for (const char* flag : {"--tls", "--ca-file", "--user", "--secret-file"}) {
@@ -236,7 +234,7 @@ absl::Status resolve_nodes(const CLI::App& app, Arguments& arguments) {
 int fail(const std::string& run, const absl::Status& status) {
   fmt::print(stderr, "vordb-bench: {}: {}\n", run, std::string(status.message()));
   if (absl::IsUnavailable(status))
-    std::fputs("Is a node running there? Check --host, --tcp-port, --http-port and --redis-port.\n",
+    std::fputs("Check that a node is running at --host, --tcp-port, --http-port or --redis-port.\n",
                stderr);
   if (absl::IsUnauthenticated(status)) std::fputs("Check --user and --secret-file.\n", stderr);
   if (!absl::IsPermissionDenied(status)) return 1;

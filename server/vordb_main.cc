@@ -145,10 +145,10 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
 bool clear_data_dir(const Settings& settings, io::DataDir& dir, spdlog::logger& log) {
   const absl::StatusOr<bool> cleared = dir.clear();
   if (!cleared.ok()) {
-    log.error("fresh_start: {}", std::string(cleared.status().message()));
+    log.error("--fresh-start: {}", std::string(cleared.status().message()));
     return false;
   }
-  log.warn("fresh_start: {} {}", *cleared ? "deleted all data in" : "found no data in",
+  log.warn("--fresh-start: {} {}", *cleared ? "deleted all data in" : "found no data in",
            settings.data_dir);
   return true;
 }

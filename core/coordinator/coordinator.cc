@@ -326,7 +326,7 @@ void Coordinator::serve_bucket_query(const Admitted& request, Turn& turn) {
     const Bucket* bucket = turn.configuration.bucket(target_bucket_name(request));
     if (!bucket) {
       return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
-                    "create it with POST /buckets", turn);
+                    "create the bucket first, or check its name", turn);
     }
     reply.buckets.push_back(bucket->config);
   }

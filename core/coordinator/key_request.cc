@@ -176,7 +176,7 @@ void Coordinator::access_key(Admitted&& request, Turn& turn) {
   const Bucket* bucket = bucket_of(request, turn);
   if (!bucket) {
     return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
-                  "create it with POST /buckets", turn);
+                  "create the bucket first, or check its name", turn);
   }
   if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;
   if (request.key.empty()) {

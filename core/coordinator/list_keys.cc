@@ -45,7 +45,7 @@ void Coordinator::list_keys(Admitted&& request, Turn& turn) {
   const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
   if (!bucket) {
     return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
-                  "create it with POST /buckets", turn);
+                  "create the bucket first, or check its name", turn);
   }
   Listing listing;
   std::string after;

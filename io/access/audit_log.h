@@ -25,7 +25,7 @@ struct AuditEntry {
   std::string action;
   std::string object;   // the affected bucket, user, member or file
   std::string outcome;  // "ok", or the error
-  // After a successful change of a user: all of that user's grants.
+  // After a successful change of a user: all of that user's grants (permissions).
   std::optional<std::vector<std::string>> grants = {};
 };
 

@@ -17,7 +17,7 @@ namespace vordb::io {
 // The maximum request size before authentication. Large enough for any credentials.
 inline constexpr uint32_t kUnauthenticatedBytesMax = 8192;
 
-// A shard's view of the cluster's users.
+// Looks up users by their credentials, in one shard's copy of the cluster configuration.
 class Authenticator {
  public:
   // Sets the secrets of the built-in admin user. An empty list disables authentication, and every
@@ -30,7 +30,7 @@ class Authenticator {
   const Configuration& configuration() const { return *configuration_; }
   // The user for clients without credentials; kNoUser if anonymous access is not configured.
   UserId anonymous() const { return is_enabled() ? anonymous_ : kAdminUser; }
-  // Whether clients without credentials have a right other than `monitor`.
+  // Whether clients without credentials have a permission other than `monitor`.
   bool anonymous_has_data_access() const { return !is_enabled() || anonymous_has_data_access_; }
   // Returns the user with this name and secret hash, or kNoUser. Returns kAdminUser if
   // authentication is disabled.
@@ -46,14 +46,15 @@ class Authenticator {
 // The login state of one connection. Also writes the connection's audit log entries.
 class Login {
  public:
-  // `users` and `audit` must outlive this object.
+  // `authenticator` and `audit` must outlive this object.
   Login(const Authenticator& users, AuditLog& audit, std::string address)
       : users_(users), audit_(audit), address_(std::move(address)) {}
 
   UserId user() const { return user_ ? *user_ : users_.anonymous(); }
   const std::string& address() const { return address_; }
-  // Whether the limits of UnauthenticatedPool apply. One successful login lifts them permanently,
-  // since a proxy may mix requests with and without credentials on one connection.
+  // Whether the connection is subject to the memory limits and eviction of UnauthenticatedPool. One
+  // successful login lifts them permanently, since a proxy may mix requests with and without
+  // credentials on one connection.
   bool is_restricted() const { return !has_logged_in_ && !users_.anonymous_has_data_access(); }
   // Whether a request may exceed kUnauthenticatedBytesMax.
   bool allows_large_requests() const { return user() != kNoUser && !is_restricted(); }
@@ -73,8 +74,8 @@ class Login {
   // Returns the error for an unauthenticated client that attempts `action`, and audits the
   // rejection.
   ClientError reject_unauthenticated(const std::string& action);
-  // Returns an error if the user lacks `right`. Only for admin requests; the coordinator authorizes
-  // all others.
+  // Returns an error if the user lacks `permission`. Only for admin requests; the request
+  // coordinator authorizes all others.
   std::optional<ClientError> authorize(Right right, const std::string& action);
   // Call for each coordinator reply to a request by `user`. Audits permission errors and bucket
   // changes. For the anonymous user, replaces kForbidden with kUnauthenticated.

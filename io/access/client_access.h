@@ -1,5 +1,5 @@
-// A shard's access control state, shared by the HTTP and binary protocol servers: TLS,
-// authentication and the audit log.
+// The access control state of one shard (event loop thread), shared by its HTTP and binary protocol
+// servers: TLS, authentication and the audit log.
 #pragma once
 
 #include "io/access/audit_log.h"

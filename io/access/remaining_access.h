@@ -1,4 +1,5 @@
-// Explains why a revocation did not end a user's access.
+// Warns the operator when a user still has access after a revocation, for example through an
+// overlapping grant.
 #pragma once
 
 #include <string>

@@ -23,7 +23,7 @@ void TlsAcceptor::accept(Socket socket, UnauthenticatedPool& pool, Done done) {
   const auto client = std::make_shared<Client>(std::move(socket), std::move(done));
   client->pool = &pool;
   client->pool_id = pool.add(client->socket.remote_address(), [this, weak = std::weak_ptr(client)] {
-    drop(weak.lock(), "evicted at the connection limit");
+    drop(weak.lock(), "connection evicted at the connection limit");
     begin_handshakes();
   });
   set_deadline(client, options_.first_byte_timeout);
@@ -42,7 +42,7 @@ void TlsAcceptor::set_deadline(const ClientPointer& client, std::chrono::millise
   client->deadline.expires_after(timeout);
   client->deadline.async_wait([this, client](Socket::Error cancelled) {
     if (cancelled || !client->done) return;
-    drop(client, "handshake timed out");
+    drop(client, "TLS handshake timed out");
     begin_handshakes();
   });
 }
@@ -80,7 +80,7 @@ bool TlsAcceptor::make_room() {
   if (running_.size() < options_.handshakes_max) return true;
   const auto slow_at = running_.front()->started_at + options_.slow_threshold;
   if (slow_at <= std::chrono::steady_clock::now()) {
-    drop(running_.front(), "slow handshake aborted for a queued client");
+    drop(running_.front(), "slow TLS handshake aborted in favor of a queued client");
     return true;
   }
   retry_.expires_at(slow_at);

@@ -20,7 +20,7 @@ class UnauthenticatedPool {
   // Connections that buffer more than kAllowanceBytes share kBudgetBytes.
   static constexpr size_t kAllowanceBytes = 6u << 10;
   static constexpr size_t kBudgetBytes = 4u << 20;
-  // Requests are not processed while more response bytes than this wait to be sent.
+  // A connection's requests are paused while it has more unsent response bytes than this.
   static constexpr size_t kUnsentBytesMax = 512;
 
   // `close` is called on eviction, after the connection has been removed from the pool.

@@ -1,6 +1,6 @@
-// The protocol-independent part of a server on one shard: TLS handshakes, the connection limit,
-// reply routing, timeout checks and shutdown. Except for the constructor, used by the loop's thread
-// only.
+// The base class of the HTTP and binary protocol servers of one shard (event loop thread). It
+// handles TLS handshakes, the connection limit, reply routing, timeout checks and shutdown. Except
+// for the constructor, used by the loop's thread only.
 #pragma once
 
 #include <cstdint>
@@ -20,8 +20,8 @@ class ProtocolServer {
   ProtocolServer(const ProtocolServer&) = delete;
   ProtocolServer& operator=(const ProtocolServer&) = delete;
 
-  // Serves an accepted socket of this loop (io/net/listener.h). At max_connections it replaces an
-  // unauthenticated connection; if there is none, it gets an error and is closed.
+  // Serves a socket that was accepted for this loop (io/net/listener.h). At max_connections, an
+  // unauthenticated connection is evicted; if there is none, the new client is rejected.
   void adopt(boost::asio::ip::tcp::socket socket);
 
   // Routes a reply to its connection. Returns false if no request with this id is in flight here.

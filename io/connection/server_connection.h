@@ -27,7 +27,7 @@ struct ConnectionLimits {
   uint32_t max_connections = 0;
   uint32_t max_frame_bytes = 16u << 20;  // passed to ClientCodec
   uint64_t idle_timeout_ms = 0;          // 0 disables the timeout
-  uint64_t request_timeout_ms = 0;       // see check_request_time(); 0 disables the timeout
+  uint64_t request_timeout_ms = 0;  // see check_request_timeout(); 0 disables it
   size_t kept_buffer_bytes = 0;          // larger output buffers are freed after use
   // A connection stops reading at any of these limits.
   uint32_t max_in_flight = 0;       // requests in flight
@@ -67,19 +67,20 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void start();
   // Delivers the reply to request `number`. Returns false if that request is not in flight.
   virtual bool complete(uint32_t number, ClientReply&& reply) = 0;
-  // Calls go_on() unless the server has been destroyed.
+  // Calls make_progress() unless the server has been destroyed.
   void resume();
   // Stops reading, and closes once the requests in flight have their responses written.
   virtual void finish() = 0;
+  // Calls finish() if the credentials of the connection have been revoked.
   void end_if_revoked();
   void close();
-  // Enforces the timeouts.
+  // Closes the connection if a timeout has expired.
   void check_time(uint64_t now_us);
 
  protected:
   ServerConnection(Socket socket, std::shared_ptr<ServerShared> shared, ConnectionPlace place);
 
-  // Parses and submits requests from in_ until it needs more input or paused() is true.
+  // Parses and submits requests from in_ until it needs more input or is_paused() is true.
   virtual void handle_input() = 0;
   // Called before each read; must call reserve_input(), or return false to skip the read.
   virtual bool prepare_read() = 0;
@@ -95,7 +96,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
 
   // Handles buffered input, writes pending output, then reads more or closes.
   void make_progress();
-  // `wanted` is the size of the incomplete request, or 0 if unknown.
+  // `request_bytes` is the size of the incomplete request, or 0 if unknown.
   void reserve_input(size_t wanted);
   // Sets the ids by which the reply to request `number` is routed back, and submits the request.
   void submit(uint32_t number, ClientRequest&& request) {
@@ -103,7 +104,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
     request.connection = connection_of(request.client);
     shared_->backend.submit(std::move(request));
   }
-  // Must end complete(). Schedules the write; may destroy a closed connection.
+  // Call this last in complete(): it schedules the write, and may destroy a closed connection.
   void after_complete();
   void flush();
   // Completes a pending read as if the client had shut down its sending side.
@@ -123,7 +124,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   uint64_t requests_bytes_ = 0;  // of requests in flight
   uint64_t last_active_us_;
   bool no_more_input_ = false;  // the receiving side has ended; buffered input is still handled
-  bool close_after_ = false;    // no more requests; the close lingers unless no_more_input_ is set
+  bool close_after_ = false;  // no more requests; lingering close unless no_more_input_
   bool closed_ = false;
 
  private:

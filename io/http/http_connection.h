@@ -38,7 +38,7 @@ void append_response(const HttpResponse& response, bool head_only, bool keep_ali
 struct PendingHttpRequest : PendingRequest {
   HttpEcho echo;
   UserId user = kNoUser;
-  bool counted = false;  // whether to count it in the request metrics
+  bool counted = false;
   bool head_only = false;
   bool keep_alive = true;
   uint32_t bytes = 0;     // body size
@@ -84,7 +84,7 @@ class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
   std::function<void(T)> response_callback(std::function<HttpResponse(const T&)> make_response);
   AdminCallback<AdminOutcome> audited_callback(const char* action);
 
-  const HttpShared& http_;          // *shared_
+  const HttpShared& http_;  // *shared_, as its derived type
   std::string authorization_;       // the last Authorization header that login_ accepted
   const bool is_loopback_;          // the client connected to a loopback address
   std::unique_ptr<Parser> parser_;  // null between requests

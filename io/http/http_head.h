@@ -30,7 +30,7 @@ std::optional<HeadProblem> check_framing(const HttpHead& head);
 // partial or encoded bodies, method overrides, and unknown X-Vordb-* headers.
 std::optional<HeadProblem> check_supported(const HttpHead& head);
 
-// Stores the value of header `name`, if present, in `value`. Returns a problem if the header is
+// Stores the value of header `name`, if present, in `value`. Returns an error if the header is
 // repeated.
 std::optional<HeadProblem> read_single_header(const HttpHead& head, const char* name,
                                               std::optional<std::string>* value);

@@ -11,7 +11,7 @@ struct HttpRequest {
   std::string method;  // HEAD is mapped to GET
   HttpTarget target;
   std::string body;
-  std::string context;  // decoded X-Vordb-Context
+  std::string context;  // causal context, decoded from the X-Vordb-Context header
   std::string idempotency_key;
 };
 
@@ -19,7 +19,7 @@ struct HttpResponse {
   int status = 200;
   std::string body;
   std::string content_type = "application/json";
-  std::string context;  // encoded into X-Vordb-Context
+  std::string context;  // causal context, encoded into the X-Vordb-Context header
   std::string allow;    // the Allow header, for 405 and OPTIONS responses
 };
 

@@ -14,7 +14,7 @@ namespace vordb::io {
 // The parts of a request that are echoed in its response.
 struct HttpEcho {
   Operation operation = Operation::kPing;
-  bool by_bucket_type = false;
+  bool by_bucket_type = false;  // the bucket's data type selects the read operation
   std::string key;
   std::string bucket;
 };

@@ -27,7 +27,7 @@ enum class AdminCall : uint8_t {
   kChange
 };
 
-// Returns the right required for `call`.
+// Returns the permission required for `call`.
 Right required_right(AdminCall call);
 
 struct HttpRoute {
@@ -37,15 +37,15 @@ struct HttpRoute {
   std::optional<AdminCall> admin;
 
   std::string action;    // for admin calls: the path, for the audit log
-  ClusterChange change;  // for kChange
-  PlanRequest plan;      // for kPlan
+  ClusterChange change;  // for kChangeCluster
+  PlanRequest plan;  // for kPlanChange
   HttpEcho echo;         // for data requests
-  bool counted =
-      false;  // count it in the request metrics under echo.operation, even if it was rejected
+  bool counted = false;  // under echo.operation, even if the request was rejected
 };
 
-// Never throws. OPTIONS returns the allowed methods. On the health probes and on "/", it behaves
-// like GET without a body, because load balancers use it for health checks.
+// Selects the route for `request` and validates its arguments; never throws. OPTIONS returns the
+// allowed methods, except on the health probes and "/", where it behaves like GET without a body
+// because load balancers use it for health checks.
 HttpRoute route(HttpRequest request, ClientCodec& codec);
 
 }  // namespace vordb::io

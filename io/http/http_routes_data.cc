@@ -96,7 +96,7 @@ Problem read_elements(const HttpRequest& request, Body* body) {
   JsonFields::Field* one = fields.find("element");
   JsonFields::Field* many = fields.find("elements");
   if ((one == nullptr) == (many == nullptr))
-    return "exactly one of element and elements is required";
+    return "exactly one of the fields 'element' and 'elements' is required";
   if (one != nullptr) {
     if (one->kind != JsonFields::Kind::kString) return "element must be a string";
     body->set_element(std::move(one->text));
@@ -162,7 +162,7 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
     // The cursor for listing keys is binary, so it is base64-encoded.
     if (parameters.after && !kHasKey &&
         !absl::WebSafeBase64Unescape(*parameters.after, body->mutable_after()))
-      return "invalid after; send the next field of the previous page unchanged";
+      return "invalid query parameter 'after'; pass the 'next' field of the previous page unchanged";
   }
   if constexpr (requires { body->set_value(""); }) {
     return read_value(request, body);
@@ -170,7 +170,7 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
     return read_elements(request, body);
   } else if constexpr (requires { body->set_element(""); }) {
     const std::string* element = request.target.parameter("element");
-    if (element == nullptr) return "the query parameter element is required";
+    if (element == nullptr) return "the query parameter 'element' is required";
     body->set_element(*element);
   } else if constexpr (requires { body->set_amount(0); }) {
     return read_amount(request, body);

@@ -11,7 +11,7 @@ namespace vordb::io {
 // The operation, bucket and key that a request's method and path select.
 struct DataTarget {
   Operation operation = Operation::kPing;
-  bool by_bucket_type = false;
+  bool by_bucket_type = false;  // the bucket's data type selects the read operation
   std::string bucket;  // empty: the default bucket of the operation's type
   std::string key;
 };

@@ -46,10 +46,11 @@ class JsonFields {
   std::optional<std::string> first_unknown_;
 };
 
-// The error message for a field or query parameter (`kind`) that is not among `accepted`.
+// Returns the error message for a name that is not among `accepted_names`. `kind` is "field" or
+// "query parameter".
 std::string unsupported_name(const char* kind, std::string_view name,
                              const std::vector<std::string_view>& accepted);
-// The error message for a repeated field or query parameter.
+// Returns the error message for a repeated field or query parameter.
 std::string repeated_name(const char* kind, std::string_view name);
 
 }  // namespace vordb::io

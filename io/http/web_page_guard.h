@@ -23,8 +23,8 @@ struct HostNames {
 };
 
 // Returns 403 `cross_site` or `wrong_host` if the request must be rejected, and 400 for a repeated
-// Host header. `local` means that the request arrived on a loopback address, the target of DNS
-// rebinding; only then is the host name checked.
+// Host header. The host name is checked only if the request arrived on a loopback address
+// (`is_loopback`), which is the target of DNS rebinding.
 std::optional<HeadProblem> check_web_page(const HttpHead& head, bool local, const HostNames& names);
 
 }  // namespace vordb::io

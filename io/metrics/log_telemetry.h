@@ -17,6 +17,7 @@ class logger;
 
 namespace vordb::io {
 
+// Event counts, indexed by the kind of actor and the message type's tag.
 struct TelemetryCounts {
   static constexpr int kTags = 32;
 
@@ -31,7 +32,7 @@ class LogTelemetry final : public Telemetry {
 
   void received(ActorKind actor, uint8_t tag) override { count(counts_.received, actor, tag); }
   void sent(ActorKind actor, uint8_t tag) override { count(counts_.sent, actor, tag); }
-  // Transitions are reported only by test drivers that compare states.
+  // State transitions are recorded only in tests.
   void transition(ActorKind, uint8_t) override {}
   void violated(std::string_view constraint) override;
   void log(LogLevel level, std::string_view text) override;

@@ -26,8 +26,8 @@ inline constexpr int kRequestStatuses = 3;
 
 RequestStatus status_of(const ClientReply& reply);
 
-// Returns the operation under which a request is counted. A read whose type is determined by the
-// bucket (`by_bucket_type`) is counted as the type that it resolved to.
+// Returns the operation label for a request's metrics. If the bucket's data type selects the read
+// operation (`by_bucket_type`), it is the selected operation.
 Operation counted_operation(Operation requested, bool by_bucket_type, const ClientReply& reply);
 
 // The client request and connection counters of one shard. Only the shard's thread updates them,
@@ -52,10 +52,9 @@ class ShardMetrics {
     uint64_t failed_logins = 0;
   };
 
-  // Records a completed request. `operation` should be the result of counted_operation().
+  // Records a completed request. `operation` should be the result of operation_for_metrics().
   void count(Operation operation, Protocol protocol, RequestStatus status, uint64_t duration_us);
 
-  // `plain` is true for an unencrypted connection.
   void connection_opened(Protocol protocol, bool plain);
   void connection_closed(Protocol protocol, bool plain);
   void login_failed(Protocol protocol) { ++connections_[int(protocol)].failed_logins; }
@@ -84,17 +83,17 @@ struct PeerSample {
   std::string node_id;
   bool connected = false;
   uint64_t queued_bytes = 0;
-  uint64_t shed = 0;
+  uint64_t shed = 0;  // because the send queue was full
 };
 
 // Statistics that belong to the node as a whole, not to a shard.
 struct NodeStats {
-  uint64_t ring_version = 0;
+  uint64_t ring_version = 0;  // epoch of the cluster configuration
   uint64_t partitions_owned = 0;
-  std::vector<PeerSample> others;  // the other members
+  std::vector<PeerSample> others;
   uint64_t moving_partitions = 0;
-  uint64_t draining_partitions = 0;
-  bool insecure = false;
+  uint64_t draining_partitions = 0;  // still being handed off by former owners
+  bool insecure = false;  // exposed to the network without full security
   std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null if there is no peer transport
   StoreStats store;
@@ -129,8 +128,8 @@ class MetricsCollector {
   // `sources` must not be empty. `node` is called on the last source's thread.
   MetricsCollector(std::vector<Source> sources, std::function<NodeStats()> node);
 
-  // Thread-safe. `done` is called on the last source's thread. The collector must outlive all
-  // pending calls.
+  // gather() collects one sample per shard, and scrape() also renders them. Both are thread-safe
+  // and call `done` on the last source's thread. The collector must outlive all pending calls.
   void gather(std::function<void(std::vector<ShardSample>)> done) const;
   void scrape(std::function<void(std::string)> done) const;
 

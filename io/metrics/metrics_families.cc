@@ -27,33 +27,33 @@ constexpr StatMetric kStatMetrics[] = {
      MetricType::Counter},
     {&ShardStats::cache_misses, "vordb_cache_miss_total", "Reads that missed the key cache.",
      MetricType::Counter},
-    {&ShardStats::cache_bytes, "vordb_cache_bytes", "Bytes in the key cache.", MetricType::Gauge},
-    {&ShardStats::keys_purged, "vordb_keys_purged_total", "Expired keys whose data was removed.",
+    {&ShardStats::cache_bytes, "vordb_cache_bytes", "Bytes in the in-memory key caches of all shards.", MetricType::Gauge},
+    {&ShardStats::keys_purged, "vordb_keys_purged_total", "Expired keys, register tombstones and reset counter entries that were removed.",
      MetricType::Counter},
     {&ShardStats::contexts_withheld, "vordb_contexts_withheld_total",
      "Responses that omitted the causal context because it exceeded 4 KiB.", MetricType::Counter},
     {&ShardStats::commits, "vordb_commits_total", "Write batches committed to disk.",
      MetricType::Counter},
     {&ShardStats::corrupt_vnodes, "vordb_corrupt_vnodes",
-     "Vnodes that are not served because their data is corrupt.", MetricType::Gauge},
-    {&ShardStats::waiting_operations, "vordb_waiting_operations", "Requests in progress.",
+     "Partition replicas (vnodes) on this node that are out of service because their data is corrupt.", MetricType::Gauge},
+    {&ShardStats::waiting_operations, "vordb_waiting_operations", "Client requests in progress on this node, including queued ones.",
      MetricType::Gauge},
-    {&ShardStats::queued_requests, "vordb_queued_requests", "Requests waiting for admission.",
+    {&ShardStats::queued_requests, "vordb_queued_requests", "Client requests queued because the limit on concurrent requests is reached.",
      MetricType::Gauge},
     {&ShardStats::shed_requests, "vordb_shed_requests_total",
      "Requests rejected because the node was overloaded.", MetricType::Counter},
     {&ShardStats::deferred_retries, "vordb_deferred_retries_total",
-     "Retries postponed because the retry budget was exhausted.", MetricType::Counter},
+     "Retries of requests to replicas that were postponed because the retry budget was exhausted.", MetricType::Counter},
     {&ShardStats::dot_log_records, "vordb_dot_log_records",
-     "Upper bound on the number of records in the replication logs (dot logs).", MetricType::Gauge},
+     "Upper bound on the number of records in the replication logs (dot logs), which retain each write until all replicas have it.", MetricType::Gauge},
     {&ShardStats::catching_up_vnodes, "vordb_catching_up_vnodes",
-     "Vnodes that are fetching missed writes or waiting to do so.", MetricType::Gauge},
+     "Partition replicas (vnodes) on this node that are fetching missed writes or waiting to do so.", MetricType::Gauge},
     {&ShardStats::delta_messages, "vordb_gossip_delta_sent_total",
-     "Delta messages sent to replicate writes to other replicas.", MetricType::Counter},
+     "Messages (deltas) sent to replicate new writes to the other replicas.", MetricType::Counter},
     {&ShardStats::delta_keys, "vordb_gossip_delta_keys_total",
-     "Keys sent to other replicas in delta messages.", MetricType::Counter},
+     "Keys sent to replicate new writes to the other replicas.", MetricType::Counter},
     {&ShardStats::delta_bytes, "vordb_gossip_delta_bytes_total",
-     "Bytes sent to other replicas in delta messages.", MetricType::Counter},
+     "Bytes sent to replicate new writes to the other replicas.", MetricType::Counter},
     {&ShardStats::gossip_keys, "vordb_gossip_repair_keys_total",
      "Keys sent by anti-entropy to replicas that were missing updates.", MetricType::Counter},
     {&ShardStats::gossip_bytes, "vordb_gossip_repair_bytes_total",
@@ -62,44 +62,42 @@ constexpr StatMetric kStatMetrics[] = {
      "Read repairs: reads that found a stale replica and triggered its update.",
      MetricType::Counter},
     {&ShardStats::due_entries, "vordb_due_entries",
-     "Tombstones, counter resets and expiry records awaiting garbage collection, as of the last "
-     "scan.",
+     "Tombstones, counter resets and expiry records that are due for garbage collection but cannot be deleted yet, as of the last scan.",
      MetricType::Gauge},
     {&ShardStats::scrubbing_vnodes, "vordb_scrubbing_vnodes",
-     "Vnodes that are being scrubbed (compared with another replica).", MetricType::Gauge},
+     "Partition replicas (vnodes) on this node that are being scrubbed (compared with another replica).", MetricType::Gauge},
     {&ShardStats::scrub_ranges, "vordb_scrub_ranges_total",
-     "Key ranges that a scrub found identical on another replica.", MetricType::Counter},
+     "Key ranges that a scrub (a full comparison of replicas) found identical.", MetricType::Counter},
     {&ShardStats::scrub_entries, "vordb_scrub_entries_total",
-     "Entries in the key ranges that a scrub found identical.", MetricType::Counter},
+     "Entries in the key ranges that a scrub (a full comparison of replicas) found identical.", MetricType::Counter},
     {&ShardStats::scrub_differences, "vordb_scrub_differences_total",
      "Key ranges that differ between replicas that have applied the same writes; should always be "
      "0.",
      MetricType::Counter},
     {&ShardStats::scrubs_abandoned, "vordb_scrubs_given_up_total",
-     "Scrubs abandoned because the other replica did not respond or was never quiescent.",
+     "Scrubs (full comparisons of replicas) abandoned because the other replica did not respond or was never quiescent.",
      MetricType::Counter},
     {&ShardStats::unacknowledged_dots, "vordb_unacknowledged_dots",
-     "Mutations that another replica has not yet acknowledged.", MetricType::Gauge},
+     "Replication backlog: writes (dots) not yet acknowledged by the replica that is furthest behind, summed over this node's partition replicas.", MetricType::Gauge},
     {&ShardStats::stable_lag_ms, "vordb_convergence_lag_seconds",
-     "Replication lag: current time minus the time up to which all replicas have all writes; 0 "
-     "while they agree and nothing waits for that time to advance.",
+     "Replication lag in seconds: the current time minus the time up to which all replicas have all writes, for the partition that is furthest behind; 0 if all have converged.",
      MetricType::Gauge, true, 1000},
     {&ShardStats::moving_vnodes, "vordb_moving_vnodes",
-     "Vnodes on this node whose partition is moving to new owners.", MetricType::Gauge},
+     "Partition replicas (vnodes) on this node whose partition is moving to new owners.", MetricType::Gauge},
     {&ShardStats::receiving_vnodes, "vordb_receiving_vnodes",
-     "Moving vnodes for which this node is a pending owner.", MetricType::Gauge},
+     "Partition replicas (vnodes) that are moving to this node.", MetricType::Gauge},
     {&ShardStats::caught_up_vnodes, "vordb_counting_vnodes",
-     "Receiving vnodes that have caught up enough for their move to complete.", MetricType::Gauge},
+     "Partition replicas (vnodes) that are moving to this node and have received enough data to count towards the quorum that completes the move.", MetricType::Gauge},
     {&ShardStats::draining_vnodes, "vordb_draining_vnodes",
-     "Vnodes that this node no longer owns and is still handing off.", MetricType::Gauge},
-    {&ShardStats::fetching_vnodes, "vordb_fetching_vnodes", "Vnodes that are receiving a snapshot.",
+     "Partition replicas (vnodes) that this node no longer owns and is still handing off to the new owners.", MetricType::Gauge},
+    {&ShardStats::fetching_vnodes, "vordb_fetching_vnodes", "Partition replicas (vnodes) on this node that are receiving a full copy (snapshot) from another replica.",
      MetricType::Gauge},
     {&ShardStats::handoff_received_bytes, "vordb_handoff_received_bytes_total",
-     "Bytes received in snapshots.", MetricType::Counter},
-    {&ShardStats::handoff_sent_bytes, "vordb_handoff_sent_bytes_total", "Bytes sent in snapshots.",
+     "Bytes received in snapshots (full copies) of partition replicas.", MetricType::Counter},
+    {&ShardStats::handoff_sent_bytes, "vordb_handoff_sent_bytes_total", "Bytes sent in snapshots (full copies) of partition replicas.",
      MetricType::Counter},
     {&ShardStats::handoff_received_entries, "vordb_handoff_received_entries_total",
-     "Entries received in snapshots.", MetricType::Counter},
+     "Entries received in snapshots (full copies) of partition replicas.", MetricType::Counter},
 };
 
 MetricFamily single_value_family(const char* name, const char* help, MetricType type,
@@ -155,14 +153,14 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
          peers.connections_lost);
   append("vordb_peer_connections_refused_total",
          "Peer connections rejected by this node or by the peer.", peers.connections_rejected);
-  append("vordb_peer_garbage_total", "Peer connections closed because of invalid data.",
+  append("vordb_peer_garbage_total", "Connections to or from other nodes that were closed because malformed data was received.",
          peers.protocol_errors);
   families->push_back(single_value_family(
       "vordb_plain_links", "Open connections to and from other nodes that are not encrypted.",
       MetricType::Gauge, double(peers.plain_links)));
   MetricFamily dropped =
       family("vordb_peer_messages_dropped_total",
-             "Peer messages dropped, by reason; the protocols retransmit as needed.", kCounter);
+             "Messages between nodes that were dropped, by reason: unreachable (no connection), queue_full (send queue full) or not_taken (received, but unroutable or over the load limit). They are retransmitted as needed.", kCounter);
   add(dropped, {{"reason", "unreachable"}}, double(peers.dropped_unreachable));
   add(dropped, {{"reason", "queue_full"}}, double(peers.dropped_full));
   add(dropped, {{"reason", "not_taken"}}, double(peers.dropped_inbound));
@@ -174,10 +172,10 @@ void append_other_members(const ShardStats& stats, const std::vector<PeerSample>
   MetricFamily up = family("vordb_peer_up", "1 if this node is connected to the peer, otherwise 0.",
                            MetricType::Gauge);
   MetricFamily dots =
-      family("vordb_peer_unacknowledged_dots", "Mutations that the peer has not yet acknowledged.",
+      family("vordb_peer_unacknowledged_dots", "Writes (dots) stored on this node that the peer has not yet acknowledged.",
              MetricType::Gauge);
   MetricFamily ahead = family("vordb_peer_clock_ahead_seconds",
-                              "Local clock minus the peer's clock, in seconds.", MetricType::Gauge);
+                              "Local wall clock minus the peer's, in seconds; positive if this node is ahead.", MetricType::Gauge);
   MetricFamily queued =
       family("vordb_peer_queue_bytes", "Bytes in the send queue for the peer.", MetricType::Gauge);
   MetricFamily shed =
@@ -199,8 +197,7 @@ void append_other_members(const ShardStats& stats, const std::vector<PeerSample>
 
 MetricFamily convergence_lags(const LagHistogram& lags) {
   MetricFamily result = family("vordb_convergence_seconds",
-                               "Time from a local commit until all replicas have acknowledged the "
-                               "mutation, in seconds (sampled).",
+                               "Time from a local commit until all replicas have acknowledged the write, in seconds (sampled).",
                                MetricType::Histogram);
   result.metric.emplace_back();
   result.metric.back().histogram =
@@ -282,7 +279,7 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
   append("vordb_partitions_owned", "Partitions that this node owns.", node.partitions_owned);
   append("vordb_cluster_other_members", "Cluster members other than this node.",
          node.others.size());
-  append("vordb_cluster_connected", "Other members with a live connection.",
+  append("vordb_cluster_connected", "Other cluster members to which this node is connected.",
          uint64_t(std::count_if(node.others.begin(), node.others.end(),
                                 [](const PeerSample& other) { return other.connected; })));
   append("vordb_cluster_alone",
@@ -291,24 +288,24 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
   const DiskBacklog disk = samples.empty() ? DiskBacklog{} : samples.front().stats.disk;
   families->push_back(
       single_value_family("vordb_disk_pending_seconds",
-                          "Age of the oldest incomplete disk operation; 5 or more is a stall.",
+                          "Age of the oldest incomplete disk operation, in seconds; at 5 or more the disk is considered stalled.",
                           kGauge, double(disk.age_us) / 1e6));
   append("vordb_disk_pending_bytes", "Bytes in commits that are waiting for the disk.", disk.bytes);
   families->push_back(
       single_value_family("vordb_store_write_stall_seconds_total",
                           "Time during which RocksDB delayed or stopped writes, in seconds.",
                           MetricType::Counter, double(node.store.write_stall_us) / 1e6));
-  append("vordb_store_compaction_debt_bytes", "Estimated size of the pending compactions.",
+  append("vordb_store_compaction_debt_bytes", "RocksDB's estimate of the bytes that pending compactions must rewrite.",
          node.store.compaction_debt_bytes);
   families->push_back(single_value_family(
       "vordb_store_compactions_aborted_total", "Compactions aborted for lack of free space.",
       MetricType::Counter, double(node.store.aborted_compactions)));
   append("vordb_moving_partitions", "Partitions that are moving to new owners.",
          node.moving_partitions);
-  append("vordb_draining_partitions", "Partitions that former owners are still handing off.",
+  append("vordb_draining_partitions", "Partitions whose former owners are still handing off data to the new owners.",
          node.draining_partitions);
   append("vordb_insecure",
-         "1 if this node is exposed to the network without full security; see /status.",
+         "1 if this node is reachable from other machines and lacks encryption or authentication, otherwise 0; /status lists the missing protections.",
          node.insecure);
   if (node.certificate_seconds_left) {
     families->push_back(single_value_family(
@@ -319,22 +316,22 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
   append_other_members(stats, node.others, families);
   MetricFamily rejected =
       family("vordb_peer_messages_turned_away_total",
-             "Messages from other nodes that were rejected, by reason.", MetricType::Counter);
+             "Messages from other nodes that were rejected before processing, by reason, such as a sender that is not a member.", MetricType::Counter);
   for (const auto& [reason, count] : stats.rejected_messages)
     add(rejected, {{"reason", to_string(reason)}}, double(count));
   families->push_back(std::move(rejected));
   families->push_back(convergence_lags(stats.convergence));
   if (node.peers) append_peer_families(*node.peers, families);
   families->push_back(event_counts("vordb_events_received_total",
-                                   "Events delivered to actors, by actor and kind.", samples,
+                                   "Events delivered to this node's internal state machines (actors), by actor and event kind.", samples,
                                    &TelemetryCounts::received));
   families->push_back(event_counts("vordb_events_sent_total",
-                                   "Messages sent to actors of other shards and nodes.", samples,
+                                   "Messages sent to the state machines (actors) of other shards and nodes, by actor and message kind.", samples,
                                    &TelemetryCounts::sent));
   uint64_t violated = 0;
   for (const ShardSample& sample : samples) violated += sample.telemetry.violated;
   families->push_back(single_value_family("vordb_constraints_violated_total",
-                                          "Inputs rejected for violating a schema constraint.",
+                                          "Client requests and peer messages rejected for violating a constraint of the protocol schema.",
                                           MetricType::Counter, double(violated)));
 }
 

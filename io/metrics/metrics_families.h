@@ -1,5 +1,5 @@
-// Builds the metric families for the node and its cluster. The families for client requests and
-// connections are in io/metrics/metrics_text.cc.
+// Builds the Prometheus metric families for the node and its cluster. The families for client
+// requests and connections are in io/metrics/metrics_text.cc.
 #pragma once
 
 #include <prometheus/metric_family.h>
@@ -17,7 +17,7 @@ namespace vordb::io {
 prometheus::MetricFamily family(std::string name, std::string help, prometheus::MetricType type);
 
 // Builds a histogram in seconds from non-cumulative `counts`, the last of which is the +Inf bucket.
-// `per_second` is the number of units of `bounds` and `sum` in one second.
+// `units_per_second` gives the unit of `bounds` and `sum`: 1000 for milliseconds.
 template <size_t kBounds>
 prometheus::ClientMetric::Histogram histogram(const std::array<uint64_t, kBounds + 1>& counts,
                                               const std::array<uint64_t, kBounds>& bounds,

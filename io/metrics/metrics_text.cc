@@ -86,9 +86,9 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeSt
   constexpr MetricType kGauge = MetricType::Gauge;
   using Connections = ShardMetrics::Connections;
   std::vector<MetricFamily> families = {
-      request_counts("vordb_request_count_total", "Completed single-key requests.", true, sum),
+      request_counts("vordb_request_count_total", "Completed single-key reads and writes, by operation, protocol and status.", true, sum),
       request_counts("vordb_other_request_count_total",
-                     "Completed requests other than single-key reads and writes.", false, sum),
+                     "Completed requests other than single-key reads and writes, by operation, protocol and status.", false, sum),
       request_durations(sum),
       per_protocol("vordb_connections", "Open client connections.", kGauge, sum,
                    &Connections::open),
@@ -100,7 +100,7 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeSt
       per_protocol("vordb_auth_failures_total", "Failed authentication attempts.", kCounter, sum,
                    &Connections::failed_logins),
       per_protocol("vordb_connections_refused_total",
-                   "Client connections rejected because of a limit.", kCounter, sum,
+                   "Client connections rejected at the connection limit, or evicted before authentication.", kCounter, sum,
                    &Connections::rejected)};
   append_node_families(samples, node, &families);
   append_process_families(&families);

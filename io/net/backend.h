@@ -1,5 +1,5 @@
-// The interface through which the protocol servers submit client requests to a shard, and the
-// layout of the ClientId that routes each reply back.
+// The interface through which the protocol servers submit client requests to a shard (one event
+// loop thread of the node), and the layout of the ClientId that routes each reply back.
 //
 // A server sets request.client on every request it submits. The reply is passed to the server's
 // deliver() exactly once, on the same thread, possibly before submit() returns. The top bit of the
@@ -21,7 +21,7 @@ class Backend {
   // in which the client sent them.
   virtual void submit(ClientRequest&& request) = 0;
 
-  // True while connections that have a request in flight should not submit another one.
+  // Backpressure: while true, connections with a request in flight should not submit another.
   virtual bool saturated() const { return false; }
 
   // Reports the schema constraint for which a request was rejected before submission.

@@ -18,7 +18,7 @@ struct DescriptorRequest {
 
 struct DescriptorShares {
   uint32_t store_files = 0;       // files that the store keeps open
-  uint32_t peer_connections = 0;  // inbound only; outbound connections use the reserve
+  uint32_t peer_connections = 0;  // inbound only; outbound connections use a fixed reserve
   uint32_t tcp_connections = 0;
   uint32_t http_connections = 0;
   uint64_t recommended_limit = 0;  // the lowest limit at which no share is reduced

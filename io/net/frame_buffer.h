@@ -26,8 +26,8 @@ class FrameBuffer {
 
   size_t capacity() const { return capacity_; }
 
-  // Makes room for at least one byte. `wanted` is the size of the incomplete frame, or 0 if
-  // unknown. Beyond kSmallBytes, the buffer grows only when it is at least half full.
+  // Ensures that at least one byte is writable. `frame_bytes` is the size of the incomplete frame,
+  // or 0 if unknown. Beyond kSmallBytes, the buffer grows only when it is at least half full.
   void prepare(size_t wanted) {
     const size_t unread_bytes = end_ - begin_;
     if (unread_bytes == 0 && capacity_ > kSmallBytes) return resize(kSmallBytes);

@@ -23,15 +23,16 @@ using AdminCallback = std::function<void(T)>;
 
 struct NodeStatus {
   // One of "starting", "founding" (bootstrapping), "joining", "running", "leaving", "left",
-  // "quarantined", "disk_stalled" or "copy" (the disk is a stale clone).
+  // "quarantined" (its clock is too far ahead), "disk_stalled" or "copy" (the disk is a stale
+  // clone).
   std::string state = "running";
   bool serving = true;  // data requests are served; reported by /readyz
-  std::string reason;   // the reason, if not serving
+  std::string reason;  // why requests are not served
   bool alone = false;   // serving, but no other member is reachable
   std::string node_id;
   uint32_t num_vnodes = 0;
   uint64_t ring_version = 0;
-  std::vector<std::string> insecure;  // protections missing on a non-loopback address
+  std::vector<std::string> insecure;  // only on a non-loopback address
 };
 
 struct MemberInfo {
@@ -39,9 +40,9 @@ struct MemberInfo {
   std::string address;  // host:port of its cluster port
   std::string zone;
   std::string status;  // "joining", "up", "leaving", "down"
-  uint32_t node = 0;
-  uint64_t incarnation = 0;
-  uint32_t partitions = 0;            // partitions owned
+  uint32_t node = 0;  // member number
+  uint64_t incarnation = 0;  // identifies the member's disk
+  uint32_t partitions = 0;
   bool connected = false;             // this node is connected to it, or is that member
   bool encrypted = false;             // that connection uses TLS
   std::vector<std::string> features;  // features that its binary supports
@@ -58,7 +59,7 @@ struct RingInfo {
   struct Partition {
     uint64_t version = 0;
     std::vector<std::string> owners;  // node ids in ring order
-    std::vector<std::string> next;    // pending owners; empty unless the partition is moving
+    std::vector<std::string> next;  // empty unless the partition is moving
   };
   uint64_t version = 0;
   uint32_t partitions_owned = 0;      // by this node
@@ -75,13 +76,13 @@ struct HandoffInfo {
     std::vector<std::string> to;
   };
   uint64_t version = 0;
-  std::vector<Move> moves;  // in progress
+  std::vector<Move> moves;
   // Partitions whose former owners are still handing off data: in total, and with this node as a
   // former owner.
   uint32_t draining = 0;
   uint32_t draining_here = 0;
-  std::vector<std::string> joining;    // nodes whose partitions are not assigned yet
-  std::vector<std::string> waits_for;  // unresponsive members that may block moves
+  std::vector<std::string> joining;  // their partitions are not assigned yet
+  std::vector<std::string> waits_for;  // may block moves
   // This node's handoff stats, as name and value.
   std::vector<std::pair<std::string, uint64_t>> stats;
 };
@@ -102,7 +103,7 @@ struct PlanInfo {
   uint32_t replicas_moved = 0;    // partition replicas that would be transferred
   struct Load {
     std::string node_id;
-    uint32_t before = 0;  // partitions owned
+    uint32_t before = 0;
     uint32_t after = 0;
   };
   std::vector<Load> loads;
@@ -116,7 +117,7 @@ struct RepairInfo {
 // The result of an admin command.
 struct AdminOutcome {
   std::optional<ClientError> error;
-  // For a user change: the members that have not confirmed it yet.
+  // For a user change: the members that have not confirmed the change yet.
   std::optional<std::vector<std::string>> unconfirmed = {};
   // For a successful user change: all users after the change.
   std::vector<User> users = {};
@@ -135,6 +136,7 @@ class NodeAdmin {
   virtual void plan(PlanRequest request, AdminCallback<PlanInfo> done) = 0;
   // Calls `done` when the change has completed or been rejected, which can take a long time.
   virtual void change(ClusterChange change, AdminCallback<AdminOutcome> done) = 0;
+  // Starts a scrub, which compares all of this node's data with the other replicas.
   virtual void full_sync(AdminCallback<AdminOutcome> done) = 0;
 
   // Produces the body of /metrics (MetricsCollector::scrape).

@@ -17,7 +17,7 @@ namespace vordb::io {
 // response.
 struct PendingRequest {
   bool completed = false;
-  std::string encoded_response;  // the encoded response, held until earlier requests complete
+  std::string encoded_response;  // held until earlier requests complete
 };
 
 // Request must derive from PendingRequest and provide reset(), which is called when a request
@@ -62,7 +62,7 @@ class ReplyRing {
     }
   }
 
-  // The total size of the responses held for earlier requests.
+  // The total size of the responses that wait for earlier requests to complete.
   uint64_t held_bytes() const { return held_bytes_; }
 
   // Returns how many requests (at least one) may be in flight so that their responses total at most

@@ -1,6 +1,6 @@
 // A queue of connections that have responses to write or can continue after a pause. They are
-// resumed at the end of the event loop's turn, so that all responses produced in one turn are sent
-// in a single write.
+// resumed at the end of the event loop iteration, so that all responses produced in one iteration
+// are sent in a single write.
 #pragma once
 
 #include <memory>

@@ -54,8 +54,8 @@ class TlsSession {
   // Describes `error`, using OpenSSL's reason if there is one.
   std::string error_text(const boost::system::error_code& error) const;
 
-  // The identity of the pre-shared key that the client offered, or empty if none. The OpenSSL
-  // callbacks that select the key call set_key_name().
+  // The identity of the pre-shared key (PSK) that the client offered, or empty if none. The OpenSSL
+  // callbacks that select the key call set_psk_identity().
   const std::string& key_name() const { return key_name_; }
   static void set_key_name(SSL* ssl, std::string name);
 

@@ -146,8 +146,7 @@ std::string NodeView::not_serving_reason(const std::string& state,
     return "this node's logical clock (HLC) is too far ahead of the other members; see its log for "
            "the remedy";
   if (state == "copy")
-    return "the data directory is a clone or an outdated copy of one that has been in use since; "
-           "see the node's log";
+    return "the data directory is a clone or an outdated copy, such as a restored backup; see the node's log";
   if (state == "left") {
     return cluster::member_by_id(configuration, options_.node_id)
                ? "this node was replaced by another with the same node_id; its data is kept"
@@ -156,7 +155,7 @@ std::string NodeView::not_serving_reason(const std::string& state,
   if (!stats.joining_reason.empty()) return stats.joining_reason;
   if (configuration.epoch != 0) return "waiting to be admitted to the cluster";
   return options_.seed_nodes.empty() ? "this node is not in a cluster"
-                                     : "not yet admitted by any of the seed_nodes";
+                                     : "this node has not yet been admitted by any of the seed_nodes";
 }
 
 void NodeView::status(AdminCallback<NodeStatus> done) {

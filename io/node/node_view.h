@@ -1,5 +1,6 @@
-// Implements the admin API (io/net/node_admin.h). Queries are served from shard 0's configuration
-// and the statistics of all shards. Commands are forwarded to the membership actor on shard 0.
+// Implements the admin API (io/net/node_admin.h) for a production node. Queries are served from the
+// cluster configuration on shard 0 (the first event loop thread) and the statistics of all shards.
+// Commands are forwarded to the membership actor, which also runs on shard 0.
 #pragma once
 
 #include <map>
@@ -55,10 +56,10 @@ class NodeView final : public NodeAdmin {
 
   // On shard 0's thread.
   void submit_change(ClusterChange change, AdminCallback<AdminOutcome> done);
-  // Calls `done` once every member is known to use `epoch` or a later one, or at `until_us` with
-  // the members that have not confirmed it.
+  // Calls `done` once every member is known to use configuration `epoch` or a later one, or at
+  // `deadline_us` with the members that have not confirmed it.
   void await_members(uint64_t epoch, uint64_t until_us, const AdminCallback<AdminOutcome>& done);
-  // Rejects the join early if the seed is unreachable or does not have the expected node ID.
+  // Joins via a seed node. Fails early if the seed is unreachable or has an unexpected node ID.
   void join_through(ClusterChange change, AdminCallback<AdminOutcome> done);
 
   // Calls `task` on shard 0's thread.

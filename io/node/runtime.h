@@ -2,8 +2,7 @@
 // connections, and the listeners for clients and peers.
 //
 // Each shard's thread runs its own connections, timers and node logic. Shards communicate only by
-// posting messages. All events from one iteration of a loop are handled in one turn, so their
-// writes share one group commit.
+// posting messages. The writes from one iteration of an event loop share one group commit.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +38,7 @@ struct RuntimeOptions {
   bool accept_log_loss = false;  // see RocksStoreOptions
 
   DescriptorShares descriptors;            // total for all shards
-  uint64_t max_held_bytes = 256ull << 20;  // binary protocol; total for all shards
+  uint64_t max_held_bytes = 256ull << 20;  // buffered by the binary protocol on all shards
   uint32_t max_frame_bytes = 16u << 20;
   uint64_t idle_timeout_ms = 60000;
   bool metrics_enabled = true;

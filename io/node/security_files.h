@@ -56,7 +56,7 @@ class SecurityFiles {
   AuditLog& audit_;
   NodeSecrets secrets_;
   CertifiedKey pair_;                 // the source of secrets_.tls
-  std::vector<std::string> changed_;  // paths not yet reported by log_changes()
+  std::vector<std::string> changed_;  // not yet reported by log_changes()
   bool unusable_logged_ = false;
 };
 

@@ -1,8 +1,8 @@
-// Runs one shard: owns its thread, event loop, Env implementations and connection servers.
+// Runs one shard of a node: its thread, event loop, Env implementations and connection servers.
 //
-// Events (requests, messages, disk completions and ticks) are processed in turns. The first event
-// opens a turn and posts the end of the turn behind the handlers already queued in the loop. All
-// events from one loop iteration thus share a turn and a commit, without any batching delay.
+// Events (requests, messages, disk completions and ticks) are processed in batches called turns.
+// The first event opens a turn and posts its end behind the handlers already queued in the loop.
+// All events from one loop iteration thus share a turn and a commit, without any batching delay.
 #pragma once
 
 #include <atomic>
@@ -61,13 +61,13 @@ class ShardLoop final : public Backend {
   void run();
   void join();
 
-  // Thread-safe.
+  // Thread-safe. These queue a task, or messages from other shards or nodes, for this shard.
   void post(std::function<void()> task);
   void deliver(std::vector<Envelope> messages);
   void deliver_peers(std::vector<ReceivedMessage> messages);
 
-  // Stops accepting requests, and calls `drained` on the loop's thread once nothing is in flight.
-  // Thread-safe.
+  // Stops accepting requests, and calls `on_drained` on the loop's thread once nothing is in
+  // flight. Thread-safe.
   void drain(std::function<void()> drained);
 
   boost::asio::io_context& loop() { return loop_; }

@@ -1,8 +1,8 @@
 // The production implementation of Network, through which a shard sends to other shards, other
 // nodes and clients.
 //
-// Messages to shards and nodes are buffered and flushed once per turn, so each destination costs
-// one wake-up or write per turn. Client replies are delivered immediately, on the shard's thread.
+// Messages to shards and nodes are buffered and flushed once per turn (event loop iteration), so
+// each destination costs one wake-up or write per turn. Client replies are delivered immediately.
 #pragma once
 
 #include <cstdint>
@@ -66,7 +66,7 @@ class ShardNetwork final : public Network {
   std::map<NodeNumber, Peer> members_;
   std::map<std::string, Peer, std::less<>> non_members_;  // keyed by address
   std::vector<Peer*> unsent_;
-  std::string encoded_;  // the current message, length-prefixed; empty if it is too large
+  std::string encoded_;  // length-prefixed; empty if it is too large
 };
 
 }  // namespace vordb::io

@@ -67,7 +67,7 @@ PeerParse read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch
   // Check the magic number byte by byte, to reject other protocols as early as possible.
   for (size_t i = 0; i < bytes.size() && i < sizeof kMagic; ++i) {
     if (uint8_t(bytes[i]) == uint8_t(kMagic >> (24 - 8 * i))) continue;
-    *problem = "the data is not in the VorDB cluster protocol";
+    *problem = "the received data is not the VorDB cluster protocol";
     return PeerParse::kInvalid;
   }
   if (bytes.size() < kPeerHeaderBytes) return PeerParse::kIncomplete;

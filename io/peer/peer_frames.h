@@ -46,7 +46,7 @@ struct PeerBatch {
 enum class PeerParse : uint8_t { kIncomplete, kBatch, kInvalid };
 
 // Parses the batch at the start of `bytes`, and sets *batch_bytes to its total size (0 if not yet
-// known). Returns kIncomplete if more input is needed. Returns kInvalid and sets *problem if the
+// known). Returns kIncomplete if more input is needed. Returns kInvalid and sets *error if the
 // magic number or checksum is wrong, or if the payload is longer than `max_payload_bytes`.
 PeerParse read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
                      size_t* batch_bytes, const char** problem);

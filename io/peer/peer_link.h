@@ -34,10 +34,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   // The methods below are thread-safe, except for stop().
   //
-  // Whether `bytes` more fit into the send queue. Callers must check this before send().
+  // Whether the send queue can take `bytes` more. Callers must check this before send().
   bool has_room(size_t bytes) const;
-  // Queues `payload`, which holds `messages` encoded messages (io/peer/peer_frames.h). `to` is the
-  // destination member, or 0 for any node at this address.
+  // Queues `payload`, which holds `message_count` encoded messages (io/peer/peer_frames.h). `to` is
+  // the destination member, or 0 for any node at this address.
   void send(NodeNumber to, std::string payload, uint32_t messages);
   bool connected() const { return connected_.load(std::memory_order_relaxed); }
   bool encrypted() const { return encrypted_.load(std::memory_order_relaxed); }
@@ -110,7 +110,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::optional<HostLookup> lookup_;  // in flight
   IpAddresses addresses_;             // from the last successful lookup
   size_t first_address_ = 0;          // advances when an address does not respond
-  bool lookup_failed_ = false;        // the most recent one
+  bool lookup_failed_ = false;
   bool slow_lookup_logged_ = false;
   Socket socket_;
   boost::asio::steady_timer timer_;

@@ -17,7 +17,7 @@ struct LinkStats {
   bool connected = false;
   bool encrypted = false;
   uint64_t queued_bytes = 0;
-  uint64_t shed = 0;  // messages dropped on a full queue since startup
+  uint64_t shed = 0;  // messages dropped since startup
 };
 
 class PeerLinks {

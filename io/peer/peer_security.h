@@ -34,7 +34,7 @@ class PeerSecurity {
   // Does nothing unless is_enabled().
   void encrypt(Socket& socket, TlsRole role) const;
 
-  // Whether the handshake was made with a key that is no longer in use.
+  // Whether the socket's handshake used a key that is no longer accepted.
   bool is_revoked(const Socket& socket) const;
 
  private:

@@ -25,16 +25,16 @@ class PeerHello;
 namespace vordb::io {
 
 struct PeerOptions {
-  uint64_t queue_bytes = 64ull << 20;        // send queue limit per connected peer
-  uint64_t unconnected_bytes = 1ull << 20;   // send queue limit while not connected
+  uint64_t queue_bytes = 64ull << 20;  // per connected peer
+  uint64_t unconnected_bytes = 1ull << 20;  // while not connected
   uint32_t max_connections = 256;            // inbound connections per shard
   uint64_t max_message_bytes = 64ull << 20;  // larger messages are not sent or accepted
   uint64_t connect_timeout_ms = 3000;        // includes the handshake, but not DNS
   uint64_t slow_lookup_ms = 500;             // after this, the last known addresses are used
-  uint64_t lookup_timeout_ms = 15000;  // without known addresses; a later result is still used
+  // Applies if no address is known; a late result is still used.
+  uint64_t lookup_timeout_ms = 15000;
   uint64_t ping_interval_ms = 2000;
-  uint64_t receive_timeout_ms =
-      10000;  // a connection is closed after receiving nothing for this long
+  uint64_t receive_timeout_ms = 10000;  // a connection that receives nothing is closed
   uint64_t idle_timeout_ms = 300000;  // a link is closed after sending no message for this long
   uint64_t retry_ms = 50;             // initial backoff, doubled after each failure
   uint64_t retry_ms_max = 2000;
@@ -47,10 +47,10 @@ struct PeerOptions {
 // The identity that this node presents in handshakes.
 struct PeerIdentity {
   uint64_t cluster = 0;  // hash of the cluster ID; 0 if not in a cluster
-  uint64_t epoch = 0;
+  uint64_t epoch = 0;  // version of the cluster configuration
   NodeNumber node = 0;
-  uint64_t incarnation = 0;
-  uint64_t start_id = 0;
+  uint64_t incarnation = 0;  // identifies the node's disk
+  uint64_t start_id = 0;  // changes with every process start
   std::string node_id;
 };
 
@@ -62,8 +62,8 @@ struct PeerCounters {
   std::atomic<uint64_t> messages_received{0};
   std::atomic<uint64_t> batches_sent{0};
   std::atomic<uint64_t> dropped_unreachable{0};  // no address, or no connection
-  std::atomic<uint64_t> dropped_full{0};         // the queue was full
-  std::atomic<uint64_t> dropped_inbound{0};      // received, but unroutable or shed under load
+  std::atomic<uint64_t> dropped_full{0};
+  std::atomic<uint64_t> dropped_inbound{0};  // received, but unroutable or over the load limit
   std::atomic<uint64_t> connections_made{0};
   std::atomic<uint64_t> connections_lost{0};
   std::atomic<uint64_t> connections_rejected{0};  // by either side
@@ -94,6 +94,7 @@ class PeerShared {
     identity_ = std::move(identity);
   }
 
+  // Sets the fields of a handshake message from this node's identity and options.
   void fill_hello(pb::PeerHello* hello) const;
 
  private:

@@ -2,7 +2,8 @@
 // resulting background error.
 //
 // That error would stop all writes, although the corruption may be limited to a single block.
-// Corruption in the meta family is not suppressed, because the node cannot run without that family.
+// Corruption in the metadata column family is not suppressed, because the node cannot run without
+// it.
 #pragma once
 
 #include <atomic>

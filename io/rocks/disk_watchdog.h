@@ -24,6 +24,7 @@ namespace vordb::io {
 class DiskWatchdog {
  public:
   // Operations of one kind wait for each other, so the completion of one is progress for all.
+  // kProbe is a small periodic write that detects a stall on an idle node.
   enum class Kind : uint8_t { kCommit, kProbe, kRead, kOpenOrClose };
   // An operation is pending until the last copy of its handle is destroyed, which must happen
   // before the watchdog is destroyed.
@@ -35,8 +36,10 @@ class DiskWatchdog {
   DiskWatchdog(uint64_t timeout_ms, OnTimeout on_timeout);
   ~DiskWatchdog();
 
+  // Starts tracking an operation. `bytes` is added to the backlog until it completes.
   [[nodiscard]] Operation track(Kind kind, uint64_t bytes = 0);
-  // The age has a resolution of 100 ms and excludes time during which the process was paused.
+  // The age of the oldest pending operation, in steps of 100 ms and excluding process pauses, and
+  // the pending bytes.
   DiskBacklog backlog() const;
   // Limits the timeout to DiskBacklog::kStalledUs from now on, even if `timeout_ms` was 0.
   void begin_shutdown();

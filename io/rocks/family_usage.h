@@ -22,11 +22,12 @@ struct FamilyUsage {
   uint64_t tombstones = 0;
   uint64_t unflushed_tombstones = 0;
 
-  // Range deletions that have been flushed but not yet compacted away.
-  std::string span_begin;  // the smallest range that contains them all
+  // Range deletions that have been flushed but not yet compacted away. The span is the smallest key
+  // range that contains them all.
+  std::string span_begin;
   std::string span_end;
-  uint64_t span_bytes = 0;
-  uint64_t deleted_range_bytes = 0;
+  uint64_t span_bytes = 0;  // approximate table bytes in the span
+  uint64_t deleted_range_bytes = 0;  // the same in the deleted ranges only
 
   // A blob counts as live until a compaction has dropped the record that refers to it.
   uint64_t live_blob_bytes = 0;

@@ -53,7 +53,7 @@ class DiskChannel {
 class GroupCommit {
  public:
   struct Options {
-    bool buffered = false;
+    bool buffered = false;  // sync every sync_interval_ms instead of after each group
     uint64_t sync_interval_ms = 1000;
   };
   struct Commit {
@@ -61,26 +61,25 @@ class GroupCommit {
     ActorId actor;
     OpId op;
     Batch batch;
-    DiskWatchdog::Operation watchdog_op = nullptr;  // set in the last commit of a turn
+    DiskWatchdog::Operation watchdog_op = nullptr;  // set in the last commit of an enqueue()
   };
   using Fatal = std::function<void(std::string_view)>;
 
-  // `db`, `families`, `reclaimer` and `marker` must outlive this object. For `fatal`, see
-  // RocksStore::Fatal.
+  // `db`, `families`, `reclaimer` and `marker` must outlive this object. `on_fatal_error` receives
+  // the error message before the process exits.
   GroupCommit(rocksdb::DB& db, RocksFamilies& families, SpaceReclaimer& reclaimer, Options options,
               LogMarker& marker, Fatal fatal);
   // Writes and syncs the queued commits, then joins the thread.
   ~GroupCommit();
 
-  // Queues the commits of one turn in order, and leaves `turn` empty. Thread-safe.
+  // Queues `commits` in order, and leaves the vector empty. Thread-safe.
   void enqueue(std::vector<Commit>& turn);
 
   // Writes and syncs `batch` on the calling thread, bypassing the queue. For use during startup
   // only. Returns Unavailable on failure, in which case the batch may or may not be durable.
   absl::Status write_now(const Batch& batch);
 
-  // Implements Disk::position(): the sequence number of the last write that is known to be synced.
-  // Thread-safe.
+  // Returns the sequence number of the last write that is known to be synced. Thread-safe.
   uint64_t position() const { return position_.load(std::memory_order_relaxed); }
 
  private:
@@ -105,8 +104,8 @@ class GroupCommit {
 
   std::atomic<uint64_t> position_;
 
-  // Keeps update_mark() from including the bytes of a write_now() that is in progress or has
-  // failed.
+  // Keeps update_mark(), which records the synced WAL position, from including the bytes of a
+  // write_now() that is in progress or has failed.
   std::mutex write_now_mutex_;
   bool write_now_failed_ = false;  // guarded by write_now_mutex_
 
@@ -114,7 +113,7 @@ class GroupCommit {
   std::vector<Commit> group_;
   std::unique_ptr<rocksdb::WriteBatch> write_;
   std::unique_ptr<WalSyncer> syncer_;  // null unless `buffered`
-  bool unmarked_ = false;              // there were writes since the last mark
+  bool unmarked_ = false;
   uint64_t marked_us_ = 0;
   std::thread thread_;
 };

@@ -1,8 +1,8 @@
 // A thread pool for reads that need device I/O, so that shard threads never block.
 //
-// Client reads go first. Background reads use at most half of the threads, and get one turn in
-// eight while client reads are waiting. The callers bound the queues: each read belongs to a task
-// that waits for it.
+// Client reads have priority. Background reads use at most half of the threads, and are one in
+// eight of the reads started while client reads are waiting. The queues are bounded because each
+// read belongs to a task that waits for it.
 #pragma once
 
 #include <condition_variable>
@@ -37,7 +37,7 @@ class ReadPool {
   std::deque<Read> client_queue_;
   std::deque<Read> background_queue_;
   size_t running_background_ = 0;
-  size_t overtakes_ = 0;  // client reads started while a background read could have been
+  size_t overtakes_ = 0;  // by client reads, while a background read could have started
   bool stop_ = false;
   std::vector<std::thread> threads_;
 };

@@ -1,4 +1,4 @@
-// The production implementation of Disk: one shard's view of the node's RocksStore.
+// The production implementation of Disk: one shard's (event loop thread's) view of the RocksStore.
 //
 // Commits go to the store's commit thread (io/rocks/group_commit.h). A point read is first tried in
 // memory on the shard's thread. Cache misses and range reads go to the store's read pool; without a
@@ -49,7 +49,7 @@ class RocksDisk : public Disk {
 
   RocksStore& store_;
   std::shared_ptr<DiskChannel> channel_;
-  std::vector<GroupCommit::Commit> turn_;  // committed since the last end_turn()
+  std::vector<GroupCommit::Commit> turn_;  // since the last end_turn()
   // Shared with the asynchronous reads that use them.
   std::map<SnapshotId, std::shared_ptr<const rocksdb::Snapshot>> snapshots_;
   SnapshotId last_snapshot_ = 0;

@@ -56,8 +56,8 @@ class RocksFamilies {
   Handle* at(Family family) const;
 
   // Replaces each family with an empty one. Must not run concurrently with itself or with writes to
-  // these families. A failure or crash can leave families missing, in which case was_recreating()
-  // returns true.
+  // these families. A failure or crash can leave families missing, in which case
+  // was_recreate_interrupted() returns true.
   rocksdb::Status recreate(const std::vector<Family>& families);
   bool was_recreating() const;
 

@@ -4,8 +4,8 @@
 //
 // The check fails if:
 // - a part of the WAL that is known to be synced (io/rocks/rocks_log_mark.h) is corrupt or missing;
-// - intact records follow a corrupt one. This is tolerated in `buffered` mode if the machine has
-//   rebooted since, because the device may have persisted a later page but not an earlier one.
+// - intact records follow a corrupt one. This is tolerated in `buffered` (periodic sync) mode if
+//   the machine has rebooted since, because the device may have persisted pages out of order.
 #pragma once
 
 #include <cstdint>
@@ -21,10 +21,10 @@ namespace vordb::io {
 // closed WAL file that is missing or truncated, and Unavailable for other failures.
 absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options);
 
-// Checks the WAL files in `directory` that are numbered `oldest` or higher. Returns a description
-// of the torn tail that RocksDB will discard, or an empty string if there is none. A DataLoss error
-// names the file, the offset and the lost writes. Returns Unavailable if a file cannot be read.
-// `buffered` is used only if there is no log mark.
+// Checks the WAL files in `directory` that are numbered `oldest_log` or higher. Returns a
+// description of the torn tail that RocksDB will discard, or an empty string if there is none. A
+// DataLoss error names the file, the offset and the lost writes. Returns Unavailable if a file
+// cannot be read. `buffered` is used only if the mode is not recorded with the synced position.
 absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t oldest,
                                        bool buffered);
 

@@ -25,8 +25,8 @@ class DB;
 namespace vordb::io {
 
 struct LogMark {
-  uint64_t log = 0;       // number of the active WAL file
-  uint64_t bytes = 0;     // synced length of that file; older files are fully synced
+  uint64_t log = 0;  // the active WAL file
+  uint64_t bytes = 0;  // of that file; older files are fully synced
   uint64_t sequence = 0;  // sequence number of the last synced write
   bool buffered = false;  // records may be written before earlier ones are synced
   std::string boot_id;    // kernel boot ID; empty if unknown

@@ -148,7 +148,7 @@ absl::Status RocksStore::open_database() {
   if (error && options_.log) {
     options_.log(absl::StrCat("cannot set the mode of ", options_.directory,
                               " to 0700: ", error.message(),
-                              "; other users may be able to read it. Make this user its owner"));
+                              "; other users may be able to read it. Change its owner to the user that runs vordb"));
   }
   const rocksdb::Status current =
       rocksdb::Env::Default()->FileExists(options_.directory + "/CURRENT");

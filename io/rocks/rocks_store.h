@@ -41,7 +41,7 @@ class SpaceReclaimer;
 
 struct RocksStoreOptions {
   std::string directory;          // created if missing
-  uint16_t column_families = 16;  // data families, excluding the meta family
+  uint16_t column_families = 16;  // for data; there is one more for metadata
   uint64_t cf_write_buffer_size_mb = 4;
   uint64_t block_cache_size_mb = 512;
   uint64_t min_free_mb = 72;
@@ -90,11 +90,12 @@ class RocksStore {
 
   // The number of data families, which is at least the number requested in open().
   uint16_t column_families() const;
-  // Implements Disk::has_corruption().
+  // Whether a compaction has found corruption in a data family.
   bool has_corruption();
   // Compares the file system's free space with min_free_mb. The result is cached for 100 ms, or
   // until a sixteenth of min_free_mb has been committed. Thread-safe.
   FreeSpace free_space();
+  // Counts committed bytes towards the next free space check.
   void note_committed(uint64_t bytes) {
     has_committed_.store(true, std::memory_order_relaxed);
     committed_since_check_.fetch_add(bytes, std::memory_order_relaxed);
@@ -123,7 +124,7 @@ class RocksStore {
 
   RocksStoreOptions options_;
   Fatal fatal_;
-  std::atomic<bool> has_committed_{false};  // if false, a failed write returns a status
+  std::atomic<bool> has_committed_{false};  // until then, a failed write is not fatal
   DiskWatchdog watchdog_;
   const std::shared_ptr<SpaceGuard> space_guard_;
   const std::unique_ptr<rocksdb::Env> env_;  // with space_guard_ as its file system
@@ -131,7 +132,7 @@ class RocksStore {
   std::unique_ptr<rocksdb::DB> db_;
   std::unique_ptr<RocksFamilies> families_;
   std::atomic<uint64_t> space_checked_us_{0};
-  std::atomic<uint64_t> committed_since_check_{0};  // bytes
+  std::atomic<uint64_t> committed_since_check_{0};
   std::atomic<FreeSpace> free_space_{FreeSpace::kEnough};
   std::unique_ptr<SpaceReclaimer> reclaimer_;
   std::unique_ptr<ReadPool> read_pool_;

@@ -44,7 +44,7 @@ class SpaceGuard::Output : public rocksdb::FSWritableFileOwnerWrapper {
       return target()->Append(data, options, debug);
     // Unlike NoSpace, this status does not stop the database.
     return rocksdb::status_to_io_status(rocksdb::Status::CompactionTooLarge(
-        "too little free space for its output; delete data or enlarge the device"));
+        "not enough free space for the compaction's output; delete data or enlarge the device"));
   }
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            const rocksdb::DataVerificationInfo&,

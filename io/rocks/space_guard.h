@@ -1,10 +1,10 @@
 // A RocksDB file system that keeps compactions from filling the device.
 //
 // A compaction frees its input only after it has written all of its output, and ENOSPC in any
-// thread ends the process. So a compaction is aborted when free space falls to a floor. RocksDB
-// deletes the partial output, accepts further writes, and tries again after the family's next
-// flush. Its own check (SstFileManager) goes by the size of the input, and would therefore reject
-// the compactions of deleted data that a full disk needs most.
+// thread terminates the process. So a compaction is aborted when free space falls to a floor.
+// RocksDB deletes the partial output, accepts further writes, and retries after the family's next
+// flush. RocksDB's own check (SstFileManager) uses the size of the input, and would therefore
+// reject the compactions of deleted data that a full disk needs most.
 #pragma once
 
 #include <atomic>
@@ -28,7 +28,7 @@ class SpaceGuard : public rocksdb::FileSystemWrapper {
   // database must be closed before the guard is destroyed.
   std::shared_ptr<rocksdb::EventListener> new_listener();
 
-  // UINT64_MAX if unknown. Any thread.
+  // The free space on the device, or UINT64_MAX if unknown. Thread-safe.
   uint64_t free_bytes() const;
   uint64_t aborted_compactions() const { return aborted_.load(std::memory_order_relaxed); }
 

@@ -1,10 +1,9 @@
-// Compacts data families that contain a lot of garbage. RocksDB compacts only in response to
-// writes, so by itself it keeps deleted data indefinitely. docs/internals/storage.md lists the
-// rules.
+// Compacts column families that contain a lot of garbage. RocksDB compacts only in response to
+// writes, so by itself it keeps deleted data indefinitely. See docs/internals/storage.md.
 //
-// There is no queue: one thread examines each family that has changed, and runs one compaction at a
-// time. Each rule weighs the garbage against the data to be rewritten, so steady deletions, such as
-// those of the dot log, cause a bounded amount of extra work per deleted record.
+// One thread examines each family that has changed, and runs one compaction at a time. Each trigger
+// weighs the garbage against the data to be rewritten, so steady deletions, such as those from the
+// replication log, cause a bounded amount of extra work per deleted record.
 #pragma once
 
 #include <atomic>
@@ -52,12 +51,12 @@ class SpaceReclaimer {
 
   struct FamilyState {
     std::atomic<bool> range_deleted{false};
-    std::atomic<uint64_t> skipped{0};  // tombstones, since the last full compaction
+    std::atomic<uint64_t> skipped{0};  // since the last full compaction
     std::atomic<uint64_t> skip_limit{kMinSkipLimit};
 
     uint64_t version = 0;  // changes with every write, flush and compaction
     uint64_t changed_us = 0;
-    uint64_t deadline_us = 0;  // of the next examination; UINT64_MAX: none is needed
+    uint64_t deadline_us = 0;  // UINT64_MAX: no check is needed
     uint64_t paused_until_us = 0;
   };
 

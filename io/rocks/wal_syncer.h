@@ -1,8 +1,8 @@
-// Syncs the write-ahead log of a `buffered` store on its own thread, so that writes continue
-// meanwhile.
+// Syncs the write-ahead log of a store in `buffered` (periodic sync) mode on its own thread, so
+// that writes continue meanwhile.
 //
 // A sync starts half an interval after the oldest unsynced write. If syncs take at most the other
-// half, every write is durable within one interval. All methods are for the commit thread.
+// half, every write is durable within one interval. Only the commit thread may call the methods.
 #pragma once
 
 #include <chrono>
@@ -19,9 +19,10 @@ namespace vordb::io {
 
 class WalSyncer {
  public:
-  // `sync` makes all earlier writes durable, or does not return. `marker` must outlive the syncer.
+  // `sync` makes all earlier writes durable, or exits the process. `marker` must outlive the
+  // syncer.
   WalSyncer(uint64_t interval_ms, std::function<void()> sync, LogMarker& marker);
-  // Completes the pending sync and mark.
+  // Completes the pending sync and publishes the pending mark.
   ~WalSyncer();
   WalSyncer(const WalSyncer&) = delete;
   WalSyncer& operator=(const WalSyncer&) = delete;
@@ -31,7 +32,7 @@ class WalSyncer {
   void wait_for_overdue_sync();
   // Call after a write.
   void schedule_sync();
-  // Publishes `mark` once the writes so far are durable.
+  // Publishes `mark` (the synced WAL position) once the writes so far are durable.
   void publish_after_sync(LogMark mark);
 
  private:

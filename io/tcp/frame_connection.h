@@ -22,15 +22,15 @@ struct FrameShared : ServerShared {
         options(server_options) {}
 
   const FrameServerOptions options;
-  uint64_t held_bytes = 0;  // total of all connections, limited by options.max_held_bytes
+  uint64_t held_bytes = 0;  // memory of all connections; see options.max_held_bytes
 };
 
 struct FrameRequest : PendingRequest {
   uint32_t request_id = 0;
   Operation operation = Operation::kPing;
-  bool by_bucket_type = false;
+  bool by_bucket_type = false;  // the bucket's data type selects the read operation
   UserId user = kNoUser;
-  bool counted = true;  // whether to count it in the request metrics
+  bool counted = true;
   uint32_t bytes = 0;   // request size
   uint64_t start_us = 0;
   std::string key;     // echoed in the response
@@ -70,10 +70,10 @@ class FrameConnection final : public PipelinedConnection<FrameRequest> {
   bool exceeds_memory_budget(const ClientReply& reply) const;
   void adjust_held_bytes(int64_t bytes);
 
-  FrameShared& frames_;  // *shared_
+  FrameShared& frames_;  // *shared_, as its derived type
   uint64_t held_bytes_ = 0;
-  uint64_t charged_bytes_ = 0;  // the part of held_bytes_ counted in FrameShared
-  uint64_t buffer_held_bytes_ = 0;
+  uint64_t charged_bytes_ = 0;  // the part of held_bytes_ included in the server's total
+  uint64_t buffer_held_bytes_ = 0;  // the input buffer's part of held_bytes_
 };
 
 }  // namespace vordb::io

@@ -18,8 +18,8 @@ inline constexpr char kDiskFaultStateVariable[] = "DISK_FAULT_STATE";
 inline constexpr char kDiskFaultStoreVariable[] = "DISK_FAULT_STORE";
 
 struct DiskFaultRule {
-  std::atomic<uint32_t> one_in;    // affects one call in this many, at random; 0 disables it
-  std::atomic<uint64_t> injected;  // calls affected so far
+  std::atomic<uint32_t> one_in;  // affects a random 1 in N calls; 0 disables the rule
+  std::atomic<uint64_t> injected;  // so far
 };
 
 enum class DiskFaultTarget : uint32_t { kAllFiles, kWal, kTables, kManifest };

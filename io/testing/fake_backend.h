@@ -1,5 +1,5 @@
-// A Backend for tests that responds immediately from an in-memory map or, if `hold` is set, holds
-// requests until the test releases them. Use it only on the event loop's thread.
+// A Backend for tests that responds immediately from an in-memory map or, if `hold_requests` is
+// set, holds requests until the test releases them. Use it only on the event loop's thread.
 #pragma once
 
 #include <functional>
@@ -32,7 +32,7 @@ class FakeBackend : public Backend {
   }
   std::vector<std::string> violated_constraints;
 
-  // Responds to the held request `seen[index]`.
+  // Responds to the held request `requests[index]`.
   bool respond_to_held(size_t index) { return deliver(seen[index].client, execute(seen[index])); }
 
   ClientReply execute(const ClientRequest& request) {

@@ -19,7 +19,7 @@
 
 namespace vordb::io::testing {
 
-// A NodeAdmin that responds immediately on the caller's thread. Commands complete with `outcome`.
+// A NodeAdmin that responds immediately with fixed data. Commands complete with `outcome`.
 class FakeNode : public NodeAdmin {
  public:
   NodeStatus state;

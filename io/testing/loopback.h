@@ -75,7 +75,7 @@ class RawClient {
     return !error;
   }
 
-  // Sends `bytes` repeatedly until the server has read nothing for 200 ms, or has closed.
+  // Sends `bytes` repeatedly until the server stops reading for 200 ms or closes the connection.
   void flood(std::string_view bytes) {
     pollfd writable{socket_.native_handle(), POLLOUT, 0};
     for (size_t at = 0; poll(&writable, 1, 200) > 0; at %= bytes.size()) {

@@ -12,7 +12,7 @@
 namespace vordb::io::testing {
 
 struct MemoryLog {
-  // Returns the number of lines that contain `part`.
+  // Returns the number of lines that contain `substring`.
   size_t count(const std::string& part) const {
     const std::vector<std::string> lines = sink->last_formatted();
     return size_t(std::count_if(lines.begin(), lines.end(), [&](const std::string& line) {

@@ -121,6 +121,7 @@ class SendingSide {
   std::unique_ptr<PeerLinks> links;
 };
 
+// Returns a replication message for `partition` with a key of `key_bytes` bytes.
 inline pb::PeerMessage announcement(uint32_t partition, size_t bytes = 0) {
   pb::PeerMessage message;
   message.set_from_node(1);

@@ -43,8 +43,7 @@ int report_connect_error(Cli& cli, const absl::Status& status) {
     return kCliRejected;
   }
   const std::string hint = fmt::format(
-      "Is a node running there? Check --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT), "
-      "and look for \"vordb started\" in its log.",
+      "Check that a node is running at --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT); its log should contain \"vordb started\".",
       cli.host, cli.tcp_port);
   print_error(cli, "UNREACHABLE", std::string(status.message()), hint, "rejected");
   return kCliUnreachable;
@@ -186,7 +185,7 @@ void declare_connection_options(CLI::App& app, Cli& cli) {
       ->check(reject_empty);
   app.add_flag("--tls", cli.tls, "Use TLS and trust the system's CA certificates")
       ->envname("VORDB_TLS");
-  app.add_option("--user", cli.user, "Authenticate as this user; default with a secret: admin")
+  app.add_option("--user", cli.user, "Authenticate as this user; defaults to admin if a secret is given")
       ->envname("VORDB_USER")
       ->check(reject_empty);
   app.add_option("--secret-file", cli.secret_file, "Read the user's secret from this file")
@@ -212,11 +211,11 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   app.fallthrough();
   app.set_version_flag("--version", std::string("vordb-cli ") + version());
   declare_connection_options(app, cli);
-  app.add_option("--timeout-ms", cli.timeout_ms, "Wait at most this long for the node")
+  app.add_option("--timeout-ms", cli.timeout_ms, "Wait at most this many milliseconds for the node")
       ->check(CLI::Range(1, 3600000))
       ->capture_default_str();
   app.add_flag("--json", cli.json, "Print results and errors as JSON");
-  app.add_flag("--raw", cli.raw, "Print the value of get unescaped and without a newline");
+  app.add_flag("--raw", cli.raw, "Print the value returned by `get` without escaping or a trailing newline");
   declare_commands(app, cli);
   require_decimal(app);
   strip_no_split_markers(app);

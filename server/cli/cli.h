@@ -33,7 +33,7 @@ enum CliExit : int {
   kCliUnreachable = 5,  // connection failed: nothing was sent
 };
 
-// A node responds to a cluster configuration change within 40 s.
+// The timeout for cluster configuration changes, to which a node responds within 40 s.
 inline constexpr int kChangeTimeoutMs = 45000;
 
 // The streams and global options of one invocation.
@@ -55,7 +55,8 @@ struct Cli {
   std::string ca_file = {};
   std::string user = {};
   std::string secret_file = {};
-  // Which options a flag or variable has set. The others may come from a local node's settings.
+  // Whether a flag or environment variable has set each option. If not, the value may be taken from
+  // the settings of a node on this machine.
   struct {
     bool host = false, tcp_port = false, http_port = false;
   } given = {};

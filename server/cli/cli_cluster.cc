@@ -387,8 +387,7 @@ int cli_http_call(Cli& cli, const std::string& method, const std::string& target
         absl::IsDeadlineExceeded(response.status()) || absl::IsAborted(response.status());
     const bool unknown = sent && method != "GET";
     const std::string hint = fmt::format(
-        "Is a node running there? Check --host {} and --http-port {} (VORDB_HOST, "
-        "VORDB_HTTP_PORT).",
+        "Check that a node is running at --host {} and --http-port {} (VORDB_HOST, VORDB_HTTP_PORT).",
         cli.host, cli.http_port);
     print_error(cli, unknown ? "NO_ANSWER" : "UNREACHABLE",
                 std::string(response.status().message()), hint, unknown ? "unknown" : "rejected");

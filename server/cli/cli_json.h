@@ -1,4 +1,4 @@
-// JSON output and HTTP requests of vordb-cli.
+// Helpers for vordb-cli's JSON output and its HTTP requests to a node.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -21,6 +21,7 @@ inline void set_bytes(Json& json, const std::string& name, const std::string& by
   }
 }
 
+// Sets json["context"] to the base64 form of a nonempty causal context.
 inline void set_context(Json& json, const std::string& context) {
   if (!context.empty()) json["context"] = base64(context);
 }

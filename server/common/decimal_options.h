@@ -1,5 +1,5 @@
-// Makes CLI11 parse integers in flags and environment variables as decimal, as vordb does. By
-// default, CLI11 reads 010 as octal.
+// Makes CLI11 parse integers in flags and environment variables as decimal, like the vordb server.
+// By default, CLI11 reads 010 as octal.
 #pragma once
 
 namespace CLI {  // NOLINT(readability-identifier-naming): declared by CLI11

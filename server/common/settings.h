@@ -1,8 +1,7 @@
-// The settings of a node and the table that describes them.
+// The settings of a node (see docs/reference/configuration.md) and the table that describes them.
 //
 // Each row has a setting's name, range, default and description. Parsing, validation, --help,
-// --print-config and docs/reference/configuration.md are all derived from the table, so they cannot
-// disagree.
+// --print-config and the reference page are all derived from the table, so they cannot disagree.
 #pragma once
 
 #include <cstdint>

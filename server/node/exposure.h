@@ -26,14 +26,14 @@ struct Exposure {
   // The missing protections, as /status lists them: "cluster_secret", "tls", "users", "plaintext".
   std::vector<std::string> insecure;
   std::string message;    // one log line with the remedies; empty if nothing is missing
-  bool rejected = false;  // the node must not start
+  bool rejected = false;
 };
 
-// `exempt` turns a rejection into a warning. A version without this check may have served the data
-// directory unprotected, and an upgrade must not stop that cluster.
+// Checks the security settings for an address of `scope`. `exempt` turns a rejection into a
+// warning, so that an upgrade from a version without this check does not stop a running cluster.
 Exposure check_exposure(const Settings& settings, AddressScope scope, bool exempt);
 
-// Whether the directory holds a store and has not been marked by end_exemption().
+// A data directory is exempt if it holds a store and has not been marked by end_exemption().
 bool is_exempt(const std::string& data_dir);
 absl::Status end_exemption(const std::string& data_dir);
 

@@ -241,7 +241,7 @@ TEST_CASE("fresh_start deletes the data and logs the deletion") {
   node.start({"--fresh_start"});
   io::FrameClient client = node.client();
   CHECK(contains(get(client, "k"), "not_found"));
-  CHECK(contains(node.log(), "fresh_start: deleted all data in " + node.data_dir()));
+  CHECK(contains(node.log(), "--fresh-start: deleted all data in " + node.data_dir()));
 }
 
 TEST_CASE("SIGHUP reloads the settings without stopping the node") {
