@@ -24,8 +24,8 @@ using Violations = std::vector<std::string>;
 // source of nondeterminism.
 Violations include_violations(const SourceFile& file);
 
-// Finds nondeterministic names (rand, std::hash, double, ...) in non-test files of core and sim.
-// These can be reached through headers that are allowed.
+// Finds uses of nondeterministic identifiers (rand, std::hash, double, ...) in non-test files of
+// core and sim. The include rules miss these, because permitted headers declare them.
 Violations name_violations(const SourceFile& file);
 
 // Finds symbols in the output of `nm -C library` that access the system without using core/env.

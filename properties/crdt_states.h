@@ -1,15 +1,15 @@
 // Generates arbitrary well-formed states of one CRDT entry, for testing the merge laws.
 //
-// A Universe first fixes all mutations of the entry: each dot has one payload, and each replica's
-// HLC timestamps increase with its counters. A state is the result of merging a prefix of each
-// replica's mutations. The prefixes are recorded in the base of the vnode clock and in the entry's
-// context. In addition, a well-formed state satisfies:
+// A StateGenerator first fixes all mutations of the entry: each dot (mutation ID) has one payload,
+// and each replica's HLC timestamps increase with its counters. A state merges a prefix of each
+// replica's mutations. The prefixes are recorded in the entry's causal context and in the base (a
+// version vector shared by all entries of a replica). In addition, a well-formed state satisfies:
 // - Element or metadata entry: any dot of the prefix may be live or removed, because a removal
 //   deletes whichever dots it observed.
 // - Register: the live dot is the highest (hlc, dot) of the prefix. Only a tombstone or an expired
-//   value may be dropped, and only by a vnode that has merged every mutation with a lower HLC,
-//   which the stable time guarantees (D10, D11). Otherwise merging a dropped tombstone with a value
-//   that it superseded would depend on the order.
+//   value may be dropped, and only by a replica that has merged every mutation with a lower HLC
+//   (D10, D11). Otherwise merging a dropped tombstone with a value that it superseded would depend
+//   on the order.
 // - Counter: there is one writer. Its newest dot in the prefix is live and carries the cumulative
 //   totals of its counter epoch. The baseline is the totals that a reset observed at an earlier dot
 //   of the same epoch. The entry may be dropped only after the final totals of an epoch were reset,
@@ -66,7 +66,7 @@ inline crdt::Entry canonical(const State& state) {
   return entry;
 }
 
-// Joins two states as a vnode does: merges them, then strips the context by our unchanged base.
+// Joins two states as a replica does: merges them, then omits the context that its base covers.
 inline State join(crdt::EntryKind kind, const State& ours, const State& theirs) {
   State joined{crdt::merge(kind, ours.filled(), theirs.filled()), ours.base};
   joined.entry.context.strip(joined.base);
@@ -75,7 +75,7 @@ inline State join(crdt::EntryKind kind, const State& ours, const State& theirs) 
 
 // A fixed set of mutations of one entry, from which states are drawn. `Draw` supplies the choices
 // through static functions:
-//   coin()          a bool
+//   boolean()       a bool
 //   index(end)      a size_t less than `end`
 //   above(low)      a Number greater than `low`
 //   up_to(high)     a Number of at most `high`
@@ -180,7 +180,8 @@ class Universe {
     return entry;
   }
 
-  // Returns the mutation with the highest (hlc, dot) that `seen` covers, or null if there is none.
+  // Returns the mutation with the highest (hlc, dot) that `prefix` covers, or null if there is
+  // none.
   const crdt::LiveDot* latest(const crdt::VersionVector& seen) const {
     const crdt::LiveDot* latest = nullptr;
     for (const crdt::LiveDot& dot : dots_) {
@@ -197,7 +198,7 @@ class Universe {
     entry.context = any_prefix(owner);
     const crdt::LiveDot* live = latest(entry.context);
     if (live && live->payload.tombstone && Draw::coin()) {
-      // The stable time has passed the tombstone, so all earlier mutations have been merged.
+      // The tombstone is stable, so all earlier mutations have been merged.
       const Hlc stable = live->payload.hlc;
       for (const crdt::LiveDot& dot : dots_) {
         if (dot.payload.hlc <= stable) entry.context.raise(dot.dot);

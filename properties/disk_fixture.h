@@ -32,7 +32,7 @@ class DiskFixture {
   // Returns the oldest unconsumed event, waiting if necessary. An operation must be in flight.
   Event next_event();
 
-  // Commits and ends the turn.
+  // Submits the batch and flushes it, as at the end of an event loop iteration.
   void commit(uint16_t shard, OpId op, Batch batch);
   // Like commit(), and waits for the batch's event, which must be the next one.
   void commit_and_wait(uint16_t shard, Batch batch);
@@ -47,7 +47,7 @@ class DiskFixture {
   std::vector<Record> all(uint16_t shard, Family family);
 
  protected:
-  // Waits for at least one event and appends it to `arrived_`.
+  // Waits for at least one event and appends it to `events_`.
   virtual void wait() = 0;
 
   std::deque<Event> arrived_;
@@ -62,7 +62,7 @@ class DiskFixture {
 std::optional<uint64_t> numbered_prefix(DiskFixture& fixture, uint64_t seed);
 
 std::unique_ptr<DiskFixture> make_sim_fixture(uint64_t seed);
-// Uses a new temporary directory.
+// Uses a new temporary directory. If `buffered`, commits do not wait for fsync.
 std::unique_ptr<DiskFixture> make_rocks_fixture(bool buffered);
 // Returns the fixtures that each contract test runs on: the simulated disk with several seeds, and
 // RocksDB in both durability modes.

@@ -1,4 +1,4 @@
-// Detects include cycles between directories and between the components of a vnode.
+// Detects include cycles between directories and between the components in core/vnode.
 #pragma once
 
 #include <string>

@@ -21,6 +21,7 @@ class StoreDirectory : public io::TempDir {
   std::vector<std::string> files(const std::string& suffix) const;
 };
 
+// Options with small buffers and caches. If `buffered`, commits do not wait for fsync.
 io::RocksStoreOptions small_store(const std::string& directory, bool buffered);
 
 // Opens the store in a directory that outlives the fixture. Opening must succeed.

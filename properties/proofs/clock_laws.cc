@@ -157,28 +157,28 @@ bool clock_join_is_union() {
 }  // namespace
 
 std::vector<Law> clock_laws() {
-  const std::string observed = "a clock with any initial value that has observed one timestamp";
+  const std::string observed = "a clock with any initial value that has received one remote timestamp";
   return {
       {"clock-tick-increases", "timestamps_monotonic",
-       "a tick is greater than every timestamp issued or observed before", observed,
+       "a new HLC timestamp is greater than every timestamp issued or received before", observed,
        tick_exceeds_earlier_timestamps},
-      {"clock-not-behind", "timestamps_bounded", "a tick is not behind the wall clock", observed,
+      {"clock-not-behind", "timestamps_bounded", "a new HLC timestamp is never behind the wall clock", observed,
        tick_is_not_behind_wall_clock},
       {"clock-lead-does-not-grow", "timestamps_bounded",
-       "the HLC's lead over the wall clock does not grow on its own", observed, lead_does_not_grow},
+       "the HLC's lead over the wall clock does not grow as time passes", observed, lead_does_not_grow},
       {"clock-monotonic", "timestamps_monotonic", "the HLC never decreases", observed,
        time_is_monotonic},
       {"clock-always-advances", "timestamps_bounded",
        "without a wall clock, the HLC advances at 7/8 of the monotonic clock's rate",
        "a clock with any initial value", time_always_advances},
-      {"register-order-total", "converged", "of two values of a register, the same one always wins",
+      {"register-order-total", "converged", "the last-writer-wins order of register values is total",
        "3 values", values_are_ordered},
       {"vnode-clock-contains-added", "converged",
-       "a vnode clock contains exactly the dots that were added", "a base and 2 dots",
+       "a vnode clock contains exactly the dots (mutation IDs) that were added", "a contiguous prefix and 2 more dots",
        clock_contains_added_dots},
       {"vnode-clock-join-is-union", "converged",
-       "the join of two vnode clocks contains exactly the dots of either",
-       "2 clocks, each with a base, and with 2 dots and 1 dot", clock_join_is_union},
+       "the join of two vnode clocks contains exactly the dots (mutation IDs) of either",
+       "2 clocks: contiguous prefixes, plus 2 dots and 1 dot", clock_join_is_union},
   };
 }
 

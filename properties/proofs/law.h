@@ -1,4 +1,4 @@
-// The laws that vordb-proofs proves about the sources of core/crdt. Each law is an ordinary
+// The algebraic laws that vordb-proofs proves about the CRDTs in core/crdt. Each law is an ordinary
 // function that draws symbolic numbers and returns whether the law holds for them.
 #pragma once
 
@@ -27,13 +27,12 @@ struct Law {
 std::vector<Law> merge_laws();
 // The results of reads after puts, deletions, adds, removals, increments and resets.
 std::vector<Law> value_laws();
-// The hybrid logical clock and the vnode clock.
+// The hybrid logical clock, and the vnode clock (a replica's set of merged mutations).
 std::vector<Law> clock_laws();
 
-// Returns an unconstrained symbolic 64-bit number.
 inline Number any() { return Number(any_number(64)); }
 
-// The `Draw` policy that gives a Universe (properties/crdt_states.h) symbolic numbers.
+// The `Draw` policy that gives a StateGenerator (properties/crdt_states.h) symbolic numbers.
 struct Any {
   static bool coin() { return any_bool(); }
   static size_t index(size_t end) {
@@ -60,7 +59,7 @@ struct Any {
 
 using Universe = properties::Universe<Any>;
 
-// Merges two entries whose contexts cover all merged mutations.
+// Merges two entries whose causal contexts cover all merged mutations.
 inline crdt::Entry merged(crdt::EntryKind kind, const crdt::Entry& a, const crdt::Entry& b) {
   static const crdt::VersionVector kEmptyBase;
   return crdt::merge(kind, {a, kEmptyBase}, {b, kEmptyBase});

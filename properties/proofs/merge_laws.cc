@@ -86,7 +86,7 @@ std::vector<Law> merge_laws() {
   const Kind kinds[] = {
       {EntryKind::kRegister, "register", {2, 1}, {2, 1}, {2, 2}, {1, 2}},
       {EntryKind::kElement, "set", {2, 1}, {2, 1}, {2, 2}, {1, 2}},
-      {EntryKind::kMeta, "deadline", {2, 1}, {2, 1}, {2, 2}, {1, 2}},
+      {EntryKind::kMeta, "expiry", {2, 1}, {2, 1}, {2, 2}, {1, 2}},
       {EntryKind::kCounter, "counter", {1, 2}, {1, 2}, {1, 3}, {1, 3}},
   };
   std::vector<Law> laws;
@@ -101,7 +101,7 @@ std::vector<Law> merge_laws() {
     const char* const associative = "merge(merge(a, b), c) == merge(a, merge(b, c))";
     add("commutative", commutative, spec.commutative, is_commutative);
     add("associative", associative, spec.associative, is_associative);
-    add("split", "merge does not depend on how the context is split between clock and entry",
+    add("split", "merge does not depend on how the causal context is split between the vnode clock and the entry",
         spec.kind == EntryKind::kCounter ? spec.commutative : Size{1, 1}, is_split_invariant);
     add("idempotent", "merge(a, a) == a", spec.large_commutative, is_idempotent);
     add("commutative-more", commutative, spec.large_commutative, is_commutative, true);

@@ -33,13 +33,13 @@ size_t prove_all(const std::vector<Law>& laws) {
   size_t violated = 0;
   for (const Law& law : laws) {
     const Verdict verdict = prove(law.holds);
-    std::printf("%s  %-32s%s (%s; %llu cases)\n%s", verdict.holds ? "proved" : "BROKEN",
+    std::printf("%s  %-32s%s (%s; paths: %llu)\n%s", verdict.holds ? "proved" : "FAILED",
                 law.name.c_str(), law.text.c_str(), law.bounds.c_str(),
                 static_cast<unsigned long long>(verdict.runs), verdict.counterexample.c_str());
     std::fflush(stdout);
     violated += !verdict.holds;
   }
-  std::printf("%zu laws hold for all values, %zu are violated\n", laws.size() - violated, violated);
+  std::printf("laws proved for all values: %zu, violated: %zu\n", laws.size() - violated, violated);
   return violated;
 }
 

@@ -68,7 +68,7 @@ bool expired_value_is_hidden() {
   const Hlc hlc{Any::above(before.highest_hlc().word)};
   const Entry after = applied(EntryKind::kRegister, before,
                               crdt::register_put(before, dot, hlc, "value", deadline), dot);
-  show("deadline", deadline);
+  show("expiry", deadline);
   show("now", now);
   return (crdt::register_read(after, now) != nullptr) == (deadline == 0 || now < deadline);
 }
@@ -121,7 +121,7 @@ bool deadline_is_never_shortened() {
   const Number deadline = crdt::meta_deadline(renewed);
   show("before", before);
   show("requested", requested);
-  show("deadline", deadline);
+  show("expiry", deadline);
   return deadline == std::max(requested, crdt::meta_deadline(before));
 }
 
@@ -207,7 +207,7 @@ std::vector<Law> value_laws() {
        "a read returns the result of the later of two puts or deletions", one_each + "2 writes",
        later_write_wins},
       {"register-expired-hidden", "register_expired_hidden",
-       "a value is readable before its deadline and not afterwards", "1 mutation and a put",
+       "a value is readable until it expires and not afterwards", "1 mutation and a put",
        expired_value_is_hidden},
       {"set-unseen-addition-survives", "set_add_not_lost",
        "an element survives a removal that did not observe its addition",
@@ -219,7 +219,7 @@ std::vector<Law> value_laws() {
        "a client's removal deletes exactly the additions that it has read",
        "1 replica with 2 mutations, and a removal", removal_deletes_observed_dots},
       {"set-deadline-never-shortened", "set_add_not_lost",
-       "a renewal keeps the later of the two deadlines", one_each + "a renewal",
+       "renewing a set's TTL keeps the later of the two expiry times", one_each + "a renewal",
        deadline_is_never_shortened},
       {"counter-increment-counted", "counter_sum_valid",
        "a counter includes each increment exactly once", "2 mutations and an increment",

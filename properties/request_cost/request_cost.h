@@ -1,4 +1,4 @@
-// Constants shared by vordb-request-cost and its test.
+// The number of requests over which vordb-request-cost and its test measure the cost per request.
 #pragma once
 
 #include <cstdint>

@@ -59,7 +59,7 @@ bool AccessOracle::allows(const Configuration& configuration) const {
   return (rights & (bit_of(needed) | bit_of(Right::kAdmin))) != 0;
 }
 
-// Whether the reply lists exactly the buckets on which the user has a right.
+// Whether the reply lists exactly the buckets on which the user has a permission.
 bool AccessOracle::listing_matches(const Configuration& configuration,
                                    const ClientReply& reply) const {
   const User* user = user_in(configuration, user_);
@@ -96,7 +96,7 @@ void AccessOracle::on_response(const ClientReply& reply, Findings& findings) con
         return listing_matches(*configuration, reply);
       }))
     report(Property::kOnlyAllowedServed,
-           "did not list exactly the buckets on which the user has a right");
+           "did not list exactly the buckets on which the user has a permission");
 }
 
 }  // namespace vordb::sim

@@ -1,5 +1,5 @@
-// Turns a failed assertion in the code under test into an exception that ends the run. The failure
-// is then reported, replayed and shrunk like any other violation, and the process survives.
+// Turns a failed assertion in the code under test into an exception that ends the simulated run.
+// The failure is reported, replayed and minimized like any other, and the process survives.
 #pragma once
 
 #include <string>

@@ -14,13 +14,13 @@ namespace vordb::sim {
 class AuditOracle {
  public:
   explicit AuditOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   // `call` must be a read of a whole key.
   void on_response(const Call& call, const ClientReply& reply);
 
  private:
-  struct FirstResult {  // the first result for a key
+  struct FirstResult {
     std::string text;
     uint32_t node;
     bool found;

@@ -1,5 +1,5 @@
-// Checks that every kind of call finds a bucket from its creation until its deletion, and at no
-// other time.
+// Checks that every client request (Call) finds a bucket from its creation until its deletion, and
+// at no other time.
 //
 // While a creation or deletion is in flight, one call may observe it and a later call may not. It
 // must be visible to all calls once it is acknowledged, or once another change is rejected because
@@ -21,22 +21,22 @@ namespace vordb::sim {
 class BucketOracle {
  public:
   explicit BucketOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call);
   void on_response(const Call& call, const ClientReply& reply);
   void on_rejected(const Call& call, ErrorCode code);
   void on_indeterminate(const Call& call, Step end);
 
-  // Checks that a data operation may have found its bucket to be present or absent.
+  // Checks that a data operation was allowed to find its bucket present, or absent if `!present`.
   void check_data_call(const Call& call, bool present);
 
   // Whether the call's bucket may have been deleted and recreated during the call.
   bool may_have_changed(const Call& call) const;
 
-  // See Oracles::on_tick().
+  // See OracleDispatcher::on_tick().
   void on_tick(Step step, uint64_t now_us, bool quiescent);
-  // Records at step `now` that all bucket changes before step `known` have reached every node.
+  // Records at step `now` that all bucket changes before step `cutoff` have reached every node.
   void mark_propagated(Step known, Step now);
 
  private:
@@ -51,7 +51,7 @@ class BucketOracle {
 
   BoundRef<OracleContext> context_;
   std::vector<PresenceModel> buckets_;
-  std::vector<bool> dropped_;         // the bucket was deleted at least once
+  std::vector<bool> dropped_;  // per bucket: deleted at least once
   std::deque<Tick> quiescent_ticks_;  // ticks of the current fault-free period
 };
 

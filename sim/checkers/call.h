@@ -1,5 +1,5 @@
-// A Call is one logical request of a simulated client, including all its retries, with the steps at
-// which it began and ended. The oracles check calls and never inspect a node.
+// A Call is one logical request of a simulated client, including all its retries. The oracles
+// (correctness checkers) examine only calls and their responses, never the state of a node.
 #pragma once
 
 #include <cstdint>
@@ -41,21 +41,22 @@ struct Call {
   bool pinned = false;    // must be sent to `node` only
   bool is_audit = false;  // a read of the final audit, after all writes have propagated
   Operation operation = Operation::kPing;
-  uint32_t bucket = 0;             // index in the catalogue
+  uint32_t bucket = 0;  // index in the WorkloadKeyspace
   uint32_t key = 0;                // index in the bucket
   std::vector<uint32_t> elements;  // indices in the set
-  uint64_t amount = 1;
-  uint32_t limit = 0;
-  std::optional<std::string> after;
-  std::string context;                // causal token sent with the call, or empty
-  bool forged = false;                // the client has modified `context`
+  uint64_t amount = 1;  // of a counter update
+  uint32_t limit = 0;  // page size
+  std::optional<std::string> after;  // pagination cursor
+  std::string context;  // causal context sent with the call, or empty
+  bool forged = false;  // the client has altered `context`
   Span context_origin;                // span of the call that returned `context`
   bool context_of_whole_key = false;  // that call read the whole key
-  // The elements that call returned, in ascending order. Null unless it read a whole set.
+  // The elements that this earlier call returned, in ascending order. Null unless it read a whole
+  // set.
   std::shared_ptr<const std::vector<uint32_t>> context_elements;
   std::shared_ptr<const SessionGuarantee> guarantee;  // implied by `context`; may be null
   std::string request_token;
-  uint32_t w = 0;
+  uint32_t w = 0;  // quorum overrides; 0: the bucket's default
   uint32_t r = 0;
   uint32_t attempts = 0;
   bool crossed_crash = false;  // a node crashed between two attempts

@@ -1,6 +1,6 @@
-// Maps indices to the buckets, keys, set elements and values of a workload. Names sort in the order
-// of their indices. A value identifies the call that wrote it, and all its bytes are derived from
-// that call, so corruption is detectable.
+// The buckets, keys, set elements and values of a simulated workload, addressed by index. Names
+// sort in the order of their indices. A value identifies the client request that wrote it, and all
+// its bytes are derived from that request, so corruption is detectable.
 #pragma once
 
 #include <cstdint>
@@ -18,11 +18,11 @@ struct BucketPlan {
   BucketConfig config;
   uint32_t keys = 1;
   uint32_t elements = 1;         // sets: number of distinct elements
-  uint32_t value_bytes_max = 0;  // registers: maximum size after the header
+  uint32_t value_bytes_max = 0;  // registers: maximum size, excluding the writer's ID
   bool is_default = false;       // one of the three built-in buckets
   bool churns = false;           // deleted and recreated during the run
   bool huge = false;             // a set that is read in pages
-  bool open_loop = false;        // used only by the open-loop load
+  bool open_loop = false;  // used only by the fixed-rate load generator
   VORDB_FIELDS(BucketPlan, config, keys, elements, value_bytes_max, is_default, churns, huge,
                open_loop)
 };

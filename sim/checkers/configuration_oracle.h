@@ -16,7 +16,7 @@ namespace vordb::sim {
 class ConfigurationOracle {
  public:
   explicit ConfigurationOracle(Findings& findings) : findings_(findings) {}
-  // Rebinds a copy of this object to another world.
+  // Rebinds a copy of this object to the findings of the copied simulation.
   void attach(Findings& findings) { findings_.bind(findings); }
 
   // Records that a shard of `machine` has switched from epoch `previous_epoch` to `configuration`.

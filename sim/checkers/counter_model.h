@@ -1,7 +1,7 @@
-// Checks the history of one counter in a strict bucket. A value that is read must equal a base,
-// plus all increments that are certainly ordered between the base and the read, plus some subset of
-// the increments that may be: concurrent ones and those with an unknown outcome. A base is the
-// initial state, a delete, an expiry, or a value that was read while no mutation was in flight.
+// Checks the history of one counter in a strict bucket (W + R > N). A value that is read must equal
+// a base, plus all increments that are certainly ordered between the base and the read, plus some
+// subset of the increments that may be: concurrent ones and those with an unknown outcome. A base
+// is the initial state, a reset, an expiry, or a value read while no mutation was in flight.
 //
 // A reset clears each replica's share separately. In a cluster, a concurrent read may therefore see
 // some shares before the reset and others after it, so any subset of the affected increments may be
@@ -35,23 +35,24 @@ class CounterModel {
   void on_acknowledged(uint64_t call, Span span);
   // The call had no effect and never will. Returns false if a read has already included it.
   bool on_rejected(uint64_t call);
-  // If the call is a reset, it clears no increment that began after `end`. Its effect may still
-  // become visible later.
+  // The call is no longer queued anywhere. If it is a reset, it clears no increment that began
+  // after `end`, but its effect may become visible later.
   void on_drained(uint64_t call, Step end);
-  void on_indeterminate(uint64_t call, Step end);
+  void on_indeterminate(uint64_t call, Step end);  // it took effect by `end`, or never
 
-  // The counter was certainly or possibly cleared within `span` without a call, such as by expiry.
+  // The counter was cleared within `span` without a call, such as by expiry; possibly, unless
+  // `is_certain`.
   void on_cleared(Span span, bool certain);
 
-  // Return whether a read of `value`, or one that found no counter, is consistent with the history,
-  // and if so record it. With `allow_partial_reset`, a concurrent reset may be partly visible.
+  // Check a read that returned `value` or found no counter, and record it if it is consistent with
+  // the history. With `allow_partial_reset`, a concurrent reset may be partly visible.
   bool read(int64_t value, Span span, bool allow_partial_reset = false);
   bool read_absent(Span span);
 
   bool may_be_present(Span span) const;
   bool may_be_absent(Span span) const;
 
-  void prune_before(Step horizon);
+  void prune_before(Step horizon);  // discards history that no call since `horizon` needs
 
   // Whether the latest certain change left the counter present, and no reset can have followed.
   bool is_known_present() const;
@@ -79,14 +80,14 @@ class CounterModel {
     bool exists;
     bool certain;
     bool settled;
-    bool late = false;   // its scope is fixed, but not when it becomes visible
+    bool late = false;  // its scope is fixed, but it may become visible later
     bool purge = false;  // the implicit purge of an expired counter before an increment
   };
   struct Sums {
     __int128 fixed = 0;
     bool any_fixed = false;
     std::vector<int64_t> optional;
-    std::vector<uint64_t> calls;  // the call of each element of `optional`
+    std::vector<uint64_t> calls;  // the call of each optional amount
   };
 
   bool is_usable(const Base& base, Span span) const;

@@ -1,5 +1,5 @@
-// Checks counters in strict buckets. A value must be the sum of all acknowledged increments and a
-// subset of the uncertain ones, excluding those cleared by a delete or by expiry.
+// Checks counters in strict buckets (W + R > N). A value must be the sum of all acknowledged
+// increments and some with an unknown outcome, excluding those cleared by a delete or by expiry.
 #pragma once
 
 #include <vector>
@@ -14,7 +14,7 @@ namespace vordb::sim {
 class CounterOracle : public Oracle {
  public:
   explicit CounterOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;

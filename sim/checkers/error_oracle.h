@@ -12,21 +12,21 @@ struct ErrorCauses {
   bool starting = false;       // the target node was not serving yet
   bool no_space = false;       // a disk was full
   bool corrupted = false;      // data was corrupted, or a device returned an error
-  bool stalled = false;        // a process or disk stalled for longer than requests wait
+  bool stalled = false;  // a process or disk stalled beyond the request timeout
   bool clock_stepped = false;  // a wall clock was stepped
   // A node was or seemed down, slow or partitioned, or messages were lost.
   bool unreachable = false;
   bool membership_changing =
-      false;                // a node joined, left or was replaced, or partitions were moving
+      false;  // a membership change or partition move was in progress
   bool non_member = false;  // the target node was not a member
   bool forwarded = false;   // nodes may have used other owners instead of their local replica
-  bool overloaded = false;  // an open-loop load may have exceeded the capacity
+  bool overloaded = false;  // a fixed-rate load may have exceeded the capacity
 };
 
 class ErrorOracle {
  public:
   explicit ErrorOracle(OracleContext& context) : context_(context) {}
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_response(const Call& call, const ClientError& error, const ErrorCauses& causes);
 

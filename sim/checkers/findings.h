@@ -13,8 +13,8 @@
 
 namespace vordb::sim {
 
-// property_description.cc describes each property. The comments name the invariant or rule that it
-// checks.
+// See property_description.cc for the meaning of each property. The comments cite the invariant (I)
+// or protocol rule (C) that it checks.
 enum class Property : uint8_t {
   kRegisterValueWritten,    // I3 I9
   kRegisterLinearizable,    // I4

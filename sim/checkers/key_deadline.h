@@ -1,6 +1,6 @@
-// Tracks bounds on the expiry time of a set or counter in a bucket with a TTL. Only bounds are
-// available, because a call's HLC timestamp is known only from its response. Without a response, it
-// is between the slowest wall clock and the highest time that any node can have reached.
+// Tracks bounds on the expiry time of a set or counter in a bucket with a TTL. Each mutation renews
+// the TTL from its HLC timestamp, which a client learns only from the response. Without a response,
+// it is between the slowest wall clock and the highest time that any node can have reached.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +14,7 @@ namespace vordb::sim {
 
 class KeyDeadline {
  public:
-  // Record a mutation that certainly or possibly renewed the deadline.
+  // Record a mutation that certainly or possibly moved the expiry into [`low_ms`, `high_ms`].
   void on_renewal(Span span, uint64_t low_ms, uint64_t high_ms) {
     low_ms_ = std::max(low_ms_, low_ms);
     possible_high_ms_ = std::max(possible_high_ms_, high_ms);
@@ -46,7 +46,7 @@ class KeyDeadline {
     return gone;
   }
 
-  // Whether every possible deadline has passed and no mutation is in flight.
+  // Whether every possible expiry time has passed and no mutation is in flight.
   bool is_certainly_expired(ClockBounds now) const {
     return last_end_ > 0 && open_.empty() && last_end_ != kNever && possible_high_ms_ < now.low_ms;
   }
@@ -72,7 +72,7 @@ class KeyDeadline {
   struct OpenMutation {
     uint64_t call;
     uint64_t low_ms;           // `low_ms_` when the call began
-    std::optional<Span> gone;  // the span in which the expired contents were cleared
+    std::optional<Span> gone;  // when the expired contents were cleared
   };
 
   std::vector<OpenMutation>::const_iterator find(uint64_t call) const {
@@ -80,7 +80,7 @@ class KeyDeadline {
                         [call](const OpenMutation& mutation) { return mutation.call == call; });
   }
 
-  std::vector<OpenMutation> open_;  // mutations in flight
+  std::vector<OpenMutation> open_;
   uint64_t low_ms_ = 0;
   uint64_t possible_high_ms_ = 0;
   Step last_end_ = 0;

@@ -190,10 +190,10 @@ void Oracles::on_duplicate(const Call& call, const ClientReply& first, const Cli
   if (second.kind == ClientReply::Kind::kOk && second.timestamp_ms == first.timestamp_ms) return;
   findings.record_violation(
       Property::kRetryIdempotent,
-      "call " + std::to_string(call.id) + " was resent with the same idempotency key and got " +
+      "call " + std::to_string(call.id) + " was resent with the same idempotency key and returned " +
           (second.kind == ClientReply::Kind::kError ? second.error.message
                                                     : std::to_string(second.timestamp_ms)) +
-          " instead of " + std::to_string(first.timestamp_ms));
+          " instead of the original timestamp " + std::to_string(first.timestamp_ms));
 }
 
 void Oracles::on_listing(const Call& call, const std::vector<std::string>& names) {

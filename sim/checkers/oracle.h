@@ -1,6 +1,6 @@
-// The oracles for client-visible behavior. Clients report the start and end of every call, and each
-// response is checked immediately against the history so far. The oracles see only calls and
-// responses, never the state of a node.
+// The oracles (correctness checkers) for client-visible behavior. Simulated clients report the
+// start and end of every call (a request with its retries), and each response is checked
+// immediately against the history so far. The oracles never see the state of a node.
 //
 // A call begins once, regardless of retries, and ends in one of three ways: it succeeds, it is
 // rejected (it certainly had no effect), or it is indeterminate (it took effect before a given
@@ -10,8 +10,8 @@
 // - Strict (W+R > N, or a single node): a read through any node sees every write that was
 //   acknowledged before the read began.
 // - Weak: a read may be stale, but returns only data that was written. It sees the writes covered
-//   by its causal token and those that its node acknowledged. The reads of the final audit, after
-//   the replicas have converged, must be up to date.
+//   by its causal context and those that its node acknowledged. The final audit, which reads all
+//   keys after the replicas have converged, must be up to date.
 #pragma once
 
 #include <memory>
@@ -34,7 +34,7 @@ struct ClusterShape {
 
 inline constexpr uint32_t kNodeUnknown = UINT32_MAX;
 
-// State shared by all oracles: the catalogue, the findings and the progress of the run.
+// State shared by all oracles: the keyspace, the check results and the progress of the run.
 struct OracleContext {
   OracleContext(const Catalogue& plan, Findings& found, ClusterShape cluster);
 
@@ -45,7 +45,7 @@ struct OracleContext {
   // Whether the call being checked may have been forwarded to another owner, for example because
   // its node was starting, low on space or corrupted.
   bool maybe_forwarded = false;
-  Step horizon = 0;  // every call still open began at this step or later
+  Step horizon = 0;  // no call in flight began before this step
   // Changes to the bucket table before this step have reached every node.
   Step table_propagated = 0;
 
@@ -103,12 +103,12 @@ class Oracle {
   // on_indeterminate().
   virtual void on_drained(const Call& call, Step end) = 0;
 
-  // Returns the guarantee implied by the response's causal token, including the call's own
+  // Returns the guarantee implied by the response's causal context, including the call's own
   // `guarantee`. Returns null if the regular checks already cover it.
   virtual std::shared_ptr<const SessionGuarantee> guarantee_of(const Call&, const ClientReply&) {
     return nullptr;
   }
-  // The writes acknowledged in this bucket so far may have been lost.
+  // The writes acknowledged so far in the bucket with this index may have been lost.
   virtual void on_possible_loss(uint32_t) {}
 
   // `call` deletes its bucket, and with it all keys.
@@ -126,7 +126,7 @@ class Oracles {
  public:
   Oracles(const Catalogue& catalogue, Findings& findings, ClusterShape shape = {});
   ~Oracles();
-  // A copy checks another world with the same catalogue. Call attach() before using it.
+  // A copy checks a copied simulation with the same keyspace. Call attach() before using it.
   Oracles(const Oracles& other);
   Oracles(Oracles&&) noexcept;
   void attach(Findings& findings);
@@ -143,7 +143,7 @@ class Oracles {
   // `disks` disks were lost at once. Writes with W <= `disks` may have been lost.
   void on_disks_lost(Step step, uint32_t disks);
 
-  // An attempt failed, but the call stays open: it is retried, or its outcome is unknown.
+  // An attempt failed, but the call has not ended: it is retried, or its outcome is unknown.
   void on_attempt_failed(const Call& call, const ClientError& error, const ErrorCauses& causes);
 
   // A call that was acknowledged with `first` was resent with the same idempotency key and got
@@ -165,7 +165,7 @@ class Oracles {
   // Whether a register certainly holds a value: no delete or drop can have followed the latest put.
   bool is_certainly_present(uint32_t bucket, uint32_t key) const;
 
-  // Every call still open began at this step or later.
+  // Allows old history to be discarded. No call in flight may have begun before `horizon`.
   void prune_before(Step horizon);
 
  private:

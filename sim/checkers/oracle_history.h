@@ -1,5 +1,5 @@
-// A test harness that feeds a hand-written cluster history to the oracles, call by call. No node is
-// involved.
+// A test harness that feeds a hand-written history of client requests (calls) to the oracles, which
+// check it for consistency violations. No node is involved.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 namespace vordb::sim {
 
-inline constexpr uint32_t kLww = 0, kSet = 1, kCounter = 2;  // weak: W = R = 1 of 3
+inline constexpr uint32_t kLww = 0, kSet = 1, kCounter = 2;  // bucket indices; W = R = 1 of 3
 inline constexpr uint32_t kStrictLww = 3, kStrictSet = 4, kStrictCounter = 5;
 inline constexpr uint32_t kShortLww = 6, kShortSet = 7,
                           kShortCounter = 8;  // weak, with a TTL of 1 s
@@ -41,7 +41,8 @@ inline Catalogue make_catalogue() {
   return Catalogue(plans);
 }
 
-// Issues calls to a cluster, by default of three nodes. Calls run sequentially or are left open.
+// Issues calls to a cluster, by default of three nodes. A read takes the result to report, and
+// optionally the call `after` whose causal context it sends.
 class History {
  public:
   explicit History(ClusterShape shape = {3, true})

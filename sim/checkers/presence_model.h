@@ -1,6 +1,6 @@
 // Checks the history of one item that is either present or absent, such as a set element or a
-// bucket. Writes and observations are given as spans of steps, and each observation must be
-// consistent with a linearizable order.
+// bucket. Writes and observations are given as spans of simulation steps, and each observation must
+// be consistent with a linearizable order.
 //
 // An observation needs a *candidate*, a write of the observed state, with no *evidence* of the
 // opposite state certainly between the two. A write with an unknown outcome is a candidate but
@@ -20,11 +20,11 @@ class PresenceModel {
   // The item is initially absent.
   PresenceModel();
 
-  // A write of `present` began. Until it is settled, it may take effect at any later step.
+  // A write of the state `present` began. Until it ends, it may take effect at any later step.
   void on_begin(uint64_t call, bool present, Step begin);
 
   // The write took effect within `span`. A removal with a causal context affects only the adds that
-  // the context covers, so `reach` is the span of the call that returned the context. Otherwise it
+  // the context covers, so `scope` is the span of the call that returned the context. Otherwise it
   // equals `span`.
   void on_acknowledged(uint64_t call, Span span, Span reach);
   void on_acknowledged(uint64_t call, Span span) { on_acknowledged(call, span, span); }
@@ -32,14 +32,15 @@ class PresenceModel {
   // The write had no effect and never will.
   void on_rejected(uint64_t call);
 
-  // If the call is a removal, it removes no add that began after `end`. Its effect may still become
-  // visible later.
+  // The call is no longer queued anywhere. If it is a removal, it removes no add that began after
+  // `end`, but its effect may become visible later.
   void on_drained(uint64_t call, Step end);
 
   // The write took effect up to step `end`, or never.
   void on_indeterminate(uint64_t call, Step end);
 
-  // The item was certainly or possibly removed within `span` without a call, such as by expiry.
+  // The item was removed within `span` without a call, such as by expiry; possibly, unless
+  // `is_certain`.
   void on_cleared(Span span, bool certain);
 
   // Both return whether a read within `span` may observe `present`. observe() also records the
@@ -47,15 +48,13 @@ class PresenceModel {
   bool may_observe(bool present, Span span) const;
   bool observe(bool present, Span span);
 
-  // Allows the history that no later observation needs to be discarded. No call that began before
-  // `horizon` may still be open.
+  // Allows old history to be discarded. No call in flight may have begun before `horizon`.
   void prune_before(Step horizon);
 
   // Whether the latest certain write or observation is of this state, and no opposite write can
   // have followed.
   bool is_last_known(bool present) const;
 
-  // Whether a write has begun and is not settled yet.
   bool has_open_write() const;
 
   size_t size() const;

@@ -27,7 +27,7 @@ class RegisterModel {
 
   enum class Verdict : uint8_t {
     kOk,
-    kNeverWritten,  // or rejected, or overwritten and already pruned
+    kNeverWritten,  // also if rejected, or overwritten and already pruned
     kStale,         // a later value or an absence certainly intervened
     kUnsettled,     // like kStale, but one of the two writes is indeterminate
     kExpired,
@@ -39,12 +39,12 @@ class RegisterModel {
   void on_acknowledged(uint64_t call, Span span, Deadline deadline);
   // The write had no effect and never will. Returns false if a read has already returned it.
   bool on_rejected(uint64_t call);
-  // Fixes the deadline of a put without a response. The value may still become visible later.
+  // Fixes the expiry of a put that got no response and is no longer queued anywhere.
   void on_drained(uint64_t call, Deadline deadline);
   // The write took effect up to step `end`, or never.
   void on_indeterminate(uint64_t call, Step end, Deadline deadline);
 
-  // The register's bucket was certainly or possibly dropped within `span`.
+  // The register's bucket was dropped within `span`; possibly, unless `is_certain`.
   void on_dropped(Span span, bool certain);
 
   Verdict read_value(uint64_t put, Span span, ClockBounds now);
@@ -54,10 +54,10 @@ class RegisterModel {
   bool may_be_present(Span span, ClockBounds now) const;
   bool may_be_absent(Span span, ClockBounds now) const;
 
-  void prune_before(Step horizon);
+  void prune_before(Step horizon);  // discards history that no call since `horizon` needs
 
-  // Whether the latest certain state is a value (an absence if `value` is false), and no opposite
-  // write can have followed.
+  // Whether the latest certain state is a value (an absence if `has_value` is false), and no
+  // opposite write can have followed.
   bool is_last_known(bool value) const;
   // Whether the retained history includes a put or delete with an unknown outcome.
   bool has_unknown() const;
@@ -72,8 +72,8 @@ class RegisterModel {
     bool value;       // false: a delete or a read that found nothing
     bool unknown;     // its write is indeterminate
     bool open;        // its write is in flight
-    Step first_end;   // s
-    Step last_begin;  // f
+    Step first_end;  // s, as defined above
+    Step last_begin;  // f, as defined above
     Step reach;       // its write took effect no later than this
     Deadline deadline;
   };

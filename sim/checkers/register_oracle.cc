@@ -74,7 +74,7 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
   findings.record_check(Property::kRegisterValueWritten, true);
   if (!writer.has_value()) {
     findings.record_violation(Property::kRegisterValueWritten,
-                              name_of(call) + " read bytes that no call wrote");
+                              name_of(call) + " returned a value that no client wrote");
     return;
   }
   const bool deleted = key.model.is_last_known(false);
@@ -83,7 +83,7 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
   switch (key.model.read_value(*writer, call.span, call.now)) {
     case RegisterModel::Verdict::kNeverWritten:
       findings.record_violation(Property::kRegisterLinearizable,
-                                prefix + ", which was rejected or overwritten long ago");
+                                prefix + ", which was rejected, or overwritten before the retained history");
       break;
     case RegisterModel::Verdict::kStale:
       findings.record_violation(

@@ -1,5 +1,5 @@
-// Checks that registers in strict buckets are linearizable, including across crashes, deletes and
-// expiry.
+// Checks that registers in strict buckets (W + R > N) are linearizable, including across crashes,
+// deletes and expiry.
 #pragma once
 
 #include <vector>
@@ -13,7 +13,7 @@ namespace vordb::sim {
 class RegisterOracle : public Oracle {
  public:
   explicit RegisterOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;
@@ -38,8 +38,8 @@ class RegisterOracle : public Oracle {
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   RegisterModel::Deadline deadline_of(const Call& call, const ClientReply* reply) const;
-  // Returns the property that a wrong result violates: `own`, or kQuorumReadSeesAck if the latest
-  // write went through another node.
+  // Returns the property that a wrong result violates: kQuorumReadYourWrites if the latest write
+  // went through another node, otherwise `fallback`.
   Property violated_property(const Call& call, const Key& key, Property own) const;
   void mark_relevance(const Call& call, const Key& key);
   void read_value(const Call& call, const ClientReply& reply);

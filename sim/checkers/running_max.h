@@ -1,6 +1,6 @@
-// The maximum of the values recorded before a given step. A call must reflect the results that were
-// returned before it began, but calls do not end in the order in which they began, so a single
-// maximum is not enough. Values older than every open call are merged into one.
+// Tracks the maximum of the values recorded before a given simulation step. A read must reflect the
+// results returned before it began, but requests do not end in the order in which they began, so a
+// single maximum is not enough. Values older than every request in flight are merged into one.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
-// The session guarantee of a causal token: the writes to one key that a read with this token must
-// see. It accumulates over the earlier tokens of the session. The oracles create it, and clients
-// keep it with the token.
+// The session guarantee of a causal context: the writes to one key that a read with this context
+// must see. It accumulates over the earlier contexts of the session. The oracles (correctness
+// checkers) create it, and simulated clients keep it with the context.
 #pragma once
 
 #include <cstdint>

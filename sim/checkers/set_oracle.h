@@ -1,6 +1,6 @@
-// Checks sets in strict buckets. An element must be present from an add until a remove, delete or
-// expiry that observed the add, including across crashes. A read of a set or a page is checked as
-// an independent observation of each element, not as a snapshot.
+// Checks sets in strict buckets (W + R > N). An element must be present from an add until a remove,
+// delete or expiry that observed the add, including across crashes. A read of a set or a page is
+// checked as an independent observation of each element, not as a snapshot.
 #pragma once
 
 #include <vector>
@@ -15,7 +15,7 @@ namespace vordb::sim {
 class SetOracle : public Oracle {
  public:
   explicit SetOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;
@@ -43,9 +43,9 @@ class SetOracle : public Oracle {
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   uint64_t ttl_ms(const Call& call) const;
-  // In a cluster, a mutation may find the key expired and purge it first, and the purge may become
-  // visible much later. It therefore counts as an open removal of every element that it does not
-  // name. Calls visit(presence) for each of these elements.
+  // In a cluster, a mutation may find the key expired and clear it first, which may become visible
+  // much later. The mutation therefore counts as an in-flight removal of every element that it does
+  // not list. Calls visit(presence) for each of these elements.
   template <typename Visitor>
   void for_each_cleared(const Call& call, Key& key, Visitor&& visit);
   void acknowledge(const Call& call, const ClientReply& reply);

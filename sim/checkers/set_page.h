@@ -18,7 +18,7 @@ struct ElementObservation {
 std::vector<ElementObservation> observations_of(OracleContext& context, const Call& call,
                                                 const ClientReply& reply);
 
-// Calls visit(element) for each element that the mutation names; a delete names all.
+// Calls visit(element) for each element that the mutation affects; a delete affects all.
 template <typename Elements, typename Visitor>
 void for_each_named(const Call& call, Elements& elements, Visitor&& visit) {
   if (call.operation == Operation::kDelete) {

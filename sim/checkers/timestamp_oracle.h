@@ -14,7 +14,7 @@ namespace vordb::sim {
 class TimestampOracle {
  public:
   explicit TimestampOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_response(const Call& call, const ClientReply& reply);
 

@@ -1,6 +1,6 @@
-// Checks that users change only as operators request (C30). Each entry of the configuration log
-// either leaves the users unchanged or applies one pending change, and a node applies a change
-// before it acknowledges it.
+// Checks that user accounts change only as administrators request (C30). Each entry of the
+// configuration log either leaves the accounts unchanged or applies one pending change, and a node
+// applies a change before it acknowledges it.
 #pragma once
 
 #include <cstdint>
@@ -18,18 +18,18 @@ namespace vordb::sim {
 
 class UserOracle {
  public:
-  // Records that `change` was sent to a node whose configuration is `known`.
+  // Records that `change` was sent to a node that uses `node_config`.
   void on_request(const ClusterChange& change, const Configuration& known);
   // Records that some shard has switched to `configuration`.
   void on_configuration(const Configuration& configuration, Findings& findings);
-  // `in_use` is the lowest epoch that any shard of the responding node uses.
+  // `applied_epoch` is the lowest configuration epoch that any shard of the responding node uses.
   void on_response(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings);
 
  private:
   struct Account {
     UserId id = 0;
     std::vector<std::string> hashes;
-    std::set<std::pair<std::string, uint32_t>> rights;  // a pattern and one bit
+    std::set<std::pair<std::string, uint32_t>> rights;  // bucket pattern, permission bit
     bool operator==(const Account&) const = default;
   };
   using Accounts = std::map<std::string, Account>;

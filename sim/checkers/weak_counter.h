@@ -1,7 +1,7 @@
-// Checks the history of one counter in a weak bucket, where reads may be stale. An increment
-// acknowledged after the last reset must eventually be counted exactly once. One that precedes or
-// overlaps a reset may or may not be counted, except that a reset always clears the increments that
-// its own node executed before it.
+// Checks the history of one counter in a weak bucket (W + R <= N), where reads may be stale. An
+// increment acknowledged after the last reset must eventually be counted exactly once. One that
+// precedes or overlaps a reset may or may not be counted, except that a reset always clears the
+// increments that its own node executed before it.
 //
 // Increments are kept as separate positive and negative sums, in constant space.
 #pragma once
@@ -33,34 +33,34 @@ class WeakCounter {
 
   void on_add_begin(int64_t amount);
   void on_add_rejected(int64_t amount);
-  // See WeakElement::on_acknowledged() for `node`, `nodes` and `retained`.
+  // See WeakElement::on_acknowledged() for `node`, `nodes` and `is_retained`.
   void on_add_acknowledged(int64_t amount, Span span, uint32_t node, uint32_t nodes,
                            uint64_t timestamp_ms, bool retained);
 
   void on_reset_begin(uint64_t call, uint32_t node);
   void on_reset_acknowledged(uint64_t call, Span span, uint32_t node);
   void on_reset_rejected(uint64_t call);
-  void on_reset_drained(uint64_t call, Step end);
+  void on_reset_drained(uint64_t call, Step end);  // no response, but no longer queued
 
   // The increments acknowledged up to step `end` may have been lost, with a disk or by expiry.
   void on_possible_loss(Step end);
 
-  // The floor of a read that began at `begin`: the increments acknowledged before it, by any node
-  // or by `node`. Empty while a reset is in flight.
+  // The floor of a read that began at `begin`, that is, the increments that it must include: those
+  // acknowledged earlier, by any node or by `node`. Empty while a reset is in flight.
   Sum added_before(Step begin) const;
   Sum added_before(Step begin, uint32_t node) const;
   // Whether no reset can have cleared an acknowledged increment that began at `begin`.
   bool survives_resets(Step begin) const { return open_resets_.empty() && begin > last_reset_end_; }
 
   // Whether a read that must include all of `floor` may return `value`, or find no counter.
-  // `converged` means that all writes have propagated.
+  // `has_converged` means that all writes have propagated.
   bool may_return(int64_t value, const Sum& floor, bool converged) const;
   bool may_be_missing(const Sum& floor) const { return floor.calls == 0; }
   bool ever_added() const { return all_.calls > 0; }
   // Whether resets have cleared every increment.
   bool is_certainly_cleared() const;
 
-  void prune_before(Step horizon);
+  void prune_before(Step horizon);  // discards history that no call since `horizon` needs
 
  private:
   struct Node {

@@ -1,7 +1,7 @@
-// Checks counters in weak buckets. A value must be within the range of the sums of the increments
-// issued. It must include the increments since the last reset that the causal token covers or that
-// the serving node acknowledged. In the final audit it must include all acknowledged increments
-// since the last reset, exactly once.
+// Checks counters in weak buckets (W + R <= N). A value must be within the range of the sums of the
+// increments issued. It must include the increments since the last reset that the causal context
+// covers or that the serving node acknowledged (its *floor*). After the replicas have converged, it
+// must include all acknowledged increments since the last reset, exactly once.
 #pragma once
 
 #include <vector>
@@ -16,7 +16,7 @@ namespace vordb::sim {
 class WeakCounterOracle : public Oracle {
  public:
   explicit WeakCounterOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;

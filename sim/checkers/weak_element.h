@@ -1,6 +1,6 @@
-// Checks the history of one set element in a weak bucket, where reads may be stale. The set is
-// add-wins: an acknowledged add must survive unless a remove may have observed it, and must
-// disappear if a remove certainly observed it.
+// Checks the history of one set element in a weak bucket (W + R <= N), where reads may be stale.
+// The set is add-wins: an acknowledged add must survive unless a remove may have observed it, and
+// must disappear if a remove certainly observed it.
 #pragma once
 
 #include <cstdint>
@@ -22,20 +22,20 @@ class WeakElement {
 
   void on_begin(uint64_t call, bool adds, Step begin);
   // `node` is the node that certainly executed the call (less than `nodes`), or kNodeUnknown. A
-  // removal affects no add that began after `reach`. `retained` is false if the add may have been
-  // lost with a dropped bucket or a lost disk.
+  // removal affects no add that began after `scope_end`. `is_retained` is false if the add may have
+  // been lost with a dropped bucket or a lost disk.
   void on_acknowledged(uint64_t call, bool adds, Span span, Step reach, uint32_t node,
                        uint32_t nodes, uint64_t timestamp_ms, bool retained);
   void on_rejected(uint64_t call, bool adds);
-  void on_drained(uint64_t call, bool adds, Step end);
+  void on_drained(uint64_t call, bool adds, Step end);  // no response, but no longer queued
   void on_indeterminate(uint64_t call, bool adds, Step end);
   // The bucket was dropped: the adds acknowledged before `begin` no longer exist.
   void on_dropped(Step begin);
   // The adds acknowledged so far may have been lost.
   void on_possible_loss();
 
-  // The floor of a read that began at `begin`: the latest add acknowledged before it, by any node
-  // or by `node`.
+  // The floor of a read that began at `begin`, that is, the add that it must reflect: the latest
+  // one acknowledged earlier, by any node or by `node`.
   Add added_before(Step begin) const { return acked_.max_before(begin); }
   Add added_before(Step begin, uint32_t node) const;
 
@@ -55,7 +55,7 @@ class WeakElement {
   // Whether a bucket drop removed all adds.
   bool is_certainly_dropped() const { return dropped_ > 0 && last_add_end_ < dropped_; }
 
-  void prune_before(Step horizon);
+  void prune_before(Step horizon);  // discards history that no call since `horizon` needs
 
  private:
   struct Node {
@@ -71,10 +71,10 @@ class WeakElement {
   RunningMax<Add> acked_;
   std::vector<Node> nodes_;
   std::vector<uint64_t> open_removes_;
-  Step last_remove_end_ = 0;  // no settled remove observed an add that began later
+  Step last_remove_end_ = 0;  // no completed remove observed an add that began later
   Step last_add_end_ = 0;     // latest end of an acknowledged or indeterminate add
   Step dropped_ = 0;
-  uint32_t unrejected_ = 0;  // adds that were not rejected
+  uint32_t unrejected_ = 0;
   uint32_t attributed_ = 0;  // acknowledged adds with a known executing node
   uint32_t open_adds_ = 0;
 };

@@ -1,7 +1,7 @@
-// Checks the history of one register in a weak bucket, where reads may be stale. The write with the
-// later HLC timestamp wins, regardless of the order in which clients issued the writes. An
-// acknowledgement includes that timestamp, so comparisons between acknowledged writes are exact
-// under any clock skew.
+// Checks the history of one register in a weak bucket (W + R <= N), where reads may be stale. The
+// write with the later HLC timestamp wins, regardless of the order in which clients issued the
+// writes. An acknowledgement includes that timestamp, so comparisons between acknowledged writes
+// are exact under any clock skew.
 //
 // A write with an unknown outcome may have any timestamp up to the clocks' upper bound at its end.
 #pragma once
@@ -17,10 +17,10 @@ class WeakRegister {
  public:
   enum class Verdict : uint8_t {
     kOk,
-    kNeverWritten,  // or rejected
-    kOlder,         // older than the floor
+    kNeverWritten,  // also if the write was rejected
+    kOlder,  // older than a write that the read must reflect
     kExpired,
-    kMissing,  // not found, although a value at least as new as the floor must exist
+    kMissing,  // not found, although a value must exist
     kDropped,  // written before its bucket was dropped
   };
 
@@ -41,7 +41,6 @@ class WeakRegister {
 
   // Returns the timestamp of an acknowledged write, or 0 if it is unknown.
   uint64_t timestamp_of(uint64_t call) const;
-  // Whether a write has begun and was not rejected.
   bool ever_written() const { return unrejected_ > 0; }
   // Whether every delete certainly has an earlier timestamp.
   bool is_after_all_deletes(uint64_t timestamp_ms) const {
@@ -65,7 +64,7 @@ class WeakRegister {
   void close(Write& write, uint64_t low_ms, uint64_t high_ms);
 
   std::vector<Write> writes_;  // sorted by call
-  uint64_t deleted_ms_ = 0;    // upper bound on the timestamps of settled deletes
+  uint64_t deleted_ms_ = 0;  // upper bound on the timestamps of completed deletes
   uint32_t open_deletes_ = 0;
   uint32_t unrejected_ = 0;
   Step dropped_ = 0;

@@ -50,7 +50,7 @@ void WeakRegisterOracle::read(const Call& call, const ClientReply& reply) {
     findings.record_check(Property::kRegisterValueWritten, true);
     if (!writer.has_value()) {
       findings.record_violation(Property::kRegisterValueWritten,
-                                name_of(call) + " read bytes that no call wrote");
+                                name_of(call) + " returned a value that no client wrote");
       return;
     }
   }

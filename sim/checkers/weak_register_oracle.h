@@ -1,6 +1,7 @@
-// Checks registers in weak buckets. A read may be stale, but its value must have been written and
-// must not have expired. It must be at least as new as the writes that the causal token covers or
-// that the serving node acknowledged, and in the final audit as every acknowledged write.
+// Checks registers in weak buckets (W + R <= N). A read may be stale, but its value must have been
+// written and must not have expired. It must be at least as new as the writes that the causal
+// context covers or the serving node acknowledged, and after convergence as every acknowledged
+// write.
 #pragma once
 
 #include <optional>
@@ -16,7 +17,7 @@ namespace vordb::sim {
 class WeakRegisterOracle : public Oracle {
  public:
   explicit WeakRegisterOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;
@@ -35,7 +36,7 @@ class WeakRegisterOracle : public Oracle {
   bool is_certainly_present(uint32_t bucket, uint32_t key_index) const;
 
  private:
-  struct Floor {  // an acknowledged write
+  struct Floor {  // an acknowledged write that later reads must reflect
     uint64_t timestamp_ms = 0;
     bool deletes = false;
     bool operator<(const Floor& other) const { return timestamp_ms < other.timestamp_ms; }

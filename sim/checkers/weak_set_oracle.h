@@ -1,7 +1,7 @@
-// Checks sets in weak buckets. A returned element must have been added and must not have expired.
-// An add that the causal token covers or that the serving node acknowledged must be visible unless
-// it may have been removed. In the final audit this applies to every acknowledged add, and elements
-// that were certainly removed must be absent.
+// Checks sets in weak buckets (W + R <= N). A returned element must have been added and must not
+// have expired. An add that the causal context covers or that the serving node acknowledged must be
+// visible unless it may have been removed. After the replicas have converged, this applies to every
+// acknowledged add, and elements that were certainly removed must be absent.
 #pragma once
 
 #include <vector>
@@ -16,7 +16,7 @@ namespace vordb::sim {
 class WeakSetOracle : public Oracle {
  public:
   explicit WeakSetOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }
+  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;

@@ -26,7 +26,7 @@ ClientRequest request_of(Operation operation) {
 }
 
 void Clients::write(size_t node, SmallCluster& cluster, PathReport& report) {
-  VORDB_ASSERT(writes_ < 32, "more elements than bits in Elements");
+  VORDB_ASSERT(writes_ < 32, "a model supports at most 32 writes");
   ClientRequest request = request_of(Operation::kSetAdd);
   request.elements = {element(writes_)};
   report.log("client adds '" + element(writes_) + "' via " + SmallCluster::name(node));

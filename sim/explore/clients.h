@@ -1,6 +1,6 @@
-// The client workload of a model, and its safety checks. Clients add elements to one set and read
-// it. If quorums overlap, a read must return every element that was acknowledged or observed before
-// the read started. No read may return an element whose write was rejected.
+// The client workload of the model checker, and its safety checks. Clients add elements to one set
+// and read it. If quorums overlap, a read must return every element that was acknowledged or
+// observed before the read started. No read may return an element whose write was rejected.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,7 @@ ClientRequest request_of(Operation operation);
 
 class Clients {
  public:
-  // If `strict` (W + R > N), reads must include all writes acknowledged before they started.
+  // If `is_strict` (W + R > N), reads must include all writes acknowledged before they started.
   explicit Clients(bool strict) : strict_(strict) {}
 
   // Adds the next element ('a', then 'b', ...) through `node`.
@@ -29,7 +29,7 @@ class Clients {
   // Checks that a read returns all acknowledged or observed elements, regardless of the quorums.
   // Advances time until the read completes.
   void final_read(size_t node, SmallCluster& cluster, PathReport& report);
-  // Checks the responses that have arrived. `newest` is the latest committed configuration epoch.
+  // Checks the responses that have arrived. `latest_epoch` is that of the newest configuration.
   void poll(SmallCluster& cluster, uint64_t newest, PathReport& report);
 
   // Stops waiting for the requests submitted through `node`, which has crashed.

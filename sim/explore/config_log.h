@@ -1,6 +1,6 @@
-// A configuration log that the model checker controls in place of the nodes' Paxos. Entries are
-// appended in the order that the model lists them, each once the cluster's rules allow it. A node
-// learns of a new configuration only through an explicit step.
+// A log of cluster configurations that the model checker controls in place of the nodes' Paxos.
+// Entries are appended in a predefined order, each once the cluster's rules allow it. A node
+// receives a new configuration only through an explicit step.
 #pragma once
 
 #include <cstddef>
@@ -17,8 +17,8 @@ namespace vordb::sim::explore {
 
 struct ConfigEntry {
   enum class Kind : uint8_t {
-    kMove,     // starts a move to `owners`; aborts the move if they are the current owners
-    kCutOver,  // completes the move once enough pending owners have caught up
+    kMove,  // starts moving the partition to `owners`; aborts if they are the current owners
+    kCutOver,  // completes the move once enough new owners have the data
     kLeave,    // removes `node` after it has handed off all its data
     kLost,     // removes `node`, whose disk is lost
   };
@@ -46,7 +46,7 @@ class ConfigLog {
   // Returns the configuration that records the handoffs completed by former owners, or nullopt if
   // there are none.
   std::optional<Configuration> next_with_drained(const SmallCluster& cluster) const;
-  // Returns false if `next` is nullopt.
+  // Appends `next`, or returns false if it is nullopt.
   bool try_append(std::optional<Configuration> next);
 
  private:

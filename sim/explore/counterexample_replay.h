@@ -1,6 +1,6 @@
 // Replays a counterexample found by the model checker, step by step. Each step is a decision of a
-// Chooser, so a counterexample can be recorded, replayed and rendered as a timeline just like a
-// simulation run.
+// Chooser (the simulator's recordable source of choices), so a counterexample can be recorded,
+// replayed and rendered as a timeline just like a simulation run.
 #pragma once
 
 #include <cstdint>

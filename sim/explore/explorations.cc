@@ -40,7 +40,7 @@ Exploration one_deviation(std::string_view name, std::string_view model,
 }
 
 Exploration grow() {
-  Exploration exploration = one_deviation("grow", "grow", "one owner grows to three");
+  Exploration exploration = one_deviation("grow", "grow", "a partition grows from one owner to three");
   exploration.model.w = exploration.model.r = 1;  // the partition starts with a single owner
   return exploration;
 }
@@ -68,7 +68,7 @@ Exploration one_owner(std::string_view name, std::string_view description, size_
 // The new owner must obtain a write that the old owner acknowledged but did not replicate to it.
 Exploration lost_write() {
   Exploration exploration = one_owner(
-      "move-one-lost", "a write through the old owner, then a read through the new one", 1, 1, 0);
+      "move-one-lost", "the only owner is replaced; a write through it, then a read through the new owner", 1, 1, 0);
   exploration.deviations = 1;
   exploration.deviation_kinds = {Step::Kind::kLose, Step::Kind::kIsolate, Step::Kind::kWithhold};
   exploration.writers = {1};
@@ -131,47 +131,47 @@ Model canary() {
 
 std::vector<Exploration> replication_explorations() {
   return {
-      {.name = "write", .description = "a write", .model = three_owners(1, 0, 0), .writers = {0}},
+      {.name = "write", .description = "one write is replicated to three owners", .model = three_owners(1, 0, 0), .writers = {0}},
       {.name = "write-lost",
-       .description = "a write, with up to two lost messages",
+       .description = "one write is replicated while up to two messages are lost",
        .model = three_owners(1, 0, 0),
        .losses = 2,
        .writers = {0}},
       {.name = "write-crash",
-       .description = "a write, and a crash of any node",
+       .description = "one write is replicated while any node crashes",
        .model = three_owners(1, 0, 1),
        .writers = {0}},
       {.name = "write-read",
-       .description = "a write and a read through another node",
+       .description = "a client writes through one node and reads through another",
        .model = three_owners(1, 1, 0),
        .writers = {0},
        .readers = {2}},
       {.name = "write-read-crash",
-       .description = "a write, a read through another node, and a crash of any node",
+       .description = "a client writes through one node and reads through another while any node crashes",
        .model = three_owners(1, 1, 1),
        .writers = {0},
        .readers = {2}},
       {.name = "write-one-read-all",
-       .description = "a write with W=1, a read with R=3, and a crash of any node",
+       .description = "a client writes with W=1 and reads with R=3 while any node crashes",
        .model = three_owners(1, 1, 1, 1, 3),
        .writers = {0},
        .readers = {2}},
       {.name = "two-writes-read",
-       .description = "two writes through one node and a read through another",
+       .description = "a client writes twice through one node and reads through another",
        .model = three_owners(2, 1, 0),
        .writers = {0},
        .readers = {2}},
       {.name = "two-writes-crash",
-       .description = "two writes through one node, and a crash of any node",
+       .description = "a client writes twice through one node while any node crashes",
        .model = three_owners(2, 0, 1),
        .writers = {0}},
       {.name = "write-ticks",
-       .description = "a write, with up to two ticks",
+       .description = "one write is replicated while timers fire up to twice",
        .model = three_owners(1, 0, 0),
        .ticks = 2,
        .writers = {0}},
       {.name = "canary",
-       .description = "requires strict reads with W=1 and R=1, so a violation must be found",
+       .description = "self-test of the model checker: it must report a stale read with W=1 and R=1",
        .model = canary(),
        .writers = {0},
        .readers = {2}},
@@ -184,27 +184,27 @@ std::vector<Exploration> move_explorations() {
       one_deviation("move-back", "aba", "an owner is replaced and then restored"),
       one_deviation("move-aborted", "abort", "a move is aborted and restarted"),
       one_deviation("move-twice", "twice", "two owners are replaced in sequence"),
-      one_deviation("shrink", "shrink", "three owners shrink to two, then one is lost"),
+      one_deviation("shrink", "shrink", "a partition shrinks from three owners to two, then one of them fails"),
       grow(),
       one_deviation("leave", "leave", "an owner is replaced and leaves the cluster"),
       one_deviation("replace-wiped", "wipe-one", "an owner loses its disk and is replaced"),
-      one_deviation("replace-dead", "replace-dead", "two owners are lost in sequence"),
-      one_owner("move-one", "the only owner is replaced; a write and a read through either node", 1,
+      one_deviation("replace-dead", "replace-dead", "two owners fail permanently in sequence and are replaced"),
+      one_owner("move-one", "the only owner is replaced while a client writes and reads through either node", 1,
                 1, 0),
       lost_write(),
-      one_owner("move-one-write", "the only owner is replaced; a write and one deviation", 1, 0, 1),
-      one_owner("move-one-read", "the only owner is replaced; a read and one deviation", 0, 1, 1),
-      one_of_two("move-two", "one of two owners is replaced; a W=1 write through it, and a read", 2,
+      one_owner("move-one-write", "the only owner is replaced during a write, with one fault", 1, 0, 1),
+      one_owner("move-one-read", "the only owner is replaced during a read, with one fault", 0, 1, 1),
+      one_of_two("move-two", "one of two owners is replaced while a client writes with W=1 and reads", 2,
                  1),
-      one_of_two("move-two-write", "one of two owners is replaced; a write with W=1 and R=1", 1, 0),
+      one_of_two("move-two-write", "one of two owners is replaced while a client writes with W=1", 1, 0),
       {.name = "move-calls",
-       .description = "an owner is replaced; a write and a read through the old and new owners",
+       .description = "an owner is replaced while a client writes and reads through the old and new owners",
        .model = with_requests("move-234", 1, 1),
        .exhaustive = false,
        .writers = {1, 4},
        .readers = {1, 4}},
       {.name = "move-write",
-       .description = "an owner is replaced; a write through the outgoing owner, and one deviation",
+       .description = "an owner is replaced while a client writes through it, with one fault",
        .model = with_requests("move-234", 1, 0),
        .exhaustive = false,
        .deviations = 1,

@@ -1,4 +1,4 @@
-// The models that `vordb-sim explore` can check, each with the bounds of its search.
+// The models (small clusters with a workload) that `vordb-sim explore` checks, with search bounds.
 #pragma once
 
 #include <cstddef>
@@ -24,15 +24,15 @@ namespace vordb::sim::explore {
 struct Exploration {
   std::string_view name;
   std::string_view description;
-  Model model;  // `restarts` bounds the crashes, of any node at any point
-  size_t losses = 0;
-  size_t ticks = 0;
-  bool reorder_within_link = false;  // also reorder messages within a link
+  Model model;  // `model.restarts` bounds the crashes, of any node at any point
+  size_t losses = 0;  // maximum number of lost messages
+  size_t ticks = 0;  // maximum number of timer ticks
+  bool reorder_within_link = false;
   bool exhaustive = true;
   size_t deviations = 0;
   std::vector<Step::Kind> deviation_kinds;  // allowed kinds; empty: all
   std::vector<uint64_t> groups;             // node groups that may be isolated, as bit masks
-  std::vector<size_t> writers;              // nodes through which clients write
+  std::vector<size_t> writers;  // nodes through which clients write or read
   std::vector<size_t> readers;
 };
 

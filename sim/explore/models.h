@@ -1,7 +1,7 @@
-// Models for the model checker and for random walks: clusters of a few nodes with a single
-// partition, in which the interesting interactions between owners occur within a few steps. The
-// partition moves, owners are lost or leave, and clients write and read through nodes with current
-// and with stale configurations. Each model exposes the failure that some protocol rule prevents
+// The models (cluster layouts with a workload) for the model checker and for random walks. Each has
+// a few nodes and a single partition, so that its replicas (owners) interact within a few steps.
+// The partition moves, owners fail or leave, and clients write and read through nodes with current
+// and stale configurations. Each model exposes the failure that some protocol rule prevents
 // (docs/internals/membership.md).
 #pragma once
 
@@ -25,11 +25,11 @@ struct Model {
   uint8_t w = 2;
   uint8_t r = 2;
   std::vector<ConfigEntry> entries;
-  std::vector<AdminCommand> commands;  // replaces `entries`: the members run Paxos
-  size_t writes = 8;
+  std::vector<AdminCommand> commands;  // if not empty, the members run Paxos instead of `entries`
+  size_t writes = 8;  // maximum numbers of writes, reads and restarts
   size_t reads = 12;
   size_t restarts = 0;
-  bool canary = false;  // require strict reads even if the quorums do not overlap
+  bool canary = false;  // self-test: require up-to-date reads even if W + R <= N
 
   // Whether reads must include all writes acknowledged before they started.
   bool has_strict_reads() const { return canary || quorums_overlap(w, r, n); }

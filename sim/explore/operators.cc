@@ -96,7 +96,7 @@ void Operators::poll_command(size_t command_index, SmallCluster& cluster, PathRe
   ++succeeded_;
   report.log("admin command succeeded: " + text_of(command));
   if (!is_applied_anywhere(command_index, cluster))
-    report.fail(Property::kAdminResponseValid, "success reported too early: " + text_of(command));
+    report.fail(Property::kAdminResponseValid, "admin command reported success before it took effect: " + text_of(command));
   // An operator may shut down a removed node immediately.
   if (command.kind == AdminCommand::Kind::kLeave || command.kind == AdminCommand::Kind::kRemove)
     cluster.destroy(command.node);

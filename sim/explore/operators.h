@@ -1,6 +1,6 @@
-// The admin workload of a model in which the members run Paxos, and its checks: each epoch has
-// exactly one configuration, a command that was reported as successful has taken effect, and in the
-// final state the remaining members can still change the configuration.
+// The admin workload of the model checker when the members run Paxos, and its checks: each epoch
+// has exactly one configuration, a command that was reported as successful has taken effect, and in
+// the final state the remaining members can still change the configuration.
 #pragma once
 
 #include <cstddef>
@@ -40,7 +40,8 @@ class Operators {
   // Returns why the cluster has not settled, or an empty string if it has: all commands have
   // finished, and all members use the same configuration, with no node joining or leaving.
   std::string unsettled_reason(const SmallCluster& cluster) const;
-  // Requires a settled cluster. Advances time.
+  // Checks that successful commands are still in effect and that the configuration can still
+  // change. Requires a settled cluster. Advances time.
   void check_final_state(SmallCluster& cluster, PathReport& report) const;
 
   size_t succeeded() const { return succeeded_; }
@@ -66,7 +67,7 @@ class Operators {
   std::vector<Issued> issued_;  // parallel to a prefix of commands_
   size_t succeeded_ = 0;
   size_t compared_ = 0;
-  std::map<uint64_t, uint64_t> chosen_;  // epoch -> checksum
+  std::map<uint64_t, uint64_t> chosen_;  // configuration checksum by epoch
   std::vector<uint64_t> checked_epoch_;  // per node: the last epoch checked
 };
 

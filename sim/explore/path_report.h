@@ -1,4 +1,4 @@
-// The log and the first violation of one execution path through a model.
+// The event log and the first violation of one execution path of the model checker.
 #pragma once
 
 #include <string>

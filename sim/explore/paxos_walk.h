@@ -1,5 +1,5 @@
-// A seeded random walk through one of paxos_models(). The seed decides when admin commands are
-// issued, which messages are delayed, when disk writes complete and which members crash.
+// Runs one random execution of a small cluster from paxos_models(). The seed decides when admin
+// commands are issued, which messages are delayed, when disk writes complete and who crashes.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 namespace vordb::sim::explore {
 
 struct PaxosWalkResult : PathReport {
-  size_t succeeded = 0;  // admin commands that succeeded
+  size_t succeeded = 0;  // successful admin commands
   size_t epochs = 0;     // distinct configuration epochs observed
 };
 
@@ -31,7 +31,7 @@ class PaxosWalk {
   SystemState state_;
   Chooser chooser_;
   PaxosWalkResult result_;
-  std::vector<uint32_t> link_speed_;  // per link: delivery probability in percent
+  std::vector<uint32_t> link_speed_;  // per link: the probability of delivery
 };
 
 }  // namespace vordb::sim::explore

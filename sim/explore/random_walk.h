@@ -1,8 +1,8 @@
-// A seeded random walk through a model. The seed decides which node receives which configuration,
-// which messages are delivered, when disk writes complete and when clients send requests. The
-// network is partitioned temporarily, and some nodes stop receiving configurations after a chosen
-// epoch, so that they fall far behind. In the final state, every move must have completed and every
-// node must return all acknowledged writes.
+// Runs one random execution of a model (a small cluster with a workload). The seed decides which
+// node receives which configuration, which messages are delivered, when disk writes complete and
+// when clients send requests. The network is partitioned temporarily, and some nodes stop receiving
+// configurations after a chosen epoch. In the final state, every partition move must have completed
+// and every node must return all acknowledged writes.
 #pragma once
 
 #include <cstdint>

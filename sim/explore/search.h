@@ -45,8 +45,8 @@ class Search {
   // Expands every state of the frontier; the newly discovered states become the next frontier.
   // Returns early on a violation or if `stop`, which is polled periodically, returns true.
   //
-  // If `terminating` is not null, also checks that the default schedule leads from each state to a
-  // valid terminal state. The table caches the states for which this was already checked.
+  // If `termination_cache` is not null, also checks that the default (fault-free) schedule leads
+  // from each state to a valid terminal state. The cache holds the states already checked.
   void expand(VisitedStates* terminating, const std::function<bool()>& stop);
   // Splits the frontier into `shares` parts and keeps part `share`. Other workers take the rest.
   void keep_share(size_t share, size_t shares);

@@ -1,5 +1,5 @@
-// A node of the state graph that the model checker searches: the system state, plus the consumed
-// part of the exploration's bounds.
+// A node of the state graph that the model checker searches: the system state, plus the number of
+// faults and ticks used so far. See explorations.h for the default schedule and deviations.
 #pragma once
 
 #include <array>

@@ -1,7 +1,7 @@
-// A copyable cluster of a few complete nodes with one partition, on which the models run. It is
-// fully passive: the caller delivers messages, makes batches durable, advances time and distributes
-// configurations, one step at a time and in any order. A copy evolves independently of the
-// original.
+// A copyable cluster of a few complete nodes with one partition, on which the model checker runs.
+// It is fully passive: the caller delivers messages, makes batches durable, advances time and
+// distributes configurations, one step at a time and in any order. A copy evolves independently of
+// the original.
 //
 // By default the nodes agree on configurations with Paxos. With an external ConfigLog, a node
 // learns of a configuration only through send_config(), so the caller can keep it stale
@@ -29,7 +29,7 @@ class SmallCluster {
   // Bootstraps a cluster of nodes 0 to `nodes` - 1. Requests time out after `timeout_ms`.
   explicit SmallCluster(size_t nodes, uint64_t timeout_ms = 1000);
   // From now on, drops all membership messages except heartbeats. Node 0 must not own the
-  // partition, because it is the recipient of move reports.
+  // partition, because it receives the progress reports of partition moves.
   void use_external_config_log() { external_config_log_ = true; }
   // Starts one more node, which joins through `seed`.
   void add_node(size_t seed);
@@ -44,6 +44,7 @@ class SmallCluster {
   const Configuration& config_of(size_t node) const {
     return *nodes_[node]->shard->configuration();
   }
+  // The number of partition replicas that the node is handing off to new owners.
   uint64_t draining_vnodes(size_t node) const;
   // Describes how the owners' data differs, or returns an empty string if it is byte-identical.
   std::string owner_difference(const Configuration& configuration) const;
@@ -67,13 +68,13 @@ class SmallCluster {
   size_t pending(size_t node) const { return nodes_[node]->disk.pending(); }
   // Makes the node's oldest pending batch durable.
   void make_durable(size_t node);
-  // Advances all nodes by one tick and delivers heartbeats immediately, so that no node is
-  // suspected.
+  // Advances all nodes by one timer tick and delivers heartbeats immediately, so that no node is
+  // suspected of having failed.
   void tick();
   // Delivers a configuration as if a member had sent it. The node persists it before using it.
   void send_config(size_t node, const Configuration& configuration);
-  // Crashes the process and restarts it from its durable state. The oldest `kept` pending batches
-  // survive the crash. If `loses_packets`, in-flight messages to and from the node are dropped.
+  // Crashes the process and restarts it from its durable state. The oldest `surviving_batches`
+  // pending batches are kept. If `loses_packets`, in-flight messages to and from it are dropped.
   void restart(size_t node, size_t kept = 0, bool loses_packets = false);
   // Permanently stops the node and wipes its disk.
   void destroy(size_t node);
@@ -99,8 +100,6 @@ class SmallCluster {
   uint64_t change(size_t node, ClusterChange change);
   const std::optional<ClientError>* change_result(uint64_t request) const;
 
-  // ---- moves
-  // The latest move report of each node.
   const std::map<size_t, pb::MoveReport>& reports() const { return *reports_; }
 
  private:

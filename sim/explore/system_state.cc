@@ -199,7 +199,7 @@ std::string SystemState::describe(const Step& step) const {
       for (size_t node = 0; node < cluster_.nodes(); ++node) {
         if ((step.arg >> node & 1) != 0) nodes += " " + SmallCluster::name(node);
       }
-      return "isolated from the other nodes:" + nodes;
+      return "these nodes are isolated from the others:" + nodes;
     }
     case Step::Kind::kWithhold:
       return SmallCluster::name(step.node) + " stops receiving configuration updates";

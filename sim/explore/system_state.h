@@ -1,5 +1,5 @@
-// The state of a model (cluster, configuration log and clients) and its transition relation. Random
-// walks and the model checker share these steps and their checks.
+// The state of a model (a small cluster, its configuration log and clients) and its transitions.
+// Random walks and the model checker share these steps and their checks.
 #pragma once
 
 #include <cstddef>
@@ -33,10 +33,10 @@ struct Step {
     kTick,      // advances time by one tick
     kNotify,    // sends the configuration of an epoch to `node`
     kEntry,     // commits the model's next configuration entry
-    kDrained,   // commits the handoffs that former owners have completed
+    kDrained,  // commits the data handoffs that former owners have completed
     kWrite,     // a client adds an element through `node`
     kRead,      // a client reads the set through `node`
-    kAdmin,     // an operator sends the model's next admin command to `node`
+    kAdmin,  // sends the model's next admin command to `node`
     kIsolate,   // isolates a group of nodes
     kWithhold,  // withholds configuration updates from `node`
     kHeal,      // ends kIsolate and kWithhold
@@ -87,7 +87,7 @@ class SystemState {
   // The number of the model's entries committed so far, and whether any remain.
   size_t entries() const { return entries_; }
   bool has_entries() const { return entries_ < model_->entries.size(); }
-  // The next configuration step of the default schedule: committing an entry or notifying a node.
+  // The next configuration step of a fault-free run: committing an entry or sending it to a node.
   // Returns nullopt if none is enabled or the members run Paxos.
   std::optional<Step> config_step() const;
   // Whether all entries are committed and no move or handoff is in progress.
@@ -99,7 +99,7 @@ class SystemState {
   // Sends the latest configuration to all nodes and runs one tick.
   void run_tick(PathReport& report);
   // Runs ticks and commits each entry once it is enabled, until the configuration is stable.
-  // Returns false if that takes more than kTicksToEnd.
+  // Returns false if that takes more than kMaxTicksToFinish.
   bool run_until_stable();
   // Describes a step before it is taken. Returns an empty string for steps that take() logs itself.
   std::string describe(const Step& step) const;
@@ -124,7 +124,7 @@ class SystemState {
   size_t entries_ = 0;
   size_t crashes_ = 0;
   uint64_t isolated_ = 0;
-  size_t stale_node_ = 0;  // 0: none
+  size_t stale_node_ = 0;  // the target of kWithhold; 0: none
 };
 
 }  // namespace vordb::sim::explore

@@ -30,8 +30,7 @@ class ClusterHarness {
   // background intervals default to short values.
   NodeOptions options;
 
-  // Adds a node. The first bootstraps the cluster, and each later one joins through its
-  // predecessor.
+  // Adds a node. The first bootstraps the cluster, and each later one joins via the previous one.
   void add_node();
   size_t nodes() const { return nodes_.size(); }
   NodeNumber number(size_t node) const { return NodeNumber(node + 1); }
@@ -44,10 +43,10 @@ class ClusterHarness {
   ClientId submit(size_t node, ClientRequest request);
   // Returns null while the request is pending.
   const ClientReply* reply(ClientId client) const;
-  // Submits the request, settles, and returns reply().
+  // Submits the request, calls settle(), and returns reply().
   const ClientReply* execute(size_t node, ClientRequest request);
 
-  // Admin requests. Both settle afterwards. The result of a membership change is discarded.
+  // Admin requests. Both call settle() afterwards. The result of a membership change is discarded.
   void full_sync(size_t node);
   void change(size_t node, const ClusterChange& change);
 
@@ -58,7 +57,7 @@ class ClusterHarness {
     std::string bytes;
     NodeNumber member = 0;  // the addressee; 0: any node at the destination address
   };
-  std::vector<Sent> sent;  // all peer messages since the test last cleared this
+  std::vector<Sent> sent;  // all peer messages since a test last cleared it
   // If set, messages for which it returns true are dropped.
   std::function<bool(const pb::PeerMessage&)> drop_filter;
   // From now on, drops all data-carrying messages from this node.
@@ -68,8 +67,7 @@ class ClusterHarness {
   bool inject(size_t node, const pb::PeerMessage& message) {
     return inject(node, number(node), message);
   }
-  // The number of messages that violated a schema constraint, over all shards, and the latest error
-  // text.
+  // The number of messages rejected as malformed, over all shards, and the latest error text.
   uint64_t rejected(size_t node) const;
   const std::string& last_rejection(size_t node) const;
 

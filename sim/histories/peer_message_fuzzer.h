@@ -48,7 +48,7 @@ class PeerMessageFuzzer {
 
   Chooser chooser_;
   std::vector<uint64_t> operations_;
-  std::map<std::string, std::vector<std::unique_ptr<Message>>> corpus_;  // the corpus, by type name
+  std::map<std::string, std::vector<std::unique_ptr<Message>>> corpus_;  // by type name
 };
 
 }  // namespace vordb::sim

@@ -1,6 +1,5 @@
-// Invariants of a node's durable state, checked repeatedly while the node receives fuzzed peer
-// messages: its dot counters stay plausible, its HLC upper bounds never decrease, and no dot is
-// reused.
+// Checks the durable state of a node that receives fuzzed peer messages: its mutation counters stay
+// plausible, its persisted HLC upper bounds never decrease, and no dot (mutation ID) is reused.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -25,7 +24,7 @@ class VictimChecker {
  public:
   VictimChecker(ClusterHarness& harness, size_t victim) : harness_(harness), victim_(victim) {}
 
-  // More than `vnodes_max` vnodes would mean that a forged message created one.
+  // A vnode count above the limit would mean that a fuzzed message created a vnode.
   void check(uint32_t vnodes_max) {
     check_disk();
     uint32_t vnodes = 0;
@@ -98,7 +97,7 @@ class VictimChecker {
   std::map<std::string, Hlc> upper_bounds_;
   std::set<std::string> resettable_;  // keys of upper_bounds_ that may decrease once
   std::map<std::string, std::string>
-      dot_targets_;  // the bucket and key of each of the victim's dots
+      dot_targets_;  // the bucket and key of each dot that the node issued
 };
 
 }  // namespace vordb::sim

@@ -806,17 +806,17 @@ std::string VnodeHistory::check_final_state() {
 std::string VnodeHistory::find_garbage() {
   for (NodeNumber node = 1; node <= kOwners; ++node) {
     const std::string prefix = "node " + std::to_string(node) + ": ";
-    if (!harness_.vnode(node).fenced()) return prefix + "not fenced";
-    if (!harness_.vnode(node).synced()) return prefix + "not synced";
-    if (harness_.vnode(node).unstripped_entries() != 0) return prefix + "unstripped contexts";
-    if (harness_.logged_dots(node) != 0) return prefix + "dot log is not empty";
+    if (!harness_.vnode(node).fenced()) return prefix + "the table of current replica IDs (fence) is not established";
+    if (!harness_.vnode(node).synced()) return prefix + "the vnode is not synchronized";
+    if (harness_.vnode(node).unstripped_entries() != 0) return prefix + "some causal contexts were not compacted";
+    if (harness_.logged_dots(node) != 0) return prefix + "the dot log is not empty";
     for (const BucketId bucket :
          {VnodeHarness::kTtlRegister, VnodeHarness::kTtlSet, VnodeHarness::kTtlCounter}) {
       if (harness_.entries_of(node, bucket) != 0)
-        return prefix + "expired entries in bucket " + std::to_string(bucket);
+        return prefix + "expired entries remain in bucket " + std::to_string(bucket);
     }
     for (const BucketId bucket : dropped_) {
-      if (harness_.entries_of(node, bucket) != 0) return prefix + "entries of a dropped bucket";
+      if (harness_.entries_of(node, bucket) != 0) return prefix + "entries of a dropped bucket remain";
     }
     size_t values = 0;
     for (const char* key : {"q", "r"}) values += harness_.value(node, key).has_value();
@@ -824,7 +824,7 @@ std::string VnodeHistory::find_garbage() {
     size_t elements = 0;
     for (const char* key : {"s", "w"}) elements += harness_.members(node, key).size();
     if (harness_.entries_of(node, kDefaultSet) != elements)
-      return prefix + "entries without an element";
+      return prefix + "entries of removed set elements remain";
   }
   return {};
 }

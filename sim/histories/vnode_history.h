@@ -21,7 +21,7 @@ namespace vordb::sim {
 
 enum class HistoryAction : uint8_t {
   kMutate,
-  kSettle,
+  kSettle,  // completes one owner's disk operations
   kFlush,           // submits a batch; may make one durable
   kNetwork,         // delivers, duplicates or drops a message
   kDropEntry,       // removes one entry from an in-flight message
@@ -30,16 +30,16 @@ enum class HistoryAction : uint8_t {
   kStepClock,       // steps one owner's clock by seconds
   kStepClockFar,    // steps it by up to an hour
   kRestart,         // may lose pending batches
-  kRepair,
+  kRepair,  // sends one key from one owner to another
   kSync,             // all owners synchronize and collect garbage
   kSyncWithLaggard,  // likewise, but one misses messages or has a slow disk
-  kSweep,
-  kPurge,       // one owner sweeps once all its writes are durable
+  kSweep,  // one owner collects garbage
+  kPurge,  // one owner removes expired keys once its writes are durable
   kPurgeAlone,  // likewise, repeatedly, while the others do not
   kSlowReads,
   kFailReads,
-  kWipe,     // only if both other owners are healthy
-  kWipeTwo,  // only if the third owner is healthy
+  kWipe,  // erases one disk, if both other owners are healthy
+  kWipeTwo,  // erases two disks, if the third owner is healthy
   kCloneDisk,
   kRestoreDisk,
   kCreateBucket,
@@ -47,7 +47,7 @@ enum class HistoryAction : uint8_t {
   kLearnConfig,    // an owner receives the newest configuration
   kSaveMessage,    // saves a message for late delivery
   kDeliverSaved,   // delivers a saved message
-  kDeliverFuzzed,  // delivers a saved message, fuzzed, if the receiver has retired its sender
+  kDeliverFuzzed,  // delivers a fuzzed saved message from an obsolete replica ID
 };
 
 enum class HistoryTarget : uint8_t {
@@ -93,12 +93,12 @@ struct HistoryStats {
   uint64_t additions = 0;
   uint64_t lost_packets = 0;
   uint64_t restarts = 0;
-  uint64_t disks = 0;  // wiped or restored
+  uint64_t disks = 0;
   uint64_t snapshots = 0;
   uint64_t dropped_buckets = 0;
-  uint64_t late = 0;      // saved messages that were delivered
+  uint64_t late = 0;  // saved messages that were delivered
   uint64_t fuzzed = 0;    // of those, the fuzzed ones
-  uint64_t renewals = 0;  // of expired sets
+  uint64_t renewals = 0;  // writes to expired sets
 };
 
 class VnodeHistory {
@@ -122,7 +122,7 @@ class VnodeHistory {
   struct SyncRound {
     NodeNumber laggard;
     Receives receives;
-    bool writes_wait = false;  // its disk writes stall
+    bool writes_wait = false;
     bool reads_wait = false;
   };
 
@@ -145,7 +145,6 @@ class VnodeHistory {
   void create_bucket();
   void drop_bucket();
 
-  // Lagging owners.
   void sync_with_laggard(NodeNumber laggard);
   void run_sync(const SyncRound& round);
   void rebuild_from(NodeNumber node, NodeNumber source);
@@ -194,14 +193,14 @@ class VnodeHistory {
     uint64_t time;
   };
   std::vector<SavedContext> contexts_;
-  // Per element: the value of "q" that the client had observed when it added the element.
+  // Per element: the register value that the client had observed when it added the element.
   std::map<std::string, std::string> put_before_;
-  // Per node: the elements of the renewed set that its current generation has purged.
+  // Per node: the expired elements of the kRenewedSet target that it has removed since it started.
   std::map<NodeNumber, std::set<std::string>> purged_;
   std::vector<BucketId> buckets_;  // created and not dropped
   std::vector<BucketId> dropped_;
   uint64_t serial_ = 0;
-  uint32_t bits_ = 0;  // bits used so far; each increment of the reset counter has its own
+  uint32_t bits_ = 0;  // each increment of kResetCounter uses its own bit
   std::string error_;
 };
 

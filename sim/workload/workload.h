@@ -1,4 +1,4 @@
-// Generates random client calls over a catalogue. Most calls go to a few hot keys, so that they
+// Generates random client calls over a keyspace. Most calls go to a few hot keys, so that they
 // conflict. All randomness is drawn from the Choices that the client passes in.
 #pragma once
 

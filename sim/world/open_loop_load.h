@@ -26,7 +26,7 @@ class OpenLoopLoad {
   // The interval between two calls of step().
   static constexpr uint64_t kStepUs = 1'000;
 
-  // `scenario` and `catalogue` must outlive the object.
+  // `scenario` and `keyspace` must outlive the object.
   OpenLoopLoad(const Scenario& scenario, const Catalogue& catalogue)
       : scenario_(scenario), catalogue_(catalogue) {}
 
