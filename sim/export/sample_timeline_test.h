@@ -37,7 +37,7 @@ inline Timeline sample_timeline() {
   boot.phase = "form";
   add(boot);
   TimelineEvent think = sample_event(timeline, EventKind::kThink, c0, 1000, 0);
-  think.notes = {{EventSource::client(0), "call 1 register_put 1/1 of node 0 sent, attempt 1"}};
+  think.notes = {{EventSource::client(0), "call 1 register_put 1/1 via node 0 sent, attempt 1"}};
   add(think);
   TimelineEvent request = sample_event(timeline, EventKind::kRequest, n0, 1100, 2);
   request.start_id = 1;
@@ -67,7 +67,7 @@ inline Timeline sample_timeline() {
   add(turn_1);
   TimelineEvent response = sample_event(timeline, EventKind::kReply, c0, 1300, 4);
   response.notes = {
-      {EventSource::client(0), "call 1 register_put 1/1 of node 0 ok at 5 \xc3\xa4\n<b>"}};
+      {EventSource::client(0), "call 1 register_put 1/1 via node 0 ok at 5 \xc3\xa4\n<b>"}};
   add(response);
   TimelineEvent check = sample_event(timeline, EventKind::kCheck, {}, 2000, 5);
   check.phase = "settle";

@@ -9,8 +9,8 @@
 namespace vordb::sim {
 
 struct CpuCost {
-  uint32_t step_us = 0;    // per call of a shard
-  uint32_t record_us = 0;  // per record read; a read without a result counts as one
+  uint32_t step_us = 0;  // per event that a shard handles
+  uint32_t record_us = 0;  // per record read from disk; an empty read counts as one
   uint32_t byte_ns = 0;    // per byte sent to another node
 
   VORDB_FIELDS(CpuCost, step_us, record_us, byte_ns)

@@ -1,4 +1,4 @@
-// Platform-independent 64-bit digests of event payloads, which feed the trace hash.
+// Platform-independent 64-bit hashes of event payloads. They feed the hash that identifies a run.
 #pragma once
 
 #include <cstdint>

@@ -16,7 +16,7 @@ namespace vordb::sim {
 namespace {
 
 std::string label_of(uint32_t node, PlacementId id) {
-  return "placement " + std::to_string(id.n) + "/" + std::to_string(id.partition) + " of node " +
+  return "placement " + std::to_string(id.n) + "/" + std::to_string(id.partition) + " on node " +
          std::to_string(node);
 }
 
@@ -77,7 +77,7 @@ void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode s
   findings_->record_check(Property::kVnodeClockMonotonic, !recreated && !before.clock.empty());
   if (!recreated && !now.clock.covers(before.clock))
     findings_->record_violation(Property::kVnodeClockMonotonic,
-                                "the clock of " + label_of(node, id) + " shrank");
+                                "the vnode clock of " + label_of(node, id) + " shrank");
   before = std::move(now);
 }
 
@@ -119,7 +119,7 @@ void DiskOracle::check_dot(const crdt::Dot& dot, uint32_t node, PlacementId plac
   if (vnode == vnodes_.end() ||
       (own && !vnode->second.outdated && !vnode->second.clock.contains(dot)))
     findings_->record_violation(Property::kVnodeClockMonotonic,
-                                text + " is in an entry, but not in the clock");
+                                text + " is in a stored entry, but not in the vnode clock");
   const uint64_t key_hash = digest_of(key) ^ bucket * 0x9e3779b97f4a7c15u;
   const auto [known, is_new] = dot_keys_.try_emplace({placement, dot}, key_hash);
   findings_->record_check(Property::kDotsUnique, !is_new);
@@ -177,8 +177,8 @@ void DiskOracle::check_durable(std::span<const SimDiskImage* const> disks, uint3
   findings_->record_check(Property::kAckedDurable, true);
   if (held + unreadable >= copies) return;
   findings_->record_violation(Property::kAckedDurable,
-                              "key " + key + " was acknowledged for " + std::to_string(copies) +
-                                  " replicas and is on the disks of " + std::to_string(held));
+                              "key " + key + " was acknowledged with W=" + std::to_string(copies) +
+                                  ", but the number of disks that store it is " + std::to_string(held));
 }
 
 }  // namespace vordb::sim

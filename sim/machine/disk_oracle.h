@@ -1,10 +1,9 @@
 // Checks invariants of durable state by reading the simulated disks directly, bypassing the nodes.
 //
-// Every inspection checks that records have valid checksums, that each dot belongs to one key
-// across all nodes, that a vnode's clock contains the dots it issued, and that the clock never
-// shrinks. Every acknowledged put is checked for durability: the value, or a later one, must be on
-// a write quorum of disks. Records that the simulator corrupted, and the sums of counters, are not
-// checked.
+// Every inspection checks that records have valid checksums, that each dot (mutation ID) belongs to
+// one key across all nodes, and that a vnode's clock (its set of merged dots) contains the dots it
+// issued and never shrinks. For every acknowledged put, the value or a later one must be on a write
+// quorum of disks. Deliberately corrupted records and the sums of counters are not checked.
 #pragma once
 
 #include <cstdint>
@@ -27,14 +26,14 @@ namespace vordb::sim {
 class DiskOracle {
  public:
   explicit DiskOracle(Findings& findings) : findings_(findings) {}
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(Findings& findings) { findings_.bind(findings); }
 
   void inspect(uint32_t node, const SimDiskImage& disk);
   // Discards the state kept for a node whose disk was wiped or restored from an older copy.
   void reset_node(uint32_t node);
 
-  // Checks that an acknowledged put to a default bucket is on at least `copies` of `disks`.
+  // Checks that an acknowledged put to a default bucket is on at least `min_replicas` of `disks`.
   void check_durable(std::span<const SimDiskImage* const> disks, uint32_t copies, BucketId bucket,
                      const std::string& key, const std::string& value, uint64_t timestamp_ms);
 
@@ -61,8 +60,8 @@ class DiskOracle {
 
   BoundRef<Findings> findings_;
   std::map<std::pair<uint32_t, PlacementId>, Vnode> vnodes_;
-  // The hash of the bucket and key of each dot. The subkey is excluded, because one mutation may
-  // touch several entries of a key. Replica IDs are unique only within a placement.
+  // The hash of each dot's bucket and key, without the subkey, because a mutation may change
+  // several entries. Dots are unique only per placement (partition and replication factor).
   std::map<std::pair<PlacementId, crdt::Dot>, uint64_t> dot_keys_;
 };
 

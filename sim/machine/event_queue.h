@@ -15,7 +15,7 @@ namespace vordb::sim {
 enum class EventKind : uint8_t {
   kBoot,          // a node starts
   kTick,          // a shard's timer
-  kEndTurn,       // a shard ends its turn (a batch of calls)
+  kEndTurn,  // a shard commits its turn (a batch of events)
   kLocalMessage,  // between shards of a node
   kPeerMessage,   // between nodes
   kDisk,          // a disk operation is due
@@ -23,10 +23,10 @@ enum class EventKind : uint8_t {
   kRequest,       // a client request reaches a node
   kReply,         // a response reaches a client
   kDisconnect,    // a client detects that its connection is closed
-  kThink,         // a client chooses its next action
+  kThink,  // a client's think time ends
   kFault,         // a fault starts or ends
-  kCheck,         // oracles inspect durable state
-  kOperator,      // a node's response reaches an operator
+  kCheck,  // periodic invariant checks
+  kOperator,  // the response to an administrative request arrives
   kCpuFree,       // a busy node takes the next event from its run queue
   kOpenLoop,      // the open-loop load sends the requests that are due
 };
@@ -46,7 +46,7 @@ struct Event {
   uint64_t payload = 0;   // a pool slot or a plain number, depending on the kind
   uint64_t cause = 0;     // the number of the event that scheduled it; 0: the start of the run
   uint32_t actor = 0;     // a node or a client, by kind
-  uint32_t start_id = 0;  // the node's start ID: events for an earlier process are dropped
+  uint32_t start_id = 0;  // identifies the node's process; events for an earlier one are dropped
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
 };

@@ -27,17 +27,17 @@ struct NetworkStats {
   uint64_t sent = 0;
   uint64_t bytes = 0;
   uint64_t arrived = 0;
-  uint64_t lost = 0;  // dropped at random
-  uint64_t cut = 0;   // dropped by a cut link
-  uint64_t full = 0;  // dropped by a full queue
+  uint64_t lost = 0;
+  uint64_t cut = 0;
+  uint64_t full = 0;
   uint64_t duplicated = 0;
   uint64_t reordered = 0;    // scheduled regardless of the send order
-  uint64_t held = 0;         // waited for a cut to heal or a clog to clear
+  uint64_t held = 0;  // waited for a cut to heal or a clog to clear
   uint64_t slow = 0;         // delayed by a slow link
-  uint64_t resets = 0;       // caused a connection reset
-  uint64_t broken = 0;       // in flight during a connection reset
+  uint64_t resets = 0;
+  uint64_t broken = 0;  // in flight during a connection reset
   uint64_t no_listener = 0;  // the receiver was down, or no machine has the address
-  uint64_t orphans = 0;      // arrived after the sending process had ended
+  uint64_t orphans = 0;  // arrived after the sending process had ended
 };
 
 // Maps the fields of NetworkStats to their names in reports.
@@ -48,17 +48,17 @@ struct NetworkField {
 inline constexpr NetworkField kNetworkFields[] = {{"sent", &NetworkStats::sent},
                                                   {"bytes", &NetworkStats::bytes},
                                                   {"arrived", &NetworkStats::arrived},
-                                                  {"lost", &NetworkStats::lost},
-                                                  {"cut", &NetworkStats::cut},
-                                                  {"full", &NetworkStats::full},
+                                                  {"random_drops", &NetworkStats::lost},
+                                                  {"cut_drops", &NetworkStats::cut},
+                                                  {"queue_full_drops", &NetworkStats::full},
                                                   {"duplicated", &NetworkStats::duplicated},
                                                   {"reordered", &NetworkStats::reordered},
                                                   {"held", &NetworkStats::held},
-                                                  {"slow", &NetworkStats::slow},
+                                                  {"delayed", &NetworkStats::slow},
                                                   {"resets", &NetworkStats::resets},
-                                                  {"broken", &NetworkStats::broken},
-                                                  {"no_listener", &NetworkStats::no_listener},
-                                                  {"orphans", &NetworkStats::orphans}};
+                                                  {"reset_drops", &NetworkStats::broken},
+                                                  {"unreachable_drops", &NetworkStats::no_listener},
+                                                  {"after_sender_exit", &NetworkStats::orphans}};
 
 // The random faults of one link. Rates are per million messages.
 struct LinkFaultRates {
@@ -71,14 +71,14 @@ struct LinkFaultRates {
 
 class Links {
  public:
-  // A link may be cut by several causes at once. It is connected when none is left.
+  // Several faults may cut a link at once, each identified by a `cause` below this limit.
   static constexpr uint32_t kCauses = 32;
   static constexpr uint32_t kQueueMax = 512;  // messages in flight per link
 
-  // `now_us` is the world's virtual time.
+  // `now_us` is the simulation's virtual time.
   Links(uint32_t machines, Chooser& chooser, const uint64_t& now_us);
 
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(Chooser& chooser, const uint64_t& now_us) {
     chooser_.bind(chooser);
     now_us_.bind(now_us);
@@ -94,14 +94,15 @@ class Links {
     std::array<uint64_t, 2> at_us{};
   };
   SendResult send(uint32_t from, uint32_t to, uint64_t bytes);
-  // Removes one copy from the link at its arrival time. Returns kBroken if its connection has been
-  // reset since it was sent.
+  // Removes one copy from the link at its arrival time. Returns kResetInFlight if its connection
+  // has been reset since it was sent.
   DeliveryResult deliver(uint32_t from, uint32_t to, uint32_t connection);
 
-  // Messages are held until `until_us`, or dropped if it is 0.
+  // Cuts one direction. Messages are held until `until_us`, or dropped if it is 0.
   void cut(uint32_t cause, uint32_t from, uint32_t to, uint64_t until_us);
   void heal(uint32_t cause);
   bool is_connected(uint32_t from, uint32_t to) const { return at(from, to).causes == 0; }
+  // Holds all messages of one direction until `until_us`.
   void clog(uint32_t from, uint32_t to, uint64_t until_us);
   LinkFaultRates& fault_rates(uint32_t from, uint32_t to) { return at(from, to).fault_rates; }
   // The latest arrival time of all messages sent so far.

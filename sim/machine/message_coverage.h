@@ -1,5 +1,5 @@
-// Coverage of the peer message table (core/wire/message_table.h): how often each message type was
-// received in each receiver state. Counting does not affect the run.
+// Test coverage of peer messages: how often each message type (a row of core/wire/message_table.h)
+// was received in each receiver state. Counting does not affect the run.
 #pragma once
 
 #include <array>
@@ -37,7 +37,7 @@ class MessageCoverage {
 std::string name_of_message(std::string_view bytes);
 
 // Classifies a delivered message. `before` is the receiver's state before the delivery, and
-// `rejected` is true if the shard reported a constraint violation.
+// `was_rejected` is true if the shard reported a constraint violation.
 ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState before,
                                    bool rejected);
 

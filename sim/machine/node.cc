@@ -130,7 +130,7 @@ void SimNode::boot() {
   ++boots_;
   const auto fail_start = [&](const absl::Status& status) {
     host_->trace().note(host_->now_us(), EventSource::node(number_),
-                        "did not start: " + status.ToString());
+                        "failed to start: " + status.ToString());
     shards_.clear();
     epochs_.clear();
     interfaces_.clear();
@@ -259,7 +259,7 @@ void SimNode::deliver_reply(ClientId client, ClientReply reply) {
   if (found == open_.end()) {
     host_->findings().record_violation(
         Property::kRespondsOnce,
-        "client id " + std::to_string(client) + " got a response without a pending request");
+        "client id " + std::to_string(client) + " received a response without a pending request");
     return;
   }
   OpenRequest open = std::move(found->second);
@@ -328,7 +328,7 @@ void SimNode::advance_disk() {
   device_events_.clear();
   if (!disk_.advance(device_events_)) {
     host_->trace().note(host_->now_us(), EventSource::node(number_),
-                        "write failed: the process exits");
+                        "the process exits because a disk write failed");
     return host_->on_process_exit(number_);
   }
   for (SimDiskEvent& completed : device_events_) {

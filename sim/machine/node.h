@@ -1,6 +1,6 @@
 // A simulated machine that runs one node: the real shards on simulated interfaces, a disk that
 // survives crashes, a local clock, and a listener for the binary client protocol. Like the
-// production driver, it delivers events to a shard as a batch of calls followed by end_turn().
+// production event loop, it delivers events to a shard in turns (batches that commit together).
 #pragma once
 
 #include <algorithm>
@@ -33,13 +33,13 @@
 
 namespace vordb::sim {
 
-// Such as "vnode 3/17".
+// The display name of an actor, such as "vnode 3/17" (replication factor 3, partition 17).
 std::string name_of(const ActorId& actor);
 
 // The initial peer address of machine `index`.
 std::string address_of(uint32_t index);
 
-// The services that the simulated world provides to a node.
+// The services that the simulation provides to a node.
 class NodeHost {
  public:
   virtual ~NodeHost() = default;
@@ -49,18 +49,18 @@ class NodeHost {
   virtual Findings& findings() = 0;
   virtual void schedule(Event event) = 0;
   virtual void send_to_client(uint32_t node, uint32_t client, std::string bytes) = 0;
-  // Reports that a shard has switched to `configuration` from the one of epoch `before`.
+  // Reports that a shard has switched to `configuration` from the one of `previous_epoch`.
   virtual void on_configuration_change(uint32_t node, uint64_t before,
                                        const Configuration& configuration) = 0;
   virtual void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) = 0;
   // Takes the payload of a kPeerMessage event; nullopt if it was lost. Call once per event.
   virtual std::optional<PeerBytes> take_peer_message(const Event& event) = 0;
   virtual void on_operator_response(uint32_t node, ClusterChangeReply&& reply) = 0;
-  // Reports that the node has reached a crash point. The host may schedule a crash.
+  // Reports that the node has reached a crash point (a step at which crashes are injected).
   virtual void on_crash_point(uint32_t node, CrashPoint point) = 0;
-  // The knobs for a process that is starting now.
+  // The knobs (internal tuning constants) for a process that is starting now.
   virtual std::shared_ptr<const Knobs> knobs_at_start(uint32_t node) = 0;
-  // Whether the fault point fires this time.
+  // Whether the fault point (a hook that triggers rare behavior) fires this time.
   virtual bool should_fire(Site site) = 0;
   // Reports that the process exited after a failed write, or failed to start.
   virtual void on_process_exit(uint32_t node) = 0;
@@ -71,13 +71,13 @@ class SimNode : public SimNetworkHost, private Buggify {
   SimNode(uint32_t number, NodeOptions options, NodeHost& host);
   SimNode(const SimNode&);
   ~SimNode() override;
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(NodeHost& host);
 
   void boot();
   // Ends the process and drops its pending events. `kind` determines which writes survive.
   void crash(SimDiskImage::Crash kind);
-  // Never shortens a pause in progress, because new events would overtake the deferred ones.
+  // Suspends the process. Never shortens a pause, or new events would overtake the deferred ones.
   void pause(uint64_t until_us) { paused_until_us_ = std::max(paused_until_us_, until_us); }
 
   // Handles an event of kind kBoot to kRequest, or kCpuFree, that is addressed to this node.
@@ -87,14 +87,14 @@ class SimNode : public SimNetworkHost, private Buggify {
 
   // Schedules the arrival of a client request. Returns false if the node is down.
   bool request(uint32_t client, UserId user, std::string bytes);
-  // Submits an operator's request to shard 0. Returns false if the node is down.
+  // Submits an administrative request to shard 0. Returns false if the node is down.
   bool change_cluster(const ClusterChange& change);
-  // Starts a comparison of all partitions with their other owners. The node must be up.
+  // Starts a scrub, which compares all partitions with their other owners. The node must be up.
   void full_sync();
 
   bool up() const { return up_; }
   uint64_t booted_at_us() const { return booted_at_us_; }
-  // Changes whenever the process starts or ends.
+  // Identifies the current process. Changes whenever a process starts or ends.
   uint32_t start_id() const { return start_id_; }
   uint64_t boots() const { return boots_; }
   uint32_t number() const { return number_; }
@@ -113,11 +113,10 @@ class SimNode : public SimNetworkHost, private Buggify {
   // These take effect at the next start.
   void set_address(std::string address) { options_.address = std::move(address); }
   void set_node_id(std::string node_id) { options_.node_id = std::move(node_id); }
-  // True if the node runs the previous version. upgrade() takes effect at the next start.
+  // True if the node runs the previous release. upgrade() takes effect at the next start.
   bool is_old_version() const { return options_.features != supported_features(); }
   void upgrade() { options_.features = supported_features(); }
   const TelemetryStats& telemetry() const { return telemetry_stats_; }
-  // Coverage of the peer messages that the node has received.
   const MessageCoverage& messages() const { return messages_; }
   const std::vector<Shard>& shards() const { return shards_; }
   size_t open_requests() const { return open_.size(); }

@@ -21,7 +21,7 @@ class NodeTime {
 
   explicit NodeTime(const uint64_t& now_us) : now_us_(now_us) {}
 
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(const uint64_t& now_us) { now_us_.bind(now_us); }
 
   uint64_t wall_ms() const { return uint64_t(int64_t(kEpochMs + local_us() / 1000) + offset_ms_); }
@@ -41,14 +41,14 @@ class NodeTime {
     ppm_ = ppm;
   }
 
-  // The maximum lead that the wall clock has had over true_ms(); negative if it was always behind.
+  // The furthest that the wall clock has been ahead of true_ms(); negative if it was always behind.
   int64_t highest_lead_ms() const {
     return std::max(highest_lead_ms_, int64_t(wall_ms()) - int64_t(true_ms(now_us_)));
   }
   uint32_t steps() const { return steps_; }
 
-  // An error beyond max_clock_drift_ms. The node reads it, but wall_ms() and therefore the oracles
-  // exclude it: it must never appear in a timestamp or an expiry (C33).
+  // Injects a clock error beyond max_clock_drift_ms. SimClock includes it, but wall_ms(), which the
+  // checkers use, does not: the node must keep it out of timestamps and expiry times (C33).
   void set_error_ms(int64_t error_ms) { error_ms_ = error_ms; }
   int64_t error_ms() const { return error_ms_; }
 

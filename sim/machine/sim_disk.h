@@ -17,7 +17,7 @@ class SimDisk : public Disk {
   // `image` must outlive the disk. Any use after image.crash() fails an assertion.
   SimDisk(SimDiskImage& image, uint16_t shard);
 
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(SimDiskImage& image) { image_.bind(image); }
 
   void commit(ActorId actor, OpId op, Batch batch) override;
@@ -38,7 +38,7 @@ class SimDisk : public Disk {
   BoundRef<SimDiskImage> image_;
   uint16_t shard_;
   uint64_t start_id_;
-  SimDiskImage::Group turn_;  // committed since the last end_turn()
+  SimDiskImage::Group turn_;  // submitted since the last end_turn()
 };
 
 }  // namespace vordb::sim

@@ -1,7 +1,7 @@
-// The fault kinds of the simulated disk, the rates at which they occur at random, and counters that
-// show whether each was injected and observed. Error rates default to zero. The world may raise
-// them within its fault budget, and injects the other faults (crashes, bit rot, lack of space,
-// restores) directly.
+// The fault kinds of the simulated disk, their random rates, and counters that show whether each
+// was injected and observed. Error rates default to zero. Crashes, lack of space and restores have
+// no rate and are injected explicitly. A "group" is the atomic write of one group commit, and
+// `buffered` is the durability mode that acknowledges writes before they are synced.
 #pragma once
 
 #include <array>
@@ -18,8 +18,8 @@ enum class DiskFault : uint8_t {
   kSyncFailure,       // a write or sync failed and the process exited; its group may survive
   kNoSpace,           // free space fell below the reserve
   kReadError,         // a read failed: Unavailable
-  kCorruption,        // bit rot that the disk's checksum detects: DataLoss
-  kSilentRot,         // undetected bit rot: corrupt bytes are returned
+  kCorruption,  // corruption that the disk's checksum detects: DataLoss
+  kSilentRot,  // undetected corruption: wrong bytes are returned
   kStaleRead,         // an asynchronous read returned the data as of its request
   kSlow,              // the device stalled
   kRestored,          // the image was replaced by an older copy
@@ -31,8 +31,8 @@ inline constexpr int kDiskFaults = int(DiskFault::kOpenCorruption) + 1;
 // The name of a fault in reports, such as "lost_group".
 const char* to_string(DiskFault fault);
 
-// `injected` counts occurrences of the fault. `seen` counts how often it affected the result of an
-// operation (kSlow: its completion time).
+// `injected` counts occurrences of the fault. `observed` counts how often it affected the result of
+// an operation (kStall: its completion time).
 struct DiskFaultCount {
   uint64_t injected = 0;
   uint64_t seen = 0;
@@ -52,8 +52,8 @@ struct DiskFaultCounts {
   }
 };
 
-// May be changed at any time during a run. Times are in virtual microseconds and ranges are
-// inclusive. Rates are per million.
+// Latencies and fault rates, which may be changed at any time during a run. Times are in virtual
+// microseconds and ranges are inclusive. Rates are per million.
 struct SimDiskKnobs {
   uint64_t write_us_min = 200;  // from the start of a group to its durability
   uint64_t write_us_max = 600;

@@ -158,7 +158,7 @@ absl::Status SimDiskImage::commit_at_start(const Batch& batch) {
     apply(batch, nullptr);
     records_.end_group();
   }
-  if (fails) return absl::UnavailableError("simulated failure of a write");
+  if (fails) return absl::UnavailableError("simulated write failure");
   // This commit is synced even in `buffered` mode, which also syncs all earlier groups.
   unsynced_.clear();
   sync_due_us_ = kNever;
@@ -168,7 +168,7 @@ absl::Status SimDiskImage::commit_at_start(const Batch& batch) {
 ReadResult SimDiskImage::read_records(const ReadRequest& request) {
   if (read_fails()) {
     ReadResult result;
-    result.status = absl::UnavailableError("family " + std::to_string(request.family) +
+    result.status = absl::UnavailableError("column family " + std::to_string(request.family) +
                                            ": simulated I/O error");
     return result;
   }

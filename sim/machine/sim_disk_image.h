@@ -1,10 +1,10 @@
 // The contents, commit pipeline and fault model of a node's simulated disk; the counterpart of
 // io/rocks/rocks_store.h. There is one image per node, and it outlives the node's processes. It is
-// a value type, which the explorer copies with the node.
+// a value type, so that the model checker can copy it with the node.
 //
-// Group commit: a node has one commit thread. Turns that end while a group is being written form
-// the next group, which is one atomic write for all shards (io/rocks/group_commit.h). Groups are
-// therefore totally ordered, as in the write-ahead log.
+// Group commit: a node has one commit thread. The turns (one shard's batches of commits) that end
+// while a group is being written form the next group, which is one atomic write for all shards
+// (io/rocks/group_commit.h). Groups are therefore totally ordered, as in the write-ahead log.
 //
 // The fault model, with the real behavior that each fault represents:
 // - Crash during a write: the group is lost (not yet in the log), torn (partly in the log, so
@@ -64,11 +64,12 @@ class SimDiskImage {
   static constexpr uint64_t kNever = UINT64_MAX;
 
   enum class Crash : uint8_t { kKill, kPowerLoss };
-  enum class Space : uint8_t { kPlenty, kBelowReserve, kBelowHalf, kFull };  // kFull: a write fails
+  // Free space relative to the reserve that a node keeps. With kFull, a write fails.
+  enum class Space : uint8_t { kPlenty, kBelowReserve, kBelowHalf, kFull };
 
-  // `now_us`: the world's virtual time.
+  // `now_us` is the simulation's virtual time.
   SimDiskImage(SimDiskOptions options, Chooser& chooser, const uint64_t& now_us);
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(Chooser& chooser, const uint64_t& now_us);
 
   // ---- Driver interface. Check next_due_us() after any call that may have used the node's Disk.
@@ -77,8 +78,8 @@ class SimDiskImage {
   // Completes all operations that are due. Returns false if a write or sync failed: the driver must
   // then call crash(kKill) immediately and discard `events`.
   [[nodiscard]] bool advance(std::vector<SimDiskEvent>& events);
-  // For the explorer, which does not model time: finish_write() completes the write in flight, and
-  // finish_read() the oldest asynchronous read.
+  // For the model checker, which does not model time: finish_write() completes the write in flight
+  // and returns like advance(). finish_read() completes the oldest asynchronous read.
   bool is_writing() const { return !in_flight_.empty(); }
   [[nodiscard]] bool finish_write(std::vector<SimDiskEvent>& events);
   bool is_reading() const { return !async_reads_.empty(); }
@@ -89,11 +90,11 @@ class SimDiskImage {
   // Call before the node starts. Returns DataLoss if the store is corrupt, and Unavailable if the
   // device is full.
   absl::Status open();
-  // Ends the process. The Chooser decides which of the groups at risk survive. A clean shutdown is
-  // a kKill with nothing in flight.
+  // Ends the process. A random prefix of the groups at risk (in flight or, on power loss, unsynced)
+  // survives. A clean shutdown is a kKill with nothing in flight.
   void crash(Crash kind);
-  // crash() with an explicit outcome: the first `kept` of the groups at risk survive, in log order.
-  // If `torn`, the next one is partly written.
+  // crash() with an explicit outcome: the first `surviving_groups` of the groups at risk survive,
+  // in log order. If `is_torn`, the next one is partly written.
   size_t groups_at_risk(Crash kind) const;
   void crash_keeping(Crash kind, size_t kept, bool torn);
   uint64_t start_id() const { return start_id_; }
@@ -104,12 +105,11 @@ class SimDiskImage {
   void set_space(Space space);
   // No write or asynchronous read completes before `until_us`.
   void stall(uint64_t until_us);
-  // Corrupts durable data at a random position in `from_family` or a later family. If `detected`,
-  // reads of it fail their checksum. Returns false if there are no records.
+  // Corrupts durable data at a random position in `from_family` or a later family. If
+  // `is_detectable`, reads of it fail their checksum. Returns false if there are no records.
   bool inject_rot(bool detected, Family from_family = kMetaFamily);
-  // True if a corrupt record is still stored.
   bool has_rot() const;
-  // True if the store has detected corruption by itself, as reported through Disk.
+  // True if the store has detected corruption by itself; the value of Disk::has_corruption().
   bool corruption_detected() const { return corruption_detected_; }
   // The next group (`buffered`: or sync) fails.
   void fail_next_write() { fail_next_write_ = true; }
@@ -123,7 +123,7 @@ class SimDiskImage {
   void restore(SimRecords older);
   void wipe();
 
-  // ---- For oracles. These bypass the node and do not count as reads.
+  // ---- For invariant checkers. These bypass the node and do not count as reads.
   const SimRecords& records() const { return records_; }
   DiskBacklog backlog() const;
   // The total over all of the node's processes. A read without a result counts as one.
@@ -213,7 +213,7 @@ class SimDiskImage {
   bool corruption_detected_ = false;      // detected by the store itself
   std::optional<DiskFault> fatal_fault_;  // the failed write that causes the next crash
 
-  // Records that a fault changed and the node has not read since. Used to count `seen`.
+  // Records that a fault changed and the node has not read since, to count observed faults.
   absl::btree_map<std::pair<Family, std::string>, DiskFault> marks_;
 };
 

@@ -47,7 +47,7 @@ class SimNetwork : public Network {
   SimNetwork(SimNetworkHost& host, uint16_t shards, uint32_t stream = 0)
       : host_(host), stream_(stream), last_us_(shards, 0) {}
 
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(SimNetworkHost& host) { host_.bind(host); }
 
   void send(NodeNumber to, const pb::PeerMessage& message) override;
@@ -63,9 +63,9 @@ class SimNetwork : public Network {
  private:
   BoundRef<SimNetworkHost> host_;
   uint32_t stream_;
-  std::vector<uint64_t> last_us_;  // by receiving shard: when the last message arrives there
+  std::vector<uint64_t> last_us_;  // by receiving shard
   std::map<NodeNumber, std::string> addresses_;
-  uint64_t start_id_ = 0;  // the start ID of the node's process
+  uint64_t start_id_ = 0;  // identifies the current run of the node's process
 };
 
 }  // namespace vordb::sim

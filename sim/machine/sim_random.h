@@ -1,4 +1,5 @@
-// The simulated implementation of Random, which draws from the run's Chooser.
+// The simulated implementation of Random. It draws from the Chooser, the run's seeded random
+// source.
 #pragma once
 
 #include "core/env/random.h"

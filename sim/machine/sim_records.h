@@ -1,6 +1,6 @@
 // The records of a simulated disk, by column family. Families are copy-on-write: a copy costs one
 // pointer per family, plus one per record at the first write. This keeps snapshots, backups and
-// explorer states cheap. The digest depends on the contents only, not on the order of writes.
+// model checker states cheap. The digest depends on the contents only, not on the order of writes.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace vordb::sim {
 enum class Rot : uint8_t {
   kNone,
   kDetected,  // the disk's checksum detects it
-  kSilent,    // flipped bits that nothing below core detects
+  kSilent,  // flipped bits that the disk's checksum misses
 };
 
 // Immutable once stored, because copies share it.
@@ -55,7 +55,7 @@ class SimRecords {
 
   // If `undo` is not null, appends the entries that undo() needs to roll the write back.
   void apply(const Batch::Write& write, std::vector<Undo>* undo);
-  // Marks the end of one atomic write.
+  // Marks the end of one atomic write (a commit group).
   void end_group() { ++groups_; }
   uint64_t groups() const { return groups_; }
   // Rolls back the last group. `undo` must contain the entries of all its writes.

@@ -1,5 +1,5 @@
-// The simulated implementation of Telemetry. It counts the events that the dispatch layer reports
-// and writes log lines to the run's trace.
+// The simulated implementation of Telemetry. It counts the messages, state transitions and
+// constraint violations of a node's actors, and writes log lines to the run's trace.
 #pragma once
 
 #include <array>
@@ -25,7 +25,7 @@ class SimTelemetry : public Telemetry {
   SimTelemetry(Trace& trace, TelemetryStats& stats, const uint64_t& now_us, uint32_t node)
       : trace_(trace), stats_(stats), now_us_(now_us), node_(EventSource::node(node)) {}
 
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(Trace& trace, TelemetryStats& stats, const uint64_t& now_us) {
     trace_.bind(trace);
     stats_.bind(stats);

@@ -1,4 +1,5 @@
-// Human-readable differences in the state of an actor before and after an event.
+// Computes human-readable differences in the state of a shard's actors before and after an event,
+// for the simulation trace.
 #pragma once
 
 #include <cstddef>
@@ -17,11 +18,11 @@ struct StateChange {
   std::string after;
 };
 
-// Such as "vnode 3/5 changed: clock log".
+// Formats the changed fields, such as "vnode 3/5 changed: clock log".
 std::string text_of(std::string_view actor, const std::vector<StateChange>& changes);
 
-// Trims two values to the part that differs, with `around` bytes of context on either side. Each is
-// then truncated to `max` bytes. Omitted text is replaced by "...".
+// Trims two values to the part that differs, with `context_bytes` on either side. Each is then
+// truncated to `max_bytes`. Omitted text is replaced by "...".
 void trim_to_difference(std::string& before, std::string& after, size_t around, size_t max);
 
 // The fields that differ between two states of a shard, by actor.

@@ -27,14 +27,14 @@ struct EventSource {
   enum class Kind : uint8_t { kNode, kClient, kFault, kProperty, kOperator, kRun };
   Kind kind = Kind::kRun;
   uint32_t index = 0;     // the node or client number
-  const char* name = "";  // of the fault, property or topic; for nodes see kStarts
+  const char* name = "";  // of the fault, property or topic; for nodes see kNodeStart
 
   static EventSource node(uint32_t index) { return {Kind::kNode, index, ""}; }
   static EventSource client(uint32_t index) { return {Kind::kClient, index, ""}; }
   std::string text() const;
 };
 
-// EventSource::name of a node that starts or stops. It is empty in all other notes of a node.
+// EventSource::name of a node that starts or stops. It is empty in a node's other trace lines.
 inline constexpr const char* kStarts = "starts";
 inline constexpr const char* kStops = "stops";
 
@@ -42,10 +42,10 @@ inline constexpr const char* kStops = "stops";
 enum class DeliveryResult : uint8_t {
   kArrived,
   kLost,        // dropped at random
-  kCut,         // the link was cut
-  kFull,        // the link's queue was full
-  kReset,       // the connection was reset during the send
-  kBroken,      // the connection was reset while the message was in flight
+  kCut,
+  kFull,
+  kReset,
+  kBroken,
   kNoListener,  // the receiver was down or had restarted
 };
 const char* to_string(DeliveryResult result);
@@ -87,7 +87,7 @@ class Trace {
   // Null removes the listener.
   void set_listener(TraceListener* listener) { listener_ = listener; }
 
-  // `draws` is the number of decisions made before the event.
+  // Records an event from the queue. `draws` is the number of random decisions made before it.
   void event(const Event& event, uint64_t draws);
 
   // Records something other than a queue event, such as a fault, a log line or a violation. `text`
@@ -95,8 +95,8 @@ class Trace {
   void note(uint64_t time_us, const EventSource& source, std::string_view text,
             uint64_t duration_us = 0);
 
-  // ---- Output for observers. It is not hashed, so observing does not change a run. Check
-  // has_observers() before building expensive arguments.
+  // ---- Output for observers (the sink and the listener). It is not hashed, so observing does not
+  // change a run. Check has_observers() before building expensive arguments.
   bool has_observers() const { return sink_ != nullptr || listener_ != nullptr; }
   void comment(uint64_t time_us, const EventSource& source, std::string_view text,
                uint64_t duration_us = 0);

@@ -1,6 +1,6 @@
-// A rebindable reference from a component of a simulated world to another one. A copy is unbound
-// until its owner calls bind(). A copied world therefore cannot access the original, and a
-// forgotten bind() fails an assertion at the first use.
+// A rebindable reference from one component of a simulation to another, which makes simulations
+// copyable. A copy is unbound until its owner calls bind(). A copied simulation therefore cannot
+// access the original, and a forgotten bind() fails an assertion at the first use.
 #pragma once
 
 #include "core/base/assert.h"
@@ -14,7 +14,7 @@ class BoundRef {
   // NOLINTNEXTLINE(google-explicit-constructor): binds implicitly, like a reference
   BoundRef(T& target) : target_(&target) {}
   BoundRef(const BoundRef&) {}
-  // A move stays within one world, so it keeps the target.
+  // A move stays within one simulation, so it keeps the target.
   BoundRef(BoundRef&& other) noexcept : target_(other.target_) {}
   // Keeps the current target.
   // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): changes nothing
@@ -27,7 +27,7 @@ class BoundRef {
   void bind(T& target) { target_ = &target; }
 
   T& operator*() const {
-    VORDB_ASSERT(target_ != nullptr, "reference is unbound: call attach() after copying a world");
+    VORDB_ASSERT(target_ != nullptr, "reference is unbound: call attach() after a copy");
     return *target_;
   }
   T* operator->() const { return &**this; }

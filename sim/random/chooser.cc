@@ -65,7 +65,7 @@ uint64_t scaled(uint64_t bits, uint64_t bound) {
 
 std::string describe_draw(const Draw& drawn) {
   const std::string name = to_string(drawn.decision);
-  return drawn.bound == 0 ? name : name + " below " + std::to_string(drawn.bound);
+  return drawn.bound == 0 ? name : name + " in [0, " + std::to_string(drawn.bound) + ")";
 }
 
 // Faults that apply to the first message, disk operation or crash point once they are due.
@@ -113,9 +113,9 @@ std::string text_of(const Divergence& divergence) {
       std::to_string(divergence.recorded ? divergence.recorded->number : actual.number) + " (" +
       text_of(actual.stream) + ", event " + std::to_string(actual.event) + "): ";
   if (!divergence.recorded)
-    return where + "the recording has no more decisions in this stream, the run drew " +
+    return where + "the recording has no more decisions in this stream, but the run drew " +
            describe_draw(actual);
-  return where + "the recording has " + describe_draw(*divergence.recorded) + ", the run drew " +
+  return where + "the recording has " + describe_draw(*divergence.recorded) + ", but the run drew " +
          describe_draw(actual);
 }
 

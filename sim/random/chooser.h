@@ -1,5 +1,5 @@
-// The only source of randomness in a simulation. Every random decision, whether of the world, a
-// fault or a node's own Random, is drawn from one of the Chooser's streams (sim/random/decision.h),
+// The only source of randomness in a simulation. Every random decision, including those of faults
+// and of the nodes themselves, is drawn from one of the Chooser's streams (sim/random/decision.h),
 // so the sequence of draws determines the run. For a replay, the Chooser takes the values from a
 // recording instead, stream by stream, and reports the first divergence.
 #pragma once
@@ -44,9 +44,9 @@ struct Script {
   bool complete = true;
   // Enables approximate matching, for replaying a run from which decisions were removed. A draw is
   // matched by name against the next few decisions of its stream, regardless of the bound. A
-  // decision made at the same virtual time is preferred; time-matched streams accept only those
-  // close in time. Without a match, a yes/no decision is no (but an arriving message is delivered),
-  // a delay is minimal, a 64-bit value is fresh, and any other value comes from the generator.
+  // decision made at the same virtual time is preferred, and shared streams such as links require a
+  // close time. Without a match, a yes/no decision is no (but an arriving message is delivered), a
+  // delay is minimal, a 64-bit value is fresh, and any other value comes from the generator.
   bool loose = false;
 };
 
@@ -55,7 +55,7 @@ struct Divergence {
   Draw actual;                   // the draw that the run made
   std::optional<Draw> recorded;  // nullopt: the recorded stream was exhausted
 };
-// Such as "decision 12 (client 3, event 40): the recording has key below 6, the run drew ...".
+// Formats a divergence, such as "decision 12 (client 3, event 40): the recording has ...".
 std::string text_of(const Divergence& divergence);
 
 class Choices;
@@ -98,15 +98,14 @@ class Chooser {
   const std::optional<Divergence>& divergence() const { return divergence_; }
   // The number of scripted decisions that have not been consumed.
   uint64_t unused() const;
-  // Restarts all streams from `seed`. The decisions of `first`, an incomplete script, are used
-  // first.
+  // Restarts all streams from `seed`. The decisions of `prefix`, an incomplete script, come first.
   void reseed(uint64_t seed, std::shared_ptr<const Script> first = nullptr);
 
  private:
   struct State {
     Generator generator;
     const std::vector<Draw>* script = nullptr;  // null: only the generator is used
-    size_t used = 0;                            // the position in the script
+    size_t used = 0;
   };
 
   State& state_of(Stream stream);
@@ -133,7 +132,7 @@ class Choices {
  public:
   Choices(Chooser& chooser, Stream stream) : chooser_(chooser), stream_(stream) {}
 
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void bind(Chooser& chooser) { chooser_.bind(chooser); }
 
   // A uniform number in [0, bound), bound >= 1.

@@ -164,9 +164,9 @@ TEST_CASE("chooser: a draw that does not match the script is reported, and the r
     CHECK(draws(second, kOne, 5) == draws(plain, kOne, 5));
     CHECK(draws(second, kOther, 3) == other);
     CHECK(text_of(*second.divergence()) ==
-          std::string("decision 1 (client 3, event 77): the recording has think_time below "
-                      "1000000000, the run drew ") +
-              to_string(decision) + " below 10");
+          std::string("decision 1 (client 3, event 77): the recording has think_time in [0, "
+                      "1000000000), but the run drew ") +
+              to_string(decision) + " in [0, 10)");
   }
 }
 

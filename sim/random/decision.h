@@ -1,7 +1,7 @@
 // Identifies the random decisions of a simulation. Each belongs to a stream (the component that
 // draws it) and has a name (its purpose). Every stream has its own generator, so an extra or
-// missing draw in one stream does not shift the others. A fault or a client call can therefore be
-// removed from a run without changing the remaining decisions.
+// missing draw in one stream does not shift the others. A fault or a client request can therefore
+// be removed from a run without changing the remaining decisions.
 #pragma once
 
 #include <compare>
@@ -19,7 +19,7 @@ enum class StreamKind : uint8_t {
   kUnnamed,     // tests and harnesses only
   kWorld,       // run-wide settings and start times
   kMachine,     // by machine: restart delays
-  kShard,       // by machine and shard: timers, turns and local message delays
+  kShard,  // by machine and shard: timers, event batching and local message delays
   kRandom,      // by machine and shard: the node's own Random
   kDisk,        // by machine
   kLink,        // by sender and receiver
@@ -27,14 +27,14 @@ enum class StreamKind : uint8_t {
   kConnection,  // by client: request and response delays
   kClient,      // by client: timing, target node and timeouts
   kCalls,       // by client: the contents of requests
-  kPipeline,    // by client: requests sent behind one that is still in flight
+  kPipeline,  // by client: pipelined requests
   kFault,       // by FaultKind: whether it is enabled, and when it is due
   kInjection,   // by FaultKind: its target and parameters
   kCrashPoint,  // by machine and CrashPoint: whether to crash there
-  kOperator,    // by FaultKind: the choices of the operator
-  kKnobs,       // 0: whether knobs are randomized; from 1, by machine: their values
-  kSites,       // from 1, by Site: whether it is enabled, and its rate
-  kSite,        // by Site: whether it fires
+  kOperator,  // by FaultKind: administrative actions
+  kKnobs,  // tuning constants; 0: whether to randomize them; from 1, by machine: their values
+  kSites,  // from 1, by fault point (rare-behavior hook): whether it is enabled, and its rate
+  kSite,  // by fault point: whether it fires
   kUsers,       // changes to users
   kPermanent,   // the permanent faults, and the restarts during them
   kOpenLoop,    // the open-loop load
@@ -47,9 +47,10 @@ struct Stream {
   uint32_t index = 0;
   auto operator<=>(const Stream&) const = default;
 };
-// Such as "client 3" or "strike one_way".
+// Formats a stream, such as "client 3" or "fault one_way".
 std::string text_of(Stream stream);
 
+// The purpose of a draw. Verbs and kIs/kHas names are yes/no decisions; nouns are numbers.
 enum class Decision : uint8_t {
   kUnnamed,
   kBuffered,
@@ -184,7 +185,6 @@ const char* to_string(Decision decision);
 std::optional<StreamKind> stream_kind_of(std::string_view name);
 std::optional<Decision> decision_of(std::string_view name);
 
-// One decision and its value.
 struct Draw {
   uint64_t number = 0;  // the index among all draws of the run, from 0
   uint64_t event = 0;   // the number of the event during which it was made
@@ -195,7 +195,7 @@ struct Draw {
   uint64_t time_us = 0;  // of the event; not stored in recording files
   bool operator==(const Draw&) const = default;
 };
-// Such as "client 3: key 4 of 6".
+// Formats a draw, such as "client 3: key 4 of 6".
 std::string text_of(const Draw& drawn);
 
 }  // namespace vordb::sim

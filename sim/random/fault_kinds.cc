@@ -4,12 +4,12 @@ namespace vordb::sim {
 
 const char* to_string(FaultKind kind) {
   static constexpr const char* kNames[kFaultKinds] = {
-      "crash",     "power_loss",  "aimed_crash",  "clock_step", "clock_drift", "pause",
+      "crash",     "power_loss",  "targeted_crash",  "clock_step", "clock_drift", "pause",
       "slow_disk", "no_space",    "sync_failure", "read_error", "bit_rot",     "crash_all",
       "loss",      "duplication", "reordering",   "delay",      "reset",       "split",
       "isolate",   "one_way",     "bridge",       "ring",       "clog",        "wipe",
       "restore",   "join",        "leave",        "remove",     "replace",     "upgrade",
-      "move",      "move_all",    "clone"};
+      "address_change",      "address_change_all",    "clone"};
   return kNames[int(kind)];
 }
 
@@ -20,8 +20,9 @@ std::string setting_of(FaultKind kind) {
 
 const char* to_string(CrashPoint point) {
   static constexpr const char* kNames[kCrashPoints] = {
-      "commit_queued", "durable",  "responded", "starting", "purging", "bucket_changed", "gossiped",
-      "snapshot",      "repaired", "promised",  "accepted", "chosen",  "reported"};
+      "commit_queued", "batch_durable", "response_sent", "startup", "expired_data_purge",
+      "configuration_change", "gossip_sent", "snapshot_part_sent", "push_request_sent",
+      "paxos_promise_sent", "paxos_accepted_sent", "paxos_chosen_sent", "move_report_sent"};
   return kNames[int(point)];
 }
 

@@ -14,7 +14,7 @@ namespace vordb::sim {
 enum class FaultKind : uint8_t {
   kCrash,        // kill -9: data in the kernel's page cache survives
   kPowerLoss,    // unsynced data is kept, lost or torn
-  kAimedCrash,   // a crash or power loss at a CrashPoint
+  kAimedCrash,  // a crash or power loss at a CrashPoint
   kClockStep,    // the wall clock jumps, as when set by an administrator or ntpd
   kClockDrift,   // the clock runs fast or slow by up to 500 parts per million
   kPause,        // the process is suspended (SIGSTOP, VM migration)
@@ -38,7 +38,7 @@ enum class FaultKind : uint8_t {
   kClog,         // a machine's links hold all messages for a while
   kWipe,         // a machine restarts with an empty disk and rejoins
   kRestore,      // a machine restarts with an older copy of its disk
-  // ---- Operator actions
+  // ---- Administrative actions
   kJoin,     // a new machine joins
   kLeave,    // a machine leaves and is shut down as soon as that is allowed
   kRemove,   // a machine fails permanently and is removed
@@ -66,7 +66,7 @@ constexpr bool is_membership_fault(FaultKind kind) {
   return kind >= FaultKind::kWipe && kind <= FaultKind::kReplace;
 }
 
-// Faults that start nodes at other addresses. They require a healthy, settled cluster.
+// Faults that start nodes at other addresses. They require a healthy, stable cluster.
 constexpr bool is_address_fault(FaultKind kind) {
   return kind >= FaultKind::kMove && kind <= FaultKind::kClone;
 }
@@ -77,18 +77,19 @@ enum class CrashPoint : uint8_t {
   kDurable,        // a batch is durable, but its shard has not been notified
   kResponded,      // a success response has just been sent
   kStarting,       // between two steps of startup
-  kPurging,        // expired data is being removed
+  kPurging,
   kBucketChanged,  // a configuration was just sent to the shards
   // A peer message has just been sent:
-  kGossiped,  // updates that another owner lacked
+  kGossiped,  // anti-entropy updates that another replica lacked
   kSnapshot,  // a part of a snapshot
-  kRepaired,  // a request to push entries: read repair, write-back, the search for W holders
-  kPromised,  // a Paxos promise in the configuration log
+  kRepaired,  // a request to send entries to another replica, as for read repair
+  kPromised,
   kAccepted,
-  kChosen,    // a configuration
+  kChosen,  // a configuration that Paxos has chosen
   kReported,  // a progress report on partition moves
 };
 inline constexpr int kCrashPoints = int(CrashPoint::kReported) + 1;
+// Crash points that are reached so seldom that their crash probability is raised.
 constexpr bool is_rare(CrashPoint point) {
   switch (point) {
     case CrashPoint::kStarting:
@@ -112,13 +113,13 @@ inline constexpr uint64_t kNetworkFaultUsMax = 6'000'000;
 inline constexpr uint32_t kSlowLinkUsMax = 400'000;
 
 struct FaultPlan {
-  // The mean time between two faults of each kind; 0: never. kAimedCrash uses `aimed_per_million`
-  // instead, the probability of a crash at each crash point.
+  // The mean time between two faults of each kind; 0: never. kTargetedCrash instead uses
+  // `targeted_crash_per_million`, the probability of a crash at each crash point.
   std::array<uint64_t, kFaultKinds> every_ms{};
   uint32_t aimed_per_million = 0;
-  // The maximum number of knobs with non-default values in each process.
+  // The maximum number of knobs (tuning constants) with non-default values in each process.
   uint32_t random_knobs_max = 0;
-  // The probability that a fault point (core/env/buggify.h) is enabled in a run.
+  // The share of fault points (rare-behavior hooks, core/env/buggify.h) that a run enables.
   uint32_t sites_per_million = 0;
   // Swarm testing: each fault kind, knob randomization, and the fault points as a whole are
   // independently disabled in half of the runs.

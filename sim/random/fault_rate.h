@@ -1,5 +1,5 @@
-// Compares how often each fault occurred with the number expected for the time in which it was
-// armed.
+// Verifies the fault injector: compares how often each fault occurred with the number expected for
+// the time in which it was armed (able to occur).
 //
 // The wait for a fault is uniform in (0, longest], where longest is twice the mean. After waiting
 // for `age`, the hazard rate is therefore 1 / (longest - age). Its integral over the time waited is
@@ -20,7 +20,7 @@ struct FaultRate {
   uint64_t occurred = 0;  // times it was due, even if it could not be injected
   uint64_t expected_millionths = 0;
   uint64_t waited_us = 0;   // the time for which it was armed
-  uint64_t overdue_us = 0;  // time beyond the longest wait: it is no longer scheduled
+  uint64_t overdue_us = 0;  // time beyond the longest wait; nonzero if scheduling has stopped
 };
 
 // Maps the fields of FaultRate to their names in reports.

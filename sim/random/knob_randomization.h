@@ -18,11 +18,11 @@ struct KnobRow {
   std::array<uint64_t, 2> extremes;  // far from the default, but still valid
 };
 
-// One row per knob.
+// Returns one entry per knob.
 const std::vector<KnobRow>& knob_rows();
 const KnobRow* find_knob(std::string_view name);
 
-// Returns knobs of which up to `count_max` have non-default values.
+// Returns knobs of which up to `max_count` have non-default values.
 Knobs draw_knobs(const Choices& choices, uint32_t count_max);
 
 // Lists the non-default knobs, such as "part_records=1"; empty if there are none.

@@ -1,5 +1,5 @@
-// Decides which fault points (core/env/buggify.h) are enabled in a run and when they fire, and
-// counts both.
+// Decides which fault points (hooks that trigger rare but legal behavior, core/env/buggify.h) are
+// enabled in a run and when they fire, and counts both.
 #pragma once
 
 #include <cstdint>

@@ -100,7 +100,7 @@ TEST_CASE("golden scripts: an invalid script is rejected with its line number") 
         parse_error(prefix + "  " + line + "\ntimeline\n").starts_with("line 6: invalid decision"));
   CHECK(parse_error(prefix + "timeline\n  something\nelse\n") ==
         "line 8: expected a line of output, indented by two spaces");
-  CHECK(read_golden(prefix + "  1 fault crash: fault_is_on yes\ntimeline\n  something\n").ok());
+  CHECK(read_golden(prefix + "  1 fault crash: enable_fault yes\ntimeline\n  something\n").ok());
 }
 
 }  // namespace

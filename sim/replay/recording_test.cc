@@ -170,7 +170,7 @@ TEST_CASE("recording: stream kinds and decisions are resolved by name, not by nu
   append_text(run, "disk");
   append_number(run, 2);
   append_text(run, "key");
-  append_text(run, "rots");
+  append_text(run, "corrupt_record");
   std::string block;
   for (const uint64_t number : {1, 0, 7, 1, 40, 0, 1, 2, 1, 0, 0}) append_number(block, number);
   const auto recording = read_recording(recording_header() + pack_frame(FrameKind::kRun, run) +

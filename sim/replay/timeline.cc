@@ -81,7 +81,7 @@ void TimelineWriter::on_delivery(const PeerDelivery& delivery) {
 
 void TimelineWriter::on_note(const EventSource& source, std::string_view text, uint64_t lasts_us) {
   // The end time of a lasting fault is already known from its first note.
-  if (source.kind == EventSource::Kind::kFault && text != "over")
+  if (source.kind == EventSource::Kind::kFault && text != "ended")
     timeline_.faults.push_back(
         {source.name, std::string(text), number_, now_us_, now_us_ + lasts_us});
   if (source.kind == EventSource::Kind::kRun && std::string_view(source.name) == "phase")

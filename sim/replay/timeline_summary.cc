@@ -18,15 +18,15 @@ constexpr size_t kLineMax = 150;
 constexpr size_t kViolationsMax = 2;
 constexpr size_t kNamesMax = 4;
 
-// A parsed client note, such as "call 6 put 0/1 of node 0 ok at 17, attempt 1, token t-5".
+// A parsed client note, such as "call 6 put 0/1 via node 0 ok at 17, attempt 1, token t-5".
 struct CallNote {
   std::string id;       // call 6
-  std::string request;  // call 6 put 0/1 of node 0
+  std::string request;  // call 6 put 0/1 via node 0
   std::string result;   // ok at 17
 };
 
 bool parse(std::string_view note, CallNote& out) {
-  constexpr std::string_view kOf = " of node ";
+  constexpr std::string_view kOf = " via node ";
   const size_t node_pos = note.find(kOf);
   const size_t attempt = note.rfind(", attempt ");
   if (!note.starts_with("call ") || node_pos == std::string_view::npos ||

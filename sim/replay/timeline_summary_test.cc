@@ -25,10 +25,10 @@ TimelineNote client_note(uint32_t client, const std::string& text) {
 Timeline with_calls() {
   Timeline timeline = hand_made_timeline();
   timeline.events[1].notes = {
-      client_note(0, "call 1 put 0/0 of node 0 sent, attempt 1, token t98-0"),
-      client_note(0, "call 2 set_add 1/1  of node 0 sent, attempt 1")};
+      client_note(0, "call 1 put 0/0 via node 0 sent, attempt 1, token t98-0"),
+      client_note(0, "call 2 set_add 1/1  via node 0 sent, attempt 1")};
   timeline.events[6].notes = {
-      client_note(0, "call 1 put 0/0 of node 0 ok at 17 , attempt 1, token t98-0")};
+      client_note(0, "call 1 put 0/0 via node 0 ok at 17 , attempt 1, token t98-0")};
   return timeline;
 }
 
@@ -37,8 +37,8 @@ Timeline with_calls() {
 TEST_CASE("timeline summary: lists calls, faults, losses, node stops and the violation") {
   const TimelineSummary timeline = summarize_timeline(with_calls(), 25);
   CHECK(text_of(timeline) ==
-        "   0.000020 s  client 0: call 1 put 0/0 of node 0: ok at 17, 50 us later\n"
-        "   0.000020 s  client 0: call 2 set_add 1/1  of node 0: no response\n"
+        "   0.000020 s  client 0: call 1 put 0/0 via node 0: ok at 17, 50 us later\n"
+        "   0.000020 s  client 0: call 2 set_add 1/1  via node 0: no response\n"
         "   0.000030 s  n0 to n1: lost, the link is cut: 1 digest (caused by put of client 0)\n"
         "   0.000040 s  fault split: n0 | n1 for 40 us\n"
         "   0.000060 s  n1: power loss\n"
@@ -76,12 +76,12 @@ TEST_CASE("timeline summary: starts at the load phase and shows only failed audi
   for (size_t i = 0; i < 3; ++i) timeline.events[i].phase = "setup";
   timeline.events[4].phase = timeline.events[5].phase = timeline.events[6].phase = "audit";
   timeline.events[4].notes = {
-      client_note(0, "call 3 get 0/0 of node 1 ok at 0 7:0:0:A, attempt 1")};
+      client_note(0, "call 3 get 0/0 via node 1 ok at 0 7:0:0:A, attempt 1")};
   timeline.events[5].notes = {
-      client_note(0, "call 4 get 0/0 of node 1 ok at 0 8:0:0:B, attempt 1")};
+      client_note(0, "call 4 get 0/0 via node 1 ok at 0 8:0:0:B, attempt 1")};
   CHECK(text_of(summarize_timeline(timeline, 25)) ==
         "   0.000040 s  fault split: n0 | n1 for 40 us\n"
-        "   0.000060 s  client 0: call 4 get 0/0 of node 1: ok at 0 8:0:0:B\n"
+        "   0.000060 s  client 0: call 4 get 0/0 via node 1: ok at 0 8:0:0:B\n"
         "   0.000060 s  VIOLATED converged: n0 and n1 differ\n");
 }
 

@@ -93,7 +93,7 @@ TEST_CASE("timeline: all faults end by the settle phase" * doctest::test_suite("
     for (const TimelineFault& fault : run.timeline.faults) {
       CHECK(fault.begin_us <= fault.end_us);
       CHECK(fault.end_us <= settles_us);
-      CHECK(fault.text != "over");
+      CHECK(fault.text != "ended");
       lasting += fault.begin_us < fault.end_us;
     }
   }

@@ -19,7 +19,7 @@
 
 namespace vordb::sim {
 
-// The settings of sim/world/open_loop_load.h.
+// The settings of the fixed-rate write load (sim/world/open_loop_load.h).
 struct OpenLoopPlan {
   enum class Trigger : uint8_t { kPause, kSpike, kOutage };
   static constexpr const char* kTriggerNames[] = {"pause", "spike", "outage"};
@@ -27,7 +27,7 @@ struct OpenLoopPlan {
 
   uint64_t rate = 0;  // writes per second; 0: no open-loop load
   uint32_t connections = 64;
-  uint32_t hot_per_million = 0;  // writes to the first key
+  uint32_t hot_per_million = 0;  // writes that go to the first key
   std::vector<Trigger> triggers;
   uint64_t trigger_ms = 3'000;  // of a spike or an outage
   uint64_t spike_factor = 5;
@@ -38,8 +38,8 @@ struct OpenLoopPlan {
 
 struct Scenario {
   enum class Durability : uint8_t { kFsync, kBuffered, kEither };
-  // kJoin: node 0 bootstraps the cluster and the others join. Otherwise all nodes bootstrap it
-  // together, under faults.
+  // kJoin: node 0 bootstraps the cluster and the others join. kMembers, kSeeds: all nodes bootstrap
+  // it together, under faults, from a shared list of initial members or of seed nodes.
   enum class Bootstrap : uint8_t { kJoin, kMembers, kSeeds };
 
   std::string text;  // the source JSON, with overrides applied
@@ -47,13 +47,13 @@ struct Scenario {
   uint64_t seed = 1;                 // default seed of a run
   uint64_t duration_ms = 10'000;     // of the phase with faults and load
   uint64_t permanent_faults_ms = 0;  // of the phase with permanent faults; 0: none
-  uint64_t settle_ms = 2'000;        // fault-free time before the final audit
+  uint64_t settle_ms = 2'000;  // fault-free time before the final read of all keys
   uint64_t converge_ms = 60'000;     // time limit for all replicas to converge
   NodeOptions node;
   struct Nodes {
-    uint32_t count = 1;        // form the cluster before the load begins
-    uint32_t spare = 0;        // may join during the load
-    uint32_t min_serving = 1;  // operators keep at least this many nodes serving
+    uint32_t count = 1;  // nodes that form the cluster before the load begins
+    uint32_t spare = 0;  // additional nodes that may join during the load
+    uint32_t min_serving = 1;  // membership changes keep at least this many nodes serving
     uint32_t zones = 0;        // assigned round-robin; 0: none
     Bootstrap bootstrap = Bootstrap::kJoin;
     VORDB_FIELDS(Nodes, count, spare, min_serving, zones, bootstrap)
@@ -63,14 +63,15 @@ struct Scenario {
   OpenLoopPlan open_loop;
   CpuCost cost;
   FaultPlan faults;
-  bool canary = false;  // enables the property `canary`, which tests failure reporting
+  bool canary = false;  // fails one run in 100 on purpose, to test failure reporting
 
-  // A run or swarm that misses any of these thresholds is UNDER-TESTED.
+  // Coverage thresholds. A run or swarm (batch of runs) that misses one is reported as
+  // UNDER-TESTED.
   struct Minimum {
     uint64_t acknowledged = 1;  // mutations per run
     uint64_t crashes = 0;       // average over the runs of a swarm that enable crashes
-    // Properties that must be relevant at least once in a swarm, and in every run of
-    // `run_relevant_ms` or longer.
+    // Properties that must be checked non-vacuously at least once in a swarm, and in every run of
+    // `full_run_ms` or longer.
     std::vector<Property> relevant;
     uint64_t run_relevant_ms = 10'000;
     VORDB_FIELDS(Minimum, acknowledged, crashes, relevant, run_relevant_ms)

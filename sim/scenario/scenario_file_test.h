@@ -13,7 +13,7 @@
 
 namespace vordb::sim {
 
-// Loads scenarios/<name>.json, with `values` as the overrides of parse_scenario().
+// Loads scenarios/<name>.json and applies `overrides` as parse_scenario() does.
 inline Scenario load_scenario(const std::string& name,
                               const std::vector<std::pair<std::string, std::string>>& values) {
   std::ostringstream text;
@@ -23,7 +23,7 @@ inline Scenario load_scenario(const std::string& name,
   return *std::move(scenario);
 }
 
-// Short enough to be run many times.
+// Loads a scenario with a shorter duration and fewer clients, so that it can be run many times.
 inline Scenario short_scenario(const std::string& name) {
   return load_scenario(name,
                        {{"/duration_ms", "1500"}, {"/settle_ms", "100"}, {"/clients/count", "4"}});

@@ -395,7 +395,7 @@ void SimClient::trace_call(const Call& call, const std::string& status) {
   if (call.after) details += " after '" + *call.after + "'";
   host_->note(index_, "call " + std::to_string(call.id) + " " + to_string(call.operation) + " " +
                           std::to_string(call.bucket) + "/" + std::to_string(call.key) + details +
-                          " of node " + std::to_string(call.node) +
+                          " via node " + std::to_string(call.node) +
                           (call.user == kAdminUser ? "" : " as user " + std::to_string(call.user)) +
                           " " + status + ", attempt " + std::to_string(call.attempts) +
                           (call.request_token.empty() ? "" : ", token " + call.request_token) +

@@ -1,10 +1,10 @@
-// A simulated client. It has one call in flight at a time, occasionally with a second one pipelined
-// on the same connection, and retries with its idempotency key after an unknown outcome. It also
-// sometimes disconnects before the response, or resends an acknowledged request. Sticky clients
-// stay with one node; the others switch after an error or a timeout, or at random.
+// A simulated client. It has one call (an operation, including its retries) in flight at a time,
+// occasionally with a second one pipelined on the same connection, and retries with its idempotency
+// key after an unknown outcome. It also sometimes disconnects before the response, or resends an
+// acknowledged request. Sticky clients stay with one node; the others switch after an error or a
+// timeout, or at random.
 //
-// A client never reports an uncertain outcome to the oracles as a rejection. Such a call stays open
-// until the world calls on_settled().
+// A call with an uncertain outcome stays open for the oracles (checkers) until on_settled().
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ namespace vordb::sim {
 struct ErrorCauses;
 class Oracles;
 
-// The interface through which a client uses the simulated world.
+// The services that the simulation provides to a client.
 class ClientHost {
  public:
   virtual ~ClientHost() = default;
@@ -54,7 +54,7 @@ class ClientHost {
   // Adds a line to the trace without affecting its hash. Useful only if is_tracing().
   virtual void note(uint32_t client, const std::string& text) = 0;
   virtual bool is_tracing() const = 0;
-  // An attempt that was sent at `sent_at_us` got this response, which may be an error.
+  // Checks the response, which may be an error, to an attempt that was sent at `sent_at_us`.
   virtual void check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) = 0;
   // Called for an acknowledged mutation, after the oracles have recorded it.
   virtual void on_acknowledged(const Call& call, const ClientReply& reply) = 0;
@@ -65,18 +65,18 @@ class ClientHost {
 // Totals over all clients of a run.
 struct ClientStats {
   uint64_t calls = 0;
-  uint64_t acknowledged = 0;  // mutations
-  uint64_t reads = 0;         // reads
+  uint64_t acknowledged = 0;
+  uint64_t reads = 0;
   uint64_t rejected = 0;
   uint64_t unknown = 0;
   uint64_t retries = 0;
   uint64_t abandoned = 0;
   uint64_t repeats = 0;
   uint64_t pipelined = 0;  // calls sent before the previous response
-  uint64_t ordered = 0;    // pipelined calls that had to wait for the previous one
+  uint64_t ordered = 0;  // pipelined calls that had to wait for the previous one
   uint64_t contexts_sent = 0;
   uint64_t timeouts = 0;  // calls abandoned after a client timeout
-  uint64_t switches = 0;  // to another node
+  uint64_t switches = 0;
   std::array<uint64_t, kOperations> by_operation{};
 };
 
@@ -91,7 +91,7 @@ class SimClient {
             const Workload& workload, Chooser& chooser, Oracles& oracles, ClientStats& stats,
             ClientHost& host);
 
-  // Rebinds a copy of this object to another world.
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(const Workload& workload, Chooser& chooser, Oracles& oracles, ClientStats& stats,
               ClientHost& host) {
     workload_.bind(workload);
@@ -110,31 +110,30 @@ class SimClient {
 
   // Performs the client's next action: a retry or a new call.
   void on_wakeup();
-  // `before_crash` means that the node has crashed since it sent the response.
+  // Handles a response. `before_crash` means that the node has crashed since it sent it.
   void on_response(std::string_view bytes, bool before_crash);
-  // Whether this response must be delivered without delay, because a pipelined call begins at that
-  // step.
+  // Whether this response must be delivered without delay, because it starts a pipelined call.
   bool needs_immediate_delivery(std::string_view bytes) const;
-  // A node crashed and will not respond to its open requests.
+  // Reports that a node crashed and will not respond to its open requests.
   void on_node_crash(uint32_t node);
-  // The client detects that its connection is closed.
+  // Reports that the connection is closed.
   void on_disconnect();
-  // Every call that has no response has by now taken effect on all nodes, or never will: the only
-  // node has crashed, or the cluster has been healthy and quiescent for long enough.
+  // Reports that every call without a response has taken effect on all nodes or never will: the
+  // only node has crashed, or the cluster has been healthy and quiescent for long enough.
   void on_settled();
-  // Marks abandoned calls as drained and checks the client's timeout.
+  // Checks the client's timeout, and reports abandoned calls that are no longer queued anywhere.
   void on_tick();
 
   bool busy() const { return current_.has_value(); }
   bool done() const { return !busy() && (mode_ != Mode::kScript || script_.empty()); }
   // Returns when the request in flight was sent, or nullopt if there is none.
   std::optional<uint64_t> waiting_since_us() const;
-  // The first step of the oldest call that is still open.
+  // The step (event number) at which the current call began; kNever if there is none.
   Step oldest_open() const { return current_.has_value() ? current_->span.begin : kNever; }
   const Call* current() const { return current_.has_value() ? &*current_ : nullptr; }
 
  private:
-  struct SavedContext {  // a causal token and the call that returned it
+  struct SavedContext {  // a causal context and the call that returned it
     uint32_t bucket;
     uint32_t key;
     std::string context;
@@ -209,7 +208,7 @@ class SimClient {
   std::deque<Call> script_;
   uint32_t node_ = 0;
   uint32_t connect_failures_ = 0;    // consecutive refused connections
-  bool node_chosen_ = false;         // `node_` is initialized
+  bool node_chosen_ = false;  // `node_` is initialized
   bool has_timeout_ = false;         // the current call has a client timeout
   std::vector<std::string> listed_;  // the pages of a listing so far
   uint32_t request_id_ = 0;

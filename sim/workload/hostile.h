@@ -1,4 +1,5 @@
-// The attacks of a hostile client. It knows the encoding of causal contexts, but not their key.
+// Attacks by a simulated malicious client: tampered causal contexts and colliding idempotency keys.
+// The client knows the encoding of contexts, but not the secret key that signs them.
 #pragma once
 
 #include <cstdint>
@@ -11,10 +12,11 @@
 
 namespace vordb::sim {
 
-// Returns a context that differs from `genuine` in its time, its dots, its partition or its tag.
+// Returns a copy of `valid_context` with an altered timestamp, mutation IDs, partition or
+// signature.
 std::string forge_context(const std::string& genuine, const Choices& choices);
 
-// Idempotency keys that are unique only within one user and bucket.
+// Generates idempotency keys that deliberately repeat across users and buckets.
 class CollidingKeys {
  public:
   std::string next(const Call& call) { return std::to_string(++used_[{call.user, call.bucket}]); }

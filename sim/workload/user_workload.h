@@ -1,6 +1,6 @@
-// Generates operators' changes to users during the load, and chooses the user of each client call.
-// Secrets are verified outside of core, so a simulated request carries the user ID that an
-// authenticated connection would supply.
+// Generates administrative changes to users during the load, and chooses the user of each client
+// request. Secrets are verified outside of core/, so a simulated request carries the user ID that
+// an authenticated connection would supply.
 #pragma once
 
 #include <cstdint>
@@ -25,8 +25,8 @@ class UserWorkload {
   void on_configuration(const Configuration& configuration);
   // Returns admin, a user of the newest configuration, or occasionally a deleted user or kNoUser.
   UserId pick_user(const Choices& choices) const;
-  // Returns a change that is valid in `known`. It may still conflict with a concurrent change, or
-  // `known` may be stale.
+  // Returns a change that is valid in `configuration`. It may still be rejected, if it conflicts
+  // with a concurrent change or `configuration` is stale.
   ClusterChange next_change(const Configuration& known, const Choices& choices);
 
  private:

@@ -1,5 +1,10 @@
+<<<<<<< HEAD
 // Generates random client calls over a keyspace. Most calls go to a few hot keys, so that they
 // conflict. All randomness is drawn from the Choices that the client passes in.
+=======
+// Generates random client calls (operations) on a scenario's buckets and keys. Most calls go to a
+// few hot keys, so that they conflict. All randomness is drawn from the stream that is passed in.
+>>>>>>> e2bff4b7 (sim: clarify headers, trace text and scenario descriptions)
 #pragma once
 
 #include <array>
@@ -17,11 +22,11 @@ struct WorkloadPlan {
   std::vector<BucketPlan> buckets;
   std::array<uint32_t, kOperations> weights{};  // by Operation; relative within a bucket's type
   uint32_t clients = 8;
-  uint32_t think_us_max = 2000;        // between two calls of one client
+  uint32_t think_us_max = 2000;  // pause between two calls of one client
   uint32_t hot_per_million = 800'000;  // calls that go to the first hot_keys of a bucket
   uint32_t hot_keys = 3;
   uint32_t token_per_million = 300'000;     // mutations with an idempotency key
-  uint32_t context_per_million = 200'000;   // calls that send a causal token, if one is saved
+  uint32_t context_per_million = 200'000;  // calls that send a saved causal context
   uint32_t quorum_per_million = 10'000;     // calls that raise W and R to at least 2
   uint32_t abandon_per_million = 5'000;     // calls whose client disconnects before the response
   uint32_t pipeline_per_million = 100'000;  // calls followed by a pipelined call
@@ -34,8 +39,8 @@ struct WorkloadPlan {
   uint32_t switch_per_million = 100'000;
   uint32_t timeout_per_million = 100'000;
   uint64_t timeout_ms = 1'000;
-  uint32_t users = 0;    // user names that operators create, change and delete (user_workload.h)
-  uint32_t hostile = 0;  // clients that forge contexts and reuse idempotency keys (hostile.h)
+  uint32_t users = 0;  // user names that are created, changed and deleted (user_workload.h)
+  uint32_t hostile = 0;  // see hostile.h
   VORDB_FIELDS(WorkloadPlan, buckets, weights, clients, think_us_max, hot_per_million, hot_keys,
                token_per_million, context_per_million, quorum_per_million, abandon_per_million,
                pipeline_per_million, repeat_per_million, response_deadline_ms, sticky_per_million,
@@ -46,7 +51,7 @@ class Workload {
  public:
   Workload(const WorkloadPlan& plan, const Catalogue& catalogue);
 
-  // Returns a random call. The client fills in its ID, client, span and context.
+  // Returns a random call. The client fills in its ID, client number, timing and causal context.
   Call next(const Choices& choices) const;
   // Returns a call to pipeline after `first`, usually on the same key.
   Call next_after(const Call& first, const Choices& choices) const;

@@ -30,7 +30,7 @@ std::string text_of(const crdt::VnodeClock& clock) {
     for (const auto& [first, last] : replica.above)
       text += "+" + std::to_string(first) + (first == last ? "" : ".." + std::to_string(last));
   }
-  return text.empty() ? "nothing" : text;
+  return text.empty() ? "(empty)" : text;
 }
 
 // Returns an empty clock if the stored state is corrupt, missing or dropped.
@@ -67,13 +67,13 @@ std::string first_difference(const Entries& one, const Entries& other) {
   const bool first = at < one.size() && (at == other.size() || one[at].first <= other[at].first);
   const auto& [key, value] = first ? one[at] : other[at];
   vnode::EntryName name;
-  if (!vnode::parse_entry_name(key.substr(vnode::kTablePrefixBytes), &name)) return "a bad entry";
+  if (!vnode::parse_entry_name(key.substr(vnode::kTablePrefixBytes), &name)) return "an entry has a malformed key";
   const bool both = at < one.size() && at < other.size() && one[at].first == other[at].first;
-  return "bucket " + std::to_string(name.bucket) + " key " + std::string(name.key) + " subkey " +
-         std::to_string(name.subkey.size()) + " bytes " +
+  return "bucket " + std::to_string(name.bucket) + " key " + std::string(name.key) + " (" +
+         std::to_string(name.subkey.size()) + "-byte subkey) " +
          (both    ? "differs"
-          : first ? "is on the first only"
-                  : "is on the second only") +
+          : first ? "is missing on the second node"
+                  : "is missing on the first node") +
          " (" + std::to_string(one.size()) + " and " + std::to_string(other.size()) + " entries)";
 }
 
@@ -86,7 +86,7 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
     for (size_t shard = 0; shard < node->shards().size(); ++shard) {
       const auto configuration = node->shards()[shard].configuration();
       const std::string label = label_of(*node) + " shard " + std::to_string(shard);
-      if (configuration->epoch == 0) return label + " has joined no cluster";
+      if (configuration->epoch == 0) return label + " has not joined a cluster";
       if (node->shards()[shard].service() != Service::kFull)
         return label + " is not fully serving yet";
       if (!first) first = configuration;
@@ -97,7 +97,7 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
                label_of(*nodes[0]) + " at " + std::to_string(first->epoch);
     }
   }
-  if (!first) return "no node is left";
+  if (!first) return "no node is in service";
   size_t members = 0;
   for (const Member& member : first->members) {
     if (member.status == MemberStatus::kRemoved) continue;
@@ -114,7 +114,8 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
       return label + " supports different features than its member entry lists";
   }
   if (members != nodes.size())
-    return std::to_string(members) + " members of " + std::to_string(nodes.size());
+    return "member count " + std::to_string(members) + " differs from node count " +
+           std::to_string(nodes.size());
   if (!features_to_enable(*first).empty()) return "a feature is not enabled yet";
   for (size_t p = 0; p < first->partitions.size(); ++p) {
     const Partition& partition = first->partitions[p];
@@ -149,7 +150,7 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
       for (const NodeNumber owner : configuration.owners(id)) {
         const Member* member = configuration.member(owner);
         if (member == nullptr || !by_name.contains(member->node_id))
-          return label_of(id) + " is owned by node " + std::to_string(owner) + ", which is gone";
+          return label_of(id) + " is owned by node " + std::to_string(owner) + ", which is out of service";
         owns[by_name[member->node_id]] = true;
       }
       const SimNode* first = nullptr;
@@ -169,7 +170,7 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
         const std::string between =
             label_of(id) + ": " + label_of(*first) + " and " + label_of(*node);
         if (clock != theirs)
-          return between + " have clocks " + text_of(theirs) + " and " + text_of(clock);
+          return between + " have different vnode clocks: " + text_of(theirs) + " and " + text_of(clock);
         const Entries others = entries_of(first->disk(), id);
         if (entries != others) return between + ": " + first_difference(others, entries);
       }

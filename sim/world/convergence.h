@@ -19,12 +19,12 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes);
 // Connected: no node suspects another one. Requires a settled cluster.
 std::string why_not_connected(const std::vector<const SimNode*>& nodes);
 
-// Converged: the owners of each placement have equal durable clocks and byte-identical entries, and
-// no other node has entries of it. Requires a settled cluster.
+// Converged: the owners of each placement (partition and replication factor) have durably merged
+// the same mutations into identical entries, and no other node has any. Requires a settled cluster.
 std::string why_not_converged(const std::vector<const SimNode*>& nodes,
                               const Configuration& configuration);
 
-// The highest HLC upper bound on the disk, which is the latest time at which a process may start.
+// The highest upper bound of the hybrid logical clock on the disk; a restart resumes from it.
 uint64_t highest_upper_bound_ms(const SimDiskImage& disk);
 
 }  // namespace vordb::sim

@@ -181,7 +181,7 @@ void FaultInjector::end(FaultKind kind, uint32_t machine, uint64_t now_us) {
     machine_faults_[machine].no_space.end(now_us);
     host_->machine(machine).disk().set_space(SimDiskImage::Space::kPlenty);
   }
-  host_->trace_fault(kind, "over", 0);
+  host_->trace_fault(kind, "ended", 0);
   schedule_next(kind);
 }
 
@@ -222,7 +222,7 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
     case FaultKind::kPowerLoss:
       return host_->crash(machine, SimDiskImage::Crash::kPowerLoss, "power loss");
     case FaultKind::kAimedCrash:
-      return host_->crash(machine, crash_kind(kind), "aimed crash");
+      return host_->crash(machine, crash_kind(kind), "targeted crash");
     case FaultKind::kClockStep:
       return step_clock(machine);
     case FaultKind::kClockDrift: {
@@ -254,9 +254,9 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
                             : little ? SimDiskImage::Space::kBelowHalf
                                      : SimDiskImage::Space::kBelowReserve);
       const uint64_t duration_us = 1 + injection_choices(kind).below(Decision::kDuration, 500'000);
-      const char* const left = full     ? "full"
-                               : little ? "below half of the reserve"
-                                        : "below the reserve";
+      const char* const left = full     ? "the disk is full"
+                               : little ? "free space is below half of the reserve"
+                                        : "free space is below the reserve";
       host_->trace_fault(kind, left + where, duration_us);
       record_and_rearm(kind, now_us, now_us + duration_us);
       return host_->schedule_fault(kind, machine, duration_us, true);
@@ -275,7 +275,7 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       const bool detected = injection_choices(kind).chance(Decision::kRotIsDetected, 800'000);
       const bool rotted = node.disk().inject_rot(detected);
       return host_->trace_fault(
-          kind, (rotted ? (detected ? "detected" : "silent") : "no records to corrupt") + where, 0);
+          kind, (rotted ? (detected ? "detectable corruption" : "silent corruption") : "no records to corrupt") + where, 0);
     }
     default:
       return;

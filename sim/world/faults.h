@@ -1,13 +1,13 @@
 // The fault injector. It chooses the fault kinds of a run and the time and target of each fault,
-// and aims crashes at crash points. It counts injections, so that a configured fault that never
-// occurs is noticed.
+// including crashes at crash points (critical steps of a node). It counts injections, so that a
+// configured fault that never occurs is noticed.
 //
-// Faults within the budget must not lose data: crashes of any number of machines, power losses
-// (with `fsync` durability), clock errors within the tolerance, pauses, slow or full disks, failed
-// syncs, and all network faults. A disk is lost or corrupted only while the cluster is healthy and
-// settled, so that two replicas are never lost at once (sim/world/operators.h enforces this). Read
-// errors, and bit rot in a single-node cluster, exceed the budget: requests may then fail, but must
-// never return wrong data.
+// The cluster must not lose data under these faults: crashes of any number of machines, power
+// losses (with `fsync` durability), clock errors within the tolerance, pauses, slow or full disks,
+// failed syncs, and all network faults. A disk is lost or corrupted only while the cluster is
+// healthy and stable, so that two replicas are never lost at once (see sim/world/operators.h).
+// After read errors, or corruption in a single-node cluster, requests may fail, but must never
+// return wrong data.
 #pragma once
 
 #include <array>
@@ -28,7 +28,7 @@ struct FaultStats {
   std::array<uint64_t, kFaultKinds> hits{};
   std::array<FaultRate, kFaultKinds> rates{};
   std::array<uint64_t, kCrashPoints> crash_points{};      // how often each was reached
-  std::array<uint64_t, kCrashPoints> crash_point_hits{};  // how often a crash was aimed at it
+  std::array<uint64_t, kCrashPoints> crash_point_hits{};  // how often a crash was injected there
 
   uint64_t crashes() const {
     return hits[size_t(FaultKind::kCrash)] + hits[size_t(FaultKind::kPowerLoss)] +
@@ -37,7 +37,7 @@ struct FaultStats {
   }
 };
 
-// The services that the simulated world provides to fault injection.
+// The services that the simulation provides to fault injection.
 class FaultHost {
  public:
   virtual ~FaultHost() = default;
@@ -45,7 +45,7 @@ class FaultHost {
   virtual std::vector<uint32_t> in_service() const = 0;
   virtual SimNode& machine(uint32_t index) = 0;
   virtual Links& links() = 0;
-  // Schedules the start of a fault, or its end if `ends` is set.
+  // Schedules the start of a fault, or its end if `is_end` is set.
   virtual void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool ends) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::Crash kind, const char* reason) = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
@@ -69,7 +69,7 @@ class FaultInjector {
 
   FaultInjector(const FaultPlan& plan, const Limits& limits, Chooser& chooser, FaultHost& host);
 
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(Chooser& chooser, FaultHost& host) {
     chooser_.bind(chooser);
     host_.bind(host);
@@ -81,10 +81,10 @@ class FaultInjector {
   // Stops injecting and heals the transient faults.
   void stop(uint64_t now_us);
 
+  // Handles an event that was scheduled with FaultHost::schedule_fault().
   void on_due(FaultKind kind, uint32_t machine, bool ends, uint64_t now_us);
   void on_crash_point(uint32_t machine, CrashPoint point);
 
-  // Statistics up to `now_us`.
   FaultStats stats(uint64_t now_us) const;
   bool is_enabled(FaultKind kind) const { return stats_.enabled[size_t(kind)]; }
   // True if some disk was short of space at or after this time.
@@ -130,7 +130,7 @@ class FaultInjector {
   };
 
   void schedule_next(FaultKind kind);
-  // Counts an occurrence and arms the fault again from `again_us`.
+  // Counts an occurrence and arms the fault again from `rearm_us`.
   void record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t again_us);
   Choices timing_choices(FaultKind kind) {
     return chooser_->stream(StreamKind::kFault, uint32_t(kind));
@@ -158,7 +158,7 @@ class FaultInjector {
   uint64_t stalled_from_us_ = 0;
   uint64_t stalled_until_us_ = 0;
   uint64_t disturbed_until_us_ = 0;
-  uint32_t network_faults_active_ = 0;  // the number of active network faults
+  uint32_t network_faults_active_ = 0;
   bool running_ = false;
   uint64_t period_ = 0;
 };

@@ -68,7 +68,7 @@ std::string NetworkFaults::degrade_links(FaultKind kind, const std::vector<uint3
       rate_of(kind, links_->fault_rates(from, to)) = rate;
     }
   }
-  return (everywhere ? std::string("everywhere") : "around n" + std::to_string(center)) + ", " +
+  return (everywhere ? std::string("all links") : "links of n" + std::to_string(center)) + ", " +
          std::to_string(rate) + (kind == FaultKind::kDelay ? " us at most" : " per million");
 }
 
@@ -79,7 +79,7 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
   Cut cut{cause_of(kind), 0};
   const bool cuts = kind >= FaultKind::kSplit && kind <= FaultKind::kRing;
   if (cuts && choices.chance(Decision::kHolds, kHeldPerMillion)) cut.held_until_us = until_us;
-  const std::string held = cut.held_until_us != 0 ? " (held)" : "";
+  const std::string held = cut.held_until_us != 0 ? " (messages are held)" : "";
   const auto split = [&](size_t begin, size_t at) {
     const auto middle = present.begin() + std::ptrdiff_t(at);
     return std::pair(std::vector(present.begin() + std::ptrdiff_t(begin), middle),
@@ -96,7 +96,7 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
       const auto [first, second] =
           split(0, size_t(choices.between(Decision::kCutPlace, 1, present.size() - 1)));
       cut_halves(cut, first, second);
-      return names(first) + " from" + names(second) + held;
+      return "separates" + names(first) + " from" + names(second) + held;
     }
     case FaultKind::kIsolate: {
       for (uint32_t other = 0; other < links_->machines(); ++other)
@@ -107,8 +107,8 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
       const size_t receivers = size_t(choices.between(Decision::kCutPlace, 1, present.size() - 1));
       for (size_t i = 1; i <= receivers; ++i)
         links_->cut(cut.cause, present[0], present[i], cut.held_until_us);
-      return "n" + std::to_string(present[0]) +
-             " loses outbound links: " + std::to_string(receivers) + held;
+      return "n" + std::to_string(present[0]) + " cannot send to" +
+             names(split(1, receivers + 1).first) + held;
     }
     case FaultKind::kBridge: {
       if (present.size() < 3) return "";
@@ -125,7 +125,7 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
           if (i != 0 || j != present.size() - 1) cut_both(cut, present[i], present[j]);
         }
       }
-      return names(present) + held;
+      return "ring order" + names(present) + held;
     }
     case FaultKind::kClog: {
       const bool out = choices.chance(Decision::kClogsOut, 700'000);

@@ -1,6 +1,6 @@
-// Injects network faults: partitions of several shapes, clogs, and random loss, duplication,
-// reordering, delay and resets. At most one fault of each kind is active at a time. Different kinds
-// may overlap, and a link is connected when none of them cuts it.
+// Injects network faults: partitions of several shapes, clogs (temporary stalls of a link), and
+// random loss, duplication, reordering, delay and resets. At most one fault of each kind is active
+// at a time. Different kinds may overlap, and a link is connected when none of them cuts it.
 #pragma once
 
 #include <cstdint>
@@ -17,15 +17,14 @@ class NetworkFaults {
  public:
   NetworkFaults(Links& links, Chooser& chooser) : links_(links), chooser_(chooser) {}
 
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(Links& links, Chooser& chooser) {
     links_.bind(links);
     chooser_.bind(chooser);
   }
 
-  // Starts a fault among the machines in `present`. It lasts until end(kind), and held messages are
-  // released at `until_us`. Returns a description, or an empty string if there are too few machines
-  // and nothing was started.
+  // Starts a fault among `machines`. It lasts until end(kind), and held messages are released at
+  // `until_us`. Returns a description, or an empty string if there are too few machines.
   std::string begin(FaultKind kind, std::vector<uint32_t> present, uint64_t until_us);
   void end(FaultKind kind);
 

@@ -53,8 +53,8 @@ void OpenLoopLoad::start(const Choices& choices, uint64_t now_us) {
   window_end_us_ = now_us + kWindowUs;
   depth_.assign(plan().connections, 0);
   description_ =
-      absl::StrCat("; bucket ", catalogue_.bucket(bucket_).config.name, ", ", entry_nodes_,
-                   " entry nodes", uses_tokens_ ? ", idempotency keys" : "", ", trigger ",
+      absl::StrCat("; bucket ", catalogue_.bucket(bucket_).config.name, ", entry nodes: ", entry_nodes_,
+                   uses_tokens_ ? ", idempotency keys" : "", ", trigger ",
                    OpenLoopPlan::kTriggerNames[size_t(trigger_)]);
 }
 
@@ -133,7 +133,7 @@ void OpenLoopLoad::record_response(uint32_t client, std::string_view bytes, Find
     return findings.record_violation(
         Property::kCounterSumValid,
         absl::StrCat("the hot counter is ", value, " after ", hot_key_.acknowledged,
-                     " acknowledged and ", hot_key_.unknown, " unknown increments", description_));
+                     " acknowledged increments and ", hot_key_.unknown, " increments with unknown outcome", description_));
   }
   const bool failed = reply.kind == ClientReply::Kind::kError;
   if (failed && reply.error.outcome == Outcome::kRejected) return;
@@ -167,7 +167,7 @@ void OpenLoopLoad::check_window(FaultHost& host, Findings& findings, uint64_t no
     const bool spikes = now_us <= trigger_end_us();
     check(Property::kOverloadShed, spikes,
           window.unknown == 0 && (!spikes || window.acknowledged >= plan().rate),
-          absl::StrCat(goodput, " under overload, and ", window.unknown, " ended as unknown"));
+          absl::StrCat(goodput, " under overload, and ", window.unknown, " had an unknown outcome"));
   }
   check(Property::kQueuesBounded, triggered_, delay_us <= kRunQueueDelayUsMax,
         absl::StrCat("an event has waited ", delay_us / 1000, " ms for the CPU"));
@@ -177,12 +177,12 @@ void OpenLoopLoad::check_window(FaultHost& host, Findings& findings, uint64_t no
   check(Property::kGoodputRecovers, recovered,
         100 * window.acknowledged >= kSteadyGoodputPercent * window.offered, goodput);
   check(Property::kWorkBounded, recovered, cost_us <= kCostGrowthMax * baseline_cost_us_,
-        absl::StrCat("a write costs ", cost_us, " us of CPU time, and cost ", baseline_cost_us_,
+        absl::StrCat("a write costs ", cost_us, " us of CPU time, compared with ", baseline_cost_us_,
                      " us before the trigger"));
   const uint64_t log_records_max =
       kLoggedIntervalsMax * plan().rate * scenario_.node.sync_interval_ms / 1000 + 1000;
   check(Property::kLogBounded, recovered, log_records <= log_records_max,
-        absl::StrCat("a dot log has ", log_records, " records; the bound is ", log_records_max));
+        absl::StrCat("a replication log (dot log) has ", log_records, " records; the bound is ", log_records_max));
 }
 
 void OpenLoopLoad::audit(FaultHost& host, Findings& findings) {
@@ -192,7 +192,7 @@ void OpenLoopLoad::audit(FaultHost& host, Findings& findings) {
     const uint64_t records = count_log_records(host.machine(index));
     if (records > plan().rate / 10)
       findings.record_violation(Property::kLogBounded,
-                                absl::StrCat("the dot log of n", index, " still has ", records,
+                                absl::StrCat("the replication log (dot log) of n", index, " still has ", records,
                                              " records after the load", description_));
   }
   const BucketConfig& config = catalogue_.bucket(bucket_).config;

@@ -1,10 +1,10 @@
 // An open-loop write load, and the properties that expose metastable failures (I8; Bronson et al.,
 // "Metastable Failures in Distributed Systems", HotOS 2021). Requests arrive at a fixed rate,
-// whether or not earlier ones have completed. After a warm-up, a trigger disturbs the cluster; the
-// cluster must then recover while the load continues.
+// whether or not earlier ones have completed. After a warm-up, a trigger (a pause, load spike or
+// outage) disturbs the cluster, which must then recover while the load continues.
 //
-// The load has its own bucket, because the oracles of the closed-loop clients cannot check
-// thousands of concurrent operations on one key.
+// The load has its own bucket, because the consistency checkers of the closed-loop clients cannot
+// handle thousands of concurrent operations on one key.
 #pragma once
 
 #include <cstdint>
@@ -30,13 +30,13 @@ class OpenLoopLoad {
   OpenLoopLoad(const Scenario& scenario, const Catalogue& catalogue)
       : scenario_(scenario), catalogue_(catalogue) {}
 
-  // Chooses the bucket, the entry nodes and the trigger of this run.
+  // Chooses the bucket, the trigger, and the nodes that receive the requests.
   void start(const Choices& choices, uint64_t now_us);
   // Sends the requests that are due, runs the trigger, and checks the properties once per second.
   void step(FaultHost& host, const Choices& choices, Findings& findings, uint64_t now_us);
   // Reads the hot key if it is a counter. Called once the cluster has converged.
   void audit(FaultHost& host, Findings& findings);
-  // `client` numbers the load's connections after the closed-loop clients.
+  // Handles a response. The load's client numbers follow those of the closed-loop clients.
   void record_response(uint32_t client, std::string_view bytes, Findings& findings);
 
   // True while the trigger keeps this machine from restarting.

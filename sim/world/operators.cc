@@ -126,7 +126,7 @@ bool Operators::begin_join() {
                        1 + choices_of(FaultKind::kJoin).below(Decision::kStartWait, 50'000));
   machines_[machine].role = MachineRole::kServing;
   host_->trace_operator(machine_name(machine) +
-                        (by_seeds ? " joins through its seed nodes" : " joins by command"));
+                        (by_seeds ? " joins through its seed nodes" : " is added with a join command"));
   if (!by_seeds) jobs_.push_back({FaultKind::kJoin, machine});
   return true;
 }
@@ -137,7 +137,7 @@ bool Operators::begin_leave() {
   const uint32_t machine = pick(FaultKind::kLeave, serving);
   if (!host_->machine(machine).up()) return false;
   machines_[machine].role = MachineRole::kLeaving;
-  host_->trace_operator(machine_name(machine) + " leaves by command");
+  host_->trace_operator(machine_name(machine) + " is given a leave command");
   jobs_.push_back({FaultKind::kLeave, machine});
   return true;
 }
@@ -153,7 +153,7 @@ bool Operators::begin_removal(FaultKind kind) {
   const uint32_t machine = pick(kind, serving);
   machines_[machine].role = MachineRole::kDead;
   host_->trace_operator(machine_name(machine) + " fails permanently");
-  host_->crash(machine, SimDiskImage::Crash::kKill, "dead");
+  host_->crash(machine, SimDiskImage::Crash::kKill, "permanent failure");
   host_->change_disk(machine, nullptr, true);
   jobs_.push_back({kind, machine});
   jobs_.back().not_before_us =
@@ -163,7 +163,7 @@ bool Operators::begin_removal(FaultKind kind) {
   host_->machine(spare).set_seeds(addresses_except(spare));
   host_->schedule_boot(spare, 1 + choices_of(kind).below(Decision::kStartWait, 500'000));
   machines_[spare].role = MachineRole::kServing;
-  host_->trace_operator(machine_name(spare) + " takes its place");
+  host_->trace_operator(machine_name(spare) + " replaces " + machine_name(machine));
   return true;
 }
 
@@ -175,10 +175,10 @@ bool Operators::begin_disk_loss(FaultKind kind) {
   if (kind == FaultKind::kRestore &&
       (!backup.has_value() || choices_of(kind).chance(Decision::kTakesBackup, 300'000))) {
     backup = host_->machine(machine).disk().copy();
-    host_->trace_operator("the disk of " + machine_name(machine) + " is copied");
+    host_->trace_operator("the disk of " + machine_name(machine) + " is backed up");
     return false;
   }
-  host_->crash(machine, SimDiskImage::Crash::kKill, "its disk is replaced");
+  host_->crash(machine, SimDiskImage::Crash::kKill, "disk replacement");
   if (kind == FaultKind::kWipe) {
     host_->trace_operator(machine_name(machine) + " restarts with an empty disk");
     host_->machine(machine).set_seeds(addresses_except(machine));
@@ -233,13 +233,13 @@ bool Operators::begin_move(FaultKind kind) {
   };
   std::string all;
   for (const uint32_t machine : moving) {
-    host_->crash(machine, SimDiskImage::Crash::kKill, "moves");
+    host_->crash(machine, SimDiskImage::Crash::kKill, "address change");
     const std::string address = draw();
     free.erase(address);
     host_->machine(machine).set_address(address);
     all += " " + machine_name(machine) + " to " + address;
   }
-  host_->trace_operator("moves:" + all);
+  host_->trace_operator("address changes:" + all);
   if (kind == FaultKind::kMove) return true;
   const std::string known = host_->machine(pick(kind, moving)).options().address;
   for (const uint32_t machine : moving) host_->machine(machine).set_seeds({draw(), known});
@@ -289,7 +289,7 @@ void Operators::poll_corruption(Job& job) {
   if (++job.step < kCorruptionPollsMax || has_detected_corruption(node) || !host_->is_settled())
     return;
   job.step = 0;
-  host_->crash(job.subject, SimDiskImage::Crash::kKill, "its disk is replaced");
+  host_->crash(job.subject, SimDiskImage::Crash::kKill, "disk replacement");
   node.set_seeds(addresses_except(job.subject));
   host_->change_disk(job.subject, nullptr, true);
 }
@@ -363,7 +363,7 @@ void Operators::finish(const Job& job) {
   machines_[job.subject].backup.reset();
   // Cancel the other changes of this machine.
   std::erase_if(jobs_, [&](const Job& other) { return other.subject == job.subject; });
-  host_->crash(job.subject, SimDiskImage::Crash::kKill, "shut down");
+  host_->crash(job.subject, SimDiskImage::Crash::kKill, "shutdown");
   if (job.kind == FaultKind::kLeave) host_->change_disk(job.subject, nullptr, false);
 }
 
@@ -374,7 +374,7 @@ void Operators::on_response(uint32_t machine, const ClusterChangeReply& reply) {
   });
   if (found == jobs_.end() || found->contact != machine) {
     findings_->record_violation(Property::kAdminResponseValid,
-                                "request " + std::to_string(reply.request) + " got a response at " +
+                                "request " + std::to_string(reply.request) + " received a response from " +
                                     machine_name(machine) + ", where it is not pending");
     return;
   }
@@ -468,7 +468,7 @@ void Operators::check_clones() {
     const bool stable = healthy && machines_[clone].boots_at_clone == boots_in_service();
     if (stable && host_->now_us() < machines_[clone].clone_until_us) continue;
     machines_[clone].role = MachineRole::kSpare;
-    host_->crash(clone, SimDiskImage::Crash::kKill, "the clone is shut down");
+    host_->crash(clone, SimDiskImage::Crash::kKill, "shutdown of the clone");
     host_->change_disk(clone, nullptr, false);
     host_->machine(clone).set_node_id(machine_name(clone));
   }

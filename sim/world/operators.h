@@ -1,9 +1,9 @@
-// Simulated operators of a cluster. They add, remove and replace machines and swap disks, step by
-// step, and check the cluster's responses to their requests.
+// A simulated cluster administrator. It adds, removes and replaces machines and swaps disks, step
+// by step, and checks the cluster's responses to its requests.
 //
-// Fault budget: a disk or machine is lost only while the cluster is healthy and settled, so that
-// two replicas are never lost at once, and at least the scenario's minimum number of nodes keep
-// serving. A request is retried until it has taken effect, regardless of crashes.
+// A disk or machine is lost only while the cluster is healthy and no membership change is in
+// progress, so that two replicas are never lost at once, and at least the scenario's minimum number
+// of nodes keep serving. A request is retried until it has taken effect, regardless of crashes.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ enum class MachineRole : uint8_t {
 
 std::string machine_name(uint32_t machine);  // such as "n3"
 
-// The services that the simulated world provides to the operators.
+// The services that the simulation provides to the operator.
 class OperatorHost {
  public:
   virtual ~OperatorHost() = default;
@@ -46,7 +46,7 @@ class OperatorHost {
   virtual bool is_disturbed() const = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::Crash kind, const char* reason) = 0;
-  // Replaces the disk of a stopped machine with `older`, or with an empty one if that is null.
+  // Replaces the disk of a stopped machine with `backup`, or with an empty one if that is null.
   // `loses_replica` is true if the cluster relied on its contents.
   virtual void change_disk(uint32_t machine, const SimRecords* older, bool loses_replica) = 0;
   // Marks the machine's disk as corrupt, or as repaired.
@@ -65,14 +65,14 @@ class Operators {
  public:
   Operators(const Scenario& scenario, Chooser& chooser, Findings& findings, OperatorHost& host);
 
-  // Rebinds the references after the world has been copied (see BoundRef).
+  // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(Chooser& chooser, Findings& findings, OperatorHost& host) {
     chooser_.bind(chooser);
     findings_.bind(findings);
     host_.bind(host);
   }
 
-  // Starts a change. Returns false if the budget does not allow it now or no machine is available.
+  // Starts a change. Returns false if it is not safe now or no machine is available.
   bool begin(FaultKind kind);
   // Advances the changes in progress. Called several times per second.
   void poll();
@@ -95,7 +95,7 @@ class Operators {
     std::optional<SimRecords> backup;
     bool restored = false;  // restored from its backup, and has not served since
     uint64_t clone_until_us = 0;
-    uint64_t boots_at_clone = 0;  // the total of the machines in service
+    uint64_t boots_at_clone = 0;  // the boot count of all machines in service, at cloning
   };
   // One change in progress. Each step is requested from some node until it succeeds.
   struct Job {
@@ -114,7 +114,6 @@ class Operators {
   bool begin_disk_loss(FaultKind kind);
   bool begin_rot();
   bool begin_move(FaultKind kind);
-  // ---- operators_clones.cc
   uint64_t boots_in_service() const;
   bool begin_clone();
   void check_clones();

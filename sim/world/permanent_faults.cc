@@ -66,7 +66,7 @@ void PermanentFaults::inject(uint32_t machine, FaultHost& host, const Choices& c
   switch (node.fault) {
     case Fault::kDead:
       host.crash(machine, SimDiskImage::Crash::kKill, "crash");
-      return describe(FaultKind::kCrash, "is dead");
+      return describe(FaultKind::kCrash, "is down");
     case Fault::kStalledDisk:
       target.disk().stall(started_us_ + duration_us);
       node.exempt_until_us = UINT64_MAX;
@@ -93,7 +93,7 @@ void PermanentFaults::inject(uint32_t machine, FaultHost& host, const Choices& c
         absl::StrAppend(&cuts, " n", link->first, ">n", link->second);
         links.erase(link);
       }
-      return describe(FaultKind::kOneWay, "has broken links" + cuts);
+      return describe(FaultKind::kOneWay, "has cut links:" + cuts);
     }
     case Fault::kWrongClock: {
       const uint64_t drift_ms = scenario_.node.max_clock_drift_ms;

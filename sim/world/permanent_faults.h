@@ -35,7 +35,8 @@ class PermanentFaults {
   void stop(FaultHost& host);
 
   bool is_dead(uint32_t machine) const { return active_ && nodes_[machine].fault == Fault::kDead; }
-  // The error of the cluster time on a node with a wrong clock; 0 if the run has no such node.
+  // The error that a wrong clock can cause in the cluster time (the median clock); 0 if there is
+  // none.
   uint64_t clock_tolerance_ms() const { return clock_tolerance_ms_; }
   // The start of the phase, and the time by which all delayed disk operations are complete. Both
   // are 0 before the phase.

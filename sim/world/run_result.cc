@@ -30,15 +30,15 @@ void evaluate_outcome(const Scenario& scenario, RunResult& result) {
                                       : minimum.acknowledged * (result.up_us / 1000) /
                                             std::max<uint64_t>(minimum.run_relevant_ms, 1) / 4;
   if (!result.node_lost && result.clients.acknowledged < needed)
-    result.untested.push_back("only " + std::to_string(result.clients.acknowledged) +
-                              " mutations were acknowledged");
+    result.untested.push_back("too few mutations were acknowledged: " +
+                              std::to_string(result.clients.acknowledged));
   // Fault rates can be checked only over a swarm. A single run can detect a fault that is no longer
   // scheduled.
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const uint64_t overdue_us = result.faults.rates[size_t(kind)].overdue_us;
     if (overdue_us > 0)
-      result.untested.push_back(std::string("the injector of ") + to_string(FaultKind(kind)) +
-                                " stopped: it is overdue by " + std::to_string(overdue_us) + " us");
+      result.untested.push_back(std::string("injection of the fault ") + to_string(FaultKind(kind)) +
+                                " has stopped: the next one is overdue by " + std::to_string(overdue_us) + " us");
   }
   if (scenario.permanent_faults_ms > 0 && !result.node_lost &&
       result.findings.count(Property::kQuorumAvailable).relevant == 0)

@@ -1,4 +1,4 @@
-// The result of one run: its outcome, and statistics that show how much was actually tested.
+// The result of one simulation run: its outcome, and statistics that show how much was tested.
 #pragma once
 
 #include <cstdint>
@@ -40,11 +40,11 @@ struct RunResult {
   DiskFaultCounts disk;
   MessageCoverage messages;
   Findings findings;
-  std::vector<std::string> untested;  // why the run is UNDER-TESTED
+  std::vector<std::string> untested;  // the coverage thresholds that were missed
 };
 
-// Sets `outcome` and `untested` of a finished run from its findings and the scenario's minimum
-// activity.
+// Sets `outcome` and `coverage_gaps` of a finished run from its findings (property checks and
+// violations) and the scenario's coverage thresholds.
 void evaluate_outcome(const Scenario& scenario, RunResult& result);
 
 }  // namespace vordb::sim

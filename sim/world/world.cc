@@ -190,12 +190,12 @@ std::string World::describe_payload(const Event& event) const {
   switch (event.kind) {
     case EventKind::kPeerMessage: {
       const InFlightMessage& message = in_flight_.peek(event.payload);
-      return name_of_message(message.message.bytes) + " of n" + std::to_string(message.from);
+      return name_of_message(message.message.bytes) + " from n" + std::to_string(message.from);
     }
     case EventKind::kFault:
       return to_string(FaultKind(event.payload & 0xff));
     case EventKind::kReply:
-      return "response of n" + std::to_string(event.shard);
+      return "response from n" + std::to_string(event.shard);
     default:
       return is_client_event(event.kind) ? ""
                                          : machines_[event.actor].node->describe_payload(event);
@@ -451,7 +451,7 @@ void World::check_response(const Call& call, const ClientReply& reply, uint64_t 
   findings_.record_check(Property::kForgedContextRejected, true);
   if (reply.kind != ClientReply::Kind::kError || reply.error.outcome != Outcome::kRejected)
     findings_.record_violation(Property::kForgedContextRejected,
-                               name_of(call) + " was executed with a forged context");
+                               name_of(call) + " was executed with a forged causal context");
 }
 
 void World::on_acknowledged(const Call& call, const ClientReply& reply) {
@@ -475,7 +475,7 @@ void World::on_acknowledged(const Call& call, const ClientReply& reply) {
 
 void World::report_bad_response(uint32_t client, const std::string& text) {
   findings_.record_violation(Property::kRespondsOnce,
-                             "client " + std::to_string(client) + " got " + text);
+                             "client " + std::to_string(client) + " received " + text);
 }
 
 // The lifecycle of the machines in a World: boot, process exit, crash, upgrade and disk
@@ -524,7 +524,7 @@ std::shared_ptr<const Knobs> World::knobs_at_start(uint32_t index) {
 
 void World::on_process_exit(uint32_t index) {
   Machine& machine = machines_[index];
-  if (machine.node->up()) return crash(index, SimDiskImage::Crash::kKill, "died");
+  if (machine.node->up()) return crash(index, SimDiskImage::Crash::kKill, "process exit");
   // The process failed to start.
   ++machine.failed_boots;
   machine.node->crash(SimDiskImage::Crash::kKill);
@@ -574,12 +574,12 @@ void World::add_uptime(Machine& machine) {
 
 void World::upgrade(uint32_t machine) {
   machines_[machine].node->upgrade();
-  crash(machine, SimDiskImage::Crash::kKill, "is upgraded");
+  crash(machine, SimDiskImage::Crash::kKill, "restart for an upgrade");
 }
 
 void World::change_disk(uint32_t machine, const SimRecords* older, bool loses_replica) {
   SimNode& node = *machines_[machine].node;
-  VORDB_ASSERT(!node.up(), "a disk is changed while its machine is off");
+  VORDB_ASSERT(!node.up(), "cannot replace the disk of a running machine");
   if (older != nullptr) {
     node.disk().restore(*older);
   } else {
@@ -606,7 +606,7 @@ constexpr uint64_t kFormFaultsUsMax = 8'000'000;
 constexpr uint64_t kPhaseUsMax = 60'000'000;  // the time limit of a phase without faults
 
 const char* name_of(int phase) {
-  static constexpr const char* kNames[] = {"form",      "setup",  "load",  "recover",
+  static constexpr const char* kNames[] = {"bootstrap", "setup",  "load",  "recover",
                                            "permanent", "settle", "audit", "done"};
   return kNames[phase];
 }
@@ -747,7 +747,7 @@ std::string World::why_not_done() const {
   if (is_single_node()) return machines_[0].node->up() ? "" : "the node is down";
   if (std::string reason = why_not_quiescent(); !reason.empty()) return reason;
   for (const SimNode* node : serving()) {
-    if (!node->idle()) return "n" + std::to_string(node->number()) + " still has work";
+    if (!node->idle()) return "n" + std::to_string(node->number()) + " is not idle";
   }
   return "";
 }
@@ -816,10 +816,10 @@ void World::advance_phase() {
       return;
   }
   if (reason != waits_for_)
-    trace_.comment(now_us_, {EventSource::Kind::kRun, 0, "waits"}, waits_for_ = reason);
+    trace_.comment(now_us_, {EventSource::Kind::kRun, 0, "waiting"}, waits_for_ = reason);
   if (phase_ != Phase::kDone && elapsed_us > limit_us)
-    findings_.record_violation(property, std::string("without faults, after ") +
-                                             std::to_string(elapsed_us / 1'000'000) + " s of " +
+    findings_.record_violation(property, std::string("timed out without active faults after ") +
+                                             std::to_string(elapsed_us / 1'000'000) + " s in phase " +
                                              name_of(int(phase_)) + ": " + reason);
 }
 
@@ -893,7 +893,7 @@ void World::check_scrubs() {
       findings_.record_violation(
           Property::kScrubAgrees,
           machine.node->options().node_id +
-              " found that another owner has an equal clock but different entries");
+              " found a replica with the same vnode clock but different entries");
     }
   }
 }
@@ -902,7 +902,7 @@ void World::check_scrubs() {
 // be either.
 void World::check_canary() {
   findings_.record_check(Property::kCanary, true);
-  if (canary_fails_) findings_.record_violation(Property::kCanary, "this run fails on purpose");
+  if (canary_fails_) findings_.record_violation(Property::kCanary, "this run fails on purpose, to test failure reporting");
 }
 
 RunResult World::result() {

@@ -1,6 +1,6 @@
 // One deterministic simulation: virtual time, the event queue, the machines that run nodes, the
-// links between them, clients, operators, faults and oracles. A run depends only on the scenario
-// and the Chooser, and thus on one seed.
+// links between them, clients, an administrator, faults and oracles (checkers). A run depends only
+// on the scenario and the Chooser (the source of all randomness), and thus on one seed.
 //
 // A run has these phases: the cluster forms; buckets are created; clients apply load while faults
 // are injected; faults stop, and the cluster must settle and converge; an audit reads every key
@@ -61,13 +61,12 @@ class World : public ClientHost,
   void set_sink(Trace::Sink sink) { trace_.set_sink(std::move(sink)); }
   // `listener` must outlive the world or be removed first. Copies do not inherit it.
   void set_listener(TraceListener* listener) { trace_.set_listener(listener); }
-  // Branches the run: later decisions come from `first`, if given, and then from `seed`.
+  // Branches the run: later random decisions come from `prefix`, if given, and then from `seed`.
   void reseed(uint64_t seed, std::shared_ptr<const Script> first = nullptr) {
     chooser_.reseed(seed, std::move(first));
   }
 
-  // ---- Inspection. These describe the state after the last event, and are meaningless before the
-  // first.
+  // ---- Inspection of the state after the last event. Meaningless before the first event.
   const uint64_t& now_us() const override { return now_us_; }
   uint32_t nodes() const override { return uint32_t(machines_.size()); }
   const char* phase() const;
@@ -79,7 +78,7 @@ class World : public ClientHost,
   const SimNode& node(uint32_t index) const { return *machines_[index].node; }
   const std::vector<Violation>& violations() const { return findings_.violations(); }
 
-  // ---- Recording of decisions (sim/random/chooser.h).
+  // ---- Recording of random decisions (sim/random/chooser.h).
   const Chooser& decisions() const { return chooser_; }
   void force_next(Decision decision, uint64_t value) { chooser_.force_next(decision, value); }
   void record_to(DecisionSink* sink) { chooser_.record_to(sink); }
@@ -87,7 +86,7 @@ class World : public ClientHost,
   // Describes the current time and phase, the condition that the phase waits for, and which nodes
   // are up.
   std::string status_text() const;
-  // For reports of failed assertions.
+  // The position in the run, for reports of failed assertions.
   uint64_t events() const { return trace_.events(); }
   TraceHash trace_hash() const { return trace_.hash(); }
   // A hash of the shards and disks of all machines, independent of the path to this state.
@@ -160,10 +159,8 @@ class World : public ClientHost,
   void check();
   void schedule_open_loop();
   bool is_single_node() const { return machines_.size() == 1; }
-  // ---- world_users.cc
   void change_users();
   void on_user_change_response(uint32_t node, const ClusterChangeReply& reply);
-  // ---- world_phases.cc
   void advance_phase();
   void enter_phase(Phase phase);
   void assign_scripts(std::vector<Call> calls);

@@ -1,5 +1,5 @@
-// The complete state of a World, as a copyable value. Components refer to each other through
-// BoundRef, and the World that owns a copy rebinds them.
+// The complete state of a simulation (World), as a copyable value. Components refer to each other
+// through BoundRef, and the World that owns a copy rebinds them.
 #pragma once
 
 #include <cstdint>
@@ -82,14 +82,14 @@ struct WorldState {
   Pool<InFlightMessage> in_flight_;
   Pool<ClusterChangeReply> operator_replies_;
   Phase phase_ = Phase::kForm;
-  std::string waits_for_;    // why the next phase has not started
-  std::string unconverged_;  // the cached result for unconverged_disks_
+  std::string waits_for_;  // why the next phase has not started
+  std::string unconverged_;  // cached for `convergence_digests_`
   std::vector<std::pair<uint64_t, uint64_t>> unconverged_disks_;
   uint64_t settle_us_max_ = 0;
   uint64_t phase_since_us_ = 0;
-  uint64_t form_faults_until_us_ = 0;  // the end of faults in the kForm phase
+  uint64_t form_faults_until_us_ = 0;  // the end of faults in the kBootstrap phase
   uint64_t last_call_ = 0;
-  int64_t highest_lead_ms_ = INT64_MIN;  // the maximum lead over true time at a boot or crash
+  int64_t highest_lead_ms_ = INT64_MIN;  // the furthest a clock was ahead at a boot or crash
   uint64_t unsettled_us_ = 0;            // when the membership was last seen changing
   uint64_t unhealthy_us_ = 0;            // when some node was last seen down, stalled or cut off
   uint64_t false_suspicion_us_ = 0;      // when a node may last have been falsely suspected
