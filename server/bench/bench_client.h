@@ -1,4 +1,5 @@
-// The parts of the load generator (server/bench/bench_load.h): the request source and a connection.
+// The request generator and the client connection of the load generator
+// (server/bench/bench_load.h).
 #pragma once
 
 #include <cstdint>
@@ -18,8 +19,8 @@ uint64_t now_ns();
 // Generates and encodes the requests of one load thread.
 class OperationSource {
  public:
-  // Thread `index` takes every spec.threads-th step of an ordered load, and an equal share of
-  // spec.operations.
+  // In a sequential load, thread `index` generates every spec.threads-th request. Each thread gets
+  // an equal share of spec.operations.
   OperationSource(const LoadSpec& spec, uint32_t index);
 
   // Appends the next request to `out`, or returns false if there are no more. `is_read` selects the
@@ -56,9 +57,9 @@ class BenchClient {
   bool enqueue(OperationSource& source, uint64_t due_ns);
   // Sends as much buffered output as the socket accepts.
   absl::Status flush();
-  // Records the responses that have arrived. DataLoss: a response without a request.
+  // Records the responses that have arrived. Returns DataLoss for a response without a request.
   absl::Status receive();
-  // Records the requests in flight as unknown.
+  // Records the outcome of each request in flight as unknown.
   void abandon(uint64_t now);
 
  private:

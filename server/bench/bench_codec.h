@@ -25,7 +25,7 @@ const char* to_string(Protocol protocol);
 struct BenchRequest {
   Operation operation = Operation::kGet;
   std::string_view key;
-  std::string_view value;      // put: printable characters except " and \.
+  std::string_view value;  // for a put; printable characters except " and \.
   uint64_t first_element = 0;  // set_add: the number of the first element
   uint32_t elements = 1;
 };
@@ -69,7 +69,7 @@ ScannedReply scan_reply(Protocol protocol, std::string_view in);
 
 // Returns a readable description of a kError response.
 std::string reply_error(Protocol protocol, std::string_view reply);
-// Whether an error response has the outcome `rejected`, not `unknown`.
+// Whether an error response has the outcome `rejected` (not applied) instead of `unknown`.
 bool is_rejection(Protocol protocol, std::string_view reply);
 
 }  // namespace vordb::server

@@ -1,5 +1,5 @@
-// vordb-bench join: measures the handoff rate to a joining node and its effect on client latency.
-// The cluster and the joining node must already be running, and the joining node must be empty.
+// vordb-bench join: measures the rate of data transfer to a joining node and its effect on client
+// latency. The cluster and the joining node must be running, and the joining node must be empty.
 #pragma once
 
 #include "absl/status/status.h"

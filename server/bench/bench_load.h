@@ -17,7 +17,7 @@
 namespace vordb::server {
 
 inline constexpr int kBenchTimeoutMs = 60'000;
-// The largest pipeline depth, and the default of an open loop.
+// The maximum pipeline depth, which is also the default for an open loop.
 inline constexpr uint32_t kBenchDepthMax = 1000;
 
 // The address of a node, and how to connect to it.
@@ -54,7 +54,7 @@ struct LoadSpec {
   uint32_t batch = 1;          // sets: elements per add
   // Writes every key (or every element of every set) once, in order, and then ends.
   bool in_order = false;
-  uint64_t first_element = 0;  // ordered loads only
+  uint64_t first_element = 0;  // sequential loads only
   double seconds = 5;          // duration; random loads only
   uint64_t operations = 0;     // maximum number of requests; 0 = no limit
   uint64_t seed = 1;
@@ -63,13 +63,13 @@ struct LoadSpec {
 struct LoadResult {
   Histogram read_ns;
   Histogram write_ns;
-  // All requests except rejected ones. A request that was never sent or got no response counts with
-  // the time that it had waited at the end.
+  // Covers all requests except rejected ones. For a request that was never sent or got no response,
+  // the latency is its waiting time at the end of the load.
   Histogram latency_ns;
   uint64_t not_found = 0;
   uint64_t rejected = 0;
-  uint64_t unknown = 0;  // includes requests of an open loop that got no response
-  uint64_t unsent = 0;   // open loop: due, but all pipelines were full until the end
+  uint64_t unknown = 0;  // possibly applied; includes open-loop requests without a response
+  uint64_t unsent = 0;  // open loop: never sent because all pipelines were full
   double goodput = 0;    // successful responses per second while load was offered
   std::string first_error;
   double seconds = 0;      // from the first request to the last response

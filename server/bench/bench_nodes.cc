@@ -106,7 +106,7 @@ absl::Status await_handoffs(const std::vector<BenchNode>& nodes) {
       const double others = metric_sum(text, "vordb_cluster_connected");
       if (others + 1 < double(nodes.size()))
         return absl::FailedPreconditionError(fmt::format(
-            "{}:{} is connected to only {} other members; all {} nodes must be in one cluster",
+            "{}:{} is connected to only {} of its peers; all {} nodes must be in one cluster",
             nodes[i].host, nodes[i].http_port, others, nodes.size()));
     }
     if (moving == 0) return absl::OkStatus();

@@ -19,11 +19,11 @@ absl::StatusOr<BenchNode> parse_bench_node(std::string_view text);
 void sleep_ms(int ms);
 double seconds_since(uint64_t start_ns);
 
-// Sends an HTTP request and returns the response body. Internal: the status is not 2xx.
+// Sends an HTTP request and returns the response body, or Internal if the status is not 2xx.
 absl::StatusOr<std::string> bench_http_call(const BenchNode& node, const std::string& method,
                                             const std::string& target,
                                             const std::string& body = "");
-// Returns a numeric field of GET /admin/repair. Internal: the field is missing.
+// Returns a numeric field of GET /admin/repair, or Internal if the field is missing.
 absl::StatusOr<uint64_t> repair_stat(const BenchNode& node, const char* name);
 
 // Returns the /metrics text of each node.
@@ -31,20 +31,20 @@ absl::StatusOr<std::vector<std::string>> fetch_metrics(const std::vector<BenchNo
 // Returns the sum of all samples of a metric in a /metrics text; 0 if there are none.
 double metric_sum(std::string_view metrics, std::string_view name);
 absl::StatusOr<double> fetch_metric_sum(const std::vector<BenchNode>& nodes, const char* name);
-// Returns the number of moving and draining partitions in a /metrics text.
+// Returns the number of partitions that are being transferred between nodes, from a /metrics text.
 double unsettled_partitions(std::string_view metrics);
 
-// Waits until no partition is moving or draining. FailedPrecondition: a node is not connected to
-// all others. DeadlineExceeded: after 10 minutes.
+// Waits until no partition is being transferred. Returns FailedPrecondition if a node is not
+// connected to all others, and DeadlineExceeded after 10 minutes.
 absl::Status await_handoffs(const std::vector<BenchNode>& nodes);
-// Waits until all writes are acknowledged by all replicas. DeadlineExceeded: after 10 minutes.
+// Waits until all replicas have acknowledged all writes. Returns DeadlineExceeded after 10 minutes.
 absl::Status await_replication(const std::vector<BenchNode>& nodes);
 
-// The load phase: writes every key of `spec` once. An error response fails it with Internal.
+// Writes every key of `spec` once. Returns Internal if a write gets an error response.
 absl::Status preload(LoadSpec spec);
 // Preloads registers of 100 bytes through this node.
 absl::Status preload_registers(const BenchNode& node, uint64_t first_key, uint64_t keys);
-// Turns a result that contains error responses into Internal.
+// Returns Internal if `result` contains error responses, and otherwise `result`.
 absl::StatusOr<LoadResult> without_errors(absl::StatusOr<LoadResult> result);
 
 }  // namespace vordb::server

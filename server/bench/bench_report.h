@@ -14,11 +14,11 @@ std::string open_loop_table(const std::vector<BenchRow>& rows);
 std::string balance_table(const BalanceRow& row);
 std::string stat_table(const std::vector<StatRow>& rows);
 
-// Column titles for TextTable, and their cells, of one open-loop measurement. `rejected`, `unknown`
-// and `unsent` are shares of the offered load.
+// Return the column titles and the cells of an open-loop measurement, for TextTable. The columns
+// `rejected`, `unknown` and `unsent` are fractions of the offered load.
 std::vector<std::string> open_loop_titles();
 std::vector<std::string> open_loop_cells(const LoadSpec& spec, const LoadResult& result);
-// A quantile in milliseconds; "" for an empty histogram.
+// Formats a quantile in milliseconds. Returns "" for an empty histogram.
 std::string quantile_ms(const Histogram& ns, double fraction);
 
 // These return one line without a newline.

@@ -1,5 +1,5 @@
-// The named runs of vordb-bench. Each preloads its data, measures, and reports every result as soon
-// as it is available.
+// The benchmarks ("runs") of vordb-bench. Each preloads its data, measures, and reports every
+// result as soon as it is available.
 #pragma once
 
 #include <cstdint>
@@ -17,13 +17,13 @@ namespace vordb::server {
 struct BenchOptions {
   LoadSpec spec;  // the run `load` uses all fields; the others override some
   std::vector<Protocol> protocols = {Protocol::kTcp};
-  bool no_fill = false;             // skip the load phase
+  bool no_fill = false;
   uint64_t elements_max = 1000000;  // the largest set of the run `sets`
   uint32_t ring_size = 0;           // for the run `balance`; 0 = query the node
   // For the runs `cluster` and `join`. Defaults to the nodes of `make cluster`.
   std::vector<BenchNode> nodes = {
       {"127.0.0.1", 5001, 4001}, {"127.0.0.1", 5002, 4002}, {"127.0.0.1", 5003, 4003}};
-  int away_pid = 0;  // local process of the last node, to be paused; 0 = none
+  int away_pid = 0;  // process of the last node, paused to measure catch-up; 0 = none
   uint64_t away_writes = 100'000;
   std::optional<BenchNode> joiner;  // for the run `join`
   bool quiet_join = false;          // no client load during the join
@@ -47,7 +47,7 @@ struct BalanceRow {
   double stddev = 0;
 };
 
-// One measurement of a cluster. The target is empty if there is none.
+// One measurement of a cluster. `target` is the performance goal, such as "> 50000"; may be empty.
 struct StatRow {
   std::string name;
   double value = 0;
@@ -55,6 +55,7 @@ struct StatRow {
   std::string target;
 };
 
+// Callbacks that receive the results of a run.
 struct BenchReport {
   std::function<void(const BenchRow&)> row;
   std::function<void(const BalanceRow&)> balance;
@@ -66,7 +67,7 @@ struct BenchRun {
   const char* name;
   const char* description;
   absl::Status (*run)(const BenchOptions& options, const BenchReport& report);
-  bool in_all = true;
+  bool in_all = true;  // part of `vordb-bench all`
   double seconds = 5;  // the default of --seconds
   bool starts_nodes = false;
 };

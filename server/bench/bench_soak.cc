@@ -237,7 +237,7 @@ class Soak {
     goodput_.push_back(double(totals.succeeded) / seconds_since(start_ns));
     print(
         "{:5.0f} s: {} node{}, {:.0f} requests/s, p99 {} ms, {} rejected, {} unknown, "
-        "{:.0f} unacknowledged dots, peak RSS {:.0f}/{:.0f}/{:.0f} MiB",
+        "{:.0f} unreplicated writes, peak RSS {:.0f}/{:.0f}/{:.0f} MiB",
         seconds * double(index + 1), kills ? "killed" : "paused", node + 1, goodput_.back(),
         quantile_ms(totals.batch_ns, 0.99), totals.rejected, totals.unknown, *backlog, peak_mb_[0],
         peak_mb_[1], peak_mb_[2]);

@@ -1,5 +1,5 @@
-// vordb-bench soak: three nodes under a Zipfian mix of all data types while nodes are killed and
-// paused. Checks data, memory and throughput; docs/internals/performance.md has the criteria.
+// vordb-bench soak: runs a Zipfian mix of all data types on three nodes while killing and pausing
+// them. Checks data, memory and throughput against the criteria in docs/internals/performance.md.
 #pragma once
 
 #include "absl/status/status.h"
@@ -7,8 +7,8 @@
 
 namespace vordb::server {
 
-// Internal: a check failed, or a node exited or did not recover. InvalidArgument: the server binary
-// is not executable.
+// Returns Internal if a check fails or a node exits or does not recover, and InvalidArgument if the
+// server binary is not executable.
 absl::Status run_soak(const BenchOptions& options, const BenchReport& report);
 
 }  // namespace vordb::server

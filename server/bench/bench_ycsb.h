@@ -1,5 +1,5 @@
-// vordb-bench report: the YCSB workloads and an overload sweep, as Markdown for
-// docs/internals/performance.md.
+// vordb-bench report: runs the YCSB workloads and a series of increasing request rates, and prints
+// the results as Markdown for docs/internals/performance.md.
 #pragma once
 
 #include "absl/status/status.h"
@@ -7,8 +7,8 @@
 
 namespace vordb::server {
 
-// Measures one and then three nodes that it starts itself. Errors are those of LocalCluster,
-// preload() and run_load(); error responses during a measurement are part of the report.
+// Starts and measures one node, then three. Returns the errors of LocalCluster, preload() and
+// run_load(); error responses during a measurement are only counted in the report.
 absl::Status run_report(const BenchOptions& options, const BenchReport& report);
 
 }  // namespace vordb::server

@@ -1,4 +1,4 @@
-// Temporary nodes on this machine, for the runs of vordb-bench that start their own.
+// Runs a temporary cluster on this machine, for benchmarks that start their own nodes.
 #pragma once
 
 #include <sys/types.h>
@@ -23,17 +23,17 @@ class LocalCluster {
   LocalCluster(const LocalCluster&) = delete;
   LocalCluster& operator=(const LocalCluster&) = delete;
 
-  // Starts a cluster and waits until it serves. InvalidArgument: `server` is not executable.
-  // Internal: a node exited. DeadlineExceeded: a node did not become ready.
+  // Starts `count` nodes and waits until they serve. Returns InvalidArgument if `server` is not
+  // executable, Internal if a node exits, and DeadlineExceeded if one does not become ready.
   absl::Status start(size_t count);
   // Restarts a killed node, with the errors of start().
   absl::Status restart(size_t index);
   // Sends SIGKILL and waits for the exit.
   void kill(size_t index);
   void signal(size_t index, int number) const;
-  // Internal if a node has exited by itself.
+  // Returns Internal if a node has exited unexpectedly.
   absl::Status check_running();
-  // The peak resident memory of the node's current process. Internal if it has exited.
+  // Returns the peak resident memory of the node's current process, or Internal if it has exited.
   absl::StatusOr<double> peak_rss_mb(size_t index) const;
 
   // Returns `status`. If that is an error, keeps the directory and names it in the message.

@@ -1,6 +1,6 @@
-// The client-side model of the soak test. Given the outcomes of all writes, it determines the legal
-// values of a key after convergence. Any number of writes to one key may be in flight. Not
-// thread-safe.
+// Tracks the expected state of the soak test's keys. Given the outcomes of all writes, it
+// determines the legal values of a key after convergence. A write is "unknown" if it may or may not
+// have been applied. Any number of writes to one key may be in flight. Not thread-safe.
 //
 // - A register has the acknowledged value with the highest timestamp, or that of an unknown write.
 // - A counter is the sum of the acknowledged amounts and of a subset of the unknown ones. Amounts
@@ -43,10 +43,10 @@ class SoakModel {
   explicit SoakModel(uint64_t seed) : ids_(seed) {}
 
   static pb::Request read_request(SoakKey key);
-  // Returns nullopt if one more undecided write to a counter would make check() too slow. Every
-  // returned write must be passed to end_write().
+  // Returns nullopt if one more in-flight or unknown write to a counter would make check() too
+  // slow. Every returned write must be passed to end_write().
   std::optional<SoakWrite> begin_write(SoakKey key);
-  // An error without an outcome counts as unknown.
+  // An error response that does not state its outcome counts as unknown.
   void end_write(const SoakWrite& write, const pb::Response& response);
 
   // Describes how the response to read_request() contradicts the model; empty if it does not. No
@@ -64,7 +64,7 @@ class SoakModel {
     std::vector<uint64_t> unknown;
     int64_t timestamp_ms = 0;  // register
     int64_t sum = 0;           // counter
-    size_t adding = 0;         // writes in flight, except removals
+    size_t adding = 0;  // all writes except removals
   };
 
   BenchRandom ids_;

@@ -45,8 +45,8 @@ class Cluster {
   std::vector<std::unique_ptr<NodeProcess>> nodes_;
 };
 
-// The expected state of the keys that a test wrote. The `maybe_` fields hold writes with an unknown
-// outcome.
+// The expected state of the keys that a test wrote. The `unknown_` fields hold writes with an
+// unknown outcome.
 struct Ledger {
   std::map<std::string, std::string> registers;  // acknowledged, each key written once
   std::map<std::string, std::set<std::string>> added, maybe_added;  // by set
@@ -60,8 +60,8 @@ struct Ledger {
   std::string find_violation(NodeProcess& node) const;
 };
 
-// A background thread that sends writes to the given nodes round-robin, alternating between W=1 and
-// W=2, until it is stopped.
+// A background thread that sends writes to the given nodes round-robin, alternating between write
+// quorums of 1 and 2, until it is stopped.
 class LoadGenerator {
  public:
   // `name` is the key prefix, which separates this generator's keys from those of others.
@@ -70,7 +70,6 @@ class LoadGenerator {
   ~LoadGenerator() { stop(); }
 
   void stop();
-  // The number of writes acknowledged so far.
   uint64_t acknowledged() const { return acknowledged_; }
   // Valid only after stop().
   const Ledger& ledger() const { return ledger_; }

@@ -1,7 +1,8 @@
-// A client that sends random requests and checks every response against an exact model.
+// A test client that sends random requests and checks every response against the expected state.
 //
 // It is the only writer of its registers, sets and counters, so each key has one possible state. A
-// write with an unknown outcome adds a second one, and the key is only read until verify_all().
+// write with an unknown outcome adds a second one; that key is not written again until
+// verify_all().
 #pragma once
 
 #include <cstdint>
@@ -28,7 +29,7 @@ class ModelClient {
   // healthy and must have restarted since the last such outcome, so that no write is in flight.
   void verify_all();
 
-  // Describes the first response that contradicted the model; empty if none did.
+  // Describes the first response that contradicted the expected state; empty if none did.
   const std::string& violation() const { return violation_; }
 
  private:

@@ -90,7 +90,7 @@ class NodeProcess {
   // Sets the port for peer connections. Call before starting the node.
   void set_cluster_port(uint16_t cluster_port) { cluster_port_ = cluster_port; }
 
-  // Additional environment variables for later starts.
+  // Sets additional environment variables for later starts.
   void set_environment(std::map<std::string, std::string> added) {
     environment_ = std::move(added);
   }

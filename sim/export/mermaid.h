@@ -1,6 +1,6 @@
-// Exports a timeline as a Mermaid sequence diagram. Peer messages, client requests and responses
-// become arrows, in the order of their arrival or loss; a lost one ends in a cross. Faults, phases,
-// violations and client log lines become notes. Only short timelines are supported.
+// Exports the timeline of a simulation run as a Mermaid sequence diagram. Peer messages, client
+// requests and responses become arrows, in the order of their arrival or loss; a lost one ends in a
+// cross. Faults, phases, violations and client log lines become notes.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// A handwritten timeline for the golden tests of the exporters: two nodes, one client, a delivered
-// and a lost message, an ongoing fault, a request with its response, and a violation.
+// A handwritten simulation timeline for the tests of the exporters: two nodes, one client, a
+// delivered and a lost message, an ongoing fault, a request with its response, and a violation.
 #pragma once
 
 #include "sim/replay/timeline.h"

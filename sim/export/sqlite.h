@@ -1,6 +1,6 @@
-// Exports a timeline as the contents of an SQLite database file, for ad hoc queries. The output is
-// deterministic. See kSchema in sqlite.cc for the tables and docs/testing/simulation.md for a
-// sample query.
+// Exports the timeline of a simulation run as an SQLite database file, for ad hoc queries. The
+// output is deterministic. See kSchema in sqlite.cc for the tables and docs/testing/simulation.md
+// for a sample query.
 #pragma once
 
 #include <string>

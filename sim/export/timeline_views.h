@@ -1,5 +1,6 @@
-// Views of a timeline that all exporters share: its messages, the faults that overlap it, and its
-// phases. The results point into the timeline, which must outlive them.
+// Derives the data that all exporters share from the timeline of a simulation run: its messages,
+// the faults that overlap it, and its phases. The results point into the timeline, which must
+// outlive them.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,7 @@
 
 namespace vordb::sim {
 
-// A peer message, a client request or a response.
+// An arrow of a sequence diagram: a peer message, a client request or a response.
 struct Arrow {
   enum class Kind : uint8_t { kMessage, kRequest, kResponse };
   Kind kind = Kind::kMessage;
@@ -29,7 +30,7 @@ const char* to_string(Arrow::Kind kind);
 // timeline starts are omitted, because their sender is unknown.
 std::vector<Arrow> arrows_of(const Timeline& timeline);
 
-// Returns the faults that start in the timeline or last into it.
+// Returns the faults that are active at some time during the timeline.
 std::vector<const TimelineFault*> faults_within(const Timeline& timeline);
 
 struct TimelinePhase {
@@ -44,11 +45,11 @@ inline size_t index_of(const Timeline& timeline, const TimelineEvent& event) {
   return size_t(&event - timeline.events.data());
 }
 
-// For example, "partitions seed 1, events 1 to 297: VIOLATION". The outcome is omitted if the run
-// continues after the timeline.
+// Returns a title such as "partitions seed 1, events 1 to 297: VIOLATION". The outcome is omitted
+// if the run continues after the timeline.
 std::string title_of(const Timeline& timeline);
 
-// "12.000345 s"
+// Formats a time such as "12.000345 s".
 std::string seconds_text(uint64_t time_us);
 
 // For line-based formats: replaces control and non-ASCII characters with question marks.

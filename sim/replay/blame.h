@@ -1,7 +1,7 @@
-// Finds the random decisions that caused a recorded failure. A fork of the run keeps the first N
-// decisions and draws the rest from a new seed. The fraction of forks that violate the same
-// property, within twice the simulated time of the run, estimates the probability of the failure
-// after N decisions. A decision at which this probability jumps is reported as a cause.
+// Finds the random decisions that caused a recorded simulation failure. A fork of the run replays
+// the first N decisions and draws the rest from a new seed. The fraction of forks that violate the
+// same property, within twice the simulated time of the run, estimates the probability of the
+// failure after N decisions. A decision at which this probability jumps is reported as a cause.
 #pragma once
 
 #include <cstdint>
@@ -27,12 +27,12 @@ struct BlameOptions {
   std::function<void(uint64_t points)> progress;
 };
 
-// The result of the forks that keep the first `kept` decisions of the run.
+// One sample point: the result of the forks that replay the first `prefix_length` decisions.
 struct BlamePoint {
   uint64_t kept = 0;
   uint64_t event = 0;  // the event during which the next decision was made
   uint64_t time_us = 0;
-  uint32_t failed = 0;  // number of forks that failed
+  uint32_t failed = 0;
   bool operator==(const BlamePoint&) const = default;
 };
 
@@ -49,12 +49,12 @@ struct Blame {
   Property property = Property::kCanary;
   uint32_t forks = 0;  // per sample point
   uint64_t decisions = 0;
-  std::vector<BlamePoint> curve;  // sorted by `kept`, from 0 to all decisions
+  std::vector<BlamePoint> curve;  // sorted by prefix length
   std::vector<BlameJump> jumps;   // largest first; each is at least min_rise()
   bool finished = false;          // every jump is exact
 };
 
-// Formats a jump, for example "2% -> 97%: decision 412, strike one_way: target 1 of 4".
+// Formats a jump as "2% -> 97%: decision 412, " followed by a description of that decision.
 std::string text_of(const Blame& blame, const BlameJump& jump);
 
 // Returns the smallest increase in failed forks that counts as a jump: an eighth of `forks`.

@@ -1,5 +1,6 @@
-// Periodic copies of the simulated world, from which any earlier event can be reached by a short
-// replay. The interval doubles as the run grows, which bounds the number of copies.
+// Keeps periodic copies of the simulation state (World), from which any earlier event can be
+// reached by a short replay. The interval doubles as the run grows, which bounds the number of
+// copies.
 #pragma once
 
 #include <cstddef>

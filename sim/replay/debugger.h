@@ -26,7 +26,6 @@ class Debugger {
   Debugger(const Recording& recording, const Scenario& scenario);
   ~Debugger();
 
-  // The number of events handled so far.
   uint64_t event() const { return world_->events(); }
   // Whether the run has ended, with or without a violation.
   bool has_ended() const { return ended_; }
@@ -45,7 +44,7 @@ class Debugger {
   // Returns the number of the next event that satisfies `matches`, or nullopt if there is none.
   std::optional<uint64_t> find(const std::function<bool(const TimelineEvent&)>& matches) const;
 
-  // Returns the causal chain of the last event, starting with that event; at most `max` entries.
+  // Returns the numbers of the last event and its transitive causes; at most `max_events`.
   std::vector<uint64_t> causes(size_t max) const;
 
   struct Field {
@@ -55,7 +54,7 @@ class Debugger {
     std::string value;   // as text
     std::string before;  // the previous value; only set by changes()
   };
-  // Returns the current state of one node. Values are truncated to `max` bytes.
+  // Returns the current state of one node. Values are truncated to `max_bytes`.
   std::vector<Field> state(uint32_t node, size_t max) const;
   // Returns the fields that the last event changed, on all nodes.
   std::vector<Field> changes(size_t max) const;

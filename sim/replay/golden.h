@@ -1,7 +1,7 @@
-// Golden scripts: simulation runs stored as reviewable text and replayed by the tests. A script
-// contains the scenario, the decisions that matter, and the expected timeline summary. Decisions
-// are matched loosely (sim/random/chooser.h), so a code change that does not affect the timeline
-// leaves the file unchanged, and one that does shows up in the diff when the file is regenerated.
+// Golden scripts: simulation runs stored as reviewable text and replayed as regression tests. A
+// script contains the scenario, the relevant random decisions, and the expected timeline summary.
+// Replay skips decisions that no longer apply (loose matching, sim/random/chooser.h), so the file
+// changes only if a code change affects the timeline.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@
 namespace vordb::sim {
 
 struct Golden {
-  std::string description;  // optional description, without comment markers
+  std::string description;  // optional; without comment markers
   Scenario scenario;
   uint64_t seed = 0;
   std::shared_ptr<Script> script = std::make_shared<Script>();  // matched loosely
@@ -33,7 +33,7 @@ std::string write_golden(const Golden& golden);
 // Returns InvalidArgument, with the line number, if `text` is not a valid golden script.
 absl::StatusOr<Golden> read_golden(std::string_view text);
 
-// Runs the script and returns the actual output, for comparison with `expected`.
+// Runs the script and returns the actual output, for comparison with `expected_output`.
 std::string run_golden(const Golden& golden);
 
 // Converts a recording to a golden script. Removes decisions as long as the first violated property

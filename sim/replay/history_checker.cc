@@ -74,7 +74,7 @@ std::string HistoryChecker::check_register(const Key& key, const std::string* va
     if (later(op)) return key.second + " has " + *value + ", but " + other + " was written later";
   }
   if (std::any_of(history.deletions.begin(), history.deletions.end(), later))
-    return key.second + " has " + *value + ", but was deleted later";
+    return key.second + " has " + *value + ", but the key was deleted later";
   for (const auto& [op, observed] : history.overwritten) {
     if (*value == observed && acknowledged(op))
       return key.second + " has " + observed + ", which was overwritten";
@@ -134,7 +134,7 @@ std::string HistoryChecker::check_bit_counter(const Key& key, int64_t total,
   if (it == counters_.end())
     return total == 0 ? "" : key.second + " has a total but was never incremented";
   const auto violation = [&](int64_t bit, const char* problem) {
-    return key.second + " is " + std::to_string(total) + ": " + std::to_string(bit) + problem;
+    return key.second + " is " + std::to_string(total) + ": the increment " + std::to_string(bit) + problem;
   };
   int64_t counted = 0;
   for (const Write& increment : it->second.increments) {

@@ -18,7 +18,7 @@ namespace vordb::sim {
 class HistoryChecker {
  public:
   using Key = std::pair<BucketId, std::string>;
-  // Timestamp of an operation; 0: not acknowledged.
+  // Returns the timestamp of an operation, or 0 if it was not acknowledged.
   using Acknowledged = std::function<uint64_t(OpId)>;
 
   // Returns a new logical time, greater than all earlier ones. Use it to timestamp a read.
@@ -29,7 +29,7 @@ class HistoryChecker {
   // Records that the put or delete `op` was issued by a client that had read `observed`.
   void record_overwrite(const Key& key, OpId op, const std::string& observed);
   void add(const Key& key, const std::string& element, OpId op);
-  // Records the removal of an element, or of the whole set, as it was read at `seen_at`.
+  // Record the removal of an element, or of the whole set, by a client that read it at `read_time`.
   void remove(const Key& key, const std::string& element, uint64_t seen_at);
   void erase(const Key& key, uint64_t seen_at);
   // Records that `op` removes the element `observed`, which its client had read.
@@ -41,13 +41,13 @@ class HistoryChecker {
   // Records that `element` was added to an expired set that had contained `expired`.
   void record_renewal(const std::string& element, std::vector<std::string> expired);
 
-  // Checks that no expired element coexists with the element that renewed its set. `live` has all
-  // elements on one owner, including hidden ones. Like the checks below, it returns a description
-  // of the violation, or an empty string.
+  // Checks that no expired element coexists with the element that renewed its set.
+  // `stored_elements` is the set on one replica, including hidden elements. Like the checks below,
+  // it returns a description of the violation, or an empty string.
   std::string check_expiry(const std::set<std::string>& live) const;
 
   // These checks detect data that was never written. check_register() and check_set() detect lost
-  // or resurrected data only if `disks_intact`; the counter checks require intact disks.
+  // or resurrected data only if `disks_intact` (no disk lost data); the counter checks assume it.
   std::string check_register(const Key& key, const std::string* value, bool disks_intact,
                              const Acknowledged& acknowledged) const;
   std::string check_set(const Key& key, const std::set<std::string>& observed, bool disks_intact,

@@ -42,7 +42,7 @@ class Reader {
     while (!frames_.at_end()) {
       const absl::StatusOr<FrameReader::Frame> frame = frames_.next();
       if (!frame.ok()) return frame.status();
-      if (recording_.end) return frames_.malformed("frame after the end frame");
+      if (recording_.end) return frames_.malformed("a frame follows the end frame");
       if (has_run_frame == (frame->kind == FrameKind::kRun))
         return frames_.malformed("frames are out of order");
       has_run_frame = true;

@@ -23,7 +23,7 @@
 
 namespace vordb::sim {
 
-// The interval, in events, at which the trace hash is recorded.
+// The interval, in events, between marks: samples of the trace hash that locate a divergence.
 inline constexpr uint64_t kMarkInterval = 1000;
 
 struct RecordedRun {
@@ -37,6 +37,7 @@ struct RecordedMark {
   bool operator==(const RecordedMark&) const = default;
 };
 
+// The summary of a finished run. `draws` is the number of random decisions.
 struct RecordedEnd {
   uint64_t events = 0;
   uint64_t draws = 0;
@@ -66,7 +67,8 @@ class RecordingWriter : public DecisionSink {
   void finish(const RecordedEnd& end);
 
  private:
-  // Returns the number of `stream` in this recording. Appends it to `added` on first use.
+  // Returns the number of a random stream in this recording. Appends it to `new_streams` on first
+  // use.
   uint64_t slot_of(Stream stream, std::vector<Stream>& added);
 
   Out out_;

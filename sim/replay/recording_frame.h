@@ -1,5 +1,5 @@
-// The container format of a recording: a header with the format version, followed by compressed,
-// checksummed frames. Also encodes the varints and strings inside a frame.
+// The container format of a simulation recording: a header with the format version, followed by
+// compressed, checksummed frames. Also encodes the varints and strings inside a frame.
 #pragma once
 
 #include <cstdint>

@@ -148,7 +148,7 @@ TEST_CASE("recording: invalid content is rejected even if its checksums match") 
   CHECK(contains(block({1, 1, 0, 1, 0, 0, 3, 6, 6, 0, 0}), "decision 0 is not below its bound"));
   CHECK(block({1, 1, 0, 1, 0, 0, 3, 6, 5, 0, 0}).empty());
   CHECK(contains(read_error(prefix + end), "decision count does not match"));
-  CHECK(contains(read_error(run.bytes + end), "frame after the end frame"));
+  CHECK(contains(read_error(run.bytes + end), "a frame follows the end frame"));
   CHECK(contains(read_error(prefix + prefix.substr(header.size())), "frames are out of order"));
   CHECK(contains(read_error(header + end), "frames are out of order"));
   CHECK(contains(read_error(prefix + pack_frame(FrameKind(9), "")), "unknown frame kind"));

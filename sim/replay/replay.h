@@ -1,6 +1,6 @@
 // Records simulation runs and replays them. With unchanged code, a replay is identical byte for
-// byte. Otherwise it reports the first decision that diverges or, if none does, the range of events
-// in which the trace hash first differs.
+// byte. Otherwise it reports the first random decision that diverges or, if none does, the range of
+// events in which the hash of the event trace first differs.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,7 @@ class Replay {
   RunResult result();
 
   struct Verdict {
-    bool same = false;  // the replay matches the recording so far
+    bool same = false;  // with the recording, so far
     std::string text;   // describes the match or the divergence
   };
   // Compares the events handled so far with the recording; after result(), the whole run.
@@ -42,7 +42,7 @@ class Replay {
  private:
   const Recording& recording_;
   std::unique_ptr<World> world_;
-  size_t marks_ = 0;  // number of marks compared so far
+  size_t marks_ = 0;  // number of recorded trace hashes compared so far
   // The range of events in which the trace hash first differed.
   std::optional<std::pair<uint64_t, uint64_t>> mismatch_;
   bool ended_ = false;

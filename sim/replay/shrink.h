@@ -1,8 +1,8 @@
-// Minimizes a failing run. The shrinker first looks for the same failure in smaller scenarios
-// (fewer machines and clients, less time) with other seeds. It then applies delta debugging
-// (sim/replay/ddmin.h) to fault kinds, machines, clients, individual faults and individual calls,
-// and finally simplifies the remaining decision values. Each candidate is run; if it is smaller and
-// still fails, it replaces the best run and has its own recording.
+// Minimizes a failing simulation run. The shrinker first looks for the same failure in smaller
+// scenarios (fewer machines and clients, less time) with other seeds. It then applies delta
+// debugging (sim/replay/ddmin.h) to fault kinds, machines, clients, individual faults and
+// individual client calls, and finally simplifies the remaining random decisions. A candidate that
+// is smaller and still fails replaces the best run.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +39,7 @@ struct ShrinkResult {
   bool minimal = false;
 };
 
-// `first` must satisfy `options.fails`.
+// `original` must satisfy `options.has_failure`.
 ShrinkResult shrink(Attempt first, const ShrinkOptions& options);
 
 class Shrinker {
@@ -89,7 +89,7 @@ class Shrinker {
   size_t accept_first(size_t count, const std::function<MaybeCandidate(size_t)>& candidate_of,
                       const Measure& measure);
   bool accept_if_smaller(const MaybeCandidate& candidate, const Measure& measure);
-  // Applies delta debugging to a list. `without(begin, end)` builds the candidate that lacks
+  // Applies delta debugging to a list. `build_without(begin, end)` builds the candidate that lacks
   // [begin, end).
   bool minimize_list(const std::function<size_t()>& count, const Without& without,
                      const Measure& measure, size_t min_chunk = 1);

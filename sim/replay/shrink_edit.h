@@ -1,5 +1,6 @@
-// Edits that the shrinker applies to the decisions of a run. Each removes one aspect of the run and
-// preserves the timing of the rest as far as possible. All returned scripts are matched loosely.
+// Edits that the shrinker applies to the script (the recorded random decisions) of a failing run.
+// Each removes one aspect of the run and preserves the timing of the rest as far as possible. The
+// returned scripts are matched loosely: replay tolerates added and missing decisions.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +15,8 @@
 
 namespace vordb::sim {
 
-// Returns the JSON pointers of the enabled fault settings, including knob randomization and fault
-// points. Setting one to 0 disables it.
+// Returns the JSON pointers of the enabled fault settings, including the randomization of tuning
+// constants and the fault injection points in the code. Setting one to 0 disables it.
 std::vector<std::string> fault_settings_of(const Scenario& scenario);
 
 // Each nonzero decision of these kinds is a fault that can be removed.
@@ -37,7 +38,6 @@ uint64_t sum_of(const Script& script, std::span<const Decision> decisions);
 // kCallDecisions.
 uint64_t key_id_of(const Script& script, const DecisionRef& call);
 
-// Returns an unedited copy.
 std::shared_ptr<Script> loose_copy(const Script& script);
 // Replaces each referenced value with `transform(value)`.
 std::shared_ptr<Script> with_values(const Script& script, std::span<const DecisionRef> refs,
@@ -46,7 +46,7 @@ std::shared_ptr<Script> with_values(const Script& script, std::span<const Decisi
 std::shared_ptr<Script> without_calls(const Script& script, std::span<const DecisionRef> calls);
 // Removes the interval from `begin_us` to `end_us`, shortening the waits that span it.
 std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, uint64_t end_us);
-// Renumbers the link streams, whose indices depend on the number of machines.
+// Renumbers the random streams of network links after a change in the number of machines.
 std::shared_ptr<Script> with_machines(const Script& script, uint32_t before, uint32_t after);
 // Renumbers the buckets after `bucket`, so that their calls keep their targets.
 std::shared_ptr<Script> without_bucket(const Script& script, uint32_t bucket);

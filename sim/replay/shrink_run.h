@@ -1,5 +1,5 @@
-// Runs one candidate of the shrinker. The run uses the candidate's decisions where they apply, and
-// is recorded.
+// Runs one candidate of the shrinker, that is, a reduced variant of a failing run. The run reuses
+// the candidate's random decisions where they apply, and is recorded.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace vordb::sim {
 struct Candidate {
   Scenario scenario;
   uint64_t seed = 0;
-  std::shared_ptr<Script> script;  // null: all decisions are generated from the seed
+  std::shared_ptr<Script> script;  // decisions to replay; null: generate all from the seed
 };
 
 // The result of running a candidate, with a recording that replays it exactly.

@@ -1,5 +1,5 @@
 // Failure signatures, such as converged-3fa91c02. A signature does not depend on the seed, key,
-// node or time of a failure, so a swarm can use it to report each bug once.
+// node or time of a failure, so a batch of simulation runs can use it to report each bug once.
 #pragma once
 
 #include <string>
@@ -11,9 +11,9 @@ namespace vordb::sim {
 
 std::string signature_of(Property property, std::string_view text);
 
-// Returns the signature of an aborted run, given its standard error output and a description of how
-// its process ended. A failed assertion is identified by its file and message, not its line number.
-// `end` is used only if the output has no abort reason.
+// Returns the signature of an aborted run, given its standard error output. A failed assertion is
+// identified by its file and message, not its line number. `exit_description` states how the
+// process ended, and is used only if the output has no abort reason.
 std::string signature_of_abort(std::string_view stderr_text, std::string_view end);
 
 // Extracts the reason for an abort: a failed assertion without its directory and line number, or a

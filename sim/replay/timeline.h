@@ -1,5 +1,5 @@
-// The timeline of a run: each event with its location, input, effects and cause, plus lost
-// messages, faults and node downtime. Reports and exports are generated from it. Building a
+// The timeline of a simulation run: each event with its location, input, effects and cause, plus
+// lost messages, faults and node downtime. Reports and exports are generated from it. Building a
 // timeline does not affect the run.
 #pragma once
 
@@ -18,7 +18,7 @@ namespace vordb::sim {
 struct Recording;
 struct Scenario;
 
-// A sequence of events in one node, one client, or the simulator itself.
+// One row of a space-time diagram: a node, a client, or the simulator itself.
 struct Lane {
   enum class Kind : uint8_t {
     kNode,
@@ -36,7 +36,7 @@ Lane lane_of(const Event& event);
 struct TimelineNote {
   EventSource source;
   std::string text;
-  std::vector<StateChange> changes;  // only if TimelineBounds::values is set
+  std::vector<StateChange> changes;  // only if TimelineBounds::include_values is set
 };
 
 // A peer message that reached the end of its link, or was lost when it was sent.
@@ -53,16 +53,16 @@ struct TimelineEvent {
   uint64_t number = 0;  // starts at 1, as in `replay --until`
   uint64_t cause = 0;   // number of the event that scheduled this one; 0: the start of the run
   uint64_t time_us = 0;
-  uint64_t draws = 0;  // number of decisions made before this event
-  uint64_t digest = 0;
+  uint64_t draws = 0;  // number of random decisions made before this event
+  uint64_t digest = 0;  // hash of the event's payload
   Lane lane;
-  uint32_t start_id = 0;
+  uint32_t start_id = 0;  // distinguishes the restarts of a node
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
-  std::string phase;                     // the phase of the run
+  std::string phase;  // such as "load"
   std::string input;                     // description of the node's input; may be empty
   std::vector<TimelineMessage> arrived;  // at most one, and only for kPeerMessage
-  std::vector<TimelineMessage> lost;     // messages that this event sent and that were lost
+  std::vector<TimelineMessage> lost;  // sent by this event
   std::vector<TimelineNote> notes;
 };
 
@@ -94,7 +94,7 @@ struct Timeline {
   std::vector<TimelineFault> faults;        // sorted by begin time
   std::vector<TimelineDowntime> downtimes;  // sorted by begin time
   bool complete = false;                    // the run ended within the bounds
-  RunOutcome outcome = RunOutcome::kPass;   // valid if `complete`
+  RunOutcome outcome = RunOutcome::kPass;  // valid if `is_complete`
   std::vector<Violation> violations;
   std::string divergence;  // how the replay differs from the recording; empty if it matches
 
@@ -105,7 +105,7 @@ struct Timeline {
 struct TimelineBounds {
   uint64_t from = 1;  // the first event to include
   uint64_t until = UINT64_MAX;
-  bool values = false;  // include the old and new values of changed fields, not only their names
+  bool values = false;  // include the old and new values of changed fields
 };
 
 // Builds a timeline from the trace of a run. It keeps the events within the bounds, and all faults.

@@ -1,5 +1,5 @@
-// A short text summary of a run: client calls, faults, lost messages and violations. It is most
-// useful for a shrunk run; the summary of a long run omits lines.
+// A short text summary of a simulation run: client calls, faults, lost messages and violations. It
+// is most useful for a minimized run; the summary of a long run omits lines.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace vordb::sim {
 
 struct TimelineSummary {
   std::vector<std::string> lines;  // in time order, without newlines
-  size_t omitted = 0;              // number of lines dropped because of the limit
+  size_t omitted = 0;  // dropped because of the limit
 };
 
 // Returns at most `lines_max` lines, starting at the load phase if the run reached it. Each call is

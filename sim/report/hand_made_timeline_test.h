@@ -1,5 +1,5 @@
-// A small timeline for report tests, with two nodes, one client, and one of everything that a
-// report draws.
+// A small simulation timeline for report tests, with two nodes, one client, and an example of each
+// element that a report draws.
 #pragma once
 
 #include <utility>

@@ -1,5 +1,5 @@
-// Generates the HTML report of a run as one self-contained file. It is assembled from page.html,
-// page.css and the *.js files in this directory, which cmake/embed.cmake embeds in the binary.
+// Generates the HTML report of a simulation run as one self-contained file. It is assembled from
+// page.html, page.css and the *.js files in this directory, which cmake/embed.cmake embeds.
 #pragma once
 
 #include <span>

@@ -1,4 +1,4 @@
-// Serializes timelines as the JSON that the HTML report displays (read by sim/report/data.js).
+// Serializes the timelines of simulation runs as JSON for the HTML report (sim/report/data.js).
 // Strings are interned and events are stored by column, so that 10,000 events take well under 5 MB.
 // The output is escaped for use inside a <script> element.
 #pragma once
@@ -19,19 +19,19 @@ inline constexpr uint64_t kPageEventsMax = 20'000;
 struct PageRun {
   const Timeline& timeline;
   std::string recording;         // file name, as shown in commands
-  const Blame* blame = nullptr;  // null: no blame analysis
+  const Blame* blame = nullptr;  // root-cause analysis; may be null
 };
 
-// Limits `requested` to kPageEventsMax + 1 events; the extra event lets page_data() detect a run
-// that is too long. Also enables field values.
+// Limits `requested_bounds` to kPageEventsMax + 1 events; the extra event lets page_data() detect a
+// run that is too long. Also sets `include_values`.
 TimelineBounds page_bounds(const TimelineBounds& requested);
 
 // Takes one run, or two to compare. Returns InvalidArgument if a timeline has no events or more
 // than kPageEventsMax.
 absl::StatusOr<std::string> page_data(const std::vector<PageRun>& runs);
 
-// Returns the number of the first event that differs in kind, lane or digest, or that only one
-// timeline has. Returns 0 if there is none.
+// Returns the number of the first event that differs in kind, location or payload hash, or that
+// only one timeline has. Returns 0 if there is none.
 uint64_t first_difference(const Timeline& a, const Timeline& b);
 
 // Returns one flag per event: false if its message was overtaken by one that was sent later on the

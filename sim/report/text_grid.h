@@ -1,5 +1,5 @@
-// Renders a timeline for a terminal: one row per event, one column per lane, and a description on
-// the right. The output starts with a legend.
+// Renders the timeline of a simulation run for a terminal: a legend, then one row per event, with
+// one column per node or client and a description on the right.
 #pragma once
 
 #include <string>

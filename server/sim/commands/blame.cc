@@ -181,7 +181,7 @@ void add_blame(CommandLine& line) {
   command.option("--forks", arguments->forks,
                  "Run this many random continuations from each sample point (default: 40)");
   command.option("--seconds", arguments->seconds,
-                 "Stop after this time and report the result so far (default: 60)");
+                 "Stop after this many seconds and report the result so far (default: 60)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.flag("--json", arguments->json, "Print the result as JSON");
 }

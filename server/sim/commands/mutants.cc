@@ -23,6 +23,7 @@
 #include "server/sim/evidence/mutant_build.h"
 #include "server/sim/evidence/mutant_report.h"
 #include "server/sim/evidence/mutant_search.h"
+#include "sim/random/pluralize.h"
 
 namespace vordb::server {
 
@@ -216,15 +217,15 @@ class MutantRunner {
                             checks.empty() ? "" : ": ", checks);
     }
     absl::StrAppend(&text, shown.summary(), "\n");
-    if (missed) text += "FAILED: a check did not kill a mutant that names it\n";
+    if (missed) text += "FAILED: a mutant was not detected by a check that its patch lists\n";
     const bool slow =
         arguments_.names.empty() && remaining == 0 && shown.median_seeds() > kMedianSeedsMax;
     if (slow)
-      absl::StrAppend(&text, "FAILED: scenarios needed a median of ", shown.median_seeds(),
+      absl::StrAppend(&text, "FAILED: detecting a mutant by simulation took a median of ", shown.median_seeds(),
                       " seeds; the limit is ", kMedianSeedsMax, "\n");
     if (remaining > 0)
-      absl::StrAppend(&text, "Time limit reached with ", remaining,
-                      " remaining; run again to resume\n");
+      absl::StrAppend(&text, "Time limit reached with ", sim::pluralize(remaining, "mutant"),
+ " remaining; run again to resume\n");
     absl::StrAppend(&text, "Results: ", results_path_, "\n");
     if (shown.count(MutantVerdict::kError) > 0) return print(text, kExitNotRun);
     if (missed || slow) return print(text, kExitViolation);
@@ -295,24 +296,24 @@ void add_mutants(CommandLine& line) {
   command.option("--source", arguments->source, "Use this source tree (default: .)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option("--minutes", arguments->minutes,
-                 "Start no further mutant after this time; exit with code 3 if any remain");
+                 "Do not start another mutant after this many seconds; exit with code 3 if any remain");
   command.option("-o,--out", arguments->out,
                  "Save results to this file and resume from it (default: "
                  "build/mutants/results.json)");
   command.flag("--rerun", arguments->rerun, "Discard the saved results of the selected mutants");
   command.flag("--all-checks", arguments->all_checks,
-               "Run every check of a mutant instead of stopping at the first kill");
+               "Run every check of a mutant instead of stopping at the first that detects it");
   command.flag("--check-patches", arguments->check_patches,
                "Check only that the patches apply, without building");
   command.option("--seconds", arguments->seconds,
-                 "Limit each scenario search to this time (default: 300)");
+                 "Limit each scenario search to this many seconds (default: 300)");
   command.option("--first-seed", arguments->first_seed,
                  "Start scenario searches at this seed (default: derived from the commit)");
   command.option("--keep", arguments->keep,
-                 "Save each scenario kill as a golden script in this directory; implies --rerun "
+                 "Save each simulation run that detects a mutant as a regression test in this directory; implies --rerun "
                  "and --all-checks");
   command.option("--shrink-seconds", arguments->shrink_seconds,
-                 "Limit the shrinking of each golden script to this time (default: 60)");
+                 "Limit the shrinking of each golden script to this many seconds (default: 60)");
 }
 
 }  // namespace vordb::server

@@ -63,7 +63,7 @@ TEST_CASE("mutants: a run resumes until the source or the patch changes") {
   for (const char* name : {"a", "b", "c"}) project.add_mutant(name, kStrict);
   const std::string first = project.run("--minutes 0", kExitUnderTested);
   expect(first, "3 mutants: 1 killed, 0 survived, 2 not run, 0 with errors");
-  expect(first, "Time limit reached with 2 remaining");
+  expect(first, "Time limit reached with 2 mutants remaining");
 
   // An interrupted run leaves its mutant in the copy.
   project.write("build/mutants/source/test.cc", "#!/bin/sh\nexit 1\n");
@@ -87,7 +87,7 @@ TEST_CASE("mutants: checks stop at the first kill unless all are requested") {
   expect(project.run("--all-checks", kExitViolation),
          "killed    a: core_test strict: killed; core_test lax: survived");
   project.add_mutant("b", kLax);
-  expect(project.run("b", kExitViolation), "1 mutants: 0 killed, 1 survived");
+  expect(project.run("b", kExitViolation), "1 mutant: 0 killed, 1 survived");
 }
 
 TEST_CASE("mutants: a patch that does not apply or build is an error, and is retried last") {

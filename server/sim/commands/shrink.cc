@@ -156,7 +156,7 @@ void add_shrink(CommandLine& line) {
   command.required("recording", arguments->recording, "Recording from `run --record`");
   command.required("-o,--out", arguments->out, "Write the shrunk recording to this file");
   command.option("--seconds", arguments->seconds,
-                 "Stop after this time with the smallest run so far (default: 60)");
+                 "Stop after this many seconds with the smallest run so far (default: 60)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.flag("--json", arguments->json, "Print the result as JSON");
 }

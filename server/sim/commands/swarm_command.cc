@@ -194,7 +194,7 @@ void add_swarm(CommandLine& line) {
                  "Run the inclusive seed range A..B (default: 1..100)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option("--timeout-seconds", arguments->timeout_seconds,
-                 "Fail a run that takes longer than this in real time (default: 300)");
+                 "Fail a run that takes longer than this many seconds of real time (default: 300)");
   command.option("--shard", arguments->shard,
                  "Run only part i of n equal parts of the seeds, given as i/n (default: 1/1)");
   command.option("--state", arguments->state,
@@ -204,7 +204,7 @@ void add_swarm(CommandLine& line) {
                  "vordb-sim-failures)");
   command.option(
       "--shrink-seconds", arguments->shrink_seconds,
-      "Limit the shrinking of each saved failure to this time; 0 disables it (default: 20)");
+      "Limit the shrinking of each saved failure to this many seconds; 0 disables it (default: 20)");
   command.option("--markdown", arguments->markdown,
                  "Write a summary in GitHub Markdown to this file");
   command.flag("--json", arguments->json, "Print the results as JSON");

@@ -17,6 +17,7 @@
 #include "server/sim/common/write_file.h"
 #include "server/sim/evidence/evidence.h"
 #include "server/sim/runs/swarm.h"
+#include "sim/random/pluralize.h"
 
 namespace vordb::server {
 
@@ -140,8 +141,7 @@ int verify(const VerifyArguments& arguments) {
     absl::StrAppend(&text, each.property, ": ", each.level, " by ", each.method, ", ",
                     each.shown_by, "\n");
   }
-  absl::StrAppend(&text, arguments.out, ": ", coverage_gaps_of(evidence).size(),
-                  " coverage gaps\n");
+  absl::StrAppend(&text, arguments.out, ": ", sim::pluralize(coverage_gaps_of(evidence).size(), "coverage gap"), "\n");
   return print(text, code);
 }
 
@@ -150,7 +150,7 @@ int verify(const VerifyArguments& arguments) {
 void add_verify(CommandLine& line) {
   const auto arguments = std::make_shared<VerifyArguments>();
   Subcommand command = line.add(
-      "verify", "Run the proofs, models and scenarios and generate the verification report",
+      "verify", "Run the proofs, model checks and simulations, and generate the verification report",
       [arguments] { return verify(*arguments); });
   command.option("-o,--out", arguments->out,
                  "Write the report to this .md file, and a .json version next to it (default: "
@@ -160,7 +160,7 @@ void add_verify(CommandLine& line) {
                  "Run this many seeds per scenario, derived from the commit hash (default: 20)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option("--states", arguments->states,
-                 "Stop the search of each model after this many states (default: 1000000)");
+                 "Stop each model check after this many states (default: 1000000)");
   command.option("--mutants", arguments->mutants,
                  "Include this results file of `vordb-sim mutants`");
   add_sets(command, arguments->sets);

@@ -1,5 +1,5 @@
-// Command-line arguments shared by vordb-sim commands: a scenario with overrides, and a range of
-// events.
+// Command-line arguments shared by vordb-sim commands: a scenario file with overrides, and an event
+// range.
 #pragma once
 
 #include <cstdint>

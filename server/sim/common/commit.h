@@ -1,4 +1,4 @@
-// Derives fresh simulation seeds from the commit of a checkout.
+// Derives simulation seeds from the current Git commit, so that each commit tests different seeds.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Formats timeline events as text.
+// Formats the events of a simulation run as text.
 #pragma once
 
 #include <string>

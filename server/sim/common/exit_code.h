@@ -8,8 +8,8 @@ namespace vordb::server {
 inline constexpr int kExitPass = 0;
 inline constexpr int kExitViolation = 1;
 inline constexpr int kExitUsage = 2;
-inline constexpr int kExitUnderTested = 3;
-// Some requested work could not be run or reported. Like a usage error, this gives no verdict.
+inline constexpr int kExitUnderTested = 3;  // no violation, but coverage was insufficient
+// Some requested work could not be run or reported, so the result is inconclusive.
 inline constexpr int kExitNotRun = kExitUsage;
 
 int exit_code(sim::RunOutcome outcome);

@@ -1,6 +1,6 @@
-// Starts the subprocesses that execute runs, and classifies their exit status. Only a crash caused
-// by the process itself is a violation; a process that was killed externally or could not be
-// started gives no verdict.
+// Starts the subprocesses that execute simulation runs, and classifies their exit status. Only a
+// crash caused by the process itself is a test failure; the result is inconclusive if the process
+// was killed externally or could not be started.
 #pragma once
 
 #include <sys/types.h>
@@ -19,7 +19,7 @@ pid_t fork_child();
 // The interpretation of the waitpid() status of a process that ended unexpectedly.
 struct ProcessExit {
   bool crashed = false;  // it crashed, or the code under test exited
-  std::string text;      // such as "the process ended by signal 6 (Aborted)"
+  std::string text;      // such as "the process was terminated by signal 6 (Aborted)"
 };
 ProcessExit classify_exit(int wait_status);
 

@@ -1,5 +1,5 @@
 // Prints the progress of a command to standard error. On a terminal it rewrites one line; otherwise
-// it prints the progress of a swarm every five seconds.
+// it prints the number of completed runs every five seconds.
 #pragma once
 
 #include <chrono>
@@ -12,7 +12,7 @@ struct ProgressStats {
   uint64_t runs = 0;
   uint64_t requested = 0;
   uint64_t failed = 0;
-  uint64_t new_runs = 0;  // runs completed during `ms`, excluding resumed ones
+  uint64_t new_runs = 0;  // runs completed during `elapsed_ms`, excluding resumed ones
   uint64_t ms = 0;
 };
 // Formats a bar such as "[#####...............] 25 of 100 runs, 1 failed, 12 s left".

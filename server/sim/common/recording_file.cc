@@ -39,7 +39,7 @@ absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::strin
   absl::StatusOr<RecordingFile> loaded = load_recording(file);
   if (!loaded.ok() || !loaded->exploration) return loaded;
   return absl::InvalidArgumentError(absl::StrCat(
-      file, ": is a counterexample from `vordb-sim explore ",
+      file, " is a counterexample from `vordb-sim explore ",
       std::string(loaded->exploration->name),
       "`; replay, report and export support counterexamples, but ", command, " does not"));
 }

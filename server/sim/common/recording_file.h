@@ -1,4 +1,4 @@
-// Loads the recording file given to a vordb-sim command.
+// Loads the recording of a simulation run from the file given to a vordb-sim command.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
-// The assurance level of each property: proved for all values, model-checked within bounds, or
-// sampled by simulation.
+// Determines how strongly each correctness property has been verified: proved for all values,
+// model-checked within bounds, or sampled by simulation.
 #pragma once
 
 #include <string>
@@ -14,6 +14,7 @@
 
 namespace vordb::server {
 
+// The result of model checking one small cluster configuration.
 struct SearchOutcome {
   sim::explore::Exploration exploration;
   ExploreResult result;
@@ -28,13 +29,12 @@ struct Assurance {
   bool violated = false;
 };
 
-// `laws` is the output of `vordb-proofs --json`. The result is ordered by property, then by method,
-// strongest first.
+// `laws` is the output of `vordb-proofs --json`, and `swarms` are batches of simulation runs. The
+// result is ordered by property, then by method, strongest first.
 std::vector<Assurance> assurances_of(const nlohmann::json& laws,
                                      const std::vector<SearchOutcome>& searches,
                                      const std::vector<SwarmReport>& swarms);
 
-// Formats a section of the verification report.
 std::string markdown_of(const std::vector<Assurance>& assurances);
 nlohmann::json json_of(const std::vector<Assurance>& assurances);
 

@@ -20,14 +20,14 @@ struct Evidence {
   std::string command;  // command line that generated the report
   std::vector<SwarmReport> reports;
   std::vector<SearchOutcome> searches;
-  nlohmann::json laws;                  // output of `vordb-proofs --json`; null: not run
+  nlohmann::json laws;  // output of `vordb-proofs --json`; null: not run
   std::optional<MutantReport> mutants;  // empty: mutation testing was not run
 };
 
 // Returns one line per coverage gap: a property that was never exercised or that no mutant
-// violated, a fault, crash point or fault point that never took effect, a message that was never
-// delivered in a possible receiver state, a mutant that was not killed, an incomplete or vacuous
-// model search, or missing proof or mutant results.
+// (injected defect) violated, a fault or injected crash that never took effect, a message that was
+// never delivered in a possible receiver state, an undetected mutant, incomplete or vacuous model
+// checking, or missing proof or mutant results.
 std::vector<std::string> coverage_gaps_of(const Evidence& evidence);
 
 std::string markdown_of(const Evidence& evidence);

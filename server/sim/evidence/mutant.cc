@@ -119,7 +119,7 @@ absl::StatusOr<Mutant> parse_mutant(const std::string& name, std::string_view pa
   }
   if (mutant.files.empty()) return malformed("missing diff; append the output of `git diff`");
   if (mutant.rule.empty()) return malformed("missing header \"Rule\"");
-  if (mutant.checks.empty()) return malformed("no check; add a Red, Histories or Scenario header");
+  if (mutant.checks.empty()) return malformed("the patch lists no check; add a Red, Histories or Scenario header");
   if (headers.contains("Scenario") != headers.contains("Property"))
     return malformed("the Scenario and Property headers must be used together");
   std::stable_sort(mutant.checks.begin(), mutant.checks.end(),

@@ -3,11 +3,11 @@
 //
 //   Rule: TEXT                        the rule that the patch breaks
 //   Red: PROGRAM FILTER               test cases of core_test, sim_test or properties_test
-//   Red: proofs LAW                   a law of vordb-proofs
-//   Red: explore MODEL                an exhaustive exploration of a model
-//   Red: walks MODEL COUNT            COUNT random walks of a model, starting at seed 1
-//   Histories: PROFILE                random vnode histories, starting at seed 1
-//   Histories: none, REASON           a comment: no history can detect the defect
+//   Red: proofs LAW                   a theorem that vordb-proofs checks
+//   Red: explore MODEL                model checking of a small cluster configuration
+//   Red: walks MODEL COUNT            COUNT random paths through its states, from seed 1
+//   Histories: PROFILE                randomized tests of the vnodes (replicas), from seed 1
+//   Histories: none, REASON           a comment: those tests cannot detect the defect
 //   Scenario: NAME [KEY=VALUE...]     simulator runs with new seeds
 //   Property: NAME[, NAME...]         the first violation of such a run must be one of these
 //
@@ -43,7 +43,7 @@ struct MutantCheck {
   Kind kind = Kind::kUnitTest;
   std::string name;         // for reports, such as "explore write-read"
   std::string target;       // the build target that runs the check
-  std::string subject;      // law, model, history profile or scenario
+  std::string subject;  // the LAW, MODEL, PROFILE or scenario NAME of the header
   std::string test_filter;  // doctest filter; empty if `target` is not a test program
   uint64_t walks = 0;       // kRandomWalks only
 };

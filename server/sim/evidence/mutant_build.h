@@ -1,6 +1,6 @@
-// Builds mutants, one at a time, in a private copy of the source tree under build/mutants. The
-// original tree is never modified and may be edited during a run. The copy and its object files are
-// kept between runs, so builds are incremental.
+// Builds mutants (the source with one injected defect), one at a time, in a private copy of the
+// source tree under build/mutants. The original tree is never modified and may be edited during a
+// run. The copy and its object files are kept between runs, so builds are incremental.
 #pragma once
 
 #include <cstdint>

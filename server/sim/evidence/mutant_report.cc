@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/common/read_bytes.h"
+#include "sim/random/pluralize.h"
 
 namespace vordb::server {
 
@@ -53,7 +54,7 @@ size_t MutantReport::count(MutantVerdict verdict) const {
 }
 
 std::string MutantReport::summary() const {
-  return absl::StrCat(mutants.size(), " mutants: ", count(MutantVerdict::kKilled), " killed, ",
+  return absl::StrCat(sim::pluralize(mutants.size(), "mutant"), ": ", count(MutantVerdict::kKilled), " killed, ",
                       count(MutantVerdict::kSurvived), " survived, ", count(MutantVerdict::kNotRun),
                       " not run, ", count(MutantVerdict::kError), " with errors");
 }

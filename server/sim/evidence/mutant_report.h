@@ -1,6 +1,6 @@
-// The results of mutation testing. The JSON form is both the checkpoint from which `vordb-sim
-// mutants` resumes and the input of the verification report. It lists every mutant and every check,
-// including those that have not run.
+// The results of mutation testing, in which a check "kills" a mutant (an injected defect) by
+// detecting it. `vordb-sim mutants` resumes from the JSON form, and the verification report reads
+// it. It lists every mutant and every check, including those that have not run.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Runs one check against a program that contains a mutant. A failure counts as a kill only if the
-// same check, or the same seed, passes in the baseline program, which has no mutant.
+// Runs one check against a program that contains a mutant (an injected defect). A failure counts as
+// a kill only if the same check, or the same seed, passes in the unmodified baseline program.
 #pragma once
 
 #include <cstdint>
@@ -30,15 +30,15 @@ struct MutantSearch {
 // `mutant.properties`.
 CheckResult run_check(const Mutant& mutant, const MutantCheck& check, const MutantSearch& search);
 
-// Shrinks the run in which a scenario check killed the mutant and saves it as a golden script with
-// the behavior of the baseline. Returns Internal if a step fails; a run that aborts cannot be
-// saved.
+// Minimizes the run in which a scenario check killed the mutant and saves it as a golden script (a
+// replayable regression test) that expects the behavior of the baseline. Returns Internal if a step
+// fails; a run that aborts cannot be saved.
 absl::Status save_golden_script(const Mutant& mutant, const MutantCheck& check,
                                 const CheckResult& kill, const MutantSearch& search,
                                 const std::string& path);
 
-// Returns the property in the "why" field of a failed swarm seed, kAbort if the process crashed, or
-// an empty string for any other failure.
+// Returns the property named in the "why" field of a failed seed in `vordb-sim swarm --json`,
+// kAbortProperty if the process crashed, or an empty string for any other failure.
 std::string violated_property(std::string_view why);
 
 }  // namespace vordb::server

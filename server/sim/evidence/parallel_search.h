@@ -17,7 +17,7 @@ struct ExploreLimits {
   uint64_t states = 0;
   uint64_t memory_mb = 0;
   uint64_t jobs = 1;
-  bool check_termination = false;
+  bool check_termination = false;  // check that each state converges without further faults
 };
 
 struct ExploreResult {

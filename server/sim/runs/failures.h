@@ -1,5 +1,6 @@
-// Groups the failed runs of a swarm by signature and formats each group: the expected and observed
-// behavior, the timeline, the replay command and the signature.
+// Groups the failed runs of a swarm (a batch of simulation runs) by failure signature and formats
+// each group: the expected and observed behavior, the timeline, the replay command and the
+// signature.
 #pragma once
 
 #include <cstdint>
@@ -29,8 +30,7 @@ struct Failure {
 std::vector<Failure> failures_of(const SwarmResult& swarm);
 Failure failure_of(const sim::RunResult& result);
 
-// `replay` is the command that reproduces the run. `runs` is the size of the swarm, or 0 for a
-// single run.
+// `replay_command` reproduces the run. `runs` is the size of the swarm, or 0 for a single run.
 std::string format_failure(const Failure& failure, uint64_t runs, const std::string& replay);
 
 }  // namespace vordb::server

@@ -1,5 +1,5 @@
 // Formats and aggregates message coverage, which counts the deliveries of each message type in each
-// receiver state. Swarm workers send it to their parent as JSON.
+// receiver state. Simulation worker processes send it to their parent as JSON.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

@@ -10,6 +10,7 @@
 #include "server/sim/runs/stats_json.h"
 #include "sim/checkers/property_description.h"
 #include "sim/replay/signature.h"
+#include "sim/random/pluralize.h"
 
 namespace vordb::server {
 
@@ -24,11 +25,11 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
   for (const std::string& reason : result.untested)
     absl::StrAppend(&out, "under-tested: ", reason, "\n");
   if (result.node_lost)
-    out += "the run ended early: disk corruption that a single node cannot recover from\n";
+    out += "the run ended early because a single-node cluster cannot recover from disk corruption\n";
   absl::StrAppendFormat(
-      &out, "%u nodes, %u events (%s/s), %u decisions, %u ms simulated in %u ms, %u starts, %s\n",
-      result.nodes, result.events, rate(result.events, real_ms), result.draws,
-      result.simulated_us / 1000, real_ms, result.boots, result.buffered ? "buffered" : "fsync");
+      &out, "%s, %u events (%s/s), %u decisions, %u ms simulated in %u ms, %s, %s\n",
+      sim::pluralize(result.nodes, "node"), result.events, rate(result.events, real_ms), result.draws,
+      result.simulated_us / 1000, real_ms, sim::pluralize(result.boots, "node start"), result.buffered ? "buffered" : "fsync");
   const sim::ClientStats& clients = result.clients;
   absl::StrAppendFormat(
       &out, "calls %u: %u mutations acknowledged, %u reads completed, %u rejected, %u unknown, ",

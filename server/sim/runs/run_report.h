@@ -1,4 +1,4 @@
-// Formats the result of one run, as text or as a JSON document.
+// Formats the result of one simulation run, as text or as a JSON document.
 #pragma once
 
 #include <cstdint>
@@ -13,11 +13,11 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
 // Returns one line, without a newline.
 std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms);
 
-// Describes a run whose process aborted. `end` is a description of how the process ended.
+// Describes a run whose process aborted. `exit_description` states how the process ended.
 std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& end,
                           const std::string& stderr_text);
 
-// The name that a run which exceeded its time limit reports as its violated property.
+// The property name that is reported for a run that exceeded its time limit.
 inline constexpr char kRunTimeout[] = "timeout";
 std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds);
 

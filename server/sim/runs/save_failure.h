@@ -1,6 +1,6 @@
-// Saves a failure for debugging: reruns its shortest seed with recording enabled, shrinks the
-// recording, and writes a timeline summary. This happens in a subprocess, because the run may
-// abort.
+// Saves a simulation failure for debugging: repeats its shortest run with recording enabled,
+// minimizes (shrinks) the recording, and writes a timeline summary. This happens in a subprocess,
+// because the run may abort.
 #pragma once
 
 #include <cstdint>

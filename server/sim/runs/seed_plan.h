@@ -1,4 +1,5 @@
-// The seeds that a swarm runs: a range, optionally split into disjoint shards for several machines.
+// The seeds of a batch of simulation runs: a range, optionally split into disjoint shards for
+// several machines.
 #pragma once
 
 #include <cstdint>
@@ -25,10 +26,10 @@ bool parse_seeds(std::string_view text, SeedPlan& plan);
 bool parse_shard(std::string_view text, SeedPlan& plan);
 
 // The remaining seeds of one worker: every `step`-th seed of the plan from index `first`, except
-// those in `done`.
+// those in `completed_seeds`.
 class SeedQueue {
  public:
-  // `done` must outlive the queue.
+  // `completed_seeds` must outlive the queue.
   SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& done, uint64_t first, uint64_t step);
 
   bool empty() const { return left_ == 0; }

@@ -1,5 +1,5 @@
-// Runs the shrinker for vordb-sim commands: with a time limit, with each candidate in a subprocess,
-// and with a final replay to verify the result.
+// Minimizes a failing simulation run for vordb-sim commands. Runs the shrinker with a time limit
+// and each candidate in a subprocess, and verifies the result with a final replay.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +18,8 @@ struct ShrinkBudget {
   uint64_t jobs = 1;  // concurrent processes
 };
 
-// `first` must have a violation. Only candidates whose first violation is of the same property are
-// accepted. `on_progress` may be null.
+// `original` must have a violation. Only candidates whose first violation is of the same property
+// are accepted. `on_progress` may be null.
 sim::ShrinkResult shrink_within(sim::Attempt first, ShrinkBudget budget,
                                 const ShrinkProgress& on_progress);
 

@@ -1,4 +1,4 @@
-// JSON encodings of run statistics, shared by the reports of single runs and of swarms.
+// JSON encodings of simulation statistics, shared by the reports of single runs and of batches.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -13,7 +13,7 @@ nlohmann::json json_of(const sim::FaultRate& rate);
 nlohmann::json json_of(const sim::NetworkStats& network);
 nlohmann::json json_of(const sim::OperatorStats& operators);
 nlohmann::json json_of(const sim::SiteStats& sites);
-// Encodes the statistics of injected faults, crash points and disk faults.
+// Encodes the statistics of injected faults, including crashes and disk faults.
 nlohmann::json json_of_faults(const sim::RunResult& result);
 
 }  // namespace vordb::server

@@ -1,6 +1,7 @@
-// Runs many seeds of one scenario in worker processes. If a worker aborts, for example on a failed
-// assertion, only its current seed is affected. If fewer processes can be started than requested,
-// the same seeds still run. A seed that could not be run is reported and not counted.
+// Runs a swarm: one simulation scenario with many seeds, in worker processes. If a worker aborts,
+// for example on a failed assertion, only its current seed is affected. If fewer processes can be
+// started than requested, the same seeds still run. A seed that cannot run is reported, not
+// counted.
 #pragma once
 
 #include <cstdint>

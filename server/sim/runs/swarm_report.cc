@@ -14,6 +14,7 @@
 #include "server/sim/runs/stats_json.h"
 #include "sim/random/site_faults.h"
 #include "sim/replay/printable.h"
+#include "sim/random/pluralize.h"
 
 namespace vordb::server {
 
@@ -59,7 +60,7 @@ std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
                         scenario.name, verdict(swarm), swarm.runs, swarm.events,
                         rate(swarm.events, swarm.real_ms), swarm.simulated_us / 1'000'000,
                         swarm.real_ms);
-  absl::StrAppendFormat(&out, "%u mutations acknowledged, %u of unknown outcome, %u disks lost\n",
+  absl::StrAppendFormat(&out, "%u mutations acknowledged, %u with an unknown outcome, %u disks lost\n",
                         swarm.acknowledged, swarm.unknown, swarm.nodes_lost);
   append_property_table(out, swarm.properties);
   append_fault_header(out);
@@ -165,8 +166,8 @@ std::string summary_of(const std::vector<SwarmReport>& reports) {
     absl::StrAppendFormat(&out, "%s %-12s %9u %9u %12s\n", padded(report.scenario.name, 24),
                           verdict(report.swarm), report.swarm.runs, report.failures.size(),
                           rate(report.swarm.events, report.swarm.real_ms));
-  absl::StrAppendFormat(&out, "%u of %u runs, %u kinds of failure, %u events (%s/s)\n", runs,
-                        requested, failures, events, rate(events, real_ms));
+  absl::StrAppendFormat(&out, "%u of %u runs, %s, %u events (%s/s)\n", runs,
+ requested, sim::pluralize(failures, "distinct failure"), events, rate(events, real_ms));
   return out;
 }
 

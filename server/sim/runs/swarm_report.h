@@ -1,4 +1,5 @@
-// Formats the results of swarms as text, JSON or Markdown.
+// Formats the results of swarms (one simulation scenario run with many seeds) as text, JSON or
+// Markdown.
 #pragma once
 
 #include <string>
@@ -13,7 +14,6 @@
 
 namespace vordb::server {
 
-// The swarm of one scenario.
 struct SwarmReport {
   ScenarioArguments arguments;
   sim::Scenario scenario;
@@ -27,7 +27,7 @@ struct SwarmReport {
 
 // Returns the name of the outcome, or "NOT RUN" if the swarm is incomplete and found no violation.
 const char* verdict(const SwarmResult& swarm);
-// Returns the most severe exit code: violation, then not run, then under-tested.
+// Returns the most severe exit code: kExitViolation, then kExitNotRun, then kExitUnderTested.
 int exit_code(const std::vector<SwarmReport>& reports);
 
 // Does not include the failure details; see format_failure().

@@ -11,6 +11,7 @@
 #include "server/sim/runs/message_coverage_report.h"
 #include "server/sim/runs/report_tables.h"
 #include "sim/random/site_faults.h"
+#include "sim/random/pluralize.h"
 
 namespace vordb::server {
 
@@ -160,7 +161,7 @@ std::string describe_incomplete(const SwarmResult& swarm) {
   for (size_t i = 0; i < std::min(swarm.not_run.size(), kReasonsMax); ++i)
     absl::StrAppend(&text, "\n  ", swarm.not_run[i]);
   if (swarm.not_run.size() > kReasonsMax)
-    absl::StrAppend(&text, "\n  and ", swarm.not_run.size() - kReasonsMax, " more reasons");
+    absl::StrAppend(&text, "\n  and ", sim::pluralize(swarm.not_run.size() - kReasonsMax, "more reason"));
   return text;
 }
 
@@ -200,7 +201,7 @@ void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
     crashes_expected += expected(swarm.faults[size_t(kind)].rate);
   if (crashes_expected >= kMinExpectedCount &&
       swarm.crashes < scenario.minimum.crashes * swarm.crash_runs)
-    swarm.untested.push_back(absl::StrCat("only ", swarm.crashes, " crashes in the ",
+    swarm.untested.push_back(absl::StrCat("only ", sim::pluralize(swarm.crashes, "crash"), " occurred in the ",
                                           swarm.crash_runs, " runs with crashes enabled"));
 }
 

@@ -1,4 +1,5 @@
-// Aggregates the results of a swarm's runs and checks whether they tested enough.
+// Aggregates the results of a swarm (one simulation scenario run with many seeds). A run or swarm
+// without a violation is UNDER-TESTED if it misses the coverage that the scenario requires.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,8 @@
 
 namespace vordb::server {
 
-// Whether `operation` is a write of the workload. Every run creates buckets during its setup.
+// Whether `operation` is a write of the workload. Excludes bucket creation, which every run
+// performs during its setup.
 constexpr bool is_workload_write(Operation operation) {
   return mutates(operation) && operation != Operation::kCreateBucket;
 }
@@ -25,21 +27,19 @@ inline constexpr char kNoWorkloadWrites[] =
     "the clients sent no writes: add one for the buckets' types to `operations`, or set "
     "minimum.acknowledged to 0";
 
-// Totals of one fault kind over a swarm.
 struct FaultSum {
   uint64_t runs = 0;  // runs in which it was enabled
-  uint64_t hits = 0;
+  uint64_t hits = 0;  // times it was injected
   sim::FaultRate rate;
 };
 
-// Totals of one fault point (core/env/buggify.h) over a swarm.
+// Totals of one fault injection point in the code (core/env/buggify.h).
 struct SiteSum {
   uint64_t runs = 0;  // runs in which it was enabled
   uint64_t reached = 0;
   uint64_t fired = 0;
 };
 
-// The totals and per-seed results of a swarm.
 struct SwarmResult {
   struct Seed {
     uint64_t seed = 0;
@@ -58,7 +58,7 @@ struct SwarmResult {
   uint64_t events = 0;
   uint64_t simulated_us = 0;
   uint64_t acknowledged = 0;
-  uint64_t workload_writes = 0;  // sent
+  uint64_t workload_writes = 0;  // sent, whether or not acknowledged
   uint64_t unknown = 0;
   uint64_t nodes_lost = 0;
   uint64_t real_ms = 0;
@@ -67,6 +67,7 @@ struct SwarmResult {
   std::vector<SiteSum> sites = std::vector<SiteSum>(sim::site_count());
   uint64_t crash_runs = 0;  // runs in which crashes were enabled
   uint64_t crashes = 0;     // total crashes in those runs
+  // For each step at which a crash can be injected: times reached, and crashes injected.
   std::vector<uint64_t> crash_points = std::vector<uint64_t>(sim::kCrashPoints);
   std::vector<uint64_t> crash_point_hits = std::vector<uint64_t>(sim::kCrashPoints);
   std::vector<uint64_t> disk_injected = std::vector<uint64_t>(sim::kDiskFaults);
@@ -90,9 +91,9 @@ int exit_code(const SwarmResult& swarm);
 // Adds a run, given the output of json_of(), json_of_abort() or json_of_timeout(). Returns
 // InvalidArgument if the line is not a JSON object with a seed.
 absl::Status add_run(std::string_view json_line, SwarmResult& swarm);
-// Sorts the seeds and fills in `swarm.untested`; call it after adding all runs. Each property that
-// the scenario requires must have been exercised, and each configured fault must have taken effect
-// and occurred at its configured rate.
+// Sorts the seeds and fills in `swarm.coverage_gaps`; call it after adding all runs. Each property
+// that the scenario requires must have been exercised, and each configured fault must have taken
+// effect and occurred at its configured rate.
 void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm);
 
 }  // namespace vordb::server

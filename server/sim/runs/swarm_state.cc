@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "sim/export/sqlite_statement.h"
 #include "sim/machine/trace.h"
+#include "sim/random/pluralize.h"
 
 namespace vordb::server {
 
@@ -98,12 +99,12 @@ absl::Status SwarmState::begin(const sim::Scenario& scenario, std::string& warni
   others.text(digest).text(scenario.name).number(swarm_);
   warning.clear();
   while (others.next())
-    absl::StrAppend(&warning, warning.empty() ? "" : " and ", others.number_at(1), " runs ",
+    absl::StrAppend(&warning, warning.empty() ? "" : " and ", sim::pluralize(others.number_at(1), "run"), " ",
                     others.number_at(0) != 0 ? "with a different scenario or settings"
                                              : "from a different vordb-sim build");
   if (!warning.empty())
     warning = absl::StrCat(file_, " holds ", warning, " for ", scenario.name,
-                           "; they are kept but not counted");
+                           "; such runs are kept but not counted");
   return others.ok() ? absl::OkStatus() : sqlite_error();
 }
 

@@ -1,6 +1,6 @@
-// Stores the results of swarms in a SQLite file, so that an interrupted swarm can resume. A stored
-// run is reused only with the same scenario, settings and binary; other runs remain in the file.
-// The file stays consistent however the swarm ends.
+// Stores the results of swarms (one simulation scenario run with many seeds) in an SQLite file, so
+// that an interrupted swarm can resume. A stored run is reused only with the same scenario,
+// settings and binary; other runs remain in the file. The file stays consistent after a crash.
 #pragma once
 
 #include <memory>
@@ -43,7 +43,7 @@ class SwarmState {
   absl::Status sqlite_error() const;
 
   std::string file_;
-  std::string binary_digest_;  // digest of the running binary
+  std::string binary_digest_;
   std::unique_ptr<sqlite3, Close> database_;
   uint64_t swarm_ = 0;
 };

@@ -1,4 +1,4 @@
-// The short timeline summary that commands print for a recorded failure.
+// The short timeline summary that commands print for the recording of a failed simulation run.
 #pragma once
 
 #include <cstdint>
