@@ -8,7 +8,7 @@
 namespace vordb::properties {
 
 // `path` is relative to the repository root. Returns an empty string if the file does not exist.
-inline std::string read_checkout(const std::string& path) {
+inline std::string read_source_file(const std::string& path) {
   return io::read_file(std::string(VORDB_SOURCE_DIR) + "/" + path);
 }
 

@@ -46,7 +46,7 @@ TEST_CASE("clock contract: the simulated clock") {
   check_rate(
       clock, [&] { now_us += 100; }, 1);
   for (const int32_t ppm : {500, -500}) {
-    time.drift(ppm);
+    time.set_drift(ppm);
     check_contract(clock, [&] { now_us += 7; });
     check_rate(
         clock, [&] { now_us += 7; }, 1);
@@ -69,10 +69,10 @@ TEST_CASE("clock contract: the simulated clock") {
 TEST_CASE("clock contract: the simulated clock drifts at the configured rate") {
   uint64_t now_us = 0;
   sim::NodeTime time(now_us);
-  time.drift(500);
+  time.set_drift(500);
   now_us += 1'000'000'000;
   CHECK(time.monotonic_us() == 1'000'500'000);
-  time.drift(-500);
+  time.set_drift(-500);
   now_us += 1'000'000'000;
   CHECK(time.monotonic_us() == 2'000'000'000);
 }

@@ -33,7 +33,7 @@ crdt::Payload any_payload() {
   payload.counter_epoch = any_uint64();
   payload.p = any_total();
   payload.n = any_total();
-  payload.tombstone = coin();
+  payload.is_tombstone = boolean();
   payload.value = any_bytes(40);
   return payload;
 }
@@ -51,7 +51,7 @@ Entry any_entry() {
     const crdt::ReplicaId replica = any_replica();
     entry.context.raise(replica, any_uint64());
   }
-  if (coin()) {
+  if (boolean()) {
     entry.baseline.counter_epoch = any_uint64();
     entry.baseline.p = any_uint64();
     entry.baseline.n = any_uint64();
@@ -197,7 +197,7 @@ TEST_CASE("entry names round-trip and sort by bucket, key and subkey") {
     const BucketId a_bucket = below(3) * 0xff;
     const BucketId b_bucket = below(3) * 0xff;
     const std::string a_key = any_bytes(5);
-    const std::string b_key = coin() ? a_key : any_bytes(5);
+    const std::string b_key = boolean() ? a_key : any_bytes(5);
     const std::string a_subkey = any_bytes(5);
     const std::string b_subkey = any_bytes(5);
     const std::string a = vnode::entry_name(a_bucket, a_key, a_subkey);

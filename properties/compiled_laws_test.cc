@@ -17,7 +17,7 @@ namespace {
 // Compiles `source` with `original` replaced by `mutated` in `header`. Returns the diagnostics.
 std::string compile(const std::string& source, const std::string& header,
                     const std::string& original, const std::string& mutated) {
-  std::string text = read_checkout(header);
+  std::string text = read_source_file(header);
   const size_t at = text.find(original);
   REQUIRE_MESSAGE(at != std::string::npos, header << " no longer contains " << original);
   text.replace(at, original.size(), mutated);

@@ -63,7 +63,7 @@ TEST_CASE("a vnode clock is a set of dots") {
       RC_ASSERT(clock.highest_of(id) == highest);
       above += highest > base;
     }
-    RC_ASSERT(clock.contiguous() == (above == 0));
+    RC_ASSERT(clock.is_contiguous() == (above == 0));
     DotSet missing;
     clock.for_each_missing(other, [&](const Dot& dot) { return missing.insert(dot).second; });
     DotSet expected;
@@ -108,7 +108,7 @@ TEST_CASE(
     for (uint64_t steps = below(60); steps > 0; --steps) {
       const uint64_t elapsed_ms = below(3) == 0 ? below(100'000) : 0;
       now.monotonic_us += elapsed_ms * 1000;
-      now.wall_ms = coin() ? below(5) : *rc::gen::inRange<uint64_t>(0, 1ull << 46);
+      now.wall_ms = boolean() ? below(5) : *rc::gen::inRange<uint64_t>(0, 1ull << 46);
       limit_ms = std::max(limit_ms + elapsed_ms, now.wall_ms);
       const uint64_t reached_ms = last.word == 0 ? 0 : last.ms() + elapsed_ms * 7 / 8;
       if (below(4) == 0) {

@@ -38,7 +38,7 @@ inline void showValue(const Entry& entry, std::ostream& out) {
   for (const LiveDot& l : entry.live) {
     out << "(" << l.dot.replica.node << "," << l.dot.counter << " hlc " << l.payload.hlc.word
         << " epoch " << l.payload.counter_epoch << " p " << printable(l.payload.p) << " n "
-        << printable(l.payload.n) << (l.payload.tombstone ? " tombstone" : "") << ")";
+        << printable(l.payload.n) << (l.payload.is_tombstone ? " tombstone" : "") << ")";
   }
   out << "|";
   for (const auto& c : entry.context.components())
@@ -52,24 +52,24 @@ inline void showValue(const Entry& entry, std::ostream& out) {
 namespace vordb::properties {
 
 // An entry together with the base of the vnode clock that it is stored under.
-struct State {
+struct EntryState {
   crdt::Entry entry;
   crdt::VersionVector base;
 
-  crdt::Filled filled() const { return {entry, base}; }
+  crdt::EntryWithBase with_base() const { return {entry, base}; }
 };
 
 // Returns the canonical form of a state: its entry with the base joined into the context.
-inline crdt::Entry canonical(const State& state) {
+inline crdt::Entry canonical(const EntryState& state) {
   crdt::Entry entry = state.entry;
   entry.context.join(state.base);
   return entry;
 }
 
 // Joins two states as a replica does: merges them, then omits the context that its base covers.
-inline State join(crdt::EntryKind kind, const State& ours, const State& theirs) {
-  State joined{crdt::merge(kind, ours.filled(), theirs.filled()), ours.base};
-  joined.entry.context.strip(joined.base);
+inline EntryState join(crdt::EntryKind kind, const EntryState& local, const EntryState& remote) {
+  EntryState joined{crdt::merge(kind, local.with_base(), remote.with_base()), local.base};
+  joined.entry.context.remove_covered(joined.base);
   return joined;
 }
 
@@ -81,10 +81,10 @@ inline State join(crdt::EntryKind kind, const State& ours, const State& theirs) 
 //   up_to(high)     a Number of at most `high`
 //   at_least(low)   a CounterTotal of at least `low`
 template <typename Draw>
-class Universe {
+class StateGenerator {
  public:
   // A counter entry always has one replica; `replicas` is then ignored.
-  explicit Universe(crdt::EntryKind kind, size_t replicas = 3, size_t dots_per_replica = 4)
+  explicit StateGenerator(crdt::EntryKind kind, size_t replicas = 3, size_t dots_per_replica = 4)
       : kind_(kind),
         replicas_(kind == crdt::EntryKind::kCounter ? 1 : replicas),
         dots_per_replica_(dots_per_replica) {
@@ -112,10 +112,10 @@ class Universe {
   }
 
   // Like entry(), but the merged mutations are split arbitrarily between the base and the context.
-  State state() const {
-    State state{entry(), {}};
-    const crdt::VersionVector seen = std::exchange(state.entry.context, {});
-    for (const auto& [replica, counter] : seen.components()) {
+  EntryState state() const {
+    EntryState state{entry(), {}};
+    const crdt::VersionVector prefix = std::exchange(state.entry.context, {});
+    for (const auto& [replica, counter] : prefix.components()) {
       const Number in_base = Draw::up_to(counter);
       state.base.raise(replica, in_base);
       if (counter > in_base) state.entry.context.raise(replica, counter);
@@ -136,7 +136,7 @@ class Universe {
         dot.dot = {replica(r), Draw::above(last.dot.counter)};
         if (kind_ == crdt::EntryKind::kRegister) {
           dot.payload.hlc = Hlc{Draw::above(last.payload.hlc.word)};
-          dot.payload.tombstone = Draw::coin();
+          dot.payload.is_tombstone = Draw::boolean();
         } else if (kind_ == crdt::EntryKind::kMeta) {
           dot.payload.expires_at_ms = Draw::above(0);
         }
@@ -151,7 +151,7 @@ class Universe {
     dot.dot.replica = replica(0);
     for (size_t i = 0; i < dots_per_replica_; ++i) {
       dot.dot.counter = Draw::above(dot.dot.counter);
-      if (i == 0 || Draw::coin()) dot.payload = {.counter_epoch = dot.dot.counter};
+      if (i == 0 || Draw::boolean()) dot.payload = {.counter_epoch = dot.dot.counter};
       dot.payload.p = Draw::at_least(dot.payload.p);
       dot.payload.n = Draw::at_least(dot.payload.n);
       dots_.push_back(dot);
@@ -163,29 +163,29 @@ class Universe {
   }
 
   crdt::VersionVector any_prefix(size_t owner) const {
-    crdt::VersionVector seen;
+    crdt::VersionVector prefix;
     for (size_t r = 0; r < replicas_; ++r) {
       const crdt::Dot& last = last_dot(r);
-      seen.raise(last.replica, r == owner ? last.counter : Draw::up_to(last.counter));
+      prefix.raise(last.replica, r == owner ? last.counter : Draw::up_to(last.counter));
     }
-    return seen;
+    return prefix;
   }
 
   crdt::Entry element_entry(size_t owner) const {
     crdt::Entry entry;
     entry.context = any_prefix(owner);
     for (const crdt::LiveDot& dot : dots_) {
-      if (entry.context.covers(dot.dot) && Draw::coin()) entry.live.push_back(dot);
+      if (entry.context.covers(dot.dot) && Draw::boolean()) entry.live.push_back(dot);
     }
     return entry;
   }
 
   // Returns the mutation with the highest (hlc, dot) that `prefix` covers, or null if there is
   // none.
-  const crdt::LiveDot* latest(const crdt::VersionVector& seen) const {
+  const crdt::LiveDot* latest(const crdt::VersionVector& prefix) const {
     const crdt::LiveDot* latest = nullptr;
     for (const crdt::LiveDot& dot : dots_) {
-      if (!seen.covers(dot.dot)) continue;
+      if (!prefix.covers(dot.dot)) continue;
       if (!latest ||
           std::pair(latest->payload.hlc, latest->dot) < std::pair(dot.payload.hlc, dot.dot))
         latest = &dot;
@@ -197,14 +197,14 @@ class Universe {
     crdt::Entry entry;
     entry.context = any_prefix(owner);
     const crdt::LiveDot* live = latest(entry.context);
-    if (live && live->payload.tombstone && Draw::coin()) {
+    if (live && live->payload.is_tombstone && Draw::boolean()) {
       // The tombstone is stable, so all earlier mutations have been merged.
       const Hlc stable = live->payload.hlc;
       for (const crdt::LiveDot& dot : dots_) {
         if (dot.payload.hlc <= stable) entry.context.raise(dot.dot);
       }
       live = latest(entry.context);
-      if (live->payload.tombstone) return entry;
+      if (live->payload.is_tombstone) return entry;
     }
     if (live) entry.live.push_back(*live);
     return entry;
@@ -229,7 +229,7 @@ class Universe {
     const bool fully_reset =
         reset == merged && entry.baseline.counter_epoch == live.payload.counter_epoch;
     const bool last_of_epoch = merged == dots_.size() || !in_this_epoch(merged);
-    if (fully_reset && last_of_epoch && Draw::coin()) {
+    if (fully_reset && last_of_epoch && Draw::boolean()) {
       entry.baseline = {};
     } else {
       entry.live.push_back(live);

@@ -33,7 +33,7 @@ Batch puts(Family family, const std::vector<Record>& records) {
 
 std::vector<Record> point(DiskFixture& fixture, Family family, std::string key,
                           SnapshotId snapshot = 0) {
-  const ReadResult result = fixture.read(0, DiskFixture::point(family, std::move(key), snapshot));
+  const ReadResult result = fixture.read(0, DiskFixture::point_request(family, std::move(key), snapshot));
   CHECK(result.status.ok());
   CHECK_FALSE(result.more);
   return result.records;
@@ -43,7 +43,7 @@ TEST_CASE("disk: a committed batch is readable after its event") {
   for_each_disk([](DiskFixture& fixture) {
     fixture.commit_and_wait(0, puts(kA, {{"k", "v"}}));
     CHECK(point(fixture, kA, "k") == std::vector<Record>{{"k", "v"}});
-    CHECK(fixture.disk(0).read_at_start(DiskFixture::point(kA, "k")).records.size() == 1);
+    CHECK(fixture.disk(0).read_at_start(DiskFixture::point_request(kA, "k")).records.size() == 1);
   });
 }
 
@@ -105,7 +105,7 @@ TEST_CASE("disk: the writes of a batch take effect in order") {
     batch.erase_range(kA, "l", "n");
     batch.put(kA, "ma", "stays");
     fixture.commit_and_wait(0, batch);
-    CHECK(fixture.all(0, kA) == std::vector<Record>{{"k", "second"}, {"ma", "stays"}});
+    CHECK(fixture.all_records(0, kA) == std::vector<Record>{{"k", "second"}, {"ma", "stays"}});
   });
 }
 
@@ -120,7 +120,7 @@ TEST_CASE("disk: a batch is atomic across column families") {
       const SnapshotId snapshot = fixture.disk(1).open_snapshot();
       std::vector<std::string> values;
       for (const Family family : {kMetaFamily, kA, kB}) {
-        const ReadResult read = fixture.read(1, DiskFixture::point(family, "n", snapshot));
+        const ReadResult read = fixture.read(1, DiskFixture::point_request(family, "n", snapshot));
         values.push_back(read.records.empty() ? "" : read.records[0].value);
       }
       CHECK(values[0] == values[1]);
@@ -148,7 +148,7 @@ TEST_CASE("disk: column families have separate key spaces") {
 TEST_CASE("disk: a shard reads the commits of another shard") {
   for_each_disk([](DiskFixture& fixture) {
     fixture.commit_and_wait(1, puts(kA, {{"k", "of 1"}}));
-    CHECK(fixture.read(0, DiskFixture::point(kA, "k")).records.at(0).value == "of 1");
+    CHECK(fixture.read(0, DiskFixture::point_request(kA, "k")).records.at(0).value == "of 1");
   });
 }
 
@@ -170,10 +170,10 @@ TEST_CASE("disk: a range read returns the half-open range in byte order") {
     std::vector<Record> reversed = records;
     std::reverse(reversed.begin(), reversed.end());
     fixture.commit_and_wait(0, puts(kA, reversed));
-    CHECK(fixture.all(0, kA) == records);
+    CHECK(fixture.all_records(0, kA) == records);
     const auto keys = [&](std::string begin, std::string end) {
       std::string all;
-      for (const Record& record : fixture.read(0, DiskFixture::range(kA, begin, end)).records) {
+      for (const Record& record : fixture.read(0, DiskFixture::range_request(kA, begin, end)).records) {
         all += record.value;
       }
       return all;
@@ -190,7 +190,7 @@ TEST_CASE("disk: a record limit truncates a range read and sets `more` only if r
   for_each_disk([](DiskFixture& fixture) {
     fixture.commit_and_wait(0, puts(kA, {{"a", "1"}, {"b", "2"}, {"c", "3"}, {"d", "4"}}));
     const auto read = [&](uint32_t limit) {
-      ReadRequest request = DiskFixture::range(kA, "a", "d");
+      ReadRequest request = DiskFixture::range_request(kA, "a", "d");
       request.limit_records = limit;
       const ReadResult result = fixture.read(0, request);
       CHECK(result.status.ok());
@@ -208,7 +208,7 @@ TEST_CASE("disk: a byte limit ends a range read after the record that reaches it
     const std::string value(9, 'v');  // 10 bytes per record with a one-byte key
     fixture.commit_and_wait(0, puts(kA, {{"a", value}, {"b", value}, {"c", value}}));
     const auto read = [&](uint64_t limit) {
-      ReadRequest request = DiskFixture::range(kA, "a", "z");
+      ReadRequest request = DiskFixture::range_request(kA, "a", "z");
       request.limit_bytes = limit;
       const ReadResult result = fixture.read(0, request);
       return std::make_pair(result.records.size(), result.more);
@@ -228,10 +228,10 @@ TEST_CASE("disk: a range erase excludes its end, and an inverted range erases no
     batch.erase_range(kA, "c", "c");
     batch.erase_range(kA, "b", "d");
     fixture.commit_and_wait(0, batch);
-    CHECK(fixture.all(0, kA) == std::vector<Record>{{"a", ""}, {"d", ""}});
+    CHECK(fixture.all_records(0, kA) == std::vector<Record>{{"a", ""}, {"d", ""}});
     fixture.commit_and_wait(0, puts(kA, {{"bb", "new"}}));
     fixture.reopen();
-    CHECK(fixture.all(0, kA) == std::vector<Record>{{"a", ""}, {"bb", "new"}, {"d", ""}});
+    CHECK(fixture.all_records(0, kA) == std::vector<Record>{{"a", ""}, {"bb", "new"}, {"d", ""}});
   });
 }
 
@@ -248,8 +248,8 @@ TEST_CASE("disk: a snapshot is unaffected by later commits") {
     CHECK(first != second);
     CHECK(point(fixture, kA, "k", first).at(0).value == "1");
     CHECK(point(fixture, kA, "k", second).at(0).value == "2");
-    CHECK(fixture.read(0, DiskFixture::range(kA, "", "z", first)).records.size() == 2);
-    CHECK(fixture.all(0, kA).empty());
+    CHECK(fixture.read(0, DiskFixture::range_request(kA, "", "z", first)).records.size() == 2);
+    CHECK(fixture.all_records(0, kA).empty());
     fixture.disk(0).close_snapshot(first);
     CHECK(point(fixture, kA, "k", second).at(0).value == "2");
     fixture.disk(0).close_snapshot(second);
@@ -280,7 +280,7 @@ TEST_CASE("disk: durable data survives repeated reopening") {
       }
       fixture.reopen();
       for (Family family = 0; family < DiskFixture::kFamilies; ++family) {
-        CHECK(fixture.all(1, family) == model.all(family));
+        CHECK(fixture.all_records(1, family) == model.all_records(family));
       }
     }
   });
@@ -306,7 +306,7 @@ TEST_CASE("disk: the position grows with durable batches and never decreases") {
 TEST_CASE("disk: commit_at_start is durable when it returns") {
   for_each_disk([](DiskFixture& fixture) {
     CHECK(fixture.disk(0).commit_at_start(puts(kA, {{"boot", "1"}})).ok());
-    CHECK(fixture.disk(0).read_at_start(DiskFixture::point(kA, "boot")).records.size() == 1);
+    CHECK(fixture.disk(0).read_at_start(DiskFixture::point_request(kA, "boot")).records.size() == 1);
     fixture.reopen();
     CHECK(point(fixture, kA, "boot").at(0).value == "1");
   });
@@ -321,8 +321,8 @@ TEST_CASE("disk: large values and large batches") {
     fixture.commit_and_wait(0, batch);
     fixture.reopen();
     CHECK(point(fixture, kA, "large").at(0).value == large);
-    CHECK(fixture.all(0, kB).size() == 5000);
-    ReadRequest page = DiskFixture::range(kB, "100100", "2");
+    CHECK(fixture.all_records(0, kB).size() == 5000);
+    ReadRequest page = DiskFixture::range_request(kB, "100100", "2");
     page.limit_records = 1000;
     const ReadResult read = fixture.read(0, page);
     CHECK(read.records.size() == 1000);

@@ -40,7 +40,7 @@ Outcome read_all(const io::RocksStoreOptions& options) {
   }
   io::RocksDisk disk(**store, [](std::vector<DiskEvent>) {});
   for (int i = 0; i < kKeys; ++i) {
-    const ReadResult read = disk.read_at_start(DiskFixture::point(kA, key(i)));
+    const ReadResult read = disk.read_at_start(DiskFixture::point_request(kA, key(i)));
     if (!read.status.ok()) {
       CHECK(absl::IsDataLoss(read.status));
       CHECK(read.records.empty());
@@ -53,7 +53,7 @@ Outcome read_all(const io::RocksStoreOptions& options) {
     CHECK(read.records == std::vector<Record>{{key(i), value(i)}});
     ++outcome.correct;
   }
-  const ReadResult range = disk.read_at_start(DiskFixture::range(kA, "", "\xff"));
+  const ReadResult range = disk.read_at_start(DiskFixture::range_request(kA, "", "\xff"));
   if (outcome.reported == 0) {
     CHECK(range.records.size() == kKeys);
   } else {
@@ -65,7 +65,7 @@ Outcome read_all(const io::RocksStoreOptions& options) {
 
 TEST_CASE("disk, rocks: a flipped byte in a table is reported as data loss and never served") {
   StoreDirectory temp;
-  const io::RocksStoreOptions options = small_store(temp.store(), false);
+  const io::RocksStoreOptions options = small_store_options(temp.store(), false);
   {
     const auto fixture = make_rocks_fixture(options);
     Batch batch;
@@ -102,7 +102,7 @@ TEST_CASE("disk, rocks: a flipped byte in a table is reported as data loss and n
 
 TEST_CASE("disk, rocks: a corrupt manifest is reported when the store opens") {
   StoreDirectory temp;
-  const io::RocksStoreOptions options = small_store(temp.store(), false);
+  const io::RocksStoreOptions options = small_store_options(temp.store(), false);
   make_rocks_fixture(options);
   const std::string manifest = temp.files("CURRENT").back();
   std::string name;
@@ -156,7 +156,7 @@ TEST_CASE("disk, rocks: free space is reported as low below the reserve, and rec
     MESSAGE("SKIPPED: mounting a tmpfs needs root");
     return;
   }
-  const auto fixture = make_rocks_fixture(small_store(device.directory(), false));
+  const auto fixture = make_rocks_fixture(small_store_options(device.directory(), false));
   CHECK(fixture->disk(0).free_space() == FreeSpace::kEnough);
   device.fill(6);
   while (fixture->disk(0).free_space() == FreeSpace::kEnough) continue;
@@ -164,11 +164,11 @@ TEST_CASE("disk, rocks: free space is reported as low below the reserve, and rec
   Batch batch;
   batch.put(kA, "k", "v");
   fixture->commit_and_wait(0, batch);
-  CHECK(fixture->read(0, DiskFixture::point(kA, "k")).records.size() == 1);
+  CHECK(fixture->read(0, DiskFixture::point_request(kA, "k")).records.size() == 1);
   device.remove_filler();
   while (fixture->disk(0).free_space() != FreeSpace::kEnough) continue;
   fixture->reopen();
-  CHECK(fixture->read(0, DiskFixture::point(kA, "k")).records.size() == 1);
+  CHECK(fixture->read(0, DiskFixture::point_request(kA, "k")).records.size() == 1);
 }
 
 TEST_CASE("disk, rocks: a full device terminates the process and loses no acknowledged batch") {
@@ -191,7 +191,7 @@ TEST_CASE("disk, rocks: a full device terminates the process and loses no acknow
     CHECK(writer.exit_code() == io::RocksStore::kExitCode);
   }
   device.remove_filler();
-  const auto fixture = make_rocks_fixture(small_store(device.directory(), true));
+  const auto fixture = make_rocks_fixture(small_store_options(device.directory(), true));
   const std::optional<uint64_t> kept = numbered_prefix(*fixture, kSeed);
   REQUIRE(kept.has_value());
   CHECK(*kept >= reported);

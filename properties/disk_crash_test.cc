@@ -14,7 +14,7 @@
 namespace vordb::properties::disk_crash_test {
 namespace {
 
-using Crash = sim::SimDiskImage::Crash;
+using Crash = sim::SimDiskImage::CrashKind;
 
 uint64_t check_prefix(DiskFixture& fixture, uint64_t seed) {
   const std::optional<uint64_t> n = numbered_prefix(fixture, seed);
@@ -41,7 +41,7 @@ TEST_CASE("disk, rocks: kill -9 leaves a prefix that includes every acknowledged
       while (const uint64_t n = writer.next_report()) reported = std::max(reported, n);
       position = writer.position();
     }
-    const auto fixture = make_rocks_fixture(small_store(temp.store(), buffered));
+    const auto fixture = make_rocks_fixture(small_store_options(temp.store(), buffered));
     CHECK(position > 0);
     CHECK(fixture->disk(0).position() >= position);
     CHECK(check_prefix(*fixture, seed) >= reported);
@@ -74,7 +74,7 @@ TEST_CASE("disk, rocks: a WAL truncated at any offset leaves a prefix of whole g
   for (uint64_t seed = 1; seed <= 12; ++seed) {
     INFO("seed " << seed);
     StoreDirectory temp;
-    const io::RocksStoreOptions options = small_store(temp.store(), true);
+    const io::RocksStoreOptions options = small_store_options(temp.store(), true);
     std::set<uint64_t> ends;
     {
       const auto fixture = make_rocks_fixture(options);
@@ -101,7 +101,7 @@ TEST_CASE(
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     INFO("seed " << seed);
     StoreDirectory temp;
-    io::RocksStoreOptions options = small_store(temp.store(), true);
+    io::RocksStoreOptions options = small_store_options(temp.store(), true);
     std::set<uint64_t> ends;
     {
       const auto fixture = make_rocks_fixture(options);
@@ -140,7 +140,7 @@ struct SimCrash {
       highest_read =
           std::max(highest_read,
                    last_batch_number(image.records().find(kMetaFamily, "n")
-                                         ? disk.read_at_start(DiskFixture::point(0, "n")).records
+                                         ? disk.read_at_start(DiskFixture::point_request(0, "n")).records
                                          : std::vector<Record>()));
       if (chooser.below(2) == 0) continue;
       if (acknowledged >= target) return;
@@ -155,12 +155,12 @@ struct SimCrash {
   uint64_t check_prefix() {
     sim::SimDisk disk(image, 0);
     std::vector<Record> meta =
-        disk.read_at_start(DiskFixture::range(kMetaFamily, "", "\xff\xff")).records;
+        disk.read_at_start(DiskFixture::range_request(kMetaFamily, "", "\xff\xff")).records;
     const uint64_t n = last_batch_number(meta);
     const DiskModel expected = model_after_batches(seed, n, DiskFixture::kFamilies);
     for (Family family = 0; family < DiskFixture::kFamilies; ++family) {
-      CHECK(disk.read_at_start(DiskFixture::range(family, "", "\xff\xff")).records ==
-            expected.all(family));
+      CHECK(disk.read_at_start(DiskFixture::range_request(family, "", "\xff\xff")).records ==
+            expected.all_records(family));
     }
     return n;
   }
@@ -191,14 +191,14 @@ TEST_CASE("disk, sim: a crash leaves a prefix that includes every acknowledged o
     CHECK(kept >= run.acknowledged);
     CHECK(kept >= run.highest_read);
     if (kept > run.acknowledged) ++kept_unacknowledged;
-    counts.add(run.image.counts());
+    counts.add(run.image.fault_counts());
   }
   CHECK(kept_unacknowledged > 0);
   for (const sim::DiskFault fault :
        {sim::DiskFault::kLostGroup, sim::DiskFault::kTornGroup, sim::DiskFault::kKeptGroup}) {
     INFO(sim::to_string(fault));
     CHECK(counts[fault].injected > 0);
-    CHECK(counts[fault].seen > 0);
+    CHECK(counts[fault].observed > 0);
   }
 }
 
@@ -213,10 +213,10 @@ TEST_CASE("disk, sim: a power loss on a buffered disk loses a suffix, which may 
     run.image.crash(Crash::kPowerLoss);
     CHECK(run.position() >= position);
     if (run.check_prefix() < run.acknowledged) ++lost_acknowledged;
-    counts.add(run.image.counts());
+    counts.add(run.image.fault_counts());
   }
   CHECK(lost_acknowledged > 100);
-  CHECK(counts[sim::DiskFault::kLostAcknowledged].seen > 100);
+  CHECK(counts[sim::DiskFault::kLostAcknowledgedGroup].observed > 100);
 }
 
 }  // namespace

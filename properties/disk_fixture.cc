@@ -17,7 +17,7 @@ class SimDiskFixture : public DiskFixture {
   explicit SimDiskFixture(uint64_t seed)
       : seed_(seed),
         chooser_(seed),
-        image_({.column_families = kFamilies - 1, .buffered = seed % 2 == 1}, chooser_, now_us_) {
+        image_({.column_families = kFamilies - 1, .is_buffered = seed % 2 == 1}, chooser_, now_us_) {
     image_.knobs().async_reads = 300'000;
     make_disks();
   }
@@ -25,7 +25,7 @@ class SimDiskFixture : public DiskFixture {
   std::string name() const override { return "sim " + std::to_string(seed_); }
   Disk& disk(uint16_t shard) override { return *disks_[shard]; }
   void reopen() override {
-    image_.crash(sim::SimDiskImage::Crash::kKill);
+    image_.crash(sim::SimDiskImage::CrashKind::kKill);
     make_disks();
   }
 
@@ -40,7 +40,7 @@ class SimDiskFixture : public DiskFixture {
                    "the simulated disk failed although no fault is enabled");
     }
     for (sim::SimDiskEvent& event : events) {
-      arrived_.push_back({event.shard, std::move(event.event)});
+      events_.push_back({event.shard, std::move(event.event)});
     }
   }
 
@@ -66,9 +66,9 @@ std::unique_ptr<DiskFixture> make_sim_fixture(uint64_t seed) {
 }
 
 DiskFixture::Event DiskFixture::next_event() {
-  while (arrived_.empty()) wait();
-  Event event = std::move(arrived_.front());
-  arrived_.pop_front();
+  while (events_.empty()) wait();
+  Event event = std::move(events_.front());
+  events_.pop_front();
   return event;
 }
 
@@ -91,29 +91,29 @@ ReadResult DiskFixture::read(uint16_t shard, const ReadRequest& request) {
   ++async_reads_;
   for (;;) {
     const auto matches_op = [op](const Event& event) { return event.event.op == op; };
-    const auto it = std::find_if(arrived_.begin(), arrived_.end(), matches_op);
-    if (it == arrived_.end()) {
+    const auto it = std::find_if(events_.begin(), events_.end(), matches_op);
+    if (it == events_.end()) {
       wait();
       continue;
     }
     VORDB_ASSERT(it->shard == shard && it->event.kind == DiskEvent::Kind::kRead,
                  "the event does not belong to this read");
     ReadResult result = std::move(it->event.result);
-    arrived_.erase(it);
+    events_.erase(it);
     return result;
   }
 }
 
 std::optional<uint64_t> numbered_prefix(DiskFixture& fixture, uint64_t seed) {
-  const uint64_t n = last_batch_number(fixture.all(0, kMetaFamily));
+  const uint64_t n = last_batch_number(fixture.all_records(0, kMetaFamily));
   const DiskModel expected = model_after_batches(seed, n, DiskFixture::kFamilies);
   for (Family family = 0; family < DiskFixture::kFamilies; ++family) {
-    if (fixture.all(0, family) != expected.all(family)) return std::nullopt;
+    if (fixture.all_records(0, family) != expected.all_records(family)) return std::nullopt;
   }
   return n;
 }
 
-ReadRequest DiskFixture::point(Family family, std::string key, SnapshotId snapshot) {
+ReadRequest DiskFixture::point_request(Family family, std::string key, SnapshotId snapshot) {
   ReadRequest request;
   request.family = family;
   request.begin = std::move(key);
@@ -121,16 +121,16 @@ ReadRequest DiskFixture::point(Family family, std::string key, SnapshotId snapsh
   return request;
 }
 
-ReadRequest DiskFixture::range(Family family, std::string begin, std::string end,
+ReadRequest DiskFixture::range_request(Family family, std::string begin, std::string end,
                                SnapshotId snapshot) {
-  ReadRequest request = point(family, std::move(begin), snapshot);
+  ReadRequest request = point_request(family, std::move(begin), snapshot);
   request.end = std::move(end);
   request.limit_records = UINT32_MAX;
   return request;
 }
 
-std::vector<Record> DiskFixture::all(uint16_t shard, Family family) {
-  return read(shard, range(family, "", "\xff\xff")).records;
+std::vector<Record> DiskFixture::all_records(uint16_t shard, Family family) {
+  return read(shard, range_request(family, "", "\xff\xff")).records;
 }
 
 }  // namespace vordb::properties

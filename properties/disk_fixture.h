@@ -40,17 +40,17 @@ class DiskFixture {
   ReadResult read(uint16_t shard, const ReadRequest& request);
   uint64_t async_reads() const { return async_reads_; }
 
-  static ReadRequest point(Family family, std::string key, SnapshotId snapshot = 0);
-  static ReadRequest range(Family family, std::string begin, std::string end,
+  static ReadRequest point_request(Family family, std::string key, SnapshotId snapshot = 0);
+  static ReadRequest range_request(Family family, std::string begin, std::string end,
                            SnapshotId snapshot = 0);
   // Returns all records of the family with keys less than "\xff\xff".
-  std::vector<Record> all(uint16_t shard, Family family);
+  std::vector<Record> all_records(uint16_t shard, Family family);
 
  protected:
   // Waits for at least one event and appends it to `events_`.
   virtual void wait() = 0;
 
-  std::deque<Event> arrived_;
+  std::deque<Event> events_;
 
  private:
   OpId last_op_ = 1'000'000;  // for the helpers; tests number their operations from 1

@@ -63,7 +63,7 @@ ReadResult DiskModel::read(const ReadRequest& request) const {
   return result;
 }
 
-std::vector<Record> DiskModel::all(Family family) const {
+std::vector<Record> DiskModel::all_records(Family family) const {
   std::vector<Record> records;
   for (const auto& [key, value] : families_.at(family)) records.push_back({key, value});
   return records;

@@ -18,7 +18,7 @@ class DiskModel {
 
   void apply(const Batch& batch);
   ReadResult read(const ReadRequest& request) const;
-  std::vector<Record> all(Family family) const;
+  std::vector<Record> all_records(Family family) const;
 
   bool operator==(const DiskModel&) const = default;
 

@@ -137,10 +137,10 @@ TEST_CASE("disk: random sequences of operations agree with the reference model")
     for (Family family = 0; family < DiskFixture::kFamilies; ++family) {
       std::vector<Record> expected;
       for (const ShardModel& model : run.models) {
-        const std::vector<Record> records = model.states.back().all(family);
+        const std::vector<Record> records = model.states.back().all_records(family);
         expected.insert(expected.end(), records.begin(), records.end());
       }
-      CHECK(fixture.all(0, family) == expected);
+      CHECK(fixture.all_records(0, family) == expected);
     }
   }
 }

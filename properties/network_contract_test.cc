@@ -92,7 +92,7 @@ class SimFixture : public NetworkFixture, private sim::SimNetworkHost {
     operator_replies_.push_back(std::move(reply));
   }
   void deliver_remote(const std::string& address, sim::PeerBytes message) override {
-    remote_.push_back({address, message.by.to, std::move(message.bytes)});
+    remote_.push_back({address, message.addressing.to, std::move(message.bytes)});
   }
 
   sim::Chooser chooser_;
@@ -197,7 +197,7 @@ TEST_CASE("network contract: a message to another node is sent as serialized pro
   message.mutable_announcement()->set_hlc(5);
   fixture.network().send(2, message);
   CHECK(fixture.remote_.empty());  // node 2 has no known address yet
-  Peers peers;
+  PeerDirectory peers;
   peers.addresses[2] = "b:7001";
   fixture.network().set_peers(peers);
   fixture.network().send(2, message);

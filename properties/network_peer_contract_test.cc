@@ -32,8 +32,8 @@ class PeerFixture {
   virtual bool flush_and_wait(size_t count) = 0;
   std::vector<ClusterChangeReply> operator_replies;
 
-  Peers peers() const {
-    Peers result;
+  PeerDirectory peers() const {
+    PeerDirectory result;
     result.cluster = 7;
     result.epoch = 20;
     result.self = 1;
@@ -54,7 +54,7 @@ class IoPeerFixture : public PeerFixture {
   std::vector<std::string> arrived() override {
     std::vector<std::string> all;
     receiving_.thread.run([&] {
-      for (const auto& received : receiving_.arrived)
+      for (const auto& received : receiving_.recorded_messages)
         all.push_back(received.message.SerializeAsString());
     });
     return all;
@@ -65,8 +65,8 @@ class IoPeerFixture : public PeerFixture {
   }
 
  private:
-  io::testing::ReceivingSide receiving_;
-  io::testing::SendingSide sending_;
+  io::testing::TestReceiver receiving_;
+  io::testing::TestSender sending_;
   io::ShardNetwork network_;
 };
 
@@ -145,7 +145,7 @@ TEST_CASE("network contract: a message to an unknown or removed member is droppe
     fixture.network().set_peers(fixture.peers());
     fixture.network().send(3, message(2));
     fixture.network().send(2, message(3));
-    Peers without = fixture.peers();
+    PeerDirectory without = fixture.peers();
     without.addresses.erase(2);
     fixture.network().set_peers(without);
     fixture.network().send(2, message(4));

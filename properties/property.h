@@ -73,7 +73,7 @@ void check_property(const std::string& name, Body&& body) {
 inline uint64_t below(uint64_t end) { return *rc::gen::inRange<uint64_t>(0, end); }
 // A number in [first, last].
 inline uint64_t between(uint64_t first, uint64_t last) { return first + below(last - first + 1); }
-inline bool coin() { return below(2) == 1; }
+inline bool boolean() { return below(2) == 1; }
 
 // Returns an arbitrary 64-bit value, biased toward small and boundary values.
 inline uint64_t any_uint64() {
@@ -92,7 +92,7 @@ inline uint64_t any_uint64() {
 inline std::string any_bytes(size_t length_max) {
   std::string bytes;
   for (uint64_t length = below(length_max + 1); length > 0; --length) {
-    bytes.push_back(char(uint8_t(coin() ? below(4) + 0xfe : below(256))));
+    bytes.push_back(char(uint8_t(boolean() ? below(4) + 0xfe : below(256))));
   }
   return bytes;
 }

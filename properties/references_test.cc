@@ -142,7 +142,7 @@ TEST_CASE("references: all links, paths and rule numbers in the checkout resolve
   const fs::path root = VORDB_SOURCE_DIR;
   const ReadFile read = [&](const std::string& path) -> std::optional<std::string> {
     if (!fs::exists(root / path)) return std::nullopt;
-    return fs::is_directory(root / path) ? "" : read_checkout(path);
+    return fs::is_directory(root / path) ? "" : read_source_file(path);
   };
   std::vector<fs::path> files;
   for (const auto& entry : fs::directory_iterator(root)) {
@@ -159,11 +159,11 @@ TEST_CASE("references: all links, paths and rule numbers in the checkout resolve
   }
   Names rules;
   for (const fs::path& path : files) {
-    if (path.extension() == ".md") rules.merge(defined_rules(read_checkout(path)));
+    if (path.extension() == ".md") rules.merge(defined_rules(read_source_file(path)));
   }
   REQUIRE(rules.size() > 10);
   for (const fs::path& path : files) {
-    for (const std::string& error : check_file(path, read_checkout(path), rules, read))
+    for (const std::string& error : check_file(path, read_source_file(path), rules, read))
       FAIL_CHECK(path.string() << ": " << error);
   }
 }

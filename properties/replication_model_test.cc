@@ -90,7 +90,7 @@ class Cluster {
       check(i);
       RC_ASSERT(replicas_[i].known.size() == operations_.size());
       RC_ASSERT(replicas_[i].clock == replicas_[0].clock);
-      RC_ASSERT(replicas_[i].clock.contiguous());
+      RC_ASSERT(replicas_[i].clock.is_contiguous());
       RC_ASSERT(replicas_[i].entries == replicas_[0].entries);
       for (const auto& [index, entry] : replicas_[i].entries) RC_ASSERT(entry.context.empty());
     }
@@ -116,7 +116,7 @@ class Cluster {
         } else if (i == node) {
           const uint64_t p = operation.amount > 0 ? uint64_t(operation.amount) : 0;
           const uint64_t n = operation.amount < 0 ? uint64_t(-operation.amount) : 0;
-          apply(node, i, crdt::counter_raise(current, dot, p, n));
+          apply(node, i, crdt::counter_add(current, dot, p, n));
         }
       }
     } else if (kind_ == EntryKind::kRegister) {
@@ -146,7 +146,7 @@ class Cluster {
 
   void strip(uint32_t node) {
     for (auto& [index, entry] : replicas_[node].entries)
-      entry.context.strip(replicas_[node].clock.base());
+      entry.context.remove_covered(replicas_[node].clock.base());
   }
 
   Packet packet(uint32_t node, uint32_t to, std::vector<Dot> dots) {
@@ -248,7 +248,7 @@ class Cluster {
     }
     crdt::CounterSum sum;
     for (const auto& [index, entry] : replicas_[node].entries) sum.add(entry);
-    RC_ASSERT(sum.saturated() == expected);
+    RC_ASSERT(sum.saturated_value() == expected);
   }
 
   EntryKind kind_;

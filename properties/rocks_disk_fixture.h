@@ -22,7 +22,7 @@ class StoreDirectory : public io::TempDir {
 };
 
 // Options with small buffers and caches. If `buffered`, commits do not wait for fsync.
-io::RocksStoreOptions small_store(const std::string& directory, bool buffered);
+io::RocksStoreOptions small_store_options(const std::string& directory, bool buffered);
 
 // Opens the store in a directory that outlives the fixture. Opening must succeed.
 std::unique_ptr<DiskFixture> make_rocks_fixture(const io::RocksStoreOptions& options);

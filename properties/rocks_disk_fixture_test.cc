@@ -49,7 +49,7 @@ class RocksDiskFixture : public DiskFixture {
   void wait() override {
     std::unique_lock lock(mutex_);
     posted_.wait(lock, [this] { return !inbox_.empty(); });
-    for (Event& event : inbox_) arrived_.push_back(std::move(event));
+    for (Event& event : inbox_) events_.push_back(std::move(event));
     inbox_.clear();
   }
 
@@ -84,13 +84,13 @@ class RocksDiskFixture : public DiskFixture {
 class TempRocksDiskFixture : public DiskFixture {
  public:
   explicit TempRocksDiskFixture(bool buffered)
-      : fixture_(std::make_unique<RocksDiskFixture>(small_store(temp_.store(), buffered))) {}
+      : fixture_(std::make_unique<RocksDiskFixture>(small_store_options(temp_.store(), buffered))) {}
   std::string name() const override { return fixture_->name(); }
   Disk& disk(uint16_t shard) override { return fixture_->disk(shard); }
   void reopen() override { fixture_->reopen(); }
 
  protected:
-  void wait() override { arrived_.push_back(fixture_->next_event()); }
+  void wait() override { events_.push_back(fixture_->next_event()); }
 
  private:
   StoreDirectory temp_;
@@ -126,7 +126,7 @@ struct WriterReport {
 };
 
 [[noreturn]] void write_until_killed(const std::string& directory, uint64_t seed, bool buffered) {
-  io::RocksStoreOptions options = small_store(directory, buffered);
+  io::RocksStoreOptions options = small_store_options(directory, buffered);
   auto store = io::RocksStore::open(options, [](std::string_view) {});
   if (!store.ok()) ::_exit(1);
   std::mutex mutex;
@@ -148,7 +148,7 @@ struct WriterReport {
     disk.end_turn();
     // A batch that was read must survive a crash, just like an acknowledged one.
     const uint64_t seen =
-        last_batch_number(disk.read_at_start(DiskFixture::point(kMetaFamily, "n")).records);
+        last_batch_number(disk.read_at_start(DiskFixture::point_request(kMetaFamily, "n")).records);
     const WriterReport report{seen, disk.position()};
     if (seen != 0) send_to_parent(&report, sizeof report);
     std::unique_lock lock(mutex);
@@ -161,7 +161,7 @@ TEST_CASE("disk test child process" * doctest::skip()) {
   REQUIRE(command != nullptr);
   const std::vector<std::string> words = absl::StrSplit(command, '|');
   if (words[0] == "write") write_until_killed(words[1], std::stoull(words[2]), words[3] == "1");
-  const auto store = io::RocksStore::open(small_store(words[1], false), nullptr);
+  const auto store = io::RocksStore::open(small_store_options(words[1], false), nullptr);
   const std::string text = store.status().ToString();
   send_to_parent(text.data(), text.size());
   ::_exit(0);
@@ -170,7 +170,7 @@ TEST_CASE("disk test child process" * doctest::skip()) {
 TEST_CASE("disk, rocks: a second process cannot open the store, and gets a clear error") {
   StoreDirectory temp;
   {
-    const auto fixture = make_rocks_fixture(small_store(temp.store(), false));
+    const auto fixture = make_rocks_fixture(small_store_options(temp.store(), false));
     const std::string error = open_in_child_process(temp.store());
     CHECK(error.find("FAILED_PRECONDITION") != std::string::npos);
     CHECK(error.find(temp.store() + " is in use by another process") != std::string::npos);
@@ -189,7 +189,7 @@ std::vector<std::string> StoreDirectory::files(const std::string& suffix) const 
   return paths;
 }
 
-io::RocksStoreOptions small_store(const std::string& directory, bool buffered) {
+io::RocksStoreOptions small_store_options(const std::string& directory, bool buffered) {
   io::RocksStoreOptions options;
   options.directory = directory;
   options.column_families = DiskFixture::kFamilies - 1;

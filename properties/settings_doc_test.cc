@@ -10,7 +10,7 @@
 namespace vordb::properties::settings_doc_test {
 
 TEST_CASE("docs/reference/scenario-settings.md matches the page generated from the schema") {
-  CHECK_MESSAGE(read_checkout("docs/reference/scenario-settings.md") == sim::settings_page(),
+  CHECK_MESSAGE(read_source_file("docs/reference/scenario-settings.md") == sim::settings_page(),
                 "run `vordb-sim settings > docs/reference/scenario-settings.md`");
 }
 

@@ -43,7 +43,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
   app.add_option("--reads", spec.read_percent, "Set the percentage of reads")
       ->check(CLI::Range(0, 100))
       ->capture_default_str();
-  app.add_flag("--zipfian", spec.zipfian,
+  app.add_flag("--zipfian", spec.is_zipfian,
                "Choose keys with YCSB's Zipfian distribution, not uniformly");
   std::map<std::string, uint32_t> workloads;
   for (const YcsbWorkload& workload : kYcsbWorkloads)
@@ -52,7 +52,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
          "--workload",
          [&spec, workloads](const std::string& name) {
            spec.read_percent = workloads.at(name);
-           spec.zipfian = true;
+           spec.is_zipfian = true;
          },
          "Run a YCSB workload: Zipfian keys with 50% (A), 95% (B) or 100% (C) reads")
       ->transform(CLI::IsMember(workloads, CLI::ignore_case))
@@ -87,7 +87,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
                  "Stop each measurement after this many requests; 0 = no limit")
       ->excludes("--rate")
       ->capture_default_str();
-  app.add_flag("--no-fill", arguments.options.no_fill,
+  app.add_flag("--no-fill", arguments.options.skip_preload,
                "Skip the load phase and use the keys of an earlier run");
   app.add_option("--threads", spec.threads, "Use this many client threads")
       ->check(CLI::Range(1, 64))
@@ -120,23 +120,23 @@ void declare_cluster_options(CLI::App& app, Arguments& arguments) {
       ->check(CLI::Range(1, 9))
       ->excludes("--node");
   std::error_code ignored;
-  arguments.options.server =
+  arguments.options.server_path =
       std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("vordb");
-  app.add_option("--server", arguments.options.server,
+  app.add_option("--server", arguments.options.server_path,
                  "Start nodes with this binary; default: vordb in the directory of vordb-bench");
   app.add_option_function<std::string>(
          "--joiner",
          [&arguments, node](const std::string& text) {
-           arguments.options.joiner = node("--joiner", text);
+           arguments.options.joining_node = node("--joiner", text);
          },
          "Add this running, empty node to the cluster in the `join` benchmark")
       ->type_name("NODE");
-  app.add_flag("--quiet-join", arguments.options.quiet_join,
+  app.add_flag("--quiet-join", arguments.options.join_without_load,
                "Generate no client load during the join");
-  app.add_option("--away-pid", arguments.options.away_pid,
+  app.add_option("--away-pid", arguments.options.pause_pid,
                  "Pause the process with this ID (the last --node) during writes in the `cluster` benchmark, and measure its catch-up")
       ->check(CLI::Range(1, 1 << 30));
-  app.add_option("--away-writes", arguments.options.away_writes,
+  app.add_option("--away-writes", arguments.options.writes_during_pause,
                  "Send this many writes while the --away-pid process is paused")
       ->check(CLI::Range(1, 100000000))
       ->capture_default_str();
@@ -174,7 +174,7 @@ std::vector<BenchRun> chosen_runs(const std::vector<std::string>& names) {
   for (const BenchRun& run : bench_runs()) {
     const std::string name = run.name;
     const auto selects = [&](const std::string& text) {
-      return text == name || (text == "all" && run.in_all);
+      return text == name || (text == "all" && run.is_in_default_suite);
     };
     if (std::any_of(names.begin(), names.end(), selects)) chosen.push_back(run);
   }
@@ -214,12 +214,12 @@ absl::Status resolve_nodes(const CLI::App& app, Arguments& arguments) {
     cli.tcp_port = node.tcp_port;
     cli.http_port = node.http_port;
     const auto given = [&](const char* flag) { return is_complete || app.count(flag) > 0; };
-    cli.given = {given("--host"), given("--tcp-port"), given("--http-port")};
+    cli.explicitly_set = {given("--host"), given("--tcp-port"), given("--http-port")};
     status.Update(resolve_connection(cli));
     if (status.ok()) node = {cli.host, cli.tcp_port, cli.http_port, *cli.client};
   };
   for (BenchNode& node : options.nodes) resolve(node, true);
-  if (options.joiner) resolve(*options.joiner, true);
+  if (options.joining_node) resolve(*options.joining_node, true);
   if (app.count("--node") > 0) {
     options.spec.nodes = options.nodes;
   } else {
@@ -248,7 +248,7 @@ int fail(const std::string& run, const absl::Status& status) {
 // Executes the chosen runs, prints their results and returns the exit status.
 int measure(const Arguments& arguments) {
   BenchOptions options = arguments.options;
-  LocalCluster cluster(options.server, {});
+  LocalCluster cluster(options.server_path, {});
   if (arguments.start_nodes > 0) {
     const absl::Status status = cluster.start(arguments.start_nodes);
     if (!status.ok()) return fail("--start-nodes", cluster.keep_on_error(status));
@@ -261,7 +261,7 @@ int measure(const Arguments& arguments) {
   for (const BenchRun& run : chosen_runs(arguments.runs)) {
     std::vector<BenchRow> rows;
     std::vector<StatRow> stats;
-    BenchReport report;
+    BenchReporter report;
     report.row = [&](const BenchRow& row) {
       errors += row.result.errors();
       goodput += row.result.goodput;

@@ -67,8 +67,8 @@ absl::StatusOr<io::DescriptorShares> share_descriptors(const Settings& settings,
   request.shards = uint16_t(settings.shards);
   request.tcp_connections = uint32_t(settings.tcp_max_connections);
   request.http_connections = uint32_t(std::max(settings.tcp_max_connections, kHttpConnectionsMin));
-  absl::StatusOr<io::DescriptorShares> shares = io::share_descriptors(request);
-  if (shares.ok() && shares->reduced) {
+  absl::StatusOr<io::DescriptorShares> shares = io::allocate_descriptors(request);
+  if (shares.ok() && shares->is_reduced) {
     log.warn(
         "the open file limit is {}, which allows only {} TCP and {} HTTP connections instead of {} "
         "and {}; raise it to {} (ulimit -n, or LimitNOFILE= in systemd)",
@@ -137,13 +137,13 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   options.security = {settings.cluster_secret_file, settings.tls_cert_file, settings.tls_key_file,
                       settings.admin_secret_file};
   options.accept_plaintext = settings.accept_plaintext;
-  options.names = {{settings.host, settings.advertise}, settings.allowed_hosts};
+  options.host_names = {{settings.host, settings.advertise}, settings.allowed_hosts};
   return options;
 }
 
 // Implements --fresh-start. Logs the error and returns false if the data cannot be deleted.
 bool clear_data_dir(const Settings& settings, io::DataDir& dir, spdlog::logger& log) {
-  const absl::StatusOr<bool> cleared = dir.clear();
+  const absl::StatusOr<bool> cleared = dir.delete_store();
   if (!cleared.ok()) {
     log.error("--fresh-start: {}", std::string(cleared.status().message()));
     return false;
@@ -195,7 +195,7 @@ int wait_for_stop_signal(const std::vector<std::string>& arguments, Settings run
     } else if (signal > 0) {
       return signal;
     }
-    runtime.reread_secrets();
+    runtime.reload_secrets();
   }
 }
 
@@ -226,12 +226,12 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   }
   const AddressScope scope = scope_of(**addresses);
   const bool exempt = !config.fresh_start && is_exempt(settings.data_dir);
-  const Exposure exposure = check_exposure(settings, scope, exempt);
-  if (exposure.rejected) {
+  const ExposureCheck exposure = check_exposure(settings, scope, exempt);
+  if (exposure.blocks_startup) {
     log->error("{}", exposure.message);
     return 2;
   }
-  if (!exposure.insecure.empty()) log->warn("{}", exposure.message);
+  if (!exposure.missing_protections.empty()) log->warn("{}", exposure.message);
   const absl::StatusOr<io::DescriptorShares> descriptors = share_descriptors(settings, *log);
   if (!descriptors.ok()) {
     log->error("cannot start: {}", std::string(descriptors.status().message()));
@@ -250,7 +250,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   io::RuntimeOptions options = runtime_options(settings, dir->store_path(), *descriptors);
   options.host = (*addresses)->front().to_string();
   options.accept_log_loss = config.accept_log_loss;
-  options.insecure = exposure.insecure;
+  options.missing_protections = exposure.missing_protections;
   io::Runtime runtime(std::move(options), log);
   if (const absl::Status status = runtime.start(); !status.ok()) {
     log->error("cannot start: {}", std::string(status.message()));
@@ -258,7 +258,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   }
   // Only after a successful start: after a failed one, the operator must be able to revert to the
   // previous settings.
-  if (exempt && (scope != AddressScope::kPublic || exposure.insecure.empty()))
+  if (exempt && (scope != AddressScope::kPublic || exposure.missing_protections.empty()))
     try_end_exemption(settings, *log);
   log->info(
       "vordb started: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, shards {}, "

@@ -35,7 +35,7 @@ constexpr ErrorNames kErrorNames[] = {{"BAD_REQUEST", "bad_request"},
 const char* tcp_code(ErrorCode code) { return kErrorNames[int(code)].tcp; }
 const char* http_error_code(ErrorCode code) { return kErrorNames[int(code)].http; }
 
-ClientReply ClientReply::failed(ClientError error) {
+ClientReply ClientReply::from_error(ClientError error) {
   ClientReply reply;
   reply.kind = Kind::kError;
   reply.error = std::move(error);

@@ -40,7 +40,7 @@ struct ClientRequest {
   UserId user = kAdminUser;  // the authenticated user of the connection
   Operation operation = Operation::kPing;
   // Set for GET over HTTP and `get` over TCP: the bucket's type selects the read operation.
-  bool by_bucket_type = false;
+  bool is_generic_get = false;
   std::string bucket;  // empty: the default bucket of the operation's type
   std::string key;
   std::string value;                  // put
@@ -53,7 +53,7 @@ struct ClientRequest {
   uint32_t limit = 0;                // page size for a set or keys; 0: all (keys: 1,000)
   std::optional<std::string> after;  // `next` of the previous page; nullopt: first page
   BucketConfig config;  // create_bucket; 0 for replication_n or a quorum: the node's default
-  VORDB_FIELDS(ClientRequest, client, connection, user, operation, by_bucket_type, bucket, key,
+  VORDB_FIELDS(ClientRequest, client, connection, user, operation, is_generic_get, bucket, key,
                value, elements, amount, context, request_token, w, r, limit, after, config)
 };
 
@@ -77,7 +77,7 @@ enum class ErrorCode : uint8_t {
   kPurging,          // an expired key is still being purged
   kNotReady,         // this node is starting, joining, has left or is stopping
   kForbidden,  // the user lacks a permission, or tried to delete a default bucket
-  kLeft,             // this node has left its cluster
+  kLeftCluster,             // this node has left its cluster
   kNotEmpty,         // a node that holds data cannot join another cluster
   kConflict,         // the cluster's current state does not allow this change
   kUndecodable,      // the bytes cannot be parsed as a request
@@ -93,8 +93,8 @@ struct ClientError {
   Outcome outcome = Outcome::kRejected;
   std::string message;        // the problem; contains no user data
   std::string hint;           // the remedy, or empty
-  std::string expected = {};  // for kTypeMismatch: the bucket's type
-  VORDB_FIELDS(ClientError, code, outcome, message, hint, expected)
+  std::string expected_type = {};  // for kTypeMismatch: the bucket's type
+  VORDB_FIELDS(ClientError, code, outcome, message, hint, expected_type)
 };
 
 struct ClientReply {
@@ -123,7 +123,7 @@ struct ClientReply {
   std::vector<BucketConfig> buckets;
   ClientError error;
 
-  static ClientReply failed(ClientError error);
+  static ClientReply from_error(ClientError error);
   VORDB_FIELDS(ClientReply, kind, operation, timestamp_ms, value, items, next, contains, counter,
                saturated, context, buckets, error)
 };

@@ -48,12 +48,12 @@ struct KeyMutation {
   std::vector<std::string> elements;
   uint64_t amount = 0;
   uint64_t now_ms = 0;  // for keys with a TTL: the vnode advances its HLC to at least this time
-  std::shared_ptr<const CausalToken> seen;  // the client's causal token, or null
+  std::shared_ptr<const CausalToken> causal_context;  // the client's causal token, or null
   std::string request_token;
   // The mutation is rejected unless it is applied within this time after arrival. 0: no limit.
   uint32_t timeout_ms = 0;
   VORDB_FIELDS(KeyMutation, op, from, shard, pv, wants_acks, placement, bucket, key_hash, operation,
-               key, value, elements, amount, now_ms, seen, request_token, timeout_ms)
+               key, value, elements, amount, now_ms, causal_context, request_token, timeout_ms)
 };
 
 struct KeyMutationReply {
@@ -65,8 +65,8 @@ struct KeyMutationReply {
   crdt::Dot dot;  // the mutation's unique ID; counter 0: it was a no-op
   // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
-  bool moved = false;
-  VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, moved)
+  bool has_version_changed = false;
+  VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed)
 };
 
 // Coordinator -> vnode: read one key, or a page of a set.
@@ -85,9 +85,9 @@ struct KeyRead {
   uint64_t now_ms = 0;               // as in KeyMutation
   // Only this replica is read, so it must reject the read if its data is incomplete.
   bool single_replica = false;
-  std::shared_ptr<const CausalToken> seen;
+  std::shared_ptr<const CausalToken> causal_context;
   VORDB_FIELDS(KeyRead, op, from, shard, pv, placement, bucket, key_hash, key, subkeys, after,
-               limit, now_ms, single_replica, seen)
+               limit, now_ms, single_replica, causal_context)
 };
 
 struct KeyReadReply {
@@ -100,9 +100,9 @@ struct KeyReadReply {
   uint64_t now_ms = 0;
   NodeNumber node = 0;       // the vnode's node; 0: this node
   crdt::VersionVector base;  // contiguous part of the vnode clock (D6); only for R > 1
-  bool moved = false;        // the partition version differs: ignore this reply (C14)
-  bool stale = false;        // the replica is catching up (D18)
-  VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base, moved, stale)
+  bool has_version_changed = false;        // the partition version differs: ignore this reply (C14)
+  bool is_stale = false;        // the replica is catching up (D18)
+  VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base, has_version_changed, is_stale)
 };
 
 // Coordinator -> vnode: list the live keys of one bucket that follow the raw key `after`, in the
@@ -150,17 +150,17 @@ struct KeyAck {
   OpId op = 0;
   NodeNumber node = 0;    // 0: this node
   NodeNumber source = 0;  // the sender of the acknowledged delta or push
-  bool rejected = false;  // the version differs, or the node could not store the entries
-  VORDB_FIELDS(KeyAck, op, node, source, rejected)
+  bool is_rejected = false;  // the version differs, or the node could not store the entries
+  VORDB_FIELDS(KeyAck, op, node, source, is_rejected)
 };
 
 // Coordinator -> membership: create or delete a bucket.
 struct BucketChange {
   OpId op = 0;
   uint16_t shard = 0;
-  bool create = true;
+  bool is_create = true;
   BucketConfig config;  // for a deletion, only the name is set
-  VORDB_FIELDS(BucketChange, op, shard, create, config)
+  VORDB_FIELDS(BucketChange, op, shard, is_create, config)
 };
 
 struct BucketChangeReply {
@@ -204,13 +204,13 @@ struct MemberEndpoints {
 };
 
 // Membership -> every shard: the result of comparing the wall clock with those of the peers (C33).
-struct ClockChecked {
-  bool ahead = false;  // by more than max_clock_drift_ms: mutations are rejected
+struct ClockStatus {
+  bool is_ahead = false;  // by more than max_clock_drift_ms: mutations are rejected
   // Cluster time minus local monotonic time; nullopt: only the local clock is available.
   std::optional<int64_t> cluster_offset_ms = std::nullopt;
-  bool uncompared = false;  // the node started while no peer was reachable
-  bool muted = false;       // no peer has confirmed the HLC yet: only membership may send (C35)
-  VORDB_FIELDS(ClockChecked, ahead, cluster_offset_ms, uncompared, muted)
+  bool awaits_peer_clock = false;  // the node started while no peer was reachable
+  bool is_muted = false;       // no peer has confirmed the HLC yet: only membership may send (C35)
+  VORDB_FIELDS(ClockStatus, is_ahead, cluster_offset_ms, awaits_peer_clock, is_muted)
 };
 
 // Membership -> every shard: this node has joined another cluster and its store was erased. All
@@ -223,7 +223,7 @@ struct NodeRejoined {
 
 // Membership -> every shard: the node's service level has changed.
 struct ServiceChanged {
-  Service service = Service::kFull;
+  ServiceLevel service = ServiceLevel::kFull;
   VORDB_FIELDS(ServiceChanged, service)
 };
 
@@ -232,25 +232,25 @@ struct ShardReport {
   uint16_t shard = 0;
   uint16_t shards = 1;  // the node's shard count
   uint64_t epoch = 0;   // of the configuration that the shard uses
-  bool paused = false;  // mutations are rejected, and none is in flight
-  struct CaughtUp {
+  bool is_paused = false;  // mutations are rejected, and none is in flight
+  struct CaughtUpVnode {
     PlacementId placement;
     uint64_t move = 0;
-    bool operator==(const CaughtUp&) const = default;
-    VORDB_FIELDS(CaughtUp, placement, move)
+    bool operator==(const CaughtUpVnode&) const = default;
+    VORDB_FIELDS(CaughtUpVnode, placement, move)
   };
-  std::vector<CaughtUp> caught_up;  // pending owners that are caught up for their move
+  std::vector<CaughtUpVnode> caught_up_vnodes;  // pending owners that are caught up for their move
   // Partitions that list this node as draining and have no data left on it.
-  std::vector<uint16_t> drained;
+  std::vector<uint16_t> drained_partitions;
   bool has_data = false;  // some vnode holds a live entry
-  bool corrupt = false;   // a vnode or the disk has detected corruption
-  VORDB_FIELDS(ShardReport, shard, shards, epoch, paused, caught_up, drained, has_data, corrupt)
+  bool has_corruption = false;   // a vnode or the disk has detected corruption
+  VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions, has_data, has_corruption)
 };
 
 using Message =
     std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList, KeyListReply,
                  KeyPush, KeyAck, BucketChange, BucketChangeReply, ConfigurationChosen,
-                 ConfigurationInUse, PeersSuspected, MemberEndpoints, ClockChecked, NodeRejoined,
+                 ConfigurationInUse, PeerHealth, MemberEndpoints, ClockStatus, NodeRejoined,
                  ServiceChanged, ShardReport>;
 
 // A message and its destination. `node` 0 is this node. Only messages between coordinators and

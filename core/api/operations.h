@@ -58,7 +58,7 @@ struct OperationRow {
   // permission on it (core/coordinator/authorize.cc).
   Right right;
   bool is_key_op;  // operates on a key, not on a bucket or the node
-  bool mutates;
+  bool is_mutation;
   BucketType type = BucketType::kLww;  // the required bucket type; delete accepts any
 
   const char* verb = nullptr;     // last segment of the HTTP path; nullptr: implied by the method
@@ -111,7 +111,7 @@ constexpr const OperationRow& row_of(Operation operation) {
 
 constexpr const char* to_string(BucketType type) { return row_of(type).name; }
 constexpr const char* to_string(Operation operation) { return row_of(operation).name; }
-constexpr bool mutates(Operation operation) { return row_of(operation).mutates; }
+constexpr bool mutates(Operation operation) { return row_of(operation).is_mutation; }
 
 // Return the row with this name, or nullptr.
 const BucketTypeRow* find_bucket_type(std::string_view name);

@@ -11,29 +11,29 @@
 namespace vordb {
 
 // Membership -> every shard. All lists are sorted.
-struct PeersSuspected {
+struct PeerHealth {
   using Link = std::pair<NodeNumber, NodeNumber>;  // the lower number first
 
   // Not expected to respond: unresponsive, marked down, or among `blocked_nodes`.
-  std::vector<NodeNumber> nodes;
+  std::vector<NodeNumber> suspected_nodes;
   // Running, but unable to store data from this node: its messages do not reach them, their disk is
   // stalled, or they are quarantined because their timestamps are too far ahead.
-  std::vector<NodeNumber> blocked;
+  std::vector<NodeNumber> blocked_nodes;
   // Expected to respond late: they are starting, or their disk was slow recently.
-  std::vector<NodeNumber> slow;
+  std::vector<NodeNumber> slow_nodes;
   // Pairs of unsuspected members in which at least one cannot reach the other.
   std::vector<Link> broken_links;
 
   bool is_suspected(NodeNumber node) const {
-    return std::binary_search(nodes.begin(), nodes.end(), node);
+    return std::binary_search(suspected_nodes.begin(), suspected_nodes.end(), node);
   }
-  bool is_slow(NodeNumber node) const { return std::binary_search(slow.begin(), slow.end(), node); }
-  bool is_broken(NodeNumber a, NodeNumber b) const {
+  bool is_slow(NodeNumber node) const { return std::binary_search(slow_nodes.begin(), slow_nodes.end(), node); }
+  bool is_link_broken(NodeNumber a, NodeNumber b) const {
     return std::binary_search(broken_links.begin(), broken_links.end(), Link(std::minmax(a, b)));
   }
 
-  bool operator==(const PeersSuspected&) const = default;
-  VORDB_FIELDS(PeersSuspected, nodes, blocked, slow, broken_links)
+  bool operator==(const PeerHealth&) const = default;
+  VORDB_FIELDS(PeerHealth, suspected_nodes, blocked_nodes, slow_nodes, broken_links)
 };
 
 }  // namespace vordb

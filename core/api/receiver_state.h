@@ -12,11 +12,11 @@ enum class ReceiverState : uint8_t {
   // ---- determined before dispatch: the message does not reach the actor
   kIllFormed,         // violates the schema, or its sender differs from the envelope's
   kFromSelf,          // from this node's own number, or from none where a member is required
-  kMisplaced,         // for a placement or shard that does not exist in this cluster
-  kHeld,              // this node has just started and is not serving yet
+  kInvalidTarget,         // for a placement or shard that does not exist in this cluster
+  kStarting,              // this node has just started and is not serving yet
   kNoCluster,         // this node is not in a cluster yet
-  kForeign,           // from another cluster
-  kMisaddressed,      // for another member, which previously had this node's address
+  kWrongCluster,           // from another cluster
+  kWrongMember,      // for another member, which previously had this node's address
   kNonMember,         // the sender is not a member in this node's configuration
   kUnknownSender,     // membership: the sender is not even a removed member
   kUnacceptedSender,  // from a process of the sender that this node has not accepted

@@ -6,10 +6,10 @@
 
 namespace vordb {
 
-enum class Service : uint8_t {
+enum class ServiceLevel : uint8_t {
   // The node has started, and the other members have not yet accepted its process (C24). Requests
   // are queued until they do.
-  kHeld,
+  kStarting,
   kUnconfirmed,  // like kStarting, but it has taken too long: requests are rejected
   kFull,
   kReadOnly,  // the node may be about to discard its data to join another cluster
@@ -19,12 +19,12 @@ enum class Service : uint8_t {
   kQuarantined,
 };
 
-inline bool is_held(Service service) {
-  return service == Service::kHeld || service == Service::kUnconfirmed ||
-         service == Service::kQuarantined;
+inline bool is_waiting_to_serve(ServiceLevel service) {
+  return service == ServiceLevel::kStarting || service == ServiceLevel::kUnconfirmed ||
+         service == ServiceLevel::kQuarantined;
 }
-inline bool has_no_vnodes(Service service) {
-  return service == Service::kNoData || service == Service::kClone;
+inline bool has_no_vnodes(ServiceLevel service) {
+  return service == ServiceLevel::kNoData || service == ServiceLevel::kClone;
 }
 
 }  // namespace vordb

@@ -54,9 +54,9 @@ class Cow {
   }
 
   // Whether both Cows point to the same stored value, which is stronger than equality.
-  bool shares(const Cow& other) const { return shared_ == other.shared_; }
+  bool shares_value_with(const Cow& other) const { return shared_ == other.shared_; }
   bool operator==(const Cow& other) const {
-    return shares(other) || shared_->value == other.shared_->value;
+    return shares_value_with(other) || shared_->value == other.shared_->value;
   }
 
  private:

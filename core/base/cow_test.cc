@@ -49,7 +49,7 @@ TEST_CASE("a copy of a Cow shares its value until one of them is edited") {
   Counted::copies = 0;
   Cow<Counted> a(Counted(1));
   Cow<Counted> b = a;
-  CHECK(a.shares(b));
+  CHECK(a.shares_value_with(b));
   CHECK(b->value == 1);
   CHECK((*b).value == 1);
   CHECK(Counted::copies == 0);
@@ -58,7 +58,7 @@ TEST_CASE("a copy of a Cow shares its value until one of them is edited") {
   CHECK(a->value == 1);
   CHECK(b->value == 2);
   CHECK(Counted::copies == 1);
-  CHECK_FALSE(a.shares(b));
+  CHECK_FALSE(a.shares_value_with(b));
 
   // Both values are unshared again.
   a.edit().value = 3;
@@ -72,7 +72,7 @@ TEST_CASE("the last owner of a Cow edits it in place") {
   {
     // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the test needs a second owner
     const Cow<Counted> b = a;
-    CHECK(b.shares(a));
+    CHECK(b.shares_value_with(a));
   }
   a.edit().value = 2;
   CHECK(Counted::copies == 0);
@@ -92,7 +92,7 @@ TEST_CASE("a Cow's value is destroyed with its last reference") {
     c.reset();
     CHECK(Counted::alive == before + 1);
     Cow<Counted> d = std::move(b);
-    CHECK(d.shares(a));
+    CHECK(d.shares_value_with(a));
     b = d;
     CHECK(b->value == 2);
     Cow<Counted>& same = d;
@@ -107,7 +107,7 @@ TEST_CASE("Cows with equal values are equal even if they share no storage") {
   const Cow<std::string> a(std::string("x"));
   const Cow<std::string> b(std::string("x"));
   CHECK(a == b);
-  CHECK_FALSE(a.shares(b));
+  CHECK_FALSE(a.shares_value_with(b));
   CHECK(a != Cow<std::string>(std::string("y")));
 }
 

@@ -235,7 +235,7 @@ bool same_fields(const T& a, const T& b) {
         [&](const char*, const auto& x, const auto& y) { same = same && same_fields(x, y); }, a, b);
     return same;
   } else if constexpr (fields::kIsCow<T>) {
-    return a.shares(b) || same_fields(*a, *b);
+    return a.shares_value_with(b) || same_fields(*a, *b);
   } else if constexpr (fields::Message<T>) {
     return a.SerializeAsString() == b.SerializeAsString();
   } else if constexpr (fields::kIsVariant<T>) {

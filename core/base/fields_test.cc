@@ -187,7 +187,7 @@ TEST_CASE("fields: an actor's fingerprint covers its state but not its operation
   fourth.status.fence.raise({2, 16, 9});
   CHECK(digest_of_fields(one) != digest_of_fields(fourth));
   State fifth = one;
-  fifth.requests.delay({}, 1);
+  fifth.requests.delay_ack({}, 1);
   CHECK(digest_of_fields(one) != digest_of_fields(fifth));
 }
 

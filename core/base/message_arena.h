@@ -18,11 +18,11 @@ class MessageArena {
   // size of its strings.
   template <typename M>
   M* make(size_t text_bytes = 0) {
-    if (used_ + kMessageBytes > block_.size()) {
+    if (used_bytes_ + kMessageBytes > block_.size()) {
       arena_.Reset();
-      used_ = 0;
+      used_bytes_ = 0;
     }
-    used_ += kMessageBytes + text_bytes;
+    used_bytes_ += kMessageBytes + text_bytes;
     return google::protobuf::Arena::CreateMessage<M>(&arena_);
   }
 
@@ -39,7 +39,7 @@ class MessageArena {
 
   std::vector<char> block_;
   google::protobuf::Arena arena_;
-  size_t used_ = 0;  // an estimate, in bytes
+  size_t used_bytes_ = 0;  // an estimate, in bytes
 };
 
 }  // namespace vordb

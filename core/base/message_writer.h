@@ -16,7 +16,7 @@
 namespace vordb {
 
 // The maximum size of an encoded varint.
-inline constexpr size_t kNumberBytesMax = 10;
+inline constexpr size_t kMaxVarintBytes = 10;
 
 // Fills its buffer backwards, so that the length of a nested message is known before its prefix is
 // written. Callers must therefore write fields in descending order, and repeated elements in
@@ -24,64 +24,64 @@ inline constexpr size_t kNumberBytesMax = 10;
 class MessageWriter {
  public:
   // `max_bytes` must be an upper bound of the encoded size.
-  explicit MessageWriter(size_t most) : buffer_(most), at_(most) {}
+  explicit MessageWriter(size_t max_bytes) : buffer_(max_bytes), begin_(max_bytes) {}
 
-  void number(uint32_t field, uint64_t value) {
+  void write_uint64(uint32_t field, uint64_t value) {
     if (value == 0) return;
-    varint(value);
-    tag(field, kVarint);
+    write_varint(value);
+    write_tag(field, kVarint);
   }
-  void fixed64(uint32_t field, uint64_t value) {
+  void write_fixed64(uint32_t field, uint64_t value) {
     static_assert(std::endian::native == std::endian::little);
     if (value == 0) return;
-    std::memcpy(take(sizeof value), &value, sizeof value);
-    tag(field, kFixed64);
+    std::memcpy(prepend(sizeof value), &value, sizeof value);
+    write_tag(field, kFixed64);
   }
-  void bytes(uint32_t field, std::string_view value) {
+  void write_bytes(uint32_t field, std::string_view value) {
     if (value.empty()) return;
-    std::memcpy(take(value.size()), value.data(), value.size());
-    length(field, value.size());
+    std::memcpy(prepend(value.size()), value.data(), value.size());
+    write_length(field, value.size());
   }
   // Writes a nested message, whose fields the callback `write` must write.
   template <typename Write>
-  void message(uint32_t field, Write&& write) {
-    const size_t end = at_;
+  void write_message(uint32_t field, Write&& write) {
+    const size_t end = begin_;
     write();
-    length(field, end - at_);
+    write_length(field, end - begin_);
   }
   // Writes a packed repeated field of varints.
   template <typename Numbers>
-  void numbers(uint32_t field, const Numbers& values) {
+  void write_packed(uint32_t field, const Numbers& values) {
     if (values.empty()) return;
-    const size_t end = at_;
-    for (auto value = values.end(); value != values.begin();) varint(*--value);
-    length(field, end - at_);
+    const size_t end = begin_;
+    for (auto value = values.end(); value != values.begin();) write_varint(*--value);
+    write_length(field, end - begin_);
   }
 
   // Returns the encoded message, which is valid for the lifetime of the writer.
-  std::string_view written() const { return {buffer_.data() + at_, buffer_.size() - at_}; }
+  std::string_view output() const { return {buffer_.data() + begin_, buffer_.size() - begin_}; }
 
  private:
-  enum WireType : uint32_t { kVarint = 0, kFixed64 = 1, kLength = 2 };
+  enum WireType : uint32_t { kVarint = 0, kFixed64 = 1, kLengthDelimited = 2 };
 
-  char* take(size_t count) {
-    VORDB_ASSERT(count <= at_, "the message exceeds its declared maximum size");
-    at_ -= count;
-    return buffer_.data() + at_;
+  char* prepend(size_t count) {
+    VORDB_ASSERT(count <= begin_, "the message exceeds its declared maximum size");
+    begin_ -= count;
+    return buffer_.data() + begin_;
   }
-  void varint(uint64_t value) {
-    char* to = take(value == 0 ? 1 : size_t(std::bit_width(value) + 6) / 7);
+  void write_varint(uint64_t value) {
+    char* to = prepend(value == 0 ? 1 : size_t(std::bit_width(value) + 6) / 7);
     for (; value >= 0x80; value >>= 7) *to++ = char(value | 0x80);
     *to = char(value);
   }
-  void tag(uint32_t field, WireType type) { varint(field << 3 | type); }
-  void length(uint32_t field, size_t count) {
-    varint(count);
-    tag(field, kLength);
+  void write_tag(uint32_t field, WireType type) { write_varint(field << 3 | type); }
+  void write_length(uint32_t field, size_t count) {
+    write_varint(count);
+    write_tag(field, kLengthDelimited);
   }
 
   absl::FixedArray<char, 512> buffer_;  // short messages need no heap allocation
-  size_t at_;  // offset of the first byte written so far
+  size_t begin_;  // offset of the first byte written so far
 };
 
 }  // namespace vordb

@@ -24,17 +24,17 @@ class OpTable {
       : first_generation_(first_generation & (kGenerations - 1)) {}
 
   OpId insert(T value) {
-    if (free_.empty()) {
+    if (free_slots_.empty()) {
       VORDB_ASSERT(slots_.size() < kSlotsMax, "too many pending operations (limit 2^24)");
-      free_.push_back(uint32_t(slots_.size()));
+      free_slots_.push_back(uint32_t(slots_.size()));
       slots_.emplace_back();
       slots_.back().generation = first_generation_;
     }
-    const uint32_t index = free_.back();
-    free_.pop_back();
+    const uint32_t index = free_slots_.back();
+    free_slots_.pop_back();
     Slot& slot = slots_[index];
     slot.generation = (slot.generation + 1) & (kGenerations - 1);
-    slot.used = true;
+    slot.is_used = true;
     slot.value = std::move(value);
     return slot.generation << kIndexBits | index;
   }
@@ -44,7 +44,7 @@ class OpTable {
     const size_t index = op & (kSlotsMax - 1);
     if (index >= slots_.size()) return nullptr;
     const Slot& slot = slots_[index];
-    return slot.used && slot.generation == op >> kIndexBits ? &slot.value : nullptr;
+    return slot.is_used && slot.generation == op >> kIndexBits ? &slot.value : nullptr;
   }
   T* find(OpId op) { return const_cast<T*>(std::as_const(*this).find(op)); }
 
@@ -54,13 +54,13 @@ class OpTable {
     VORDB_ASSERT(found, "operation is not in the table");
     T value = std::move(*found);
     Slot& slot = slots_[op & (kSlotsMax - 1)];
-    slot.used = false;
+    slot.is_used = false;
     slot.value = T{};
-    free_.push_back(uint32_t(op & (kSlotsMax - 1)));
+    free_slots_.push_back(uint32_t(op & (kSlotsMax - 1)));
     return value;
   }
 
-  size_t size() const { return slots_.size() - free_.size(); }
+  size_t size() const { return slots_.size() - free_slots_.size(); }
   bool empty() const { return size() == 0; }
 
   // Calls visit(OpId, const T&) for each pending operation.
@@ -68,7 +68,7 @@ class OpTable {
   void for_each(Visitor&& visit) const {
     for (size_t index = 0; index < slots_.size(); ++index) {
       const Slot& slot = slots_[index];
-      if (slot.used) visit(slot.generation << kIndexBits | index, slot.value);
+      if (slot.is_used) visit(slot.generation << kIndexBits | index, slot.value);
     }
   }
 
@@ -80,15 +80,15 @@ class OpTable {
 
   struct Slot {
     uint64_t generation = 0;
-    bool used = false;
+    bool is_used = false;
     T value{};
-    VORDB_FIELDS(Slot, generation, used, value)
+    VORDB_FIELDS(Slot, generation, is_used, value)
   };
 
   uint64_t first_generation_;
   std::vector<Slot> slots_;
-  std::vector<uint32_t> free_;
-  VORDB_FIELDS(OpTable, first_generation_, slots_, free_)
+  std::vector<uint32_t> free_slots_;
+  VORDB_FIELDS(OpTable, first_generation_, slots_, free_slots_)
 };
 
 }  // namespace vordb

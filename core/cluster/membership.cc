@@ -22,7 +22,7 @@ const ClientError kNotAMember{ErrorCode::kNotReady, Outcome::kRejected,
                               "the node is not in a cluster yet", ""};
 const ClientError kIsJoining{ErrorCode::kNotReady, Outcome::kRejected,
                              "the node is joining another cluster", ""};
-const ClientError kHasLeft{ErrorCode::kLeft, Outcome::kRejected, "the node has left its cluster",
+const ClientError kHasLeft{ErrorCode::kLeftCluster, Outcome::kRejected, "the node has left its cluster",
                            ""};
 
 }  // namespace
@@ -30,28 +30,28 @@ const ClientError kHasLeft{ErrorCode::kLeft, Outcome::kRejected, "the node has l
 Membership::Membership(const StartState& start, const NodeOptions& options)
     : options_(options),
       self_(start.node),
-      rebuild_(start.corrupt),
+      rebuild_(start.has_corruption),
       nonce_(start.nonce),
       current_(start.configuration),
-      changes_(options.shards, start.configuration->epoch),
-      clocks_(start.hlc_upper_bound.ms(), start.service == Service::kFull
+      change_queue_(options.shards, start.configuration->epoch),
+      clock_monitor_(start.hlc_upper_bound.ms(), start.service == ServiceLevel::kFull
                                               ? ClockMonitor::Verdict::kConfirmed
                                               : ClockMonitor::Verdict::kUnconfirmed),
-      starts_(start.peer_starts),
+      start_tracker_(start.peer_starts),
       clone_detector_(start.history, start.service, start.hlc_upper_bound.ms()),
       prober_(options),
       bootstrap_leader_(start.bootstrap.leader_disk_id),
-      moves_(start.node, options.shards) {
+      move_tracker_(start.node, options.shards) {
   if (current_->epoch != 0) {
     paxos_.emplace(self_, clone_detector_.history().current.boot, current_, start.votes);
   } else {
     bootstrap_.emplace(options_, start.bootstrap);
-    if (options_.initial_members.empty()) join_ = JoinAttempt::by_seeds(options_, nonce_);
+    if (options_.initial_members.empty()) join_ = JoinAttempt::for_first_start(options_, nonce_);
   }
 }
 
 void Membership::announce_start(Turn& turn) {
-  clocks_.start(turn.env.clock.monotonic_us());
+  clock_monitor_.start(turn.env.clock.monotonic_us());
   check_for_pause(turn);
   send_heartbeats(turn);
 }
@@ -61,7 +61,7 @@ void Membership::announce_start(Turn& turn) {
 void Membership::step(BucketChange change, Turn& turn) {
   ConfigOperation operation;
   operation.kind =
-      change.create ? ConfigOperation::Kind::kCreateBucket : ConfigOperation::Kind::kDeleteBucket;
+      change.is_create ? ConfigOperation::Kind::kCreateBucket : ConfigOperation::Kind::kDeleteBucket;
   operation.bucket = std::move(change.config);
   enqueue(std::move(operation), {Requester::Kind::kClient, change.op, change.shard}, turn);
 }
@@ -73,7 +73,7 @@ void Membership::step(ClusterChange change, Turn& turn) {
   if (change.kind == Kind::kForce) return force(change, turn);
   ConfigOperation operation;
   if (change.kind == Kind::kUser) {
-    operation.kind = ConfigOperation::Kind::kUser;
+    operation.kind = ConfigOperation::Kind::kChangeUser;
     operation.user = std::move(change.user);
     return enqueue(std::move(operation), {Requester::Kind::kOperator, change.request}, turn);
   }
@@ -86,7 +86,7 @@ void Membership::step(ClusterChange change, Turn& turn) {
   }
   if (change.kind == Kind::kLeave && member->node == self_) rebuild_.set_leaving(false);
   operation.kind = change.kind == Kind::kLeave    ? ConfigOperation::Kind::kLeave
-                   : change.kind == Kind::kDown   ? ConfigOperation::Kind::kDown
+                   : change.kind == Kind::kDown   ? ConfigOperation::Kind::kMarkDown
                    : change.kind == Kind::kRemove ? ConfigOperation::Kind::kRemove
                                                   : ConfigOperation::Kind::kReplace;
   operation.node = member->node;
@@ -99,24 +99,24 @@ void Membership::enqueue(ConfigOperation operation, Requester requester, Turn& t
   if (!is_member()) return respond(requester, kHasLeft, turn);
   if (is_joining()) return respond(requester, kIsJoining, turn);
   operation.id = turn.env.random.next();
-  changes_.add(std::move(operation), std::move(requester), turn.env.clock.monotonic_us());
+  change_queue_.add(std::move(operation), std::move(requester), turn.env.clock.monotonic_us());
   propose_next(turn);
 }
 
 void Membership::enqueue_internal(ConfigOperation operation, Turn& turn) {
-  if (!changes_.has_internal(operation.kind, operation.node))
+  if (!change_queue_.has_internal_change(operation.kind, operation.node))
     enqueue(std::move(operation), {}, turn);
 }
 
 // Proposes the next queued change, unless a proposal is in progress.
 void Membership::propose_next(Turn& turn) {
-  while (is_member() && clone_detector_.can_vote() && !installing_ && !paxos_->is_proposing() &&
-         changes_.has_next()) {
-    perform(changes_.advance(*current_, turn.env.clock.monotonic_us()), turn);
+  while (is_member() && clone_detector_.can_vote() && !installing_configuration_ && !paxos_->is_proposing() &&
+         change_queue_.has_next()) {
+    apply_effects(change_queue_.advance(*current_, turn.env.clock.monotonic_us()), turn);
   }
 }
 
-void Membership::perform(ChangeEffects effects, Turn& turn) {
+void Membership::apply_effects(ChangeEffects effects, Turn& turn) {
   if (effects.rebuild_approved) rebuild_.set_leaving(*effects.rebuild_approved);
   if (!effects.rejection.empty()) turn.env.telemetry.log(LogLevel::kDebug, effects.rejection);
   if (effects.abandon_proposal) paxos_->abandon();
@@ -127,7 +127,7 @@ void Membership::perform(ChangeEffects effects, Turn& turn) {
   paxos_->propose(
       std::move(effects.successor),
       {turn.env.clock.monotonic_us(), turn.env.random.next(), turn.env.knobs.membership}, proposed);
-  perform(std::move(proposed), turn);
+  apply_effects(std::move(proposed), turn);
   deliver_to_self(turn);
 }
 
@@ -152,15 +152,15 @@ void Membership::reply_operator(uint64_t request, std::optional<ClientError> err
 
 // ---- Consensus and persistence
 
-void Membership::store(Batch batch, PendingWrite then, Turn& turn) {
-  then.op = ++last_op_;
-  turn.env.disk.commit(ActorId{ActorKind::kMembership, 0, {}}, then.op, std::move(batch));
-  pending_.push_back(std::move(then));
+void Membership::store(Batch batch, PendingWrite continuation, Turn& turn) {
+  continuation.op = ++last_op_;
+  turn.env.disk.commit(ActorId{ActorKind::kMembership, 0, {}}, continuation.op, std::move(batch));
+  pending_writes_.push_back(std::move(continuation));
 }
 
-void Membership::perform(PaxosEffects effects, Turn& turn) {
+void Membership::apply_effects(PaxosEffects effects, Turn& turn) {
   for (OutgoingMessage& outgoing : effects.requests) {
-    if (turn.env.buggify(MembershipSite::kRequestsTwice))
+    if (turn.env.buggify(MembershipSite::kDuplicatePaxosRequest))
       send(outgoing.to, pb::ClusterMessage(outgoing.message), turn);
     send(outgoing.to, std::move(outgoing.message), turn);
   }
@@ -172,40 +172,40 @@ void Membership::perform(PaxosEffects effects, Turn& turn) {
     batch.put(kMetaFamily, key, encode_record(key, record));
     store(std::move(batch),
           {.kind = PendingWrite::Kind::kVotes, .responses = std::move(effects.responses)}, turn);
-  } else if (!pending_.empty()) {
-    auto& waiting = pending_.back().responses;
+  } else if (!pending_writes_.empty()) {
+    auto& waiting = pending_writes_.back().responses;
     std::move(effects.responses.begin(), effects.responses.end(), std::back_inserter(waiting));
   } else {
     for (OutgoingMessage& outgoing : effects.responses) {
       send(outgoing.to, std::move(outgoing.message), turn);
     }
   }
-  if (effects.chosen) install(std::move(effects.chosen), true, turn);
+  if (effects.chosen_configuration) install(std::move(effects.chosen_configuration), true, turn);
 }
 
 // Delivers the Paxos messages between this node's own proposer and acceptor.
 void Membership::deliver_to_self(Turn& turn) {
-  while (!to_self_.empty()) {
-    const pb::ClusterMessage message = std::move(to_self_.front());
-    to_self_.pop_front();
-    if (installing_ || !paxos_) continue;
+  while (!messages_to_self_.empty()) {
+    const pb::ClusterMessage message = std::move(messages_to_self_.front());
+    messages_to_self_.pop_front();
+    if (installing_configuration_ || !paxos_) continue;
     PaxosEffects effects;
     paxos_->step(self_, message, effects);
-    perform(std::move(effects), turn);
+    apply_effects(std::move(effects), turn);
   }
 }
 
 // Persists a chosen configuration. The shards are notified once it is durable; until then this node
 // neither votes nor proposes.
-void Membership::install(std::shared_ptr<const Configuration> chosen, bool chosen_here,
+void Membership::install(std::shared_ptr<const Configuration> chosen, bool is_chosen_locally,
                          Turn& turn) {
-  if (installing_ || chosen->epoch <= current_->epoch) return;
+  if (installing_configuration_ || chosen->epoch <= current_->epoch) return;
   if (lacks_features(*chosen, turn)) return;
-  installing_ = std::move(chosen);
+  installing_configuration_ = std::move(chosen);
   paxos_->abandon();
   Batch batch;
-  put_configuration(*installing_, &batch);
-  store(std::move(batch), {.kind = PendingWrite::Kind::kInstall, .chosen_here = chosen_here}, turn);
+  put_configuration(*installing_configuration_, &batch);
+  store(std::move(batch), {.kind = PendingWrite::Kind::kInstall, .is_chosen_locally = is_chosen_locally}, turn);
 }
 
 // A downgraded binary may lack features that the cluster has enabled since this member last ran.
@@ -237,19 +237,19 @@ void Membership::log_removal(Turn& turn) {
 }
 
 void Membership::step(const DiskEvent& event, Turn& turn) {
-  VORDB_ASSERT(event.kind == DiskEvent::Kind::kCommitted && !pending_.empty() &&
-                   pending_.front().op == event.op,
+  VORDB_ASSERT(event.kind == DiskEvent::Kind::kCommitted && !pending_writes_.empty() &&
+                   pending_writes_.front().op == event.op,
                "commits completed out of order");
-  PendingWrite done = std::move(pending_.front());
-  pending_.pop_front();
-  if (done.kind == PendingWrite::Kind::kInstall) on_installed(done.chosen_here, turn);
+  PendingWrite done = std::move(pending_writes_.front());
+  pending_writes_.pop_front();
+  if (done.kind == PendingWrite::Kind::kInstall) on_installed(done.is_chosen_locally, turn);
   if (done.kind == PendingWrite::Kind::kAdmission) on_admission_durable(done.node, turn);
   if (done.kind == PendingWrite::Kind::kBootstrapRecord) on_bootstrap_record_durable(turn);
   if (done.kind == PendingWrite::Kind::kBootstrapEntry) on_bootstrap_entry_durable(done.node, turn);
   if (done.kind == PendingWrite::Kind::kServing) on_serving_durable(turn);
   if (done.handshake) send_handshake(*done.handshake, turn);
   for (OutgoingMessage& outgoing : done.responses) {
-    if (turn.env.buggify(MembershipSite::kVotesTwice))
+    if (turn.env.buggify(MembershipSite::kDuplicatePaxosResponse))
       send(outgoing.to, pb::ClusterMessage(outgoing.message), turn);
     send(outgoing.to, std::move(outgoing.message), turn);
   }
@@ -257,20 +257,20 @@ void Membership::step(const DiskEvent& event, Turn& turn) {
   if (done.kind != PendingWrite::Kind::kVotes) propose_next(turn);
 }
 
-void Membership::on_installed(bool chosen_here, Turn& turn) {
-  current_ = std::exchange(installing_, nullptr);
+void Membership::on_installed(bool is_chosen_locally, Turn& turn) {
+  current_ = std::exchange(installing_configuration_, nullptr);
   paxos_->advance_to(current_);
   notify_shards(ConfigurationChosen{current_}, turn);
-  if (chosen_here) {
+  if (is_chosen_locally) {
     for (const Member& m : current_->members) {
       if (m.node != self_ && m.status != MemberStatus::kRemoved)
         send(m.node, make_config_update(false), turn);
     }
   }
-  perform(changes_.on_installed(*current_, turn.env.clock.monotonic_us()), turn);
+  apply_effects(change_queue_.on_installed(*current_, turn.env.clock.monotonic_us()), turn);
   for (const auto& [from, message] : std::exchange(deferred_votes_, {}))
     receive_vote(from, message, turn);
-  if (!is_member()) perform(changes_.reject_queued(kHasLeft), turn);
+  if (!is_member()) apply_effects(change_queue_.reject_queued(kHasLeft), turn);
 }
 
 void Membership::notify_shards(const Message& message, Turn& turn) {
@@ -279,14 +279,14 @@ void Membership::notify_shards(const Message& message, Turn& turn) {
   }
 }
 
-void Membership::change_service(Service service, Turn& turn) {
+void Membership::change_service(ServiceLevel service, Turn& turn) {
   clone_detector_.set_service(service);
-  if (service == Service::kFull && is_quarantined()) service = Service::kQuarantined;
+  if (service == ServiceLevel::kFull && is_quarantined()) service = ServiceLevel::kQuarantined;
   notify_shards(ServiceChanged{service}, turn);
 }
 
 void Membership::step(ConfigurationInUse in_use, Turn& turn) {
-  perform(changes_.on_shard_epoch(in_use.shard, in_use.epoch, turn.env.clock.monotonic_us()), turn);
+  apply_effects(change_queue_.on_shard_epoch(in_use.shard, in_use.epoch, turn.env.clock.monotonic_us()), turn);
 }
 
 // Recovers from the permanent loss of a majority (C10). Creates a new cluster ID with this node as
@@ -298,7 +298,7 @@ void Membership::force(const ClusterChange& change, Turn& turn) {
                             "send the request to the named node"};
     return reply_operator(change.request, other, turn);
   }
-  if (!change.accept_loss || installing_ || !is_member()) {
+  if (!change.accept_loss || installing_configuration_ || !is_member()) {
     const ClientError rejected{ErrorCode::kConflict, Outcome::kRejected,
                                "data that only other members hold would be lost",
                                "set accept_loss to proceed"};
@@ -309,7 +309,7 @@ void Membership::force(const ClusterChange& change, Turn& turn) {
   for (size_t i = 0; i < 8 && i < cluster_id.size(); ++i) {
     cluster_id[i] = char(uint8_t(generation >> (8 * i)));
   }
-  changes_.wait_for(current_->epoch + 1, {Requester::Kind::kOperator, change.request});
+  change_queue_.wait_for(current_->epoch + 1, {Requester::Kind::kOperator, change.request});
   install(std::make_shared<const Configuration>(
               force_single_member(*current_, self_, std::move(cluster_id))),
           false, turn);
@@ -318,8 +318,8 @@ void Membership::force(const ClusterChange& change, Turn& turn) {
 void Membership::tick(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   check_for_pause(turn);
-  if (clone_detector_.service() == Service::kNoData && !join_) begin_rejoin(turn);
-  if (clone_detector_.service() == Service::kClone &&
+  if (clone_detector_.service() == ServiceLevel::kNoData && !join_) begin_rejoin(turn);
+  if (clone_detector_.service() == ServiceLevel::kClone &&
       clone_detector_.is_restored_backup(options_.address, now_us, timeouts(turn)))
     discard_disk("this disk is a stale backup that replaced the member's current disk", turn);
   if (join_) tick_join(turn);
@@ -331,30 +331,30 @@ void Membership::tick(Turn& turn) {
   send_heartbeats(turn);
   evaluate_start(turn);
   find_suspects(turn);
-  if (!is_held(clone_detector_.service())) check_clock(turn);
-  if (turn.env.buggify(MembershipSite::kAbandonsBallot)) paxos_->abandon();
+  if (!is_waiting_to_serve(clone_detector_.service())) check_clock(turn);
+  if (turn.env.buggify(MembershipSite::kAbandonBallot)) paxos_->abandon();
   if (paxos_->is_proposing()) {
     PaxosEffects effects;
     paxos_->tick({now_us, turn.env.random.next(), turn.env.knobs.membership}, effects);
-    perform(std::move(effects), turn);
+    apply_effects(std::move(effects), turn);
   }
-  perform(changes_.expire(now_us), turn);
+  apply_effects(change_queue_.expire(now_us), turn);
   run_maintenance(turn);
   propose_next(turn);
   deliver_to_self(turn);
 }
 
-bool Membership::idle() const { return pending_.empty() && !changes_.has_clients(); }
+bool Membership::is_idle() const { return pending_writes_.empty() && !change_queue_.has_client_changes(); }
 
 void Membership::check() const {
-  changes_.check();
+  change_queue_.check();
   failure_detector_.check();
   rebuild_.check();
-  moves_.check();
+  move_tracker_.check();
   if (join_) join_->check();
   VORDB_ASSERT((current_->epoch == 0) == !paxos_,
                "Paxos must be active exactly while the node is in a cluster");
-  VORDB_ASSERT(!installing_ || !pending_.empty(),
+  VORDB_ASSERT(!installing_configuration_ || !pending_writes_.empty(),
                "a configuration is being installed without a pending write");
   const StartHistory& history = clone_detector_.history();
   VORDB_ASSERT(

@@ -77,12 +77,12 @@ class Membership {
   void record_message(const Addressing& addressing, NodeNumber from, uint64_t epoch, Turn& turn);
   void tick(Turn& turn);
   // The local wall clock minus each other member's, in ms, as of that member's last report.
-  std::vector<std::pair<NodeNumber, int64_t>> clock_leads() const;
+  std::vector<std::pair<NodeNumber, int64_t>> clock_skews_ms() const;
   // The highest epoch that another member has reported; 0: none.
   uint64_t epoch_of(NodeNumber node) const { return failure_detector_.epoch_of(node); }
 
   // The members that must still accept this process as the node's current one before it serves.
-  const std::vector<NodeNumber>& awaited() const { return clone_detector_.awaited(); }
+  const std::vector<NodeNumber>& awaited_members() const { return clone_detector_.awaited_members(); }
 
   // Explains why a join has not completed; empty if the node is not joining.
   std::string join_wait_reason() const { return join_ ? join_->wait_reason() : ""; }
@@ -91,7 +91,7 @@ class Membership {
   bool is_rebuilding() const { return rebuild_.is_corrupt(); }
 
   // Whether no commit is in flight and no client is waiting for a bucket change.
-  bool idle() const;
+  bool is_idle() const;
 
   // Asserts the local invariants. Called after every step.
   void check() const;
@@ -120,31 +120,31 @@ class Membership {
     Kind kind = Kind::kOther;
     std::vector<OutgoingMessage> responses = {};  // to be sent
     NodeNumber node = 0;                          // the member number that this node assumes
-    bool chosen_here = false;                     // the other members must be notified
+    bool is_chosen_locally = false;                     // the other members must be notified
     std::optional<HandshakeStep> handshake = std::nullopt;  // to be sent
     OpId op = 0;
-    VORDB_FIELDS(PendingWrite, kind, responses, node, chosen_here, handshake, op)
+    VORDB_FIELDS(PendingWrite, kind, responses, node, is_chosen_locally, handshake, op)
   };
 
   // ---- Configuration changes
   void enqueue(ConfigOperation operation, Requester requester, Turn& turn);
   void enqueue_internal(ConfigOperation operation, Turn& turn);
   void propose_next(Turn& turn);
-  void perform(ChangeEffects effects, Turn& turn);
+  void apply_effects(ChangeEffects effects, Turn& turn);
   void respond(const Requester& to, std::optional<ClientError> error, Turn& turn);
-  void perform(PaxosEffects effects, Turn& turn);
+  void apply_effects(PaxosEffects effects, Turn& turn);
   void deliver_to_self(Turn& turn);
-  void install(std::shared_ptr<const Configuration> chosen, bool chosen_here, Turn& turn);
+  void install(std::shared_ptr<const Configuration> chosen, bool is_chosen_locally, Turn& turn);
   bool lacks_features(const Configuration& chosen, Turn& turn);
   void log_removal(Turn& turn);
-  void on_installed(bool chosen_here, Turn& turn);
+  void on_installed(bool is_chosen_locally, Turn& turn);
   void force(const ClusterChange& change, Turn& turn);
   void notify_shards(const Message& message, Turn& turn);
   void reply_operator(uint64_t request, std::optional<ClientError> error, Turn& turn);
-  void store(Batch batch, PendingWrite then, Turn& turn);
+  void store(Batch batch, PendingWrite continuation, Turn& turn);
   const Member* self() const { return current_->member(self_); }
   bool has_status(MemberStatus status) const { return self() && self()->status == status; }
-  void change_service(Service service, Turn& turn);
+  void change_service(ServiceLevel service, Turn& turn);
   // Whether the node is trying to join or rejoin a cluster and has not been admitted yet.
   bool is_joining() const { return join_ && !join_->is_confirming(); }
   bool is_member() const { return current_->epoch != 0 && current_->is_member(self_); }
@@ -169,8 +169,8 @@ class Membership {
   void record_clock_before_joining(const pb::PeerMessage& message, Turn& turn);
   void check_clock(Turn& turn);
   void report_quarantine(Turn& turn);
-  bool is_quarantined() const { return clocks_.verdict() == ClockMonitor::Verdict::kQuarantined; }
-  bool is_silent(NodeNumber node, const Turn& turn) const;
+  bool is_quarantined() const { return clock_monitor_.verdict() == ClockMonitor::Verdict::kQuarantined; }
+  bool is_unresponsive(NodeNumber node, const Turn& turn) const;
 
   // ---- Handshakes
   Timeouts timeouts(const Turn& turn) const;
@@ -189,7 +189,7 @@ class Membership {
   void on_serving_durable(Turn& turn);
   void mark_clone(const std::string& other_address, Turn& turn);
   void put_first_start(Batch* batch);
-  void store_starts(std::optional<HandshakeStep> then, Turn& turn);
+  void store_starts(std::optional<HandshakeStep> continuation, Turn& turn);
   bool is_in_flight(PendingWrite::Kind kind) const;
 
   // ---- Joining and admission
@@ -199,7 +199,7 @@ class Membership {
   bool may_rejoin() const;
   void tick_join(Turn& turn);
   void check_shard_empty(const ShardReport& report, Turn& turn);
-  void perform(JoinEffects effects, Turn& turn);
+  void apply_effects(JoinEffects effects, Turn& turn);
   void send_join_challenge(const pb::JoinRequest& request, NodeNumber replaces, Turn& turn);
   void receive_join(const pb::JoinRequest& request, Turn& turn);
   void reply_to_joiner(const std::string& address, uint64_t nonce,
@@ -214,7 +214,7 @@ class Membership {
   void tick_bootstrap(Turn& turn);
   void receive_bootstrap(const pb::ClusterMessage& message, Turn& turn);
   void respond_to_bootstrap(const pb::ClusterMessage& message, Turn& turn);
-  void perform(BootstrapEffects effects, Turn& turn);
+  void apply_effects(BootstrapEffects effects, Turn& turn);
   void put_bootstrap_record(Batch& batch, NodeNumber node) const;
   void store_bootstrap_entry(std::shared_ptr<const Configuration> chosen, Turn& turn);
   void on_bootstrap_record_durable(Turn& turn);
@@ -235,25 +235,25 @@ class Membership {
 
   NodeOptions options_;
   NodeNumber self_ = 0;
-  Rebuild rebuild_;
+  RebuildController rebuild_;
   uint64_t nonce_ = 0;
   std::shared_ptr<const Configuration> current_;  // durable
   std::optional<Paxos> paxos_;                    // nullopt while the node is not in a cluster
 
-  ChangeQueue changes_;
-  std::shared_ptr<const Configuration> installing_;
-  std::deque<PendingWrite> pending_;  // in commit order
+  ChangeQueue change_queue_;
+  std::shared_ptr<const Configuration> installing_configuration_;
+  std::deque<PendingWrite> pending_writes_;  // in commit order
   OpId last_op_ = 0;
-  std::deque<pb::ClusterMessage> to_self_;
+  std::deque<pb::ClusterMessage> messages_to_self_;
   // The last Paxos request of each proposer that must wait until the preceding configuration is
   // durable here.
   std::map<NodeNumber, pb::ClusterMessage> deferred_votes_;
 
   FailureDetector failure_detector_;
-  ClockMonitor clocks_;
+  ClockMonitor clock_monitor_;
   HealthReport health_;  // of this node
   uint64_t slow_until_us_ = 0;
-  StartTracker starts_;
+  StartTracker start_tracker_;
   CloneDetector clone_detector_;
   AddressProber prober_;
 
@@ -261,14 +261,14 @@ class Membership {
   std::optional<Bootstrap> bootstrap_;  // until the node becomes a member
   std::string bootstrap_leader_;        // disk ID; known to initial members only
 
-  MoveTracker moves_;
+  MoveTracker move_tracker_;
   uint64_t features_current_us_ = 0;  // last time that no feature could be enabled
   uint64_t missing_features_logged_us_ = 0;
   bool removal_logged_ = false;
-  VORDB_FIELDS(Membership, options_, self_, rebuild_, nonce_, current_, paxos_, changes_,
-               installing_, pending_, last_op_, to_self_, deferred_votes_, failure_detector_,
-               clocks_, health_, slow_until_us_, starts_, clone_detector_, prober_, join_,
-               bootstrap_, bootstrap_leader_, moves_, features_current_us_,
+  VORDB_FIELDS(Membership, options_, self_, rebuild_, nonce_, current_, paxos_, change_queue_,
+               installing_configuration_, pending_writes_, last_op_, messages_to_self_, deferred_votes_, failure_detector_,
+               clock_monitor_, health_, slow_until_us_, start_tracker_, clone_detector_, prober_, join_,
+               bootstrap_, bootstrap_leader_, move_tracker_, features_current_us_,
                missing_features_logged_us_, removal_logged_)
 };
 

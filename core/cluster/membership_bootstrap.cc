@@ -11,21 +11,21 @@ namespace vordb::cluster {
 // A join requested by an operator suspends the bootstrap. A node with seed_nodes attempts both, and
 // completes whichever becomes possible first.
 bool Membership::is_bootstrapping() const {
-  return bootstrap_ && !installing_ && (!join_ || join_->is_first_join(*current_));
+  return bootstrap_ && !installing_configuration_ && (!join_ || join_->is_first_join(*current_));
 }
 
 void Membership::tick_bootstrap(Turn& turn) {
-  if (!is_bootstrapping() || turn.env.buggify(MembershipSite::kBootstrapsLater)) return;
+  if (!is_bootstrapping() || turn.env.buggify(MembershipSite::kDelayBootstrap)) return;
   BootstrapEffects effects;
   bootstrap_->tick(turn.env.clock.monotonic_us(), turn.env.random, effects);
-  perform(std::move(effects), turn);
+  apply_effects(std::move(effects), turn);
 }
 
 void Membership::receive_bootstrap(const pb::ClusterMessage& message, Turn& turn) {
   if (is_bootstrapping()) {
     BootstrapEffects effects;
     bootstrap_->step(message, turn.env.clock.monotonic_us(), effects);
-    return perform(std::move(effects), turn);
+    return apply_effects(std::move(effects), turn);
   }
   if (current_->epoch != 0) respond_to_bootstrap(message, turn);
 }
@@ -58,7 +58,7 @@ void Membership::respond_to_bootstrap(const pb::ClusterMessage& message, Turn& t
   send_to(entry.reply_address(), std::move(body), turn);
 }
 
-void Membership::perform(BootstrapEffects effects, Turn& turn) {
+void Membership::apply_effects(BootstrapEffects effects, Turn& turn) {
   for (std::string& warning : effects.warnings) {
     turn.env.telemetry.log(LogLevel::kWarning, warning);
   }
@@ -68,7 +68,7 @@ void Membership::perform(BootstrapEffects effects, Turn& turn) {
     store(std::move(batch), {.kind = PendingWrite::Kind::kBootstrapRecord}, turn);
   }
   for (auto& [address, body] : effects.messages) send_to(address, std::move(body), turn);
-  if (effects.chosen) store_bootstrap_entry(std::move(effects.chosen), turn);
+  if (effects.chosen_configuration) store_bootstrap_entry(std::move(effects.chosen_configuration), turn);
 }
 
 // `node`: this node's member number; 0: not a member yet.
@@ -87,13 +87,13 @@ void Membership::put_bootstrap_record(Batch& batch, NodeNumber node) const {
 }
 
 void Membership::store_bootstrap_entry(std::shared_ptr<const Configuration> chosen, Turn& turn) {
-  if (installing_) return;
+  if (installing_configuration_) return;
   const NodeNumber node = member_by_id(*chosen, options_.node_id)->node;
   Batch batch;
   put_bootstrap_record(batch, node);
   put_first_start(&batch);
   put_configuration(*chosen, &batch);
-  installing_ = std::move(chosen);
+  installing_configuration_ = std::move(chosen);
   store(std::move(batch), {.kind = PendingWrite::Kind::kBootstrapEntry, .node = node}, turn);
 }
 
@@ -101,7 +101,7 @@ void Membership::on_bootstrap_record_durable(Turn& turn) {
   if (!bootstrap_) return;
   BootstrapEffects effects;
   bootstrap_->on_durable(effects);
-  if (is_bootstrapping()) perform(std::move(effects), turn);
+  if (is_bootstrapping()) apply_effects(std::move(effects), turn);
 }
 
 void Membership::on_bootstrap_entry_durable(NodeNumber node, Turn& turn) {

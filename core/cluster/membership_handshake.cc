@@ -26,13 +26,13 @@ StartHistory history_of(const pb::Handshake& handshake) {
 
 Timeouts Membership::timeouts(const Turn& turn) const {
   const uint64_t heartbeat_us = options_.heartbeat_us();
-  const uint64_t silence_us = turn.env.knobs.membership.silent_intervals * heartbeat_us;
+  const uint64_t silence_us = turn.env.knobs.membership.max_missed_heartbeats * heartbeat_us;
   return {heartbeat_us, silence_us,
-          silence_us + turn.env.knobs.membership.hold_intervals * heartbeat_us};
+          silence_us + turn.env.knobs.membership.start_wait_intervals * heartbeat_us};
 }
 
 const std::string& Membership::address_of(const Member& member) const {
-  const AcceptedStart* accepted = starts_.find(member.node);
+  const AcceptedStart* accepted = start_tracker_.find(member.node);
   return accepted ? accepted->address : member.address;
 }
 
@@ -41,7 +41,7 @@ bool Membership::is_missing(const Member& member, const Turn& turn) const {
   const Timeouts limits = timeouts(turn);
   if (!failure_detector_.is_reachable(member.node, now_us, limits)) return true;
   const bool accepts = clone_detector_.is_accepted_by(member.node, now_us, limits);
-  return !starts_.find(member.node) || (!clone_detector_.has_majority() && !accepts);
+  return !start_tracker_.find(member.node) || (!clone_detector_.has_majority() && !accepts);
 }
 
 void Membership::probe_missing(Turn& turn) {
@@ -87,7 +87,7 @@ void Membership::send_handshake(const HandshakeStep& next, Turn& turn) {
       handshake->add_member_addresses(address_of(m));
   }
   // Report only durable records: otherwise this node could accept a different start after a crash.
-  const AcceptedStart* accepted = starts_.find(next.to);
+  const AcceptedStart* accepted = start_tracker_.find(next.to);
   if (accepted && !is_in_flight(PendingWrite::Kind::kStarts)) {
     pb::KnownStart* known = handshake->mutable_receiver();
     known->set_node(next.to);
@@ -118,17 +118,17 @@ void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
   if (!handshake.is_clone()) record_clock(from, handshake.heartbeat(), turn);
   const bool changed =
       is_known &&
-      (handshake.is_clone() ? starts_.record_clone(from, history.current.id)
+      (handshake.is_clone() ? start_tracker_.record_clone(from, history.current.id)
                             : nonce_sent_us && consider_start(from, handshake, history, turn));
   if (changed) {
-    notify_shards(MemberEndpoints{starts_.endpoints()}, turn);
+    notify_shards(MemberEndpoints{start_tracker_.endpoints()}, turn);
     store_starts(next.step <= kLastStep ? std::optional(next) : std::nullopt, turn);
   } else if (next.step <= kLastStep) {
     send_handshake(next, turn);
   }
   if (is_known && message.epoch() < current_->epoch && may_send_update(from, turn))
     send_to(handshake.address(), make_config_update(false), turn);
-  if (!is_held(clone_detector_.service()) && clocks_.verdict() != ClockMonitor::Verdict::kConfirmed)
+  if (!is_waiting_to_serve(clone_detector_.service()) && clock_monitor_.verdict() != ClockMonitor::Verdict::kConfirmed)
     check_clock(turn);
   evaluate_start(turn);
 }
@@ -138,7 +138,7 @@ bool Membership::consider_start(NodeNumber from, const pb::Handshake& handshake,
                                 const StartHistory& history, Turn& turn) {
   const bool serving = handshake.heartbeat().serving();
   const StartTracker::Verdict verdict =
-      starts_.consider({from, history, handshake.address(), serving, is_silent(from, turn)});
+      start_tracker_.consider({from, history, handshake.address(), serving, is_unresponsive(from, turn)});
   if (verdict == StartTracker::Verdict::kRejected)
     failure_detector_.record_rejected_start(from, turn.env.clock.monotonic_us());
   return verdict == StartTracker::Verdict::kUpdated;
@@ -151,7 +151,7 @@ void Membership::handle_duplicate(const pb::Handshake& handshake, const StartHis
   // This write advances the disk position, so every existing clone of the disk becomes stale.
   if (clone_detector_.is_serving() && next.step <= kLastStep) return store_starts(next, turn);
   if (handshake.step() == 1 || !handshake.heartbeat().serving() ||
-      !is_held(clone_detector_.service()))
+      !is_waiting_to_serve(clone_detector_.service()))
     return;
   prober_.add_hint(handshake.address());
   clone_detector_.record_duplicate(turn.env.clock.monotonic_us());
@@ -172,7 +172,7 @@ void Membership::evaluate_start(Turn& turn) {
   if (join_) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const Timeouts limits = timeouts(turn);
-  const CloneDetector::Now now{now_us, turn.env.clock.wall_ms(), failure_detector_.started_us(),
+  const CloneDetector::Inputs now{now_us, turn.env.clock.wall_ms(), failure_detector_.started_us(),
                                turn.env.knobs.vnode.hlc_bound_lead_ms, limits};
   switch (clone_detector_.evaluate(*current_, self_, options_.address, now)) {
     case CloneDetector::Action::kNone:
@@ -180,7 +180,7 @@ void Membership::evaluate_start(Turn& turn) {
     case CloneDetector::Action::kServe:
       return begin_serving(turn);
     case CloneDetector::Action::kRejectRequests:
-      return change_service(Service::kUnconfirmed, turn);
+      return change_service(ServiceLevel::kUnconfirmed, turn);
     case CloneDetector::Action::kMarkClone:
       const CloneDetector::PeerReport* conflict = clone_detector_.find_conflict(now_us, limits);
       return mark_clone(conflict ? conflict->serving_address : "", turn);
@@ -191,17 +191,17 @@ void Membership::begin_serving(Turn& turn) {
   if (is_in_flight(PendingWrite::Kind::kServing)) return;
   clone_detector_.mark_serving();
   Batch batch;
-  put_starts(clone_detector_.history(), starts_, &batch);
+  put_starts(clone_detector_.history(), start_tracker_, &batch);
   store(std::move(batch), {.kind = PendingWrite::Kind::kServing}, turn);
 }
 
 // Other members must learn that this start is serving before they rely on its writes, so that they
 // can recognize an earlier clone of the disk as stale.
 void Membership::on_serving_durable(Turn& turn) {
-  if (!is_held(clone_detector_.service())) return;
+  if (!is_waiting_to_serve(clone_detector_.service())) return;
   check_clock(turn);
-  change_service(Service::kFull, turn);
-  failure_detector_.make_due();
+  change_service(ServiceLevel::kFull, turn);
+  failure_detector_.schedule_heartbeats_now();
   send_heartbeats(turn);
 }
 
@@ -214,7 +214,7 @@ void Membership::mark_clone(const std::string& other_address, Turn& turn) {
                    "will not serve requests. If the disk is a backup that was restored at the "
                    "member's own address, the node will erase it and rejoin the cluster"));
   paxos_->abandon();
-  change_service(Service::kClone, turn);
+  change_service(ServiceLevel::kClone, turn);
 }
 
 // ---- Persistence
@@ -225,15 +225,15 @@ void Membership::put_first_start(Batch* batch) {
   put_starts(clone_detector_.history(), {}, batch);
 }
 
-void Membership::store_starts(std::optional<HandshakeStep> then, Turn& turn) {
+void Membership::store_starts(std::optional<HandshakeStep> continuation, Turn& turn) {
   Batch batch;
-  put_starts(clone_detector_.history(), starts_, &batch);
-  store(std::move(batch), {.kind = PendingWrite::Kind::kStarts, .handshake = std::move(then)},
+  put_starts(clone_detector_.history(), start_tracker_, &batch);
+  store(std::move(batch), {.kind = PendingWrite::Kind::kStarts, .handshake = std::move(continuation)},
         turn);
 }
 
 bool Membership::is_in_flight(PendingWrite::Kind kind) const {
-  return std::any_of(pending_.begin(), pending_.end(),
+  return std::any_of(pending_writes_.begin(), pending_writes_.end(),
                      [kind](const PendingWrite& pending) { return pending.kind == kind; });
 }
 

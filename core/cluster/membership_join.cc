@@ -51,7 +51,7 @@ void Membership::begin_join(const ClusterChange& change, Turn& turn) {
   if (address == options_.address) return reject(conflict("a node cannot be its own seed"));
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (current_->epoch == 0) {
-    if (installing_ || (bootstrap_ && bootstrap_->record().entry)) {
+    if (installing_configuration_ || (bootstrap_ && bootstrap_->record().entry)) {
       return reject(conflict("the node is bootstrapping a cluster"));
     }
     join_.emplace(options_, *seed, nonce_, change.request, now_us);
@@ -72,12 +72,12 @@ void Membership::begin_join(const ClusterChange& change, Turn& turn) {
   if (is_member() && !current_->users.empty()) {
     return reject(not_empty("the node has users"));
   }
-  if (installing_ || !changes_.is_empty()) {
+  if (installing_configuration_ || !change_queue_.is_empty()) {
     return reject(conflict("a configuration change is in progress"));
   }
   join_.emplace(options_, *seed, turn.env.random.next() | 1, change.request, now_us);
   join_->pause();
-  change_service(Service::kReadOnly, turn);
+  change_service(ServiceLevel::kReadOnly, turn);
 }
 
 // Other members have relied on data that this disk lacks. The node persists that fact before it
@@ -108,7 +108,7 @@ void Membership::begin_rejoin(Turn& turn) {
     if (m.node != self_ && m.status != MemberStatus::kRemoved) others.push_back(address_of(m));
   }
   join_ = JoinAttempt::for_rejoin(options_, std::move(others), nonce_);
-  change_service(Service::kNoData, turn);
+  change_service(ServiceLevel::kNoData, turn);
 }
 
 // Whether the node may rejoin, that is, it was not removed by an operator. Its old member may also
@@ -122,27 +122,27 @@ bool Membership::may_rejoin() const {
 // A node may join only after every shard has repeatedly reported that it rejects mutations, has
 // none in flight, and holds no data.
 void Membership::check_shard_empty(const ShardReport& report, Turn& turn) {
-  if (!join_ || !join_->waits_for(report)) return;
+  if (!join_ || !join_->is_waiting_for(report)) return;
   if (report.has_data) return end_join(not_empty("the node holds data"), turn);
-  if (turn.env.buggify(MembershipSite::kResetsEmptyReports))
-    return join_->reset_empty(report.shard);
-  join_->count_empty(report.shard, turn.env.knobs.membership.join_empty_reports);
+  if (turn.env.buggify(MembershipSite::kRestartEmptyCheck))
+    return join_->reset_empty_reports(report.shard);
+  join_->record_empty_report(report.shard, turn.env.knobs.membership.join_empty_reports);
 }
 
 void Membership::tick_join(Turn& turn) {
   if (join_->is_confirming()) {
-    if (has_status(MemberStatus::kUp) && changes_.min_shard_epoch() == current_->epoch) {
+    if (has_status(MemberStatus::kUp) && change_queue_.min_shard_epoch() == current_->epoch) {
       return end_join(std::nullopt, turn);
     }
     if (!is_member())
       return end_join(conflict("the node was removed before its join completed"), turn);
   }
-  const JoinAttempt::Now now{turn.env.clock.monotonic_us(), turn.env.random,
+  const JoinAttempt::Inputs now{turn.env.clock.monotonic_us(), turn.env.random,
                              turn.env.knobs.membership};
-  perform(join_->tick(now, {*current_, bootstrap_, !pending_.empty()}), turn);
+  apply_effects(join_->tick(now, {*current_, bootstrap_, !pending_writes_.empty()}), turn);
 }
 
-void Membership::perform(JoinEffects effects, Turn& turn) {
+void Membership::apply_effects(JoinEffects effects, Turn& turn) {
   if (effects.outgoing) send_to(effects.outgoing->first, std::move(effects.outgoing->second), turn);
   if (!effects.warning.empty()) turn.env.telemetry.log(LogLevel::kWarning, effects.warning);
   if (effects.failure) end_join(std::move(effects.failure), turn);
@@ -153,7 +153,7 @@ void Membership::perform(JoinEffects effects, Turn& turn) {
 void Membership::store_admission(std::shared_ptr<const Configuration> admission, NodeNumber node,
                                  Turn& turn) {
   // Another configuration is being stored. The node will retry its request.
-  if (installing_) return;
+  if (installing_configuration_) return;
   join_->begin_storing();
   if (paxos_) paxos_->abandon();
   Batch batch;
@@ -170,49 +170,49 @@ void Membership::store_admission(std::shared_ptr<const Configuration> admission,
   put_node(record, &batch);
   put_first_start(&batch);
   put_configuration(*admission, &batch);
-  installing_ = std::move(admission);
+  installing_configuration_ = std::move(admission);
   store(std::move(batch), {.kind = PendingWrite::Kind::kAdmission, .node = node}, turn);
 }
 
 void Membership::on_admission_durable(NodeNumber node, Turn& turn) {
-  perform(changes_.abort_all(), turn);
+  apply_effects(change_queue_.abort_all(), turn);
   nonce_ = join_->nonce();
   bootstrap_.reset();
   bootstrap_leader_.clear();
-  if (installing_->cluster_id != current_->cluster_id) clocks_.defer_to_peers();
+  if (installing_configuration_->cluster_id != current_->cluster_id) clock_monitor_.defer_to_peers();
   become_member(node, turn);
   join_->confirm();
-  rebuild_ = Rebuild(false);
+  rebuild_ = RebuildController(false);
 }
 
 // Assumes the identity `node`, once it is durable together with the configuration.
 void Membership::become_member(NodeNumber node, Turn& turn) {
-  current_ = std::exchange(installing_, nullptr);
+  current_ = std::exchange(installing_configuration_, nullptr);
   self_ = node;
-  paxos_.emplace(self_, clone_detector_.history().current.boot, current_, Votes{});
-  to_self_.clear();
+  paxos_.emplace(self_, clone_detector_.history().current.boot, current_, AcceptorState{});
+  messages_to_self_.clear();
   deferred_votes_.clear();
   failure_detector_.reset(turn.env.clock.monotonic_us());
-  health_.silent.clear();
-  starts_ = {};
-  clone_detector_ = CloneDetector(clone_detector_.history(), Service::kFull, 0);
+  health_.unresponsive_nodes.clear();
+  start_tracker_ = {};
+  clone_detector_ = CloneDetector(clone_detector_.history(), ServiceLevel::kFull, 0);
   prober_ = AddressProber(options_);
   removal_logged_ = false;
-  moves_.reset(self_);
-  changes_ = ChangeQueue(options_.shards, 0);
-  clocks_.forget_history();
+  move_tracker_.reset(self_);
+  change_queue_ = ChangeQueue(options_.shards, 0);
+  clock_monitor_.reset_history();
   check_clock(turn);
   notify_shards(NodeRejoined{current_, node}, turn);
-  notify_shards(PeersSuspected{}, turn);
-  change_service(Service::kFull, turn);
+  notify_shards(PeerHealth{}, turn);
+  change_service(ServiceLevel::kFull, turn);
 }
 
 void Membership::end_join(std::optional<ClientError> error, Turn& turn) {
   const std::optional<JoinAttempt> attempt = std::exchange(join_, std::nullopt);
-  if (attempt->is_undecided() && current_->epoch != 0) change_service(Service::kFull, turn);
+  if (attempt->is_undecided() && current_->epoch != 0) change_service(ServiceLevel::kFull, turn);
   if (attempt->request()) reply_operator(*attempt->request(), std::move(error), turn);
   if (current_->epoch == 0 && options_.initial_members.empty())
-    join_ = JoinAttempt::by_seeds(options_, nonce_);
+    join_ = JoinAttempt::for_first_start(options_, nonce_);
 }
 
 // ---- Admitting member
@@ -238,7 +238,7 @@ void Membership::receive_join(const pb::JoinRequest& request, Turn& turn) {
     return reply_to_joiner(request.reply_address(), request.nonce(), std::nullopt, turn);
   }
   if (duplicate && duplicate->address != request.address() &&
-      (duplicate->node == self_ || !is_silent(duplicate->node, turn))) {
+      (duplicate->node == self_ || !is_unresponsive(duplicate->node, turn))) {
     return reject(ErrorCode::kUnavailable,
                   absl::StrCat("a member with this name is running at ", duplicate->address));
   }
@@ -246,7 +246,7 @@ void Membership::receive_join(const pb::JoinRequest& request, Turn& turn) {
       failure_detector_.was_seen_recently(duplicate->node, now_us, timeouts(turn))) {
     return reject(ErrorCode::kUnavailable, "a member with this name was active recently");
   }
-  if (changes_.is_admitting(request.nonce())) return;
+  if (change_queue_.is_admitting(request.nonce())) return;
   const pb::JoinChallenge& challenge = request.challenge();
   if (!prober_.nonce_sent_us(request.address(), challenge.nonce(), now_us))
     return send_join_challenge(request, duplicate ? duplicate->node : 0, turn);

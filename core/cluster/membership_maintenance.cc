@@ -16,7 +16,7 @@ namespace vordb::cluster {
 
 void Membership::step(ShardReport report, Turn& turn) {
   check_shard_empty(report, turn);
-  moves_.record_shard_report(std::move(report));
+  move_tracker_.record_shard_report(std::move(report));
 }
 
 // Picks the first member that is not silent, and fails over to the next one after every
@@ -25,23 +25,23 @@ NodeNumber Membership::pick_proposer(uint64_t since_us, const Turn& turn) const 
   std::vector<NodeNumber> candidates;
   for (const Member& m : current_->members) {
     if (m.status != MemberStatus::kUp && m.status != MemberStatus::kLeaving) continue;
-    if (m.node == self_ || !is_silent(m.node, turn)) candidates.push_back(m.node);
+    if (m.node == self_ || !is_unresponsive(m.node, turn)) candidates.push_back(m.node);
   }
   if (candidates.empty()) return self_;
   const uint64_t waited_us = turn.env.clock.monotonic_us() - since_us;
   uint64_t index = waited_us / turn.env.knobs.membership.move_failover_us;
-  if (turn.env.buggify(MembershipSite::kMoveReportFailsOver)) ++index;
+  if (turn.env.buggify(MembershipSite::kFailOverMoveReport)) ++index;
   return candidates[index % candidates.size()];
 }
 
 void Membership::send_move_report(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  if (!moves_.is_report_due({now_us, turn.env.knobs.membership}) &&
-      !turn.env.buggify(MembershipSite::kReportsMoves))
+  if (!move_tracker_.is_report_due({now_us, turn.env.knobs.membership}) &&
+      !turn.env.buggify(MembershipSite::kSendMoveReportEarly))
     return;
-  std::optional<pb::MoveReport> report = moves_.make_report(now_us);
+  std::optional<pb::MoveReport> report = move_tracker_.make_report(now_us);
   if (!report) return;
-  const NodeNumber to = pick_proposer(moves_.progress_seen_us(), turn);
+  const NodeNumber to = pick_proposer(move_tracker_.last_progress_us(), turn);
   if (to == self_) return;
   pb::ClusterMessage body;
   *body.mutable_moves() = *std::move(report);
@@ -49,28 +49,28 @@ void Membership::send_move_report(Turn& turn) {
 }
 
 void Membership::propose_progress(Turn& turn) {
-  const MoveTracker::Now now{turn.env.clock.monotonic_us(), turn.env.knobs.membership};
+  const MoveTracker::Inputs now{turn.env.clock.monotonic_us(), turn.env.knobs.membership};
   const bool too_soon =
-      !moves_.is_proposal_due(now) && !turn.env.buggify(MembershipSite::kProposesAtOnce);
-  if (too_soon || changes_.has_internal(ConfigOperation::Kind::kProgress, 0)) return;
-  ConfigOperation operation = moves_.propose(*current_, failure_detector_.suspected(), now);
-  if (operation.completed.empty() && operation.drained.empty()) return;
+      !move_tracker_.is_proposal_due(now) && !turn.env.buggify(MembershipSite::kProposeProgressEarly);
+  if (too_soon || change_queue_.has_internal_change(ConfigOperation::Kind::kProgress, 0)) return;
+  ConfigOperation operation = move_tracker_.propose(*current_, failure_detector_.suspected_nodes(), now);
+  if (operation.completed_moves.empty() && operation.completed_handoffs.empty()) return;
   enqueue_internal(std::move(operation), turn);
 }
 
 // Runs the periodic tasks that no request triggers.
 void Membership::run_maintenance(Turn& turn) {
-  if (changes_.has_pending_leaves() && failure_detector_.is_stored_by_majority(*current_, self_))
-    perform(changes_.finish_leaves(*current_), turn);
+  if (change_queue_.has_pending_leaves() && failure_detector_.is_stored_by_majority(*current_, self_))
+    apply_effects(change_queue_.finish_leaves(*current_), turn);
   report_blocked_moves(turn);
-  if (!is_member() || turn.env.buggify(MembershipSite::kHousekeepsLater)) return;
+  if (!is_member() || turn.env.buggify(MembershipSite::kDelayMaintenance)) return;
   const bool confirmed = !has_status(MemberStatus::kJoining);
   if (confirmed) {
     send_move_report(turn);
     propose_progress(turn);
   }
   for (ConfigOperation& operation :
-       automatic_changes(*current_, self_, options_, failure_detector_.suspected())) {
+       automatic_changes(*current_, self_, options_, failure_detector_.suspected_nodes())) {
     enqueue_internal(std::move(operation), turn);
   }
   if (confirmed) propose_features(turn);
@@ -91,17 +91,17 @@ void Membership::propose_features(Turn& turn) {
 
 // Logs the silent members that block moves, and fails the leave requests that are waiting.
 void Membership::report_blocked_moves(Turn& turn) {
-  const std::vector<NodeNumber> silent = moves_.blockers_to_report(
-      *current_, failure_detector_.suspected(), turn.env.clock.monotonic_us());
-  if (silent.empty()) return;
+  const std::vector<NodeNumber> unresponsive_nodes = move_tracker_.blockers_to_report(
+      *current_, failure_detector_.suspected_nodes(), turn.env.clock.monotonic_us());
+  if (unresponsive_nodes.empty()) return;
   std::vector<std::string> names;
-  names.reserve(silent.size());
-  for (const NodeNumber node : silent) names.push_back(current_->member(node)->node_id);
+  names.reserve(unresponsive_nodes.size());
+  for (const NodeNumber node : unresponsive_nodes) names.push_back(current_->member(node)->node_id);
   const std::string problem =
       "partition moves are blocked by unreachable members: " + absl::StrJoin(names, ", ");
   const std::string hint = "start them, or remove them with `vordb-cli cluster remove`";
   turn.env.telemetry.log(LogLevel::kWarning, absl::StrCat(problem, "; ", hint));
-  perform(changes_.reject_leaves({ErrorCode::kUnavailable, Outcome::kUnknown,
+  apply_effects(change_queue_.reject_leaves({ErrorCode::kUnavailable, Outcome::kUnknown,
                                   "the node is leaving, but " + problem, hint}),
           turn);
 }
@@ -110,19 +110,19 @@ void Membership::report_blocked_moves(Turn& turn) {
 // its data and rejoins.
 
 void Membership::tick_rebuild(Turn& turn) {
-  if (join_ || !pending_.empty()) return;
-  const Rebuild::MemberState state{has_status(MemberStatus::kUp), is_member(),
+  if (join_ || !pending_writes_.empty()) return;
+  const RebuildController::MemberState state{has_status(MemberStatus::kUp), is_member(),
                                    current_->has_other_members(self_)};
-  switch (rebuild_.next(state, moves_.has_corruption())) {
-    case Rebuild::Action::kNone:
+  switch (rebuild_.next_action(state, move_tracker_.has_corruption())) {
+    case RebuildController::Action::kNone:
       return;
-    case Rebuild::Action::kRecordCorruption:
+    case RebuildController::Action::kRecordCorruption:
       return store_corruption_flag(true, turn);
-    case Rebuild::Action::kClearCorruption:
+    case RebuildController::Action::kClearCorruption:
       return store_corruption_flag(false, turn);
-    case Rebuild::Action::kLeave:
+    case RebuildController::Action::kLeave:
       return leave_for_rebuild(turn);
-    case Rebuild::Action::kRejoin:
+    case RebuildController::Action::kRejoin:
       return discard_disk("this disk contains corrupt data", turn);
   }
 }
@@ -131,9 +131,9 @@ void Membership::leave_for_rebuild(Turn& turn) {
   ConfigOperation operation;
   operation.kind = ConfigOperation::Kind::kLeaveForRebuild;
   operation.node = self_;
-  if (!failure_detector_.suspected().empty() || changes_.has_internal(operation.kind, self_))
+  if (!failure_detector_.suspected_nodes().empty() || change_queue_.has_internal_change(operation.kind, self_))
     return;
-  operation.exclusive = rebuild_.request_leave(turn.env.clock.monotonic_us(),
+  operation.is_exclusive = rebuild_.request_leave(turn.env.clock.monotonic_us(),
                                                turn.env.knobs.membership.rebuild_exclusive_us);
   enqueue_internal(std::move(operation), turn);
 }

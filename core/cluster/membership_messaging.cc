@@ -51,7 +51,7 @@ pb::PeerMessage Membership::with_header(pb::ClusterMessage body) const {
 
 void Membership::send(NodeNumber to, pb::ClusterMessage body, Turn& turn) {
   if (to == self_) {
-    to_self_.push_back(std::move(body));
+    messages_to_self_.push_back(std::move(body));
     return;
   }
   turn.env.network.send(to, with_header(std::move(body)));
@@ -61,7 +61,7 @@ void Membership::send_to(const std::string& address, pb::ClusterMessage body, Tu
   const uint64_t wall_ms = turn.env.clock.wall_ms();
   if (body.has_join_reply()) {
     const int64_t own_ms = clock_offset_ms(turn.env.clock.now());
-    const int64_t error_ms = own_ms - clocks_.cluster_offset_ms().value_or(own_ms);
+    const int64_t error_ms = own_ms - clock_monitor_.cluster_offset_ms().value_or(own_ms);
     body.mutable_join_reply()->set_wall_ms(wall_ms - uint64_t(error_ms));
   }
   if (body.has_bootstrap_hello()) body.mutable_bootstrap_hello()->set_wall_ms(wall_ms);
@@ -76,7 +76,7 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
   if (body.body_case() == Body::kJoin) return receive_join(body.join(), turn);
   if (body.body_case() == Body::kJoinReply) {
     if (join_)
-      perform(join_->receive(body.join_reply(), {*current_, bootstrap_, !pending_.empty()}), turn);
+      apply_effects(join_->receive(body.join_reply(), {*current_, bootstrap_, !pending_writes_.empty()}), turn);
     return;
   }
   if (is_bootstrap_message(body)) return receive_bootstrap(body, turn);
@@ -92,7 +92,7 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
     // its disk may have been replaced.
     if (body.body_case() == Body::kConfigUpdate)
       receive_config_update(body.config_update(), message.epoch(), from, turn);
-    if (is_held(clone_detector_.service()) && message.epoch() > current_->epoch)
+    if (is_waiting_to_serve(clone_detector_.service()) && message.epoch() > current_->epoch)
       clone_detector_.restart_wait(turn.env.clock.monotonic_us());
     return;
   }
@@ -102,12 +102,12 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
   // accepted.
   if (body.has_config_update())
     receive_config_update(body.config_update(), message.epoch(), from, turn);
-  if (incoming.addressing.to != self_ || !starts_.accepts(from, incoming.addressing.start_id))
+  if (incoming.addressing.to != self_ || !start_tracker_.accepts(from, incoming.addressing.start_id))
     return;
   if (body.body_case() == Body::kHeartbeat) {
     receive_heartbeat(from, body.heartbeat(), turn);
   } else if (body.body_case() == Body::kMoves) {
-    if (current_->is_member(from)) moves_.receive(from, body.moves(), current_->ring_size);
+    if (current_->is_member(from)) move_tracker_.receive(from, body.moves(), current_->ring_size);
   } else {
     receive_vote(from, body, turn);
   }
@@ -122,18 +122,18 @@ ReceiverState Membership::state_for(const IncomingMessage& incoming) const {
     return receiver_state();
   const NodeNumber from = message.from_node();
   if (current_->epoch == 0) return ReceiverState::kNoCluster;
-  if (message.cluster() != current_->cluster_hash()) return ReceiverState::kForeign;
+  if (message.cluster() != current_->cluster_hash()) return ReceiverState::kWrongCluster;
   if (from == 0) return ReceiverState::kFromSelf;
   if (body.has_handshake()) return receiver_state();
   if (from == self_) return ReceiverState::kFromSelf;
   if (!current_->member(from)) return ReceiverState::kUnknownSender;
-  if (incoming.addressing.to != self_) return ReceiverState::kMisaddressed;
-  return starts_.accepts(from, incoming.addressing.start_id) ? receiver_state()
+  if (incoming.addressing.to != self_) return ReceiverState::kWrongMember;
+  return start_tracker_.accepts(from, incoming.addressing.start_id) ? receiver_state()
                                                              : ReceiverState::kUnacceptedSender;
 }
 
 ReceiverState Membership::receiver_state() const {
-  if (installing_ && (current_->epoch == 0 || is_joining())) return ReceiverState::kStoring;
+  if (installing_configuration_ && (current_->epoch == 0 || is_joining())) return ReceiverState::kStoring;
   if (current_->epoch == 0)
     return is_bootstrapping() && !join_ ? ReceiverState::kBootstrapping
                                         : ReceiverState::kRequestingJoin;
@@ -161,10 +161,10 @@ ReceiverState Membership::receiver_state() const {
 void Membership::record_message(const Addressing& addressing, NodeNumber from, uint64_t epoch,
                                 Turn& turn) {
   if (current_->epoch == 0 || from == self_ || !current_->member(from)) return;
-  const bool is_verified = addressing.to == self_ && starts_.accepts(from, addressing.start_id);
+  const bool is_verified = addressing.to == self_ && start_tracker_.accepts(from, addressing.start_id);
   failure_detector_.record_message(from, epoch, is_verified, turn.env.clock.monotonic_us());
   if (epoch > current_->epoch) {
-    if (!installing_ && may_send_update(from, turn)) send(from, make_config_update(true), turn);
+    if (!installing_configuration_ && may_send_update(from, turn)) send(from, make_config_update(true), turn);
   } else if (epoch < current_->epoch) {
     if (may_send_update(from, turn)) send(from, make_config_update(false), turn);
   } else if (!current_->is_member(from) && may_send_update(from, turn)) {
@@ -219,23 +219,23 @@ void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message
   if (epoch == 0 || !clone_detector_.can_vote()) return;
   if (is_request && health_.disk_stalled)
     return;  // the votes would pile up behind the stalled commit
-  if (is_request && epoch > (installing_ ? current_->epoch : current_->epoch + 1)) {
+  if (is_request && epoch > (installing_configuration_ ? current_->epoch : current_->epoch + 1)) {
     deferred_votes_[from] = message;
     return;
   }
-  if (installing_) return;
+  if (installing_configuration_) return;
   if (is_request && epoch <= current_->epoch && may_send_update(from, turn)) {
     send(from, make_config_update(false), turn);
   }
   if (epoch != current_->epoch + 1 || !current_->is_member(from)) return;
   PaxosEffects effects;
   paxos_->step(from, message, effects);
-  perform(std::move(effects), turn);
+  apply_effects(std::move(effects), turn);
 }
 
 void Membership::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
   const StartPoint start{heartbeat.start_id(), heartbeat.boot(), heartbeat.position()};
-  if (starts_.record_heartbeat(from, start, heartbeat.serving())) store_starts(std::nullopt, turn);
+  if (start_tracker_.record_heartbeat(from, start, heartbeat.serving())) store_starts(std::nullopt, turn);
   record_clock(from, heartbeat, turn);
   failure_detector_.record_health(from, {heartbeat.disk_stalled(),
                                          heartbeat.slow(),
@@ -252,13 +252,13 @@ pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   heartbeat.set_sent_us(now_us);
   if (const Member* receiver = current_->member(to))
-    heartbeat.set_echo_us(clocks_.echo_us(receiver->node_id, now_us));
-  heartbeat.set_hlc_ms(clocks_.hlc_ms(now_us));
-  heartbeat.set_hlc_confirmed(clocks_.verdict() == ClockMonitor::Verdict::kConfirmed);
+    heartbeat.set_echo_us(clock_monitor_.echo_us(receiver->node_id, now_us));
+  heartbeat.set_hlc_ms(clock_monitor_.hlc_ms(now_us));
+  heartbeat.set_hlc_confirmed(clock_monitor_.verdict() == ClockMonitor::Verdict::kConfirmed);
   heartbeat.set_quarantined(is_quarantined());
   heartbeat.set_disk_stalled(health_.disk_stalled);
-  heartbeat.set_slow(health_.slow || is_held(clone_detector_.service()));
-  heartbeat.mutable_silent()->Assign(health_.silent.begin(), health_.silent.end());
+  heartbeat.set_slow(health_.is_slow || is_waiting_to_serve(clone_detector_.service()));
+  heartbeat.mutable_silent()->Assign(health_.unresponsive_nodes.begin(), health_.unresponsive_nodes.end());
   return heartbeat;
 }
 
@@ -270,26 +270,26 @@ void Membership::send_heartbeat(NodeNumber to, Turn& turn) {
 }
 
 void Membership::send_heartbeats(Turn& turn) {
-  if (!failure_detector_.is_due(turn.env.clock.monotonic_us(), timeouts(turn))) return;
-  if (!is_member() && !changes_.has_pending_leaves()) return;
+  if (!failure_detector_.should_send_heartbeats(turn.env.clock.monotonic_us(), timeouts(turn))) return;
+  if (!is_member() && !change_queue_.has_pending_leaves()) return;
   // A heartbeat would make other members wait for this node to accept their starts.
   if (has_no_vnodes(clone_detector_.service())) return probe_missing(turn);
   for (const Member& m : current_->members) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
     // A silent member may have been down for so long that all members known to it are gone.
-    const bool send_update = is_silent(m.node, turn) && may_send_update(m.node, turn);
-    if (send_update || turn.env.buggify(MembershipSite::kSendsConfigUpdate))
+    const bool send_update = is_unresponsive(m.node, turn) && may_send_update(m.node, turn);
+    if (send_update || turn.env.buggify(MembershipSite::kSendExtraConfigUpdate))
       send(m.node, make_config_update(false), turn);
-    if (turn.env.buggify(MembershipSite::kRequestsConfigUpdate))
+    if (turn.env.buggify(MembershipSite::kRequestExtraConfigUpdate))
       send(m.node, make_config_update(true), turn);
-    if (!turn.env.buggify(MembershipSite::kSkipsHeartbeat)) send_heartbeat(m.node, turn);
+    if (!turn.env.buggify(MembershipSite::kSkipHeartbeat)) send_heartbeat(m.node, turn);
   }
   probe_missing(turn);
 }
 
-bool Membership::is_silent(NodeNumber node, const Turn& turn) const {
-  if (turn.env.buggify(MembershipSite::kSuspectsMember)) return true;
-  return failure_detector_.is_silent(node, turn.env.clock.monotonic_us(), timeouts(turn));
+bool Membership::is_unresponsive(NodeNumber node, const Turn& turn) const {
+  if (turn.env.buggify(MembershipSite::kSuspectMember)) return true;
+  return failure_detector_.is_unresponsive(node, turn.env.clock.monotonic_us(), timeouts(turn));
 }
 
 void Membership::check_own_health(Turn& turn) {
@@ -297,12 +297,12 @@ void Membership::check_own_health(Turn& turn) {
   const DiskBacklog backlog = turn.env.disk.backlog();
   const uint64_t timeout_ms =
       std::min(options_.write_quorum_timeout_ms, options_.read_quorum_timeout_ms);
-  if (backlog.stalled() || backlog.age_us >= timeout_ms * 1000 / kSlowDiskDivisor)
+  if (backlog.is_stalled() || backlog.age_us >= timeout_ms * 1000 / kSlowDiskDivisor)
     slow_until_us_ = now_us + kSlowDiskPenaltyUs;
-  HealthReport health{backlog.stalled(), now_us < slow_until_us_, {}};
+  HealthReport health{backlog.is_stalled(), now_us < slow_until_us_, {}};
   for (const Member& m : current_->members) {
-    if (m.node != self_ && m.status != MemberStatus::kRemoved && is_silent(m.node, turn))
-      health.silent.push_back(m.node);
+    if (m.node != self_ && m.status != MemberStatus::kRemoved && is_unresponsive(m.node, turn))
+      health.unresponsive_nodes.push_back(m.node);
   }
   if (health == health_) return;
   if (health.disk_stalled && !health_.disk_stalled) {
@@ -315,17 +315,17 @@ void Membership::check_own_health(Turn& turn) {
     turn.env.telemetry.log(LogLevel::kWarning, "the disk has recovered from its stall");
   }
   health_ = std::move(health);
-  failure_detector_.make_due();
+  failure_detector_.schedule_heartbeats_now();
 }
 
 void Membership::find_suspects(Turn& turn) {
-  if (failure_detector_.update_suspects(*current_, self_, health_.silent))
+  if (failure_detector_.update_suspects(*current_, self_, health_.unresponsive_nodes))
     notify_shards(failure_detector_.peer_health(), turn);
 }
 
 void Membership::record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
   if (!current_->is_member(from)) return;
-  clocks_.record(current_->member(from)->node_id,
+  clock_monitor_.record(current_->member(from)->node_id,
                  {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us(), heartbeat.hlc_ms(),
                   heartbeat.hlc_confirmed()},
                  turn.env.clock.now());
@@ -335,19 +335,19 @@ void Membership::record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, T
 void Membership::record_clock_before_joining(const pb::PeerMessage& message, Turn& turn) {
   const pb::BootstrapHello& hello = message.cluster_message().bootstrap_hello();
   if (hello.wall_ms() != 0)
-    clocks_.record(hello.node_id(), {hello.wall_ms()}, turn.env.clock.now());
+    clock_monitor_.record(hello.node_id(), {hello.wall_ms()}, turn.env.clock.now());
   const pb::JoinReply& reply = message.cluster_message().join_reply();
   for (const pb::MemberRecord& member : reply.configuration().members()) {
     if (member.node() == message.from_node() && reply.wall_ms() != 0)
-      clocks_.record(member.node_id(), {reply.wall_ms()}, turn.env.clock.now());
+      clock_monitor_.record(member.node_id(), {reply.wall_ms()}, turn.env.clock.now());
   }
 }
 
-std::vector<std::pair<NodeNumber, int64_t>> Membership::clock_leads() const {
+std::vector<std::pair<NodeNumber, int64_t>> Membership::clock_skews_ms() const {
   std::vector<std::pair<NodeNumber, int64_t>> leads;
   for (const Member& m : current_->members) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
-    if (const auto lead_ms = clocks_.lead_ms(m.node_id)) leads.emplace_back(m.node, *lead_ms);
+    if (const auto lead_ms = clock_monitor_.lead_ms(m.node_id)) leads.emplace_back(m.node, *lead_ms);
   }
   return leads;
 }
@@ -359,29 +359,29 @@ void Membership::check_clock(Turn& turn) {
     if (m.node != self_ && m.status != MemberStatus::kRemoved) peers.push_back(m.node_id);
   }
   const Instant now = turn.env.clock.now();
-  const State before = clocks_.state();
+  const State before = clock_monitor_.state();
   const bool was_quarantined = is_quarantined();
-  if (!clocks_.update(peers, options_.max_clock_drift_ms, now)) return;
-  const State state = clocks_.state();
+  if (!clock_monitor_.update(peers, options_.max_clock_drift_ms, now)) return;
+  const State state = clock_monitor_.state();
   notify_shards(
-      ClockChecked{state == State::kAhead, clocks_.cluster_offset_ms(), state == State::kUncompared,
-                   clocks_.verdict() != ClockMonitor::Verdict::kConfirmed},
+      ClockStatus{state == State::kAhead, clock_monitor_.cluster_offset_ms(), state == State::kAwaitingPeer,
+                   clock_monitor_.verdict() != ClockMonitor::Verdict::kConfirmed},
       turn);
   if (is_quarantined() != was_quarantined) report_quarantine(turn);
-  if (state == before || state == State::kUncompared) return;
+  if (state == before || state == State::kAwaitingPeer) return;
   if (state == State::kInSync)
     return turn.env.telemetry.log(LogLevel::kInfo, "the local clock agrees with the cluster time");
-  const int64_t error_ms = clock_offset_ms(now) - *clocks_.cluster_offset_ms();
+  const int64_t error_ms = clock_offset_ms(now) - *clock_monitor_.cluster_offset_ms();
   turn.env.telemetry.log(LogLevel::kError,
                          describe_clock_error(state, error_ms, options_.max_clock_drift_ms));
 }
 
 void Membership::report_quarantine(Turn& turn) {
   if (has_no_vnodes(clone_detector_.service())) return;
-  if (clone_detector_.service() == Service::kFull) change_service(Service::kFull, turn);
-  failure_detector_.make_due();
+  if (clone_detector_.service() == ServiceLevel::kFull) change_service(ServiceLevel::kFull, turn);
+  failure_detector_.schedule_heartbeats_now();
   if (!is_quarantined()) {
-    const bool confirmed = clocks_.verdict() == ClockMonitor::Verdict::kConfirmed;
+    const bool confirmed = clock_monitor_.verdict() == ClockMonitor::Verdict::kConfirmed;
     return turn.env.telemetry.log(
         LogLevel::kWarning,
         confirmed
@@ -390,10 +390,10 @@ void Membership::report_quarantine(Turn& turn) {
   }
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const int64_t lead_ms =
-      clock_offset_ms({clocks_.hlc_ms(now_us), now_us}) - *clocks_.cluster_offset_ms();
+      clock_offset_ms({clock_monitor_.hlc_ms(now_us), now_us}) - *clock_monitor_.cluster_offset_ms();
   turn.env.telemetry.log(
       LogLevel::kError,
-      absl::StrCat("the node is quarantined: its timestamps (", clocks_.hlc_ms(now_us),
+      absl::StrCat("the node is quarantined: its timestamps (", clock_monitor_.hlc_ms(now_us),
                    " ms since 1970, ", lead_ms,
                    " ms ahead of its cluster time) are later than those of all reachable members "
                    "and would expire their keys. It rejects requests and replicates nothing until "

@@ -23,7 +23,7 @@ class AdmissionQueue {
 
   bool empty() const { return size_ == 0; }
   size_t size() const { return size_; }
-  bool holds(uint64_t connection) const { return !empty() && queues_.contains(connection); }
+  bool has_requests(uint64_t connection) const { return !empty() && queues_.contains(connection); }
 
   void push(ClientRequest&& request, uint64_t deadline_us);
   // Removes the next request in round-robin order. The queue must not be empty.
@@ -32,17 +32,17 @@ class AdmissionQueue {
   std::vector<ClientRequest> take_expired(uint64_t now_us);
 
  private:
-  struct Queued {
+  struct QueuedRequest {
     ClientRequest request;
     uint64_t deadline_us = 0;
-    VORDB_FIELDS(Queued, request, deadline_us)
+    VORDB_FIELDS(QueuedRequest, request, deadline_us)
   };
 
-  std::map<uint64_t, std::deque<Queued>> queues_;  // none is empty
-  uint64_t current_ = 0;                           // the connection that is being served
-  uint32_t served_ = 0;  // requests served in its current quantum
+  std::map<uint64_t, std::deque<QueuedRequest>> queues_;  // none is empty
+  uint64_t current_connection_ = 0;                           // the connection that is being served
+  uint32_t served_count_ = 0;  // requests served in its current quantum
   size_t size_ = 0;
-  VORDB_FIELDS(AdmissionQueue, queues_, current_, served_, size_)
+  VORDB_FIELDS(AdmissionQueue, queues_, current_connection_, served_count_, size_)
 };
 
 // The number of requests that may be in flight. It shrinks if their latency exceeds a target, and
@@ -55,17 +55,17 @@ class ConcurrencyLimit {
 
   size_t value(size_t max) const { return std::min(limit_, max); }
   // `is_uncontended`: the request was admitted with at most kMin others in flight.
-  void record_success(uint64_t latency_us, bool uncontended, uint64_t now_us);
+  void record_success(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
   // Called every tick. `has_waiters`: requests are waiting for admission.
-  void adjust(size_t max, bool limiting, uint64_t now_us);
+  void adjust(size_t max, bool has_waiters, uint64_t now_us);
 
  private:
   size_t limit_ = SIZE_MAX;
   uint64_t base_latency_us_ = 0;  // a moving average
-  uint64_t decreased_us_ = 0;
+  uint64_t last_decrease_us_ = 0;
   uint64_t latency_sum_us_ = 0;  // since the last tick
   uint64_t samples_ = 0;
-  VORDB_FIELDS(ConcurrencyLimit, limit_, base_latency_us_, decreased_us_, latency_sum_us_, samples_)
+  VORDB_FIELDS(ConcurrencyLimit, limit_, base_latency_us_, last_decrease_us_, latency_sum_us_, samples_)
 };
 
 // Limits retries that make a replica read and send data to a fraction of the requests, so that
@@ -78,7 +78,7 @@ class RetryBudget {
   void record_request() { debt_ -= debt_ > 0; }
   void refill(uint64_t retries) { debt_ -= std::min(debt_, retries * kRequestsPerRetry); }
   // Spends one retry. Returns false if the budget is exhausted and the retry must wait.
-  bool take() {
+  bool try_acquire() {
     if (debt_ + kRequestsPerRetry > kBurst * kRequestsPerRetry) return false;
     debt_ += kRequestsPerRetry;
     return true;

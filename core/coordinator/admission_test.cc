@@ -40,17 +40,17 @@ TEST_CASE("admission: requests above the limit wait, and run in order as others 
     CHECK(harness.count<KeyMutation>() == size_t(std::min(2, 6 - i)));
     CHECK(harness.complete_next().key == std::to_string(i));
   }
-  CHECK(harness.waiting() == 0);
+  CHECK(harness.unfinished_requests() == 0);
 }
 
 TEST_CASE("admission: a request that waits too long is rejected and never runs") {
   Harness harness(1);
   harness.put(1);
   const ClientId queued = harness.put(2);
-  harness.advance(950);
+  harness.advance_ms(950);
   CHECK_FALSE(harness.has_reply(queued));
-  harness.advance(50);
-  CHECK(harness.failed(queued, Outcome::kRejected));
+  harness.advance_ms(50);
+  CHECK(harness.has_failed(queued, Outcome::kRejected));
   CHECK(harness.reply(queued).error.code == ErrorCode::kUnavailable);
   harness.complete_next();
   CHECK(harness.count<KeyMutation>() == 0);
@@ -60,13 +60,13 @@ TEST_CASE("admission: a flood is rejected at once, and starves neither other cli
   Harness harness(4);
   ClientId last = 0;
   for (int i = 0; i < 1000; ++i) last = harness.put(1);
-  CHECK(harness.failed(last, Outcome::kRejected));
-  CHECK(harness.waiting() < 100);
-  CHECK(harness.succeeded(harness.submit(Operation::kPing, "")));
-  CHECK(harness.succeeded(harness.submit(Operation::kListBuckets, "")));
+  CHECK(harness.has_failed(last, Outcome::kRejected));
+  CHECK(harness.unfinished_requests() < 100);
+  CHECK(harness.has_succeeded(harness.submit(Operation::kPing, "")));
+  CHECK(harness.has_succeeded(harness.submit(Operation::kListBuckets, "")));
   const ClientId other = harness.put(2);
   for (uint32_t i = 0; i < 4 + AdmissionQueue::kQuantum + 1; ++i) harness.complete_next();
-  CHECK(harness.succeeded(other));
+  CHECK(harness.has_succeeded(other));
 }
 
 TEST_CASE("admission: requests that wait for an unreachable replica do not block others (I10)") {
@@ -81,7 +81,7 @@ TEST_CASE("admission: requests that wait for an unreachable replica do not block
   SUBCASE("the replica is overloaded, but responds") { responds = true; }
   for (int tick = 0; tick < 10; ++tick) {
     if (responds) harness.deliver(harness.ack(0, 3, 1));
-    harness.advance(50);
+    harness.advance_ms(50);
   }
   CHECK(harness.count<KeyMutation>() == (responds ? 0 : 1));
 }
@@ -114,10 +114,10 @@ TEST_CASE("retry budget: late acknowledgements cause a bounded number of pushes"
     harness.put(i + 1, "lww 2,1");
     harness.complete_next();
   }
-  harness.advance(250);
+  harness.advance_ms(250);
   CHECK(harness.count<KeyPush>(1) == RetryBudget::kBurst);
   harness.drop_all();
-  harness.advance(1000);
+  harness.advance_ms(1000);
   CHECK(harness.count<KeyPush>(1) > 0);
   CHECK(harness.count<KeyPush>(1) < kWrites / 2);
 }

@@ -21,14 +21,14 @@ std::string_view bucket_acted_on(const ClientRequest& request) {
 
 bool is_granted(const ClientRequest& request, const Configuration& configuration) {
   const std::string_view bucket = bucket_acted_on(request);
-  if (has_right(configuration, request.user, row_of(request.operation).right, bucket)) return true;
+  if (has_permission(configuration, request.user, row_of(request.operation).right, bucket)) return true;
   if (request.operation == Operation::kGetBucket)
     return can_see_bucket(configuration, request.user, bucket);
   // The list is filtered to the buckets that the user may see.
   return request.operation == Operation::kListBuckets && configuration.user(request.user);
 }
 
-void Coordinator::reject_forbidden(const Admitted& request, Turn& turn) {
+void Coordinator::reject_forbidden(const AdmittedRequest& request, Turn& turn) {
   ClientError error = forbidden_error(row_of(request.operation).right, bucket_acted_on(request));
   reject(request, error.code, std::move(error.message), std::move(error.hint), turn);
 }

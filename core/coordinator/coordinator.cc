@@ -28,25 +28,25 @@ constexpr uint64_t kSlowRequestUs = 250'000;
 // Longer than the gaps between the batches of responses that an overloaded replica sends.
 constexpr uint64_t kSilentReplicaUs = 1'000'000;
 
-uint64_t elapsed_us(const Pending& pending, const Turn& turn) {
+uint64_t elapsed_us(const RequestState& pending, const Turn& turn) {
   const uint64_t timeout_ms = mutates(pending.operation) ? turn.options.write_quorum_timeout_ms
                                                          : turn.options.read_quorum_timeout_ms;
   return turn.env.clock.monotonic_us() + timeout_ms * 1000 - pending.deadline_us;
 }
 
-OwnerMask awaited_replicas(const Work& work) {
-  switch (work.stage) {
+OwnerMask awaited_replicas(const QuorumState& quorum) {
+  switch (quorum.stage) {
     case Stage::kWaiting:
       return 0;
     case Stage::kMutating:
     case Stage::kRepairingOwner:
-      return work.sets.bit(work.mutator);
+      return quorum.sets.bit(quorum.mutator);
     case Stage::kReadingOne:
     case Stage::kReadingQuorum:
-      return work.sets.members & ~work.responded;
+      return quorum.sets.members & ~quorum.responders;
     case Stage::kCollecting:
     case Stage::kWritingBack:
-      return work.sets.members & ~work.holders;
+      return quorum.sets.members & ~quorum.holders;
   }
   return 0;
 }
@@ -58,9 +58,9 @@ bool needs_admission(Operation operation) {
 
 // Trying another replica is cheap and bounded by the number of replicas, so it needs no budget.
 // Retries in these stages are neither.
-bool needs_retry_budget(const Pending& pending) {
-  if (!pending.work) return false;
-  const Stage stage = pending.work->stage;
+bool needs_retry_budget(const RequestState& pending) {
+  if (!pending.quorum) return false;
+  const Stage stage = pending.quorum->stage;
   return stage == Stage::kMutating || stage == Stage::kCollecting ||
          stage == Stage::kRepairingOwner || stage == Stage::kWritingBack;
 }
@@ -71,7 +71,7 @@ int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask candidates
   if (turn.peers.is_suspected(node)) return kSuspectedPenalty;
   int penalty = turn.peers.is_slow(node) ? kSlowPenalty : 0;
   for (const NodeNumber other : sets.nodes) {
-    if (turn.peers.is_broken(node, other) && (sets.bit(other) & candidates) != 0)
+    if (turn.peers.is_link_broken(node, other) && (sets.bit(other) & candidates) != 0)
       penalty += link_penalty;
   }
   return penalty;
@@ -79,14 +79,14 @@ int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask candidates
 
 }  // namespace
 
-uint32_t apply_timeout_ms(const Pending& pending, const Turn& turn) {
+uint32_t apply_timeout_ms(const RequestState& pending, const Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const uint64_t left_ms = (std::max(pending.deadline_us, now_us) - now_us) / 1000;
   return uint32_t(left_ms - left_ms / 4 + 1);
 }
 
 uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
-  if (turn.env.buggify(CoordinatorSite::kRetriesAtOnce)) return 0;
+  if (turn.env.buggify(CoordinatorSite::kRetryWithoutDelay)) return 0;
   return std::min(turn.env.knobs.coordinator.retry_us << std::min<uint8_t>(round, 8),
                   turn.env.knobs.coordinator.retry_max_us);
 }
@@ -110,23 +110,23 @@ NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask
   return best;
 }
 
-OwnerMask preferred_quorum(const Work& work, const Turn& turn) {
-  const OwnerSets& sets = work.sets;
+OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
+  const OwnerSets& sets = quorum.sets;
   OwnerMask suspected = 0;
-  for (const NodeNumber node : turn.peers.nodes) suspected |= sets.bit(node);
+  for (const NodeNumber node : turn.peers.suspected_nodes) suspected |= sets.bit(node);
   OwnerMask preferred = sets.members & ~suspected;
   for (;;) {
     OwnerMask worst = 0;
     int worst_penalty = 0;
     for (const NodeNumber node : sets.nodes) {
-      if (node == work.mutator) continue;  // the others must be able to repair it
+      if (node == quorum.mutator) continue;  // the others must be able to repair it
       const int penalty = routing_penalty(node, sets, preferred, kBrokenQuorumLinkPenalty, turn);
       if (penalty <= worst_penalty || (sets.bit(node) & preferred) == 0) continue;
       worst = sets.bit(node);
       worst_penalty = penalty;
     }
     // Querying suspected members is harmless: one that responds has recovered.
-    if (worst == 0 || !sets.has_quorum(preferred & ~worst, work.responses_needed))
+    if (worst == 0 || !sets.has_quorum(preferred & ~worst, quorum.responses_needed))
       return preferred | suspected;
     preferred &= ~worst;
   }
@@ -137,8 +137,8 @@ std::string_view target_bucket_name(const ClientRequest& request) {
 }
 
 void Coordinator::submit(ClientRequest&& request, Turn& turn) {
-  window_ = load_.limit.value(turn.options.max_requests_in_flight);
-  if (admission_.holds(request.connection)) return enqueue(std::move(request), turn);
+  concurrency_limit_ = load_.limit.value(turn.options.max_requests_in_flight);
+  if (admission_.has_requests(request.connection)) return enqueue(std::move(request), turn);
   if (try_cached_read(request, turn)) return;
   if ((admission_.empty() && has_capacity()) || !needs_admission(request.operation))
     return start(std::move(request), turn);
@@ -148,13 +148,13 @@ void Coordinator::submit(ClientRequest&& request, Turn& turn) {
 void Coordinator::start(ClientRequest&& request, Turn& turn) {
   retry_budget_.record_request();
   const LockRequest locks = locks_for(request, turn);
-  Admitted admitted(std::move(request), locks);
+  AdmittedRequest admitted(std::move(request), locks);
   if (admitted.connection == 0 || locks_.acquire(admitted)) run(std::move(admitted), turn);
 }
 
 // A full queue still takes one request of each connection, so that a flood cannot lock others out.
 void Coordinator::enqueue(ClientRequest&& request, Turn& turn) {
-  if (admission_.size() >= kQueueWindowsMax * window_ && admission_.holds(request.connection))
+  if (admission_.size() >= kMaxQueueFactor * concurrency_limit_ && admission_.has_requests(request.connection))
     return shed(request, turn);
   admission_.push(std::move(request),
                   turn.env.clock.monotonic_us() + turn.env.knobs.coordinator.queue_timeout_us);
@@ -163,7 +163,7 @@ void Coordinator::enqueue(ClientRequest&& request, Turn& turn) {
 void Coordinator::shed(const ClientRequest& request, Turn& turn) {
   ++load_.shed_requests;
   ClientReply reply =
-      ClientReply::failed({ErrorCode::kUnavailable, Outcome::kRejected, "the node is overloaded",
+      ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected, "the node is overloaded",
                            "retry after a delay, or send fewer requests"});
   reply.operation = request.operation;
   respond(request.client, {}, std::move(reply), turn);
@@ -184,36 +184,36 @@ bool Coordinator::is_responsive(NodeNumber node, const Turn& turn) const {
 
 // Requests that wait only for unresponsive replicas use no capacity, and must not keep the others
 // from being admitted (I10).
-void Coordinator::release_stuck(Turn& turn) {
+void Coordinator::exclude_stuck_requests(Turn& turn) {
   std::vector<OpId> stuck;
-  pending_.for_each([&](OpId op, const Pending& pending) {
-    if (!pending.work || pending.released || elapsed_us(pending, turn) < kSlowRequestUs) return;
-    const OwnerSets& sets = pending.work->sets;
-    const OwnerMask awaited = awaited_replicas(*pending.work);
+  pending_ops_.for_each([&](OpId op, const RequestState& pending) {
+    if (!pending.quorum || pending.is_stuck || elapsed_us(pending, turn) < kSlowRequestUs) return;
+    const OwnerSets& sets = pending.quorum->sets;
+    const OwnerMask awaited = awaited_replicas(*pending.quorum);
     const auto may_respond = [&](NodeNumber node) {
       return (sets.bit(node) & awaited) != 0 && is_responsive(node, turn);
     };
     if (std::none_of(sets.nodes.begin(), sets.nodes.end(), may_respond)) stuck.push_back(op);
   });
-  for (const OpId op : stuck) pending_.find(op)->released = true;
-  released_ += stuck.size();
+  for (const OpId op : stuck) pending_ops_.find(op)->is_stuck = true;
+  stuck_count_ += stuck.size();
 }
 
 void Coordinator::run_ready(Turn& turn) {
-  if (next_ready_ == ready_.size()) {
+  if (next_ready_ == ready_requests_.size()) {
     ClientRequest request = admission_.pop();
     if (!try_cached_read(request, turn)) start(std::move(request), turn);
     return;
   }
-  Admitted request = std::move(ready_[next_ready_++]);
-  if (next_ready_ == ready_.size()) {
-    ready_.clear();
+  AdmittedRequest request = std::move(ready_requests_[next_ready_++]);
+  if (next_ready_ == ready_requests_.size()) {
+    ready_requests_.clear();
     next_ready_ = 0;
   }
   run(std::move(request), turn);
 }
 
-void Coordinator::run(Admitted&& request, Turn& turn) {
+void Coordinator::run(AdmittedRequest&& request, Turn& turn) {
   if (request.operation == Operation::kPing) {
     ClientReply reply;
     reply.operation = Operation::kPing;
@@ -238,7 +238,7 @@ void Coordinator::run(Admitted&& request, Turn& turn) {
 
 // A node outside a cluster serves nothing. A node that is about to join another cluster rejects
 // mutations, because it would lose them. Returns true if the request was rejected.
-bool Coordinator::reject_if_unready(const Admitted& request, Turn& turn) {
+bool Coordinator::reject_if_unready(const AdmittedRequest& request, Turn& turn) {
   if (turn.configuration.epoch == 0) {
     const bool bootstrapping = !turn.options.initial_members.empty();
     reject(request, ErrorCode::kNotReady,
@@ -248,20 +248,20 @@ bool Coordinator::reject_if_unready(const Admitted& request, Turn& turn) {
                          : "retry once the node has joined its cluster",
            turn);
   } else if (!turn.configuration.is_member(turn.node)) {
-    reject(request, ErrorCode::kLeft, "this node has left its cluster",
+    reject(request, ErrorCode::kLeftCluster, "this node has left its cluster",
            "send the request to a member of the cluster", turn);
-  } else if (turn.service == Service::kUnconfirmed) {
+  } else if (turn.service == ServiceLevel::kUnconfirmed) {
     reject(request, ErrorCode::kNotReady,
            "the node has just started and is waiting for other members", "retry on another node",
            turn);
-  } else if (turn.service == Service::kQuarantined) {
+  } else if (turn.service == ServiceLevel::kQuarantined) {
     reject(request, ErrorCode::kNotReady,
            "the node is quarantined: its timestamps are too far ahead",
            "retry on another node; see this node's log for the remedy", turn);
   } else if (has_no_vnodes(turn.service)) {
     reject(request, ErrorCode::kNotReady, "this node's disk is a stale clone and is not served",
            "retry on another node", turn);
-  } else if (turn.service != Service::kFull && mutates(request.operation)) {
+  } else if (turn.service != ServiceLevel::kFull && mutates(request.operation)) {
     reject(request, ErrorCode::kNotReady, "the node is joining another cluster",
            "retry on another node", turn);
   } else if (turn.clock_ahead && mutates(request.operation)) {
@@ -277,21 +277,21 @@ bool Coordinator::reject_if_unready(const Admitted& request, Turn& turn) {
 
 void Coordinator::respond(ClientId client, const LockRequest& locks, ClientReply&& reply,
                           Turn& turn) {
-  locks_.release(locks, ready_);
+  locks_.release(locks, ready_requests_);
   if (!reply.context.empty()) sign_token(turn.configuration.cluster_id, &reply.context);
   if (reply.context.size() > kTokenBytesMax) {
     reply.context.clear();
-    ++contexts_withheld_;
+    ++omitted_contexts_;
   }
   turn.env.network.reply(client, std::move(reply));
 }
 
 void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
-  const Pending pending = pending_.take(op);
-  released_ -= pending.released;
-  if (reply.kind != ClientReply::Kind::kError && !pending.released &&
+  const RequestState pending = pending_ops_.take(op);
+  stuck_count_ -= pending.is_stuck;
+  if (reply.kind != ClientReply::Kind::kError && !pending.is_stuck &&
       row_of(pending.operation).is_key_op) {
-    load_.limit.record_success(elapsed_us(pending, turn), pending.uncontended,
+    load_.limit.record_success(elapsed_us(pending, turn), pending.is_uncontended,
                                turn.env.clock.monotonic_us());
   }
   reply.operation = pending.operation;
@@ -299,21 +299,21 @@ void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
 }
 
 void Coordinator::fail(OpId op, ClientError error, Turn& turn) {
-  const Pending& pending = *pending_.find(op);
-  if (pending.work && (pending.work->sent_twice || pending.work->applied()))
+  const RequestState& pending = *pending_ops_.find(op);
+  if (pending.quorum && (pending.quorum->was_resent || pending.quorum->is_applied()))
     error.outcome = Outcome::kUnknown;
-  finish(op, ClientReply::failed(std::move(error)), turn);
+  finish(op, ClientReply::from_error(std::move(error)), turn);
 }
 
-void Coordinator::reject(const Admitted& request, ErrorCode code, std::string message,
+void Coordinator::reject(const AdmittedRequest& request, ErrorCode code, std::string message,
                          std::string hint, Turn& turn) {
-  ClientReply reply = ClientReply::failed(
+  ClientReply reply = ClientReply::from_error(
       ClientError{code, Outcome::kRejected, std::move(message), std::move(hint)});
   reply.operation = request.operation;
   respond(request.client, request.locks, std::move(reply), turn);
 }
 
-void Coordinator::serve_bucket_query(const Admitted& request, Turn& turn) {
+void Coordinator::serve_bucket_query(const AdmittedRequest& request, Turn& turn) {
   ClientReply reply;
   reply.kind = ClientReply::Kind::kBuckets;
   reply.operation = request.operation;
@@ -333,11 +333,11 @@ void Coordinator::serve_bucket_query(const Admitted& request, Turn& turn) {
   respond(request.client, request.locks, std::move(reply), turn);
 }
 
-void Coordinator::change_bucket(Admitted&& request, Turn& turn) {
+void Coordinator::change_bucket(AdmittedRequest&& request, Turn& turn) {
   BucketChange change;
-  change.create = request.operation == Operation::kCreateBucket;
-  if (!change.create && request.config.name.empty()) request.config.name = request.bucket;
-  if (change.create) {
+  change.is_create = request.operation == Operation::kCreateBucket;
+  if (!change.is_create && request.config.name.empty()) request.config.name = request.bucket;
+  if (change.is_create) {
     BucketConfig& config = request.config;
     if (config.ttl_seconds == kDefaultTtl) config.ttl_seconds = turn.options.default_ttl_seconds;
     if (config.replication_n == 0) config.replication_n = turn.options.replication_n;
@@ -348,24 +348,24 @@ void Coordinator::change_bucket(Admitted&& request, Turn& turn) {
       return reject(request, ErrorCode::kBadRequest, std::string(valid.message()), "", turn);
     }
   }
-  if (change.create && turn.env.disk.free_space() != FreeSpace::kEnough) {
+  if (change.is_create && turn.env.disk.free_space() != FreeSpace::kEnough) {
     return reject(request, ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",
                   "free some disk space; reads are still served", turn);
   }
-  Pending pending;
+  RequestState pending;
   pending.client = request.client;
   pending.locks = request.locks;
   pending.operation = request.operation;
   pending.deadline_us = turn.env.clock.monotonic_us() + turn.options.write_quorum_timeout_ms * 1000;
-  change.op = pending_.insert(std::move(pending));
+  change.op = pending_ops_.insert(std::move(pending));
   change.shard = shard_;
   change.config = std::move(request.config);
   turn.outbox.push_back(Envelope{ActorId{ActorKind::kMembership, 0, {}}, std::move(change)});
 }
 
 void Coordinator::step(BucketChangeReply reply, Turn& turn) {
-  if (!pending_.find(reply.op)) return;
-  finish(reply.op, reply.error ? ClientReply::failed(*std::move(reply.error)) : ClientReply{},
+  if (!pending_ops_.find(reply.op)) return;
+  finish(reply.op, reply.error ? ClientReply::from_error(*std::move(reply.error)) : ClientReply{},
          turn);
 }
 
@@ -374,13 +374,13 @@ ReceiverState Coordinator::state_for(const pb::PeerMessage& response) const {
                   : response.has_read_reply() ? response.read_reply().op()
                   : response.has_list_reply() ? response.list_reply().op()
                                               : response.ack().op();
-  const Pending* pending = pending_.find(op);
+  const RequestState* pending = pending_ops_.find(op);
   if (!pending) return ReceiverState::kNoOperation;
   if (pending->part) return ReceiverState::kListing;
-  if (!pending->work) return ReceiverState::kLocalOperation;
+  if (!pending->quorum) return ReceiverState::kLocalOperation;
   static_assert(uint8_t(ReceiverState::kWritingBack) - uint8_t(ReceiverState::kReadingOne) ==
                 uint8_t(Stage::kWritingBack));
-  return ReceiverState(uint8_t(ReceiverState::kReadingOne) + uint8_t(pending->work->stage));
+  return ReceiverState(uint8_t(ReceiverState::kReadingOne) + uint8_t(pending->quorum->stage));
 }
 
 // ---- timeouts and retries
@@ -390,20 +390,20 @@ void Coordinator::tick(Turn& turn) {
   std::erase_if(avoid_local_until_us_, [&](const auto& row) { return row.second <= now_us; });
   retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);
   load_.limit.adjust(turn.options.max_requests_in_flight, !admission_.empty(), now_us);
-  window_ = load_.limit.value(turn.options.max_requests_in_flight);
+  concurrency_limit_ = load_.limit.value(turn.options.max_requests_in_flight);
   if (!admission_.empty()) {
     for (const ClientRequest& request : admission_.take_expired(now_us)) shed(request, turn);
-    release_stuck(turn);
+    exclude_stuck_requests(turn);
   }
-  if (pending_.empty()) return;
+  if (pending_ops_.empty()) return;
   std::vector<OpId> expired;
   std::vector<OpId> due;
-  pending_.for_each([&](OpId op, const Pending& pending) {
+  pending_ops_.for_each([&](OpId op, const RequestState& pending) {
     if (pending.part) {
-      if (pending.part->next_us <= now_us && !pending.part->done) due.push_back(op);
+      if (pending.part->retry_us <= now_us && !pending.part->is_done) due.push_back(op);
     } else if (pending.deadline_us <= now_us) {
       expired.push_back(op);
-    } else if (pending.work && pending.work->next_us <= now_us) {
+    } else if (pending.quorum && pending.quorum->retry_us <= now_us) {
       due.push_back(op);
     }
   });
@@ -414,27 +414,27 @@ void Coordinator::tick(Turn& turn) {
 // A mutation that was sent to an owner may have been applied, or may still be: its outcome is
 // unknown.
 void Coordinator::expire(OpId op, Turn& turn) {
-  Pending& pending = *pending_.find(op);
+  RequestState& pending = *pending_ops_.find(op);
   if (pending.listing) {
     return end_listing(op,
-                       ClientReply::failed({ErrorCode::kUnavailable, Outcome::kRejected,
+                       ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected,
                                             "timed out waiting for replicas", "retry"}),
                        turn);
   }
-  const Work* work = pending.work ? &*pending.work : nullptr;
-  const bool sent = !work || work->may_be_applied();
+  const QuorumState* quorum = pending.quorum ? &*pending.quorum : nullptr;
+  const bool sent = !quorum || quorum->may_be_applied();
   const bool unknown = mutates(pending.operation) && sent;
-  if (!unknown && work && work->awaits_handoff()) {
+  if (!unknown && quorum && quorum->awaits_handoff()) {
     return fail(op,
                 ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
-                            absl::StrCat("the request needs ", work->largest_quorum(),
+                            absl::StrCat("the request needs ", quorum->largest_quorum(),
                                          " replicas, and the partition has ",
-                                         work->sets.max_quorum(), " until its handoff completes"),
+                                         quorum->sets.max_quorum(), " until its handoff completes"),
                             "retry; `vordb-cli cluster handoff` shows the progress"},
                 turn);
   }
-  if (!unknown && work && work->error) {
-    ClientError error = *work->error;
+  if (!unknown && quorum && quorum->error) {
+    ClientError error = *quorum->error;
     error.outcome = Outcome::kRejected;
     return fail(op, std::move(error), turn);
   }
@@ -449,42 +449,42 @@ void Coordinator::expire(OpId op, Turn& turn) {
 }
 
 void Coordinator::retry(OpId op, Turn& turn) {
-  Pending* pending = pending_.find(op);
+  RequestState* pending = pending_ops_.find(op);
   if (!pending) return;
   if (pending->part) return request_part(op, turn);
-  if (needs_retry_budget(*pending) && !retry_budget_.take()) {
+  if (needs_retry_budget(*pending) && !retry_budget_.try_acquire()) {
     ++load_.deferred_retries;
     return;
   }
-  Work& work = *pending->work;
-  work.next_us = turn.env.clock.monotonic_us() + retry_delay_us(++work.round, turn);
-  switch (work.stage) {
+  QuorumState& quorum = *pending->quorum;
+  quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(++quorum.retry_round, turn);
+  switch (quorum.stage) {
     case Stage::kReadingOne:
-      return work.responses.empty() ? read_next_replica(op, turn) : merge_reads(op, turn);
+      return quorum.responses.empty() ? read_next_replica(op, turn) : merge_reads(op, turn);
     case Stage::kReadingQuorum:
       // All replicas have responded, but the responses were insufficient. Read them again, because
       // they may have received more data since.
-      if ((work.sets.members & ~work.responded) == 0) return begin_quorum_read(renew_id(op), turn);
-      return send_reads(op, ~work.responded, turn);
+      if ((quorum.sets.members & ~quorum.responders) == 0) return begin_quorum_read(renew_id(op), turn);
+      return send_reads(op, ~quorum.responders, turn);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {
       // A sender may be down, and gossip may have delivered its data anyway, so every other round
       // repeats the read.
-      if (work.responded == 0 ||
-          (work.round % 2 != 0 && !turn.env.buggify(CoordinatorSite::kRepeatsQuorumRead)))
+      if (quorum.responders == 0 ||
+          (quorum.retry_round % 2 != 0 && !turn.env.buggify(CoordinatorSite::kRepeatQuorumRead)))
         return push_entries(op, turn);
       // The mutation has not been sent yet, so another owner may execute it instead.
-      if (work.stage == Stage::kRepairingOwner) work.tried |= work.sets.bit(work.mutator);
+      if (quorum.stage == Stage::kRepairingOwner) quorum.tried_owners |= quorum.sets.bit(quorum.mutator);
       return begin_quorum_read(renew_id(op), turn);
     }
     case Stage::kWaiting:
       return begin_mutation(renew_id(op), turn);
     case Stage::kMutating:
       // An idempotency key makes it safe to resend the mutation, but only to the same owner.
-      if (!work.mutation->request_token.empty()) {
-        work.sent_twice = true;
-        work.mutation->timeout_ms = apply_timeout_ms(*pending, turn);
-        turn.outbox.push_back(to_owner(work.mutator, *work.mutation, turn));
+      if (!quorum.mutation->request_token.empty()) {
+        quorum.was_resent = true;
+        quorum.mutation->timeout_ms = apply_timeout_ms(*pending, turn);
+        turn.outbox.push_back(to_owner(quorum.mutator, *quorum.mutation, turn));
       }
       return;
     case Stage::kCollecting:
@@ -496,48 +496,48 @@ void Coordinator::retry(OpId op, Turn& turn) {
 
 void Coordinator::configuration_changed(Turn& turn) {
   std::vector<OpId> affected;
-  pending_.for_each([&](OpId op, const Pending& pending) {
-    if (pending.work) affected.push_back(op);
+  pending_ops_.for_each([&](OpId op, const RequestState& pending) {
+    if (pending.quorum) affected.push_back(op);
   });
   for (const OpId op : affected) apply_configuration(op, turn);
 }
 
 // Gives the operation a new ID, so that responses to the previous attempt are ignored.
-OpId Coordinator::renew_id(OpId op) { return pending_.insert(pending_.take(op)); }
+OpId Coordinator::renew_id(OpId op) { return pending_ops_.insert(pending_ops_.take(op)); }
 
 void Coordinator::apply_configuration(OpId op, Turn& turn) {
-  Pending& pending = *pending_.find(op);
-  Work& work = *pending.work;
-  const BucketId bucket = work.mutation ? work.mutation->bucket : work.read.bucket;
+  RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending.quorum;
+  const BucketId bucket = quorum.mutation ? quorum.mutation->bucket : quorum.read.bucket;
   if (bucket != 0 && !turn.configuration.bucket(bucket)) return fail_bucket_dropped(op, turn);
   const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
-  if (sets == work.sets) return;
-  if (sets.pv == work.sets.pv) {
+  if (sets == quorum.sets) return;
+  if (sets.pv == quorum.sets.pv) {
     // A member was removed: its responses no longer count.
-    work.sets.members = sets.members;
+    quorum.sets.members = sets.members;
     return;
   }
-  const bool mutating = work.stage == Stage::kMutating;
-  work.sets = sets;
-  work.tried = work.round = 0;
-  if (work.stage == Stage::kReadingOne) work.clear_responses();
+  const bool mutating = quorum.stage == Stage::kMutating;
+  quorum.sets = sets;
+  quorum.tried_owners = quorum.retry_round = 0;
+  if (quorum.stage == Stage::kReadingOne) quorum.clear_responses();
   if (mutating) {
-    work.ignore_acks = true;
-    work.holders = 0;
+    quorum.ignore_acks = true;
+    quorum.holders = 0;
     return;
   }
   op = renew_id(op);
-  switch (pending_.find(op)->work->stage) {
+  switch (pending_ops_.find(op)->quorum->stage) {
     case Stage::kReadingOne:
       return read_next_replica(op, turn);
     case Stage::kCollecting:
-      pending_.find(op)->work->holders = 0;
+      pending_ops_.find(op)->quorum->holders = 0;
       return push_dot(op, turn);
     case Stage::kWritingBack:
       // A mutation does not read again: its write-back comes from the owner that executed it.
-      if (mutates(pending_.find(op)->operation)) {
-        pending_.find(op)->work->holders = 0;
-        return write_back_untouched(op, turn);
+      if (mutates(pending_ops_.find(op)->operation)) {
+        pending_ops_.find(op)->quorum->holders = 0;
+        return write_back_unmodified(op, turn);
       }
       return begin_quorum_read(op, turn);
     case Stage::kWaiting:
@@ -550,8 +550,8 @@ void Coordinator::apply_configuration(OpId op, Turn& turn) {
 // Requests on a dropped bucket fail. A mutation that was sent to an owner may have been applied,
 // and read by a client, before the bucket was dropped.
 void Coordinator::fail_bucket_dropped(OpId op, Turn& turn) {
-  const Pending& pending = *pending_.find(op);
-  if (mutates(pending.operation) && pending.work->may_be_applied()) {
+  const RequestState& pending = *pending_ops_.find(op);
+  if (mutates(pending.operation) && pending.quorum->may_be_applied()) {
     return fail(op,
                 ClientError{ErrorCode::kUnavailable, Outcome::kUnknown,
                             "the bucket was deleted while the request was in flight", ""},

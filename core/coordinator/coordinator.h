@@ -62,8 +62,8 @@ struct Turn {
   const KeyCache& cache;  // of this shard's vnodes, for prefetching
   std::vector<Envelope>& outbox;
   NodeNumber node = 0;  // this node
-  const PeersSuspected& peers;
-  Service service = Service::kFull;
+  const PeerHealth& peers;
+  ServiceLevel service = ServiceLevel::kFull;
   bool clock_ahead = false;  // mutations are rejected (C33)
   LocalVnodes& vnodes;
   bool disk_stalled = false;  // this node's vnodes reject requests
@@ -73,13 +73,13 @@ class Coordinator {
  public:
   // `first_op` must be random, so that responses meant for an earlier start of the node do not
   // match an operation of this one.
-  Coordinator(uint16_t shard, uint64_t first_op) : shard_(shard), pending_(first_op) {}
+  Coordinator(uint16_t shard, uint64_t first_op) : shard_(shard), pending_ops_(first_op) {}
 
   void submit(ClientRequest&& request, Turn& turn);
   // Whether a request that was waiting for admission or for locks (lock_table.h) can proceed. Each
   // call to run_ready() starts one such request, and its timeout begins then.
   bool has_ready() const {
-    return next_ready_ < ready_.size() || (!admission_.empty() && has_capacity());
+    return next_ready_ < ready_requests_.size() || (!admission_.empty() && has_capacity());
   }
   void run_ready(Turn& turn);
   void step(KeyMutationReply&& reply, Turn& turn);
@@ -99,25 +99,25 @@ class Coordinator {
   void reset_clock() { hlc_ = HlcClock(); }
 
   // The number of requests that have not been replied to yet.
-  size_t waiting() const {
-    return admission_.size() + pending_.size() + locks_.waiting() + (ready_.size() - next_ready_);
+  size_t unfinished_requests() const {
+    return admission_.size() + pending_ops_.size() + locks_.waiter_count() + (ready_requests_.size() - next_ready_);
   }
   // Whether so many requests are waiting that the caller should apply backpressure.
-  bool saturated() const {
-    return admission_.size() + locks_.waiting() >= kSaturatedWindows * window_;
+  bool is_saturated() const {
+    return admission_.size() + locks_.waiter_count() >= kSaturatedQueueFactor * concurrency_limit_;
   }
   const AdmissionQueue& admission() const { return admission_; }
   uint64_t shed_requests() const { return load_.shed_requests; }
   uint64_t deferred_retries() const { return load_.deferred_retries; }
   // The number of replies whose causal context was omitted because it was too large.
-  uint64_t contexts_withheld() const { return contexts_withheld_; }
+  uint64_t omitted_contexts() const { return omitted_contexts_; }
   // The number of reads that found a stale replica and triggered read repair.
-  uint64_t repairs() const { return repairs_; }
+  uint64_t read_repairs() const { return read_repairs_; }
 
  private:
   // Queue lengths, as multiples of the concurrency limit.
-  static constexpr size_t kSaturatedWindows = 8;
-  static constexpr size_t kQueueWindowsMax = 16;
+  static constexpr size_t kSaturatedQueueFactor = 8;
+  static constexpr size_t kMaxQueueFactor = 16;
 
   // Left out of the fingerprint: it holds times, and has no effect below the concurrency limit.
   struct LoadStats {
@@ -130,22 +130,22 @@ class Coordinator {
   };
 
   // ---- coordinator.cc
-  bool has_capacity() const { return pending_.size() < window_ + released_; }
+  bool has_capacity() const { return pending_ops_.size() < concurrency_limit_ + stuck_count_; }
   void start(ClientRequest&& request, Turn& turn);
   void enqueue(ClientRequest&& request, Turn& turn);
   void shed(const ClientRequest& request, Turn& turn);
   void record_response(NodeNumber from, const Turn& turn);
   bool is_responsive(NodeNumber node, const Turn& turn) const;
-  void release_stuck(Turn& turn);
-  void run(Admitted&& request, Turn& turn);
-  bool reject_if_unready(const Admitted& request, Turn& turn);
+  void exclude_stuck_requests(Turn& turn);
+  void run(AdmittedRequest&& request, Turn& turn);
+  bool reject_if_unready(const AdmittedRequest& request, Turn& turn);
   void respond(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
   void finish(OpId op, ClientReply&& reply, Turn& turn);
   void fail(OpId op, ClientError error, Turn& turn);
-  void reject(const Admitted& request, ErrorCode code, std::string message, std::string hint,
+  void reject(const AdmittedRequest& request, ErrorCode code, std::string message, std::string hint,
               Turn& turn);
-  void serve_bucket_query(const Admitted& request, Turn& turn);
-  void change_bucket(Admitted&& request, Turn& turn);
+  void serve_bucket_query(const AdmittedRequest& request, Turn& turn);
+  void change_bucket(AdmittedRequest&& request, Turn& turn);
   void expire(OpId op, Turn& turn);
   void retry(OpId op, Turn& turn);
   void apply_configuration(OpId op, Turn& turn);
@@ -153,54 +153,54 @@ class Coordinator {
   OpId renew_id(OpId op);
 
   // ---- authorize.cc
-  void reject_forbidden(const Admitted& request, Turn& turn);
+  void reject_forbidden(const AdmittedRequest& request, Turn& turn);
 
   // ---- key_request.cc
   bool try_cached_read(const ClientRequest& request, Turn& turn);
   LockRequest locks_for(const ClientRequest& request, const Turn& turn) const;
-  void access_key(Admitted&& request, Turn& turn);
-  bool check_type(const Admitted& request, const Bucket& bucket, Turn& turn);
-  bool check_quorum(const Admitted& request, const Bucket& bucket, PlacementId placement,
+  void access_key(AdmittedRequest&& request, Turn& turn);
+  bool check_type(const AdmittedRequest& request, const Bucket& bucket, Turn& turn);
+  bool check_quorum(const AdmittedRequest& request, const Bucket& bucket, PlacementId placement,
                     Turn& turn);
-  bool check_replica_count(const Admitted& request, const Work& work, Turn& turn);
-  bool check_mutation(const Admitted& request, const Bucket& bucket, const KeyMutation& mutation,
+  bool check_replica_count(const AdmittedRequest& request, const QuorumState& quorum, Turn& turn);
+  bool check_mutation(const AdmittedRequest& request, const Bucket& bucket, const KeyMutation& mutation,
                       Turn& turn);
-  bool parse_context(const Admitted& request, std::shared_ptr<const CausalToken>* seen, Turn& turn);
-  Pending make_pending(const Admitted& request, const Bucket& bucket, PlacementId placement,
+  bool parse_context(const AdmittedRequest& request, std::shared_ptr<const CausalToken>* causal_context, Turn& turn);
+  RequestState make_pending(const AdmittedRequest& request, const Bucket& bucket, PlacementId placement,
                        Turn& turn) const;
   template <typename Request>
-  void send_to_vnode(Request&& request, Pending&& pending, Turn& turn);
-  void mutate(Admitted&& request, const Bucket& bucket, Turn& turn);
-  void read(Admitted&& request, const Bucket& bucket, Turn& turn);
+  void send_to_vnode(Request&& request, RequestState&& pending, Turn& turn);
+  void mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& turn);
+  void read(AdmittedRequest&& request, const Bucket& bucket, Turn& turn);
 
   // ---- read.cc
   void read_next_replica(OpId op, Turn& turn);
   void begin_quorum_read(OpId op, Turn& turn);
   void send_reads(OpId op, OwnerMask to, Turn& turn);
   void handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn);
-  static void add_read_response(Work& work, OwnerMask from, KeyReadReply&& reply);
+  static void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply);
   void handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn);
   void merge_reads(OpId op, Turn& turn);
   void complete_read(OpId op, const MergedResponses& merged, Turn& turn);
   bool probe_set(OpId op, ClientReply& reply, Turn& turn);
-  void read_repair(const Pending& pending, const MergedResponses& merged, Turn& turn);
+  void read_repair(const RequestState& pending, const MergedResponses& merged, Turn& turn);
   void prepare_mutation(OpId op, const MergedResponses& merged, Turn& turn);
 
   // ---- write.cc
-  NodeNumber choose_mutator(const Pending& pending, Turn& turn) const;
+  NodeNumber choose_mutator(const RequestState& pending, Turn& turn) const;
   void begin_mutation(OpId op, Turn& turn);
   void wait_for_owner(OpId op, Turn& turn);
   void send_mutation(OpId op, Turn& turn);
   void handle_rejection(OpId op, ClientError error, Turn& turn);
   void check_write_quorum(OpId op, Turn& turn);
-  void write_back_untouched(OpId op, Turn& turn);
+  void write_back_unmodified(OpId op, Turn& turn);
   void handle_local_reply(KeyMutationReply&& reply, Turn& turn);
 
   // ---- repair.cc
   void push_entries(OpId op, Turn& turn);
   void push_dot(OpId op, Turn& turn);
   void check_push_acks(OpId op, Turn& turn);
-  static OwnerMask entry_holders(const Work& work);
+  static OwnerMask entry_holders(const QuorumState& quorum);
 
   // ---- reply.cc
   // Expiry is evaluated at `now_ms`. For a page of a set, `limit` is the page size, `more` is
@@ -209,7 +209,7 @@ class Coordinator {
                               uint32_t limit = 0, bool more = false, std::string_view last = {});
 
   // ---- list_keys.cc
-  void list_keys(Admitted&& request, Turn& turn);
+  void list_keys(AdmittedRequest&& request, Turn& turn);
   void request_next_parts(OpId op, std::string after, Turn& turn);
   void request_part(OpId op, Turn& turn);
   void collect_parts(OpId op, Turn& turn);
@@ -219,22 +219,22 @@ class Coordinator {
 
   uint16_t shard_;
   HlcClock hlc_;
-  OpTable<Pending> pending_;
+  OpTable<RequestState> pending_ops_;
   AdmissionQueue admission_;
-  size_t window_ = NodeOptions().max_requests_in_flight;
-  size_t released_ = 0;  // requests waiting only for unresponsive replicas; not counted
+  size_t concurrency_limit_ = NodeOptions().max_requests_in_flight;
+  size_t stuck_count_ = 0;  // requests waiting only for unresponsive replicas; not counted
   RetryBudget retry_budget_;
   LoadStats load_;
   LockTable locks_;
-  std::vector<Admitted> ready_;
+  std::vector<AdmittedRequest> ready_requests_;
   size_t next_ready_ = 0;
-  uint64_t contexts_withheld_ = 0;
-  uint64_t repairs_ = 0;
+  uint64_t omitted_contexts_ = 0;
+  uint64_t read_repairs_ = 0;
   // Placements whose local vnode recently rejected a request. Other replicas are preferred until
   // the given time.
   std::map<PlacementId, uint64_t> avoid_local_until_us_;
-  VORDB_FIELDS(Coordinator, shard_, hlc_, pending_, admission_, window_, released_, retry_budget_,
-               load_, locks_, ready_, next_ready_, contexts_withheld_, repairs_,
+  VORDB_FIELDS(Coordinator, shard_, hlc_, pending_ops_, admission_, concurrency_limit_, stuck_count_, retry_budget_,
+               load_, locks_, ready_requests_, next_ready_, omitted_contexts_, read_repairs_,
                avoid_local_until_us_)
 };
 
@@ -256,7 +256,7 @@ NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask
 
 // Returns the members to query first for a read quorum. Slow and partly connected members are
 // omitted if the others suffice, because a replica that responds may have to repair other replicas.
-OwnerMask preferred_quorum(const Work& work, const Turn& turn);
+OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn);
 
 // Addresses `message` to the vnode of its placement on `node`.
 template <typename M>
@@ -267,7 +267,7 @@ Envelope to_owner(NodeNumber node, M message, const Turn& turn) {
 
 // The time that a replica has to apply a mutation. The rest of the request's timeout is left for
 // the response, so that the client of an overdue mutation learns that it was rejected.
-uint32_t apply_timeout_ms(const Pending& pending, const Turn& turn);
+uint32_t apply_timeout_ms(const RequestState& pending, const Turn& turn);
 
 // The delay before retry number `round`, with exponential backoff.
 uint64_t retry_delay_us(uint8_t round, const Turn& turn);

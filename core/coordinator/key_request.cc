@@ -31,7 +31,7 @@ const Bucket* bucket_of(const ClientRequest& request, const Turn& turn) {
 // Whether this node serves reads. If not, reject_if_unready() reports the reason.
 bool serves_reads(const Turn& turn) {
   return turn.configuration.is_member(turn.node) &&
-         (turn.service == Service::kFull || turn.service == Service::kReadOnly);
+         (turn.service == ServiceLevel::kFull || turn.service == ServiceLevel::kReadOnly);
 }
 
 bool is_set_update(Operation operation) {
@@ -63,7 +63,7 @@ bool reads_first(const KeyMutation& mutation, const Bucket& bucket) {
   if (bucket.config.type == BucketType::kLww || bucket.config.ttl_seconds != 0) return true;
   switch (mutation.operation) {
     case Operation::kSetRemove:
-      return !mutation.seen;
+      return !mutation.causal_context;
     case Operation::kDelete:
       return true;
     default:
@@ -104,20 +104,20 @@ std::string scoped_request_token(const ClientRequest& request, BucketId bucket) 
 }
 
 // Returns the initial state for a mutation that involves other replicas.
-Work plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool read_first,
+QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool read_first,
                    const Turn& turn) {
-  Work work;
-  work.sets = OwnerSets::of(turn.configuration, mutation.placement);
-  work.w = w;
-  work.reads_first = read_first;
-  work.responses_needed = bucket.config.read_quorum;
-  work.read = read_for_mutation(mutation, bucket);
+  QuorumState quorum;
+  quorum.sets = OwnerSets::of(turn.configuration, mutation.placement);
+  quorum.w = w;
+  quorum.needs_read = read_first;
+  quorum.responses_needed = bucket.config.read_quorum;
+  quorum.read = read_for_mutation(mutation, bucket);
   if (bucket.config.type != BucketType::kLww && mutation.operation == Operation::kDelete) {
     // If nothing is left to delete, W owners must agree on that. W owners are read, because an
     // owner that has removed an entry no longer knows its subkey.
-    work.responses_needed = std::max(work.responses_needed, bucket.config.write_quorum);
+    quorum.responses_needed = std::max(quorum.responses_needed, bucket.config.write_quorum);
   }
-  return work;
+  return quorum;
 }
 
 }  // namespace
@@ -144,7 +144,7 @@ bool Coordinator::try_cached_read(const ClientRequest& request, Turn& turn) {
                                request.elements.empty() && request.limit == 0 && !request.after;
   if (!reads_whole_key || !request.context.empty() || request.key.empty()) return false;
   if (!serves_reads(turn) || !is_allowed(request, turn)) return false;
-  if (locks_.locks() != 0 && !locks_.can_acquire(locks_for(request, turn))) return false;
+  if (locks_.lock_count() != 0 && !locks_.can_acquire(locks_for(request, turn))) return false;
   const Bucket* bucket = bucket_of(request, turn);
   if (!bucket) return false;
   const Operation operation = row_of(bucket->config.type).read;
@@ -172,7 +172,7 @@ bool Coordinator::try_cached_read(const ClientRequest& request, Turn& turn) {
   return true;
 }
 
-void Coordinator::access_key(Admitted&& request, Turn& turn) {
+void Coordinator::access_key(AdmittedRequest&& request, Turn& turn) {
   const Bucket* bucket = bucket_of(request, turn);
   if (!bucket) {
     return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
@@ -191,22 +191,22 @@ void Coordinator::access_key(Admitted&& request, Turn& turn) {
   }
 }
 
-bool Coordinator::check_type(const Admitted& request, const Bucket& bucket, Turn& turn) {
+bool Coordinator::check_type(const AdmittedRequest& request, const Bucket& bucket, Turn& turn) {
   const BucketType type = bucket.config.type;
   if (request.operation == Operation::kDelete || row_of(request.operation).type == type)
     return true;
-  ClientReply reply = ClientReply::failed(
+  ClientReply reply = ClientReply::from_error(
       ClientError{ErrorCode::kTypeMismatch, Outcome::kRejected,
                   absl::StrCat("the bucket has type ", to_string(type), " and does not support ",
                                to_string(request.operation)),
                   ""});
-  reply.error.expected = to_string(type);
+  reply.error.expected_type = to_string(type);
   reply.operation = request.operation;
   respond(request.client, request.locks, std::move(reply), turn);
   return false;
 }
 
-bool Coordinator::check_quorum(const Admitted& request, const Bucket& bucket, PlacementId placement,
+bool Coordinator::check_quorum(const AdmittedRequest& request, const Bucket& bucket, PlacementId placement,
                                Turn& turn) {
   const bool is_write = mutates(request.operation);
   const uint32_t requested = is_write ? request.w : request.r;
@@ -221,33 +221,33 @@ bool Coordinator::check_quorum(const Admitted& request, const Bucket& bucket, Pl
   const uint32_t bucket_quorum = is_write ? bucket.config.write_quorum : bucket.config.read_quorum;
   const uint32_t needed = requested == 0 ? bucket_quorum : requested;
   if (needed == 1 && is_owned_here(placement, turn)) return true;
-  Work work;
-  work.sets = OwnerSets::of(turn.configuration, placement);
-  work.responses_needed = uint8_t(needed);
-  return check_replica_count(request, work, turn);
+  QuorumState quorum;
+  quorum.sets = OwnerSets::of(turn.configuration, placement);
+  quorum.responses_needed = uint8_t(needed);
+  return check_replica_count(request, quorum, turn);
 }
 
 // Rejects a request that needs more replicas than the cluster can have: quorums are never lowered.
 // If there are enough members, a handoff will add the missing replicas, and the request waits.
-bool Coordinator::check_replica_count(const Admitted& request, const Work& work, Turn& turn) {
-  if (work.responses_needed <= work.sets.max_quorum()) return true;
-  const size_t members = staying_members(turn.configuration).size();
-  if (work.responses_needed <= members) return true;
+bool Coordinator::check_replica_count(const AdmittedRequest& request, const QuorumState& quorum, Turn& turn) {
+  if (quorum.responses_needed <= quorum.sets.max_quorum()) return true;
+  const size_t members = remaining_members(turn.configuration).size();
+  if (quorum.responses_needed <= members) return true;
   reject(request, ErrorCode::kUnavailable,
-         absl::StrCat("the request needs ", int(work.responses_needed),
+         absl::StrCat("the request needs ", int(quorum.responses_needed),
                       " replicas, but the cluster has ", members),
          "add nodes", turn);
   return false;
 }
 
-Pending Coordinator::make_pending(const Admitted& request, const Bucket& bucket,
+RequestState Coordinator::make_pending(const AdmittedRequest& request, const Bucket& bucket,
                                   PlacementId placement, Turn& turn) const {
-  Pending pending;
+  RequestState pending;
   pending.client = request.client;
   pending.locks = request.locks;
   pending.operation = request.operation;
   pending.type = bucket.config.type;
-  pending.uncontended = pending_.size() <= ConcurrencyLimit::kMin + released_;
+  pending.is_uncontended = pending_ops_.size() <= ConcurrencyLimit::kMin + stuck_count_;
   pending.placement = placement;
   pending.pv = turn.configuration.partition(placement).pv;
   const uint64_t timeout_ms = mutates(request.operation) ? turn.options.write_quorum_timeout_ms
@@ -258,15 +258,15 @@ Pending Coordinator::make_pending(const Admitted& request, const Bucket& bucket,
 
 // Sends a request that the local vnode serves alone.
 template <typename Request>
-void Coordinator::send_to_vnode(Request&& request, Pending&& pending, Turn& turn) {
-  request.op = pending_.insert(std::move(pending));
+void Coordinator::send_to_vnode(Request&& request, RequestState&& pending, Turn& turn) {
+  request.op = pending_ops_.insert(std::move(pending));
   const ActorId to{ActorKind::kVnode, 0, request.placement};
   turn.outbox.push_back(Envelope{to, std::forward<Request>(request)});
 }
 
 // Verifies and decodes the request's causal context, if any. Returns false if the request was
 // rejected.
-bool Coordinator::parse_context(const Admitted& request, std::shared_ptr<const CausalToken>* seen,
+bool Coordinator::parse_context(const AdmittedRequest& request, std::shared_ptr<const CausalToken>* causal_context,
                                 Turn& turn) {
   if (request.context.empty()) return true;
   absl::StatusOr<CausalToken> token = verify_token(turn.configuration.cluster_id, request.context);
@@ -275,12 +275,12 @@ bool Coordinator::parse_context(const Admitted& request, std::shared_ptr<const C
            "send the context of a response unchanged, or read the key again without one", turn);
     return false;
   }
-  *seen = std::make_shared<const CausalToken>(*std::move(token));
+  *causal_context = std::make_shared<const CausalToken>(*std::move(token));
   return true;
 }
 
 // Returns false if the mutation was rejected.
-bool Coordinator::check_mutation(const Admitted& request, const Bucket& bucket,
+bool Coordinator::check_mutation(const AdmittedRequest& request, const Bucket& bucket,
                                  const KeyMutation& mutation, Turn& turn) {
   size_t bytes = 0;
   for (const std::string& element : request.elements) bytes += element.size();
@@ -297,7 +297,7 @@ bool Coordinator::check_mutation(const Admitted& request, const Bucket& bucket,
   }
   const bool is_removal =
       request.operation == Operation::kDelete || request.operation == Operation::kSetRemove;
-  if (is_removal && mutation.seen && mutation.seen->placement != mutation.placement) {
+  if (is_removal && mutation.causal_context && mutation.causal_context->placement != mutation.placement) {
     reject(request, ErrorCode::kBadRequest, "the context belongs to a key in another partition",
            "use the context from a response for the same key", turn);
     return false;
@@ -305,14 +305,14 @@ bool Coordinator::check_mutation(const Admitted& request, const Bucket& bucket,
   return check_quorum(request, bucket, mutation.placement, turn);
 }
 
-void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
+void Coordinator::mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& turn) {
   KeyMutation mutation;
-  if (!parse_context(request, &mutation.seen, turn)) return;
+  if (!parse_context(request, &mutation.causal_context, turn)) return;
   mutation.bucket = bucket.id;
   mutation.key_hash = cluster::ring_hash(bucket.id, request.key);
   mutation.placement = placement_of(mutation.key_hash, bucket, turn);
   if (!check_mutation(request, bucket, mutation, turn)) return;
-  Pending pending = make_pending(request, bucket, mutation.placement, turn);
+  RequestState pending = make_pending(request, bucket, mutation.placement, turn);
   mutation.pv = pending.pv;
   mutation.shard = shard_;
   mutation.operation = request.operation;
@@ -329,25 +329,25 @@ void Coordinator::mutate(Admitted&& request, const Bucket& bucket, Turn& turn) {
   const bool read_first = !sole && reads_first(mutation, bucket);
   // A mutation with a context or an idempotency key may need another owner: one that has seen every
   // dot of the context, or the one that is responsible for idempotency keys (D17).
-  const bool any_owner = sole || (!mutation.seen && mutation.request_token.empty());
+  const bool any_owner = sole || (!mutation.causal_context && mutation.request_token.empty());
   if (w == 1 && !read_first && any_owner && is_owned_here(mutation.placement, turn) &&
       !should_avoid_local(mutation.placement, turn)) {
     mutation.timeout_ms = apply_timeout_ms(pending, turn);
     send_to_vnode(std::move(mutation), std::move(pending), turn);
     return;
   }
-  Work work = plan_mutation(mutation, bucket, w, read_first, turn);
-  if (work.reads_first && !check_replica_count(request, work, turn)) return;
-  work.mutation = Box<KeyMutation>(std::move(mutation));
-  pending.work = Box<Work>(std::move(work));
-  begin_mutation(pending_.insert(std::move(pending)), turn);
+  QuorumState quorum = plan_mutation(mutation, bucket, w, read_first, turn);
+  if (quorum.needs_read && !check_replica_count(request, quorum, turn)) return;
+  quorum.mutation = Box<KeyMutation>(std::move(mutation));
+  pending.quorum = Box<QuorumState>(std::move(quorum));
+  begin_mutation(pending_ops_.insert(std::move(pending)), turn);
 }
 
-void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
+void Coordinator::read(AdmittedRequest&& request, const Bucket& bucket, Turn& turn) {
   KeyRead read;
-  if (!parse_context(request, &read.seen, turn)) return;
-  if (read.seen) {
-    observe_token_time(*read.seen, turn.env.clock.now(), turn.options.max_clock_drift_ms, hlc_);
+  if (!parse_context(request, &read.causal_context, turn)) return;
+  if (read.causal_context) {
+    observe_token_time(*read.causal_context, turn.env.clock.now(), turn.options.max_clock_drift_ms, hlc_);
   }
   if (request.operation == Operation::kSetContains && request.elements.size() != 1) {
     return reject(request, ErrorCode::kBadRequest, "no element was given", "send exactly 1 element",
@@ -358,7 +358,7 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
   turn.cache.prefetch(read.key_hash);
   read.placement = placement_of(read.key_hash, bucket, turn);
   if (!check_quorum(request, bucket, read.placement, turn)) return;
-  Pending pending = make_pending(request, bucket, read.placement, turn);
+  RequestState pending = make_pending(request, bucket, read.placement, turn);
   // HLC timestamps never decrease, so an expired key cannot become visible again.
   if (bucket.config.ttl_seconds != 0) pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
   if (request.operation == Operation::kSetMembers) pending.limit = request.limit;
@@ -377,19 +377,19 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
     send_to_vnode(std::move(read), std::move(pending), turn);
     return;
   }
-  Work work;
-  work.sets = OwnerSets::of(turn.configuration, read.placement);
+  QuorumState quorum;
+  quorum.sets = OwnerSets::of(turn.configuration, read.placement);
   // A request with an r below the bucket's R gets no consistency guarantee.
-  work.strict = is_strict(bucket) && r >= bucket.config.read_quorum;
-  work.w = work.strict ? bucket.config.write_quorum : 0;
-  work.responses_needed = std::max(r, work.w);
-  work.read = std::move(read);
-  if (!check_replica_count(request, work, turn)) return;
-  const bool single_replica = work.responses_needed == 1 && !work.strict;
-  work.read.single_replica = single_replica;
-  if (!single_replica) work.seen = std::move(work.read.seen);
-  pending.work = Box<Work>(std::move(work));
-  const OpId op = pending_.insert(std::move(pending));
+  quorum.is_strict = is_strict(bucket) && r >= bucket.config.read_quorum;
+  quorum.w = quorum.is_strict ? bucket.config.write_quorum : 0;
+  quorum.responses_needed = std::max(r, quorum.w);
+  quorum.read = std::move(read);
+  if (!check_replica_count(request, quorum, turn)) return;
+  const bool single_replica = quorum.responses_needed == 1 && !quorum.is_strict;
+  quorum.read.single_replica = single_replica;
+  if (!single_replica) quorum.causal_context = std::move(quorum.read.causal_context);
+  pending.quorum = Box<QuorumState>(std::move(quorum));
+  const OpId op = pending_ops_.insert(std::move(pending));
   if (single_replica) {
     read_next_replica(op, turn);
   } else {
@@ -398,7 +398,7 @@ void Coordinator::read(Admitted&& request, const Bucket& bucket, Turn& turn) {
 }
 
 bool Coordinator::should_avoid_local(PlacementId placement, Turn& turn) const {
-  if (turn.disk_stalled || turn.env.buggify(CoordinatorSite::kAvoidsLocalReplica)) return true;
+  if (turn.disk_stalled || turn.env.buggify(CoordinatorSite::kAvoidLocalReplica)) return true;
   if (avoid_local_until_us_.empty()) return false;
   const auto at = avoid_local_until_us_.find(placement);
   return at != avoid_local_until_us_.end() && turn.env.clock.monotonic_us() < at->second;

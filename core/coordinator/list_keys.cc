@@ -41,13 +41,13 @@ bool parse_cursor(std::string_view cursor, uint32_t* partition, std::string* key
 
 }  // namespace
 
-void Coordinator::list_keys(Admitted&& request, Turn& turn) {
+void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
   const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
   if (!bucket) {
     return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
                   "create the bucket first, or check its name", turn);
   }
-  Listing listing;
+  ListingState listing;
   std::string after;
   const std::string cursor = request.after.value_or("");  // a valid cursor is never empty
   if (!cursor.empty() && (!parse_cursor(cursor, &listing.next_partition, &after) ||
@@ -61,25 +61,25 @@ void Coordinator::list_keys(Admitted&& request, Turn& turn) {
   }
   listing.bucket = bucket->id;
   listing.replication_n = bucket->config.replication_n;
-  Pending pending;
+  RequestState pending;
   pending.client = request.client;
   pending.locks = request.locks;
   pending.operation = Operation::kListKeys;
   pending.deadline_us = turn.env.clock.monotonic_us() + turn.options.read_quorum_timeout_ms * 1000;
   pending.limit = request.limit == 0 ? kDefaultPage : request.limit;
   pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
-  pending.listing = Box<Listing>(std::move(listing));
-  request_next_parts(pending_.insert(std::move(pending)), std::move(after), turn);
+  pending.listing = Box<ListingState>(std::move(listing));
+  request_next_parts(pending_ops_.insert(std::move(pending)), std::move(after), turn);
 }
 
 // Queries further partitions, up to the concurrency limit. `after` applies to the first of them.
 void Coordinator::request_next_parts(OpId op, std::string after, Turn& turn) {
   const bool one_by_one =
-      turn.configuration.members.size() == 1 || turn.env.buggify(CoordinatorSite::kListsOneByOne);
+      turn.configuration.members.size() == 1 || turn.env.buggify(CoordinatorSite::kListSequentially);
   const size_t parallelism = one_by_one ? 1 : turn.env.knobs.coordinator.list_parallelism;
   for (;;) {
-    Pending& pending = *pending_.find(op);
-    Listing& listing = *pending.listing;
+    RequestState& pending = *pending_ops_.find(op);
+    ListingState& listing = *pending.listing;
     if (listing.parts.size() >= parallelism ||
         listing.next_partition >= turn.configuration.ring_size)
       return;
@@ -87,34 +87,34 @@ void Coordinator::request_next_parts(OpId op, std::string after, Turn& turn) {
     part.listing = op;
     part.after = std::exchange(after, {});
     part.limit = pending.limit - uint32_t(listing.keys.size());
-    Pending child;
+    RequestState child;
     child.operation = Operation::kListKeys;
     child.placement = {listing.replication_n, uint16_t(listing.next_partition++)};
     child.now_ms = pending.now_ms;
     child.part = Box<ListingPart>(std::move(part));
-    const OpId child_op = pending_.insert(std::move(child));
-    pending_.find(op)->listing->parts.push_back(child_op);
+    const OpId child_op = pending_ops_.insert(std::move(child));
+    pending_ops_.find(op)->listing->parts.push_back(child_op);
     request_part(child_op, turn);
   }
 }
 
 void Coordinator::request_part(OpId op, Turn& turn) {
-  const Pending& pending = *pending_.find(op);
-  ListingPart& part = *pending_.find(op)->part;
+  const RequestState& pending = *pending_ops_.find(op);
+  ListingPart& part = *pending_ops_.find(op)->part;
   const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
   const bool self_last = should_avoid_local(pending.placement, turn);
-  NodeNumber to = choose_replica(sets, sets.owners, part.tried, self_last, turn);
-  if (to == 0) to = choose_replica(sets, sets.owners, part.tried = 0, self_last, turn);
-  part.next_us = turn.env.clock.monotonic_us();
-  if (!turn.env.buggify(CoordinatorSite::kListFailsOverEarly))
-    part.next_us += turn.env.knobs.coordinator.list_failover_us;
+  NodeNumber to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
+  if (to == 0) to = choose_replica(sets, sets.owners, part.tried_owners = 0, self_last, turn);
+  part.retry_us = turn.env.clock.monotonic_us();
+  if (!turn.env.buggify(CoordinatorSite::kFailOverListEarly))
+    part.retry_us += turn.env.knobs.coordinator.list_failover_us;
   if (to == 0) return;  // no owner is left: the listing will time out
-  part.tried |= sets.bit(to);
+  part.tried_owners |= sets.bit(to);
   KeyList list;
   list.op = op;
   list.shard = shard_;
   list.placement = pending.placement;
-  list.bucket = pending_.find(part.listing)->listing->bucket;
+  list.bucket = pending_ops_.find(part.listing)->listing->bucket;
   list.after = part.after;
   list.limit = part.limit;
   list.now_ms = pending.now_ms;
@@ -122,29 +122,29 @@ void Coordinator::request_part(OpId op, Turn& turn) {
 }
 
 void Coordinator::step(KeyListReply reply, Turn& turn) {
-  Pending* pending = pending_.find(reply.op);
-  if (!pending || !pending->part || pending->part->done) return;
+  RequestState* pending = pending_ops_.find(reply.op);
+  if (!pending || !pending->part || pending->part->is_done) return;
   ListingPart& part = *pending->part;
   const OpId listing = part.listing;
   if (reply.error) {
     const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
-    const bool all_tried = choose_replica(sets, sets.owners, part.tried, false, turn) == 0;
+    const bool all_tried = choose_replica(sets, sets.owners, part.tried_owners, false, turn) == 0;
     if (!all_tried) return request_part(reply.op, turn);
     // An owner that is receiving a snapshot will be ready soon: tick() retries until the deadline.
     if (reply.error->code == ErrorCode::kNotReady) return;
-    return end_listing(listing, ClientReply::failed(*std::move(reply.error)), turn);
+    return end_listing(listing, ClientReply::from_error(*std::move(reply.error)), turn);
   }
-  part.done = true;
+  part.is_done = true;
   part.keys = std::move(reply.keys);
   collect_parts(listing, turn);
 }
 
 // Consumes the completed parts, in partition order.
 void Coordinator::collect_parts(OpId op, Turn& turn) {
-  Pending& pending = *pending_.find(op);
-  Listing& listing = *pending.listing;
-  while (!listing.parts.empty() && pending_.find(listing.parts.front())->part->done) {
-    Pending child = pending_.take(listing.parts.front());
+  RequestState& pending = *pending_ops_.find(op);
+  ListingState& listing = *pending.listing;
+  while (!listing.parts.empty() && pending_ops_.find(listing.parts.front())->part->is_done) {
+    RequestState child = pending_ops_.take(listing.parts.front());
     listing.parts.erase(listing.parts.begin());
     for (std::string& key : child.part->keys) {
       if (listing.keys.size() < pending.limit) listing.keys.push_back(std::move(key));
@@ -161,8 +161,8 @@ void Coordinator::collect_parts(OpId op, Turn& turn) {
 }
 
 void Coordinator::end_listing(OpId op, ClientReply reply, Turn& turn) {
-  Listing& listing = *pending_.find(op)->listing;
-  for (const OpId part : listing.parts) pending_.take(part);
+  ListingState& listing = *pending_ops_.find(op)->listing;
+  for (const OpId part : listing.parts) pending_ops_.take(part);
   if (reply.kind != ClientReply::Kind::kError) {
     reply.kind = ClientReply::Kind::kKeys;
     reply.items = std::move(listing.keys);

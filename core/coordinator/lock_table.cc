@@ -77,8 +77,8 @@ LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool
 
 uint8_t LockTable::granted_modes(const Lock& lock) {
   uint8_t modes = 0;
-  for (unsigned i = 0; i < lock.granted.size(); ++i) {
-    if (lock.granted[i] != 0) modes |= uint8_t(1u << i);
+  for (unsigned i = 0; i < lock.holder_counts.size(); ++i) {
+    if (lock.holder_counts[i] != 0) modes |= uint8_t(1u << i);
   }
   return modes;
 }
@@ -98,29 +98,29 @@ bool LockTable::try_acquire(const LockRequest::Item& item) {
   if (item.lock == 0) return true;
   Lock& lock = locks_[item.lock];
   if (!can_acquire(lock, item.mode)) return false;
-  ++lock.granted[index_of(item.mode)];
+  ++lock.holder_counts[index_of(item.mode)];
   return true;
 }
 
-bool LockTable::acquire(Admitted& request) {
+bool LockTable::acquire(AdmittedRequest& request) {
   const auto& [first, second] = request.locks.items;
   if (!try_acquire(first)) return enqueue(request);
   if (try_acquire(second)) return true;
-  if (first.lock != 0) --locks_[first.lock].granted[index_of(first.mode)];
+  if (first.lock != 0) --locks_[first.lock].holder_counts[index_of(first.mode)];
   return enqueue(request);
 }
 
-bool LockTable::enqueue(Admitted& request) {
+bool LockTable::enqueue(AdmittedRequest& request) {
   std::array<LockRequest::Item, 2>& request_items = request.locks.items;
   for (LockRequest::Item& item : request_items) {
     if (item.mode == LockMode::kMutationInOrder) item.mode = LockMode::kMutation;
   }
   const std::array<LockRequest::Item, 2> items = request_items;
-  const OpId id = waiting_.insert({std::move(request), 0});
+  const OpId id = blocked_requests_.insert({std::move(request), 0});
   for (const LockRequest::Item& item : items) {
     if (item.lock == 0) continue;
     if (try_acquire(item)) continue;
-    ++waiting_.find(id)->missing_locks;
+    ++blocked_requests_.find(id)->missing_locks;
     Lock& lock = locks_[item.lock];
     lock.waiting_modes |= bit_of(item.mode);
     lock.waiters.push_back({id, item.mode});
@@ -128,19 +128,19 @@ bool LockTable::enqueue(Admitted& request) {
   return false;
 }
 
-void LockTable::release(const LockRequest& locks, std::vector<Admitted>& ready) {
+void LockTable::release(const LockRequest& locks, std::vector<AdmittedRequest>& ready) {
   for (const LockRequest::Item& item : locks.items) {
     if (item.lock == 0) continue;
     const auto at = locks_.find(item.lock);
     Lock& lock = at->second;
-    if (--lock.granted[index_of(item.mode)] != 0) continue;
+    if (--lock.holder_counts[index_of(item.mode)] != 0) continue;
     if (!lock.waiters.empty()) grant(lock, ready);
     if (lock.waiters.empty() && granted_modes(lock) == 0) locks_.erase(at);
   }
 }
 
 // Grants the lock to each waiter that conflicts neither with a holder nor with an earlier waiter.
-void LockTable::grant(Lock& lock, std::vector<Admitted>& ready) {
+void LockTable::grant(Lock& lock, std::vector<AdmittedRequest>& ready) {
   std::vector<Waiter>& waiters = lock.waiters;
   uint8_t held_modes = granted_modes(lock);
   uint8_t blocked = 0;  // modes that conflict with a waiter that remains queued
@@ -156,10 +156,10 @@ void LockTable::grant(Lock& lock, std::vector<Admitted>& ready) {
       waiters[kept++] = waiter;
       continue;
     }
-    ++lock.granted[index_of(waiter.mode)];
+    ++lock.holder_counts[index_of(waiter.mode)];
     held_modes |= bit;
-    if (--waiting_.find(waiter.request)->missing_locks == 0) {
-      ready.push_back(waiting_.take(waiter.request).request);
+    if (--blocked_requests_.find(waiter.request)->missing_locks == 0) {
+      ready.push_back(blocked_requests_.take(waiter.request).request);
     }
   }
   // The modes of unvisited waiters stay in `waiting_modes`, so that no later request overtakes

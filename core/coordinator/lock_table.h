@@ -56,12 +56,12 @@ struct LockRequest {
 LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool in_order);
 
 // A request and the locks that it holds until its reply is sent.
-struct Admitted : ClientRequest {
-  Admitted() = default;
-  Admitted(ClientRequest&& request, const LockRequest& locks)
+struct AdmittedRequest : ClientRequest {
+  AdmittedRequest() = default;
+  AdmittedRequest(ClientRequest&& request, const LockRequest& locks)
       : ClientRequest(std::move(request)), locks(locks) {}
   LockRequest locks;
-  VORDB_FIELDS_AND_BASE(Admitted, ClientRequest, locks)
+  VORDB_FIELDS_AND_BASE(AdmittedRequest, ClientRequest, locks)
 };
 
 class LockTable {
@@ -69,15 +69,15 @@ class LockTable {
   // Acquires the request's locks. Returns true if the request can proceed. Otherwise the request is
   // moved into the table until its locks are granted. A mutation that has to wait becomes
   // exclusive, because the key may have more than one vnode by the time it proceeds.
-  bool acquire(Admitted& request);
+  bool acquire(AdmittedRequest& request);
   // Whether acquire() would grant these locks immediately.
   bool can_acquire(const LockRequest& locks) const;
   // Releases the locks. Requests that can now proceed are appended to `ready`, in arrival order for
   // each lock.
-  void release(const LockRequest& locks, std::vector<Admitted>& ready);
+  void release(const LockRequest& locks, std::vector<AdmittedRequest>& ready);
 
-  size_t waiting() const { return waiting_.size(); }
-  size_t locks() const { return locks_.size(); }
+  size_t waiter_count() const { return blocked_requests_.size(); }
+  size_t lock_count() const { return locks_.size(); }
 
  private:
   struct Waiter {
@@ -87,28 +87,28 @@ class LockTable {
   };
   struct Lock {
     // Holders per mode; some may be waiting for their other lock.
-    std::array<uint32_t, 4> granted{};
+    std::array<uint32_t, 4> holder_counts{};
     uint8_t waiting_modes = 0;    // bit mask of the waiters' modes
     std::vector<Waiter> waiters;  // valid from index `first`, in arrival order
     size_t first = 0;
-    VORDB_FIELDS(Lock, granted, waiting_modes, waiters, first)
+    VORDB_FIELDS(Lock, holder_counts, waiting_modes, waiters, first)
   };
-  struct Waiting {
-    Admitted request;
+  struct BlockedRequest {
+    AdmittedRequest request;
     uint8_t missing_locks = 0;  // the number of locks not yet granted
-    VORDB_FIELDS(Waiting, request, missing_locks)
+    VORDB_FIELDS(BlockedRequest, request, missing_locks)
   };
 
   static uint8_t granted_modes(const Lock& lock);
   static bool can_acquire(const Lock& lock, LockMode mode);
   // Returns false if the request must wait for holders or earlier waiters.
   bool try_acquire(const LockRequest::Item& item);
-  bool enqueue(Admitted& request);
-  void grant(Lock& lock, std::vector<Admitted>& ready);
+  bool enqueue(AdmittedRequest& request);
+  void grant(Lock& lock, std::vector<AdmittedRequest>& ready);
 
   absl::flat_hash_map<uint64_t, Lock> locks_;  // never iterated: its order is not deterministic
-  OpTable<Waiting> waiting_;
-  VORDB_FIELDS(LockTable, locks_, waiting_)
+  OpTable<BlockedRequest> blocked_requests_;
+  VORDB_FIELDS(LockTable, locks_, blocked_requests_)
 };
 
 }  // namespace vordb::coordinator

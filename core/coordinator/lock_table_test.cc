@@ -25,7 +25,7 @@ class Harness {
     request.operation = operation;
     request.key = key;
     const LockRequest lock_request = locks_of(request, bucket, in_order);
-    Admitted admitted(std::move(request), lock_request);
+    AdmittedRequest admitted(std::move(request), lock_request);
     const bool granted = locks_.acquire(admitted);
     if (granted) running_[number] = lock_request;
     return granted;
@@ -33,11 +33,11 @@ class Harness {
   // Completes the request, and returns the requests that can now proceed.
   std::vector<int> complete(int number) {
     REQUIRE(running_.contains(number));
-    std::vector<Admitted> ready;
+    std::vector<AdmittedRequest> ready;
     locks_.release(running_.at(number), ready);
     running_.erase(number);
     std::vector<int> numbers;
-    for (const Admitted& request : ready) {
+    for (const AdmittedRequest& request : ready) {
       numbers.push_back(int(request.client));
       running_[int(request.client)] = request.locks;
     }
@@ -71,10 +71,10 @@ TEST_CASE("locks: reads of a key run concurrently, and wait for an earlier mutat
   CHECK(harness.complete(3) == Numbers{4, 5});
   CHECK(harness.complete(4).empty());
   CHECK(harness.complete(5) == Numbers{6});
-  CHECK(harness.locks().locks() == 2);
+  CHECK(harness.locks().lock_count() == 2);
   CHECK(harness.complete(6).empty());
-  CHECK(harness.locks().locks() == 0);
-  CHECK(harness.locks().waiting() == 0);
+  CHECK(harness.locks().lock_count() == 0);
+  CHECK(harness.locks().waiter_count() == 0);
 }
 
 TEST_CASE("locks: other keys, buckets and connections do not wait") {
@@ -221,8 +221,8 @@ TEST_CASE("locks: random requests proceed exactly when no earlier request confli
   }
   check();
   CHECK(requests.size() > 1000);
-  CHECK(harness.locks().locks() == 0);
-  CHECK(harness.locks().waiting() == 0);
+  CHECK(harness.locks().lock_count() == 0);
+  CHECK(harness.locks().waiter_count() == 0);
 }
 
 }  // namespace lock_table_test

@@ -10,7 +10,7 @@ namespace vordb::coordinator {
 
 using crdt::Entry;
 using crdt::EntryKind;
-using crdt::Filled;
+using crdt::EntryWithBase;
 using crdt::LiveDot;
 using crdt::VersionVector;
 
@@ -62,7 +62,7 @@ struct EntryVersions {
   std::span<const OwnerResponse> responses;
   std::vector<SharedEntry> entries;
 
-  Filled filled(size_t i) const { return Filled{*entries[i], responses[i].base}; }
+  EntryWithBase filled(size_t i) const { return EntryWithBase{*entries[i], responses[i].base}; }
 
   SharedEntry merged() const {
     const bool equal = std::all_of(entries.begin(), entries.end(), [&](const SharedEntry& e) {
@@ -112,25 +112,25 @@ struct EntryVersions {
 }  // namespace
 
 MergedResponses merge_responses(std::span<const OwnerResponse> responses,
-                                std::span<const std::string> requested, bool exact_absence) {
+                                std::span<const std::string> requested_subkeys, bool exact_absence) {
   MergedResponses merged;
   const std::optional<std::string> end = common_end(responses);
   auto state = std::make_shared<KeyState>();
-  for (std::string& subkey : all_subkeys(responses, requested, end)) {
+  for (std::string& subkey : all_subkeys(responses, requested_subkeys, end)) {
     EntryVersions versions{EntryKind::kRegister, responses, {}};
     if (!crdt::parse_kind(subkey, &versions.kind)) continue;
     for (const OwnerResponse& response : responses)
       versions.entries.push_back(find(response, subkey));
     SharedEntry result = versions.merged();
     const bool exact =
-        exact_absence && std::binary_search(requested.begin(), requested.end(), subkey);
+        exact_absence && std::binary_search(requested_subkeys.begin(), requested_subkeys.end(), subkey);
     const OwnerMask holders = versions.holders(*result, exact);
-    if (!result->vacant()) state->entries.push_back(KeyEntry{subkey, std::move(result)});
+    if (!result->is_empty()) state->entries.push_back(KeyEntry{subkey, std::move(result)});
     merged.entries.push_back({std::move(subkey), holders});
   }
   merged.state = std::move(state);
   merged.more = end.has_value();
-  if (end) merged.last = *end;
+  if (end) merged.last_subkey = *end;
   return merged;
 }
 

@@ -40,7 +40,7 @@ struct MergedResponses {
   std::shared_ptr<const KeyState> state;
   // For pages: entries beyond the shortest page were not compared and are omitted.
   bool more = false;
-  std::string last;  // if `more`: the last subkey that was compared
+  std::string last_subkey;  // if `more`: the last subkey that was compared
   // An entry that was requested or appears in a response, and the owners that hold its merged
   // state.
   struct EntryHolders {
@@ -52,6 +52,6 @@ struct MergedResponses {
 
 // `requested_subkeys` lists the explicitly requested entries, sorted. The result is sorted too.
 MergedResponses merge_responses(std::span<const OwnerResponse> responses,
-                                std::span<const std::string> requested, bool exact_absence);
+                                std::span<const std::string> requested_subkeys, bool exact_absence);
 
 }  // namespace vordb::coordinator

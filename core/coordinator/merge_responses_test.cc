@@ -16,9 +16,9 @@ using Harness = CoordinatorHarness;
 constexpr OwnerMask kA = 1, kB = 2, kC = 4;
 
 OwnerResponse make_response(OwnerMask owner, std::shared_ptr<KeyState> state,
-                            const std::vector<crdt::Dot>& seen, bool more = false) {
+                            const std::vector<crdt::Dot>& causal_context, bool more = false) {
   OwnerResponse response{owner, std::move(state), {}, more};
-  for (const crdt::Dot& dot : seen) response.base.raise(dot);
+  for (const crdt::Dot& dot : causal_context) response.base.raise(dot);
   return response;
 }
 
@@ -37,8 +37,8 @@ const crdt::Dot kDot1 = Harness::dot(1, 1), kDot2 = Harness::dot(2, 1);
 
 TEST_CASE("merged responses: the newer register wins, and its owner is the holder") {
   const OwnerResponse responses[] = {
-      make_response(kA, Harness::value("old", kDot1, 10), {kDot1}),
-      make_response(kB, Harness::value("new", kDot2, 20), {kDot1, kDot2}),
+      make_response(kA, Harness::register_state("old", kDot1, 10), {kDot1}),
+      make_response(kB, Harness::register_state("new", kDot2, 20), {kDot1, kDot2}),
       make_response(kC, nullptr, {})};
   const MergedResponses merged = merge_responses(responses, {}, false);
   const crdt::Entry* entry = merged.state->find("");
@@ -49,7 +49,7 @@ TEST_CASE("merged responses: the newer register wins, and its owner is the holde
 }
 
 TEST_CASE("merged responses: a missing entry is interpreted with its owner's clock base") {
-  const auto x = Harness::members({{"x", kDot1}});
+  const auto x = Harness::set_state({{"x", kDot1}});
   SUBCASE("seen and removed") {
     const OwnerResponse responses[] = {make_response(kA, x, {kDot1}),
                                        make_response(kB, nullptr, {kDot1, kDot2})};
@@ -71,9 +71,9 @@ TEST_CASE("merged responses: a missing entry is interpreted with its owner's clo
 // merging B's entry, A would have both dots.
 TEST_CASE("merged responses: a holder must have seen every removed dot") {
   const OwnerResponse responses[] = {
-      make_response(kA, Harness::members({{"x", kDot1}}), {kDot1}),
-      make_response(kB, Harness::members({{"x", kDot2}}), {kDot2}),
-      make_response(kC, Harness::members({{"x", kDot2}}), {kDot1, kDot2})};
+      make_response(kA, Harness::set_state({{"x", kDot1}}), {kDot1}),
+      make_response(kB, Harness::set_state({{"x", kDot2}}), {kDot2}),
+      make_response(kC, Harness::set_state({{"x", kDot2}}), {kDot1, kDot2})};
   const MergedResponses merged = merge_responses(responses, {}, false);
   REQUIRE(merged.state->find(kX));
   REQUIRE(merged.state->find(kX)->live.size() == 1);
@@ -83,8 +83,8 @@ TEST_CASE("merged responses: a holder must have seen every removed dot") {
 
 TEST_CASE("merged responses: equal entries are held by all, regardless of contexts and clocks") {
   const OwnerResponse responses[] = {
-      make_response(kA, Harness::members({{"x", kDot1}}), {kDot1}),
-      make_response(kB, Harness::members({{"x", kDot1}}), {kDot1, kDot2})};
+      make_response(kA, Harness::set_state({{"x", kDot1}}), {kDot1}),
+      make_response(kB, Harness::set_state({{"x", kDot1}}), {kDot1, kDot2})};
   CHECK(holders(merge_responses(responses, {}, false), kX) == (kA | kB));
 }
 
@@ -101,13 +101,13 @@ TEST_CASE("merged responses: a requested entry is listed even if it is absent") 
 }
 
 TEST_CASE("merged responses: pages are compared up to the end of the shortest") {
-  const auto abc = Harness::members({{"a", kDot1}, {"b", kDot1}, {"c", kDot1}});
-  const auto acd = Harness::members({{"a", kDot1}, {"c", kDot1}, {"d", kDot1}});
+  const auto abc = Harness::set_state({{"a", kDot1}, {"b", kDot1}, {"c", kDot1}});
+  const auto acd = Harness::set_state({{"a", kDot1}, {"c", kDot1}, {"d", kDot1}});
   const OwnerResponse responses[] = {make_response(kA, abc, {kDot1}, true),
                                      make_response(kB, acd, {kDot1}, true)};
   const MergedResponses merged = merge_responses(responses, {}, false);
   CHECK(merged.more);
-  CHECK(merged.last == crdt::element_subkey("c"));
+  CHECK(merged.last_subkey == crdt::element_subkey("c"));
   CHECK(merged.entries.size() == 3);  // a, b and c; d is beyond the first page
   CHECK(holders(merged, crdt::element_subkey("b")) == kB);  // removed there
   const OwnerResponse whole[] = {make_response(kA, abc, {kDot1}), make_response(kB, acd, {kDot1})};
@@ -115,7 +115,7 @@ TEST_CASE("merged responses: pages are compared up to the end of the shortest") 
   CHECK_FALSE(merge_responses(whole, {}, false).more);
   // A final page does not limit the comparison.
   const OwnerResponse last[] = {make_response(kA, abc, {kDot1}, true),
-                                make_response(kB, Harness::members({}), {kDot1})};
+                                make_response(kB, Harness::set_state({}), {kDot1})};
   CHECK(merge_responses(last, {}, false).more);
 }
 

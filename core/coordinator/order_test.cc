@@ -29,28 +29,28 @@ TEST_CASE("order: a read is sent once the preceding mutation has completed") {
   const ClientId other = submit(harness, 8, Operation::kGet, "lww 1,1");
   const ClientId none = harness.submit(Operation::kGet, "lww 1,1");
   CHECK(harness.count<KeyRead>() == 2);
-  CHECK(harness.waiting() == 4);
+  CHECK(harness.unfinished_requests() == 4);
   const KeyMutation mutation = harness.take<KeyMutation>(1);
   SUBCASE("the mutation succeeds") {
     harness.deliver(harness.mutation_reply(mutation, 1));
-    CHECK(harness.succeeded(put));
+    CHECK(harness.has_succeeded(put));
   }
   SUBCASE("the owner rejects the mutation") {
     harness.deliver(harness.rejection(mutation, 1, ErrorCode::kOverflow));
-    CHECK(harness.failed(put, Outcome::kRejected));
+    CHECK(harness.has_failed(put, Outcome::kRejected));
   }
   SUBCASE("the bucket was deleted") {
     harness.configuration().buckets.clear();
     harness.configuration().bucket_names.clear();
     harness.deliver(harness.rejection(mutation, 1, ErrorCode::kBucketNotFound));
-    CHECK(harness.failed(get, Outcome::kRejected));
+    CHECK(harness.has_failed(get, Outcome::kRejected));
     CHECK(harness.reply(get).error.code == ErrorCode::kBucketNotFound);
     return;
   }
   CHECK(harness.count<KeyRead>() == 3);
   for (int i = 0; i < 3; ++i) harness.respond_to_read(1);
-  for (const ClientId client : {get, other, none}) CHECK(harness.succeeded(client));
-  CHECK(harness.waiting() == 0);
+  for (const ClientId client : {get, other, none}) CHECK(harness.has_succeeded(client));
+  CHECK(harness.unfinished_requests() == 0);
 }
 
 TEST_CASE("order: a request that is rejected before being sent does not block others") {
@@ -58,31 +58,31 @@ TEST_CASE("order: a request that is rejected before being sent does not block ot
   ClientRequest bad = harness.request(Operation::kSetAdd, "lww 1,1");
   bad.connection = 7;
   const ClientId rejected = harness.submit(std::move(bad));
-  CHECK(harness.failed(rejected, Outcome::kRejected));
+  CHECK(harness.has_failed(rejected, Outcome::kRejected));
   const ClientId put = submit(harness, 7, Operation::kPut, "lww 1,1");
   const ClientId late = submit(harness, 7, Operation::kCounterIncrement, "lww 1,1");
   const ClientId get = submit(harness, 7, Operation::kGet, "lww 1,1");
   CHECK_FALSE(harness.has_reply(late));
   harness.deliver(harness.mutation_reply(harness.take<KeyMutation>(1), 1));
-  CHECK(harness.succeeded(put));
-  CHECK(harness.failed(late, Outcome::kRejected));
+  CHECK(harness.has_succeeded(put));
+  CHECK(harness.has_failed(late, Outcome::kRejected));
   harness.respond_to_read(1);
-  CHECK(harness.succeeded(get));
+  CHECK(harness.has_succeeded(get));
 }
 
 TEST_CASE("order: a request's timeout begins when it starts to run") {
   Harness harness({1, 2, 3});
   const ClientId put = submit(harness, 7, Operation::kPut, "lww 1,1");
   const ClientId get = submit(harness, 7, Operation::kGet, "lww 1,1");
-  harness.advance(4900);
+  harness.advance_ms(4900);
   CHECK_FALSE(harness.has_reply(get));
-  harness.advance(200);
-  CHECK(harness.failed(put, Outcome::kUnknown));
+  harness.advance_ms(200);
+  CHECK(harness.has_failed(put, Outcome::kUnknown));
   CHECK(harness.count<KeyRead>() == 1);
   CHECK_FALSE(harness.has_reply(get));
-  harness.advance(3100);
-  CHECK(harness.failed(get, Outcome::kRejected));
-  CHECK(harness.waiting() == 0);
+  harness.advance_ms(3100);
+  CHECK(harness.has_failed(get, Outcome::kRejected));
+  CHECK(harness.unfinished_requests() == 0);
 }
 
 TEST_CASE("order: mutations of a key run concurrently only in a single-node cluster") {

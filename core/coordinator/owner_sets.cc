@@ -19,7 +19,7 @@ OwnerSets OwnerSets::of(const Configuration& configuration, PlacementId placemen
     return fresh;
   };
   for (const NodeNumber node : configuration.owners(placement)) sets.owners |= add(node);
-  for (const NodeNumber node : configuration.next_owners(placement)) sets.next |= add(node);
+  for (const NodeNumber node : configuration.next_owners(placement)) sets.next_owners |= add(node);
   return sets;
 }
 
@@ -33,12 +33,12 @@ OwnerMask OwnerSets::bit(NodeNumber node) const {
 bool OwnerSets::has_quorum(OwnerMask mask, unsigned needed) const {
   const OwnerMask counted = mask & members;
   return unsigned(std::popcount(counted & owners)) >= needed &&
-         (next == 0 || unsigned(std::popcount(counted & next)) >= needed);
+         (next_owners == 0 || unsigned(std::popcount(counted & next_owners)) >= needed);
 }
 
 unsigned OwnerSets::max_quorum() const {
   const unsigned current = unsigned(std::popcount(owners & members));
-  return next == 0 ? current : std::min(current, unsigned(std::popcount(next & members)));
+  return next_owners == 0 ? current : std::min(current, unsigned(std::popcount(next_owners & members)));
 }
 
 }  // namespace vordb::coordinator

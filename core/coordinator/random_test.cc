@@ -33,10 +33,10 @@ class RandomRegister {
     for (int i = 0; i < 150; ++i) {
       for (NodeNumber node = 1; node <= kNodes; ++node) owner(node).pv = version();
       for (int j = 0; j < 200; ++j) deliver_message();
-      harness_.advance(50);
+      harness_.advance_ms(50);
       check_replies();
     }
-    CHECK(harness_.waiting() == 0);
+    CHECK(harness_.unfinished_requests() == 0);
     CHECK(open_.empty());
   }
 
@@ -83,7 +83,7 @@ class RandomRegister {
       const ClientId client = harness_.submit(put ? Operation::kPut : Operation::kGet, bucket_);
       open_[client] = Call{put, newest_};
     } else if (action == 3) {
-      harness_.advance(50);
+      harness_.advance_ms(50);
     } else if (action == 4 && random(10) == 0) {
       harness_.change_owners({1, 2, 3});
     } else if (action == 5) {
@@ -99,10 +99,10 @@ class RandomRegister {
   // Delivers or drops one message: from the coordinator, to it, or between owners.
   void deliver_message() {
     const uint64_t channel = random(3);
-    if (channel == 0 && !harness_.sent().empty()) {
-      const size_t at = random(harness_.sent().size());
-      auto [node, message] = std::move(harness_.sent()[at]);
-      harness_.sent().erase(harness_.sent().begin() + ptrdiff_t(at));
+    if (channel == 0 && !harness_.sent_messages().empty()) {
+      const size_t at = random(harness_.sent_messages().size());
+      auto [node, message] = std::move(harness_.sent_messages()[at]);
+      harness_.sent_messages().erase(harness_.sent_messages().begin() + ptrdiff_t(at));
       // A mutation is delivered at most once.
       if (!should_drop()) std::visit([&, to = node](auto& m) { handle(to, m); }, message);
     } else if (channel == 1 && !replies_.empty()) {
@@ -134,7 +134,7 @@ class RandomRegister {
   }
   void acknowledge(NodeNumber node, NodeNumber source, OpId op, uint64_t pv) {
     KeyAck ack = harness_.ack(op, node, source);
-    ack.rejected = owner(node).pv != pv;
+    ack.is_rejected = owner(node).pv != pv;
     replies_.emplace_back(ack);
   }
   void transfer(NodeNumber from, NodeNumber to, OpId op) {
@@ -150,18 +150,18 @@ class RandomRegister {
     merge(at, value);
     KeyMutationReply reply = harness_.mutation_reply(m, node, last_dot_);
     reply.timestamp_ms = value.ms;
-    reply.moved = at.pv != m.pv;
+    reply.has_version_changed = at.pv != m.pv;
     replies_.emplace_back(reply);
     for (NodeNumber other = 1; other <= kNodes; ++other) {
-      if (other != node) transfer(node, other, reply.moved ? 0 : m.op);
+      if (other != node) transfer(node, other, reply.has_version_changed ? 0 : m.op);
     }
   }
   void handle(NodeNumber node, KeyRead& r) {
     Owner& at = owner(node);
     const Value& v = at.value;
-    auto state = v.dot.counter == 0 ? nullptr : Harness::value("", v.dot, v.ms);
+    auto state = v.dot.counter == 0 ? nullptr : Harness::register_state("", v.dot, v.ms);
     KeyReadReply reply = harness_.read_reply(r, node, std::move(state));
-    reply.moved = at.pv != r.pv;
+    reply.has_version_changed = at.pv != r.pv;
     replies_.emplace_back(reply);
   }
   void handle(NodeNumber node, KeyPush& push) {

@@ -51,47 +51,47 @@ OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn) {
 }  // namespace
 
 void Coordinator::read_next_replica(OpId op, Turn& turn) {
-  Pending& pending = *pending_.find(op);
-  Work& work = *pending.work;
+  RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending.quorum;
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  const NodeNumber to = choose_replica(work.sets, work.sets.owners, work.tried,
+  const NodeNumber to = choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
                                        should_avoid_local(pending.placement, turn), turn);
-  if (!work.responses.empty() && (to == 0 || turn.peers.is_suspected(to)))
+  if (!quorum.responses.empty() && (to == 0 || turn.peers.is_suspected(to)))
     return merge_reads(op, turn);
   if (to == 0) {
-    if (work.error && work.round >= turn.env.knobs.coordinator.retry_rounds_max)
-      return fail(op, *work.error, turn);
-    work.tried = 0;
-    work.next_us = now_us + retry_delay_us(work.round, turn);
+    if (quorum.error && quorum.retry_round >= turn.env.knobs.coordinator.retry_rounds_max)
+      return fail(op, *quorum.error, turn);
+    quorum.tried_owners = 0;
+    quorum.retry_us = now_us + retry_delay_us(quorum.retry_round, turn);
     return;
   }
-  work.tried |= work.sets.bit(to);
-  work.next_us = now_us + turn.env.knobs.coordinator.read_failover_us;
-  send_reads(op, work.sets.bit(to), turn);
+  quorum.tried_owners |= quorum.sets.bit(to);
+  quorum.retry_us = now_us + turn.env.knobs.coordinator.read_failover_us;
+  send_reads(op, quorum.sets.bit(to), turn);
 }
 
 void Coordinator::begin_quorum_read(OpId op, Turn& turn) {
-  Work& work = *pending_.find(op)->work;
-  work.stage = Stage::kReadingQuorum;
-  work.senders = work.holders = 0;
-  work.clear_responses();
-  work.subkeys.clear();
-  work.acked_senders.clear();
-  work.reported_subkeys.clear();
-  work.uncovered_subkeys.clear();
-  work.next_us = turn.env.clock.monotonic_us() + retry_delay_us(work.round, turn);
-  send_reads(op, preferred_quorum(work, turn), turn);
+  QuorumState& quorum = *pending_ops_.find(op)->quorum;
+  quorum.stage = Stage::kReadingQuorum;
+  quorum.senders = quorum.holders = 0;
+  quorum.clear_responses();
+  quorum.subkeys.clear();
+  quorum.acked_senders.clear();
+  quorum.reported_subkeys.clear();
+  quorum.uncovered_subkeys.clear();
+  quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
+  send_reads(op, preferred_quorum(quorum, turn), turn);
 }
 
 void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
-  Work& work = *pending_.find(op)->work;
-  work.read.op = op;
-  work.read.pv = work.sets.pv;
-  for (const NodeNumber node : work.sets.nodes) {
-    if ((work.sets.bit(node) & work.sets.members & to) == 0) continue;
-    if (turn.env.buggify(CoordinatorSite::kReadsTwice))
-      turn.outbox.push_back(to_owner(node, work.read, turn));
-    turn.outbox.push_back(to_owner(node, work.read, turn));
+  QuorumState& quorum = *pending_ops_.find(op)->quorum;
+  quorum.read.op = op;
+  quorum.read.pv = quorum.sets.pv;
+  for (const NodeNumber node : quorum.sets.nodes) {
+    if ((quorum.sets.bit(node) & quorum.sets.members & to) == 0) continue;
+    if (turn.env.buggify(CoordinatorSite::kDuplicateRead))
+      turn.outbox.push_back(to_owner(node, quorum.read, turn));
+    turn.outbox.push_back(to_owner(node, quorum.read, turn));
   }
 }
 
@@ -101,42 +101,42 @@ void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
     if (!first.live.empty()) prefetch(first.live[0].payload.value.data());
   }
   record_response(reply.node, turn);
-  Pending* pending = pending_.find(reply.op);
+  RequestState* pending = pending_ops_.find(reply.op);
   if (!pending) return;
   // Ignore responses from other nodes to a local-only request or a key listing.
-  if (!pending->work && reply.node != 0 && reply.node != turn.node) return;
+  if (!pending->quorum && reply.node != 0 && reply.node != turn.node) return;
   if (!reply.error && pending->now_ms != 0) {
     hlc_.observe(Hlc::from_ms(reply.now_ms), turn.env.clock.now());
     pending->now_ms = std::max(pending->now_ms, reply.now_ms);
   }
   const OpId op = reply.op;
-  if (!pending->work || pending->work->stage == Stage::kReadingOne) {
+  if (!pending->quorum || pending->quorum->stage == Stage::kReadingOne) {
     handle_single_read(op, std::move(reply), turn);
-  } else if (pending->work->stage == Stage::kReadingQuorum) {
+  } else if (pending->quorum->stage == Stage::kReadingQuorum) {
     handle_quorum_read(op, std::move(reply), turn);
   }
 }
 
 // Handles the response to a single-replica read.
 void Coordinator::handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn) {
-  Pending& pending = *pending_.find(op);
-  if (reply.moved && !reply.error) {
+  RequestState& pending = *pending_ops_.find(op);
+  if (reply.has_version_changed && !reply.error) {
     reply.error = ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                               "the owners of the key are changing", "retry"};
   }
-  if (reply.error && pending.work && reply.error->code != ErrorCode::kTooLarge) {
-    pending.work->error = *std::move(reply.error);
+  if (reply.error && pending.quorum && reply.error->code != ErrorCode::kTooLarge) {
+    pending.quorum->error = *std::move(reply.error);
     return read_next_replica(op, turn);
   }
   if (reply.error) return fail(op, *std::move(reply.error), turn);
-  if (pending.work && (reply.stale || !pending.work->responses.empty())) {
+  if (pending.quorum && (reply.is_stale || !pending.quorum->responses.empty())) {
     // Keep a stale response: it has the replica's own recent writes, and may be the only one.
-    Work& work = *pending.work;
-    const OwnerMask from = work.sets.bit(reply.node == 0 ? turn.node : reply.node);
-    if (from == 0 || (work.responded & from) != 0) return;
-    const bool stale = reply.stale;
-    if (work.responses.empty()) work.clear_responses();
-    add_read_response(work, from, std::move(reply));
+    QuorumState& quorum = *pending.quorum;
+    const OwnerMask from = quorum.sets.bit(reply.node == 0 ? turn.node : reply.node);
+    if (from == 0 || (quorum.responders & from) != 0) return;
+    const bool stale = reply.is_stale;
+    if (quorum.responses.empty()) quorum.clear_responses();
+    add_read_response(quorum, from, std::move(reply));
     return stale ? read_next_replica(op, turn) : merge_reads(op, turn);
   }
   const KeyState& state = or_absent(reply.state);
@@ -146,36 +146,36 @@ void Coordinator::handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn) 
   if (!probe_set(op, out, turn)) finish(op, std::move(out), turn);
 }
 
-void Coordinator::add_read_response(Work& work, OwnerMask from, KeyReadReply&& reply) {
-  work.responded |= from;
-  work.responses.push_back(
+void Coordinator::add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply) {
+  quorum.responders |= from;
+  quorum.responses.push_back(
       OwnerResponse{from, std::move(reply.state), std::move(reply.base), reply.more});
-  if (absl::StatusOr<CausalToken> seen = decode_token(reply.context); seen.ok()) {
-    work.merged_token.past.join(seen->past);
-    work.merged_token.hlc = std::max(work.merged_token.hlc, seen->hlc);
+  if (absl::StatusOr<CausalToken> causal_context = decode_token(reply.context); causal_context.ok()) {
+    quorum.merged_token.past.join(causal_context->past);
+    quorum.merged_token.hlc = std::max(quorum.merged_token.hlc, causal_context->hlc);
   }
 }
 
 // Handles one response to a quorum read. Responses under another placement version are ignored and
 // requested again.
 void Coordinator::handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn) {
-  if (turn.env.buggify(CoordinatorSite::kIgnoresReadResponse)) return;
-  Pending& pending = *pending_.find(op);
-  Work& work = *pending.work;
+  if (turn.env.buggify(CoordinatorSite::kIgnoreReadResponse)) return;
+  RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending.quorum;
   const NodeNumber node = reply.node == 0 ? turn.node : reply.node;
-  const OwnerMask bit = work.sets.bit(node) & work.sets.members;
-  if (bit == 0 || reply.moved || (work.responded & bit) != 0) return;
+  const OwnerMask bit = quorum.sets.bit(node) & quorum.sets.members;
+  if (bit == 0 || reply.has_version_changed || (quorum.responders & bit) != 0) return;
   if (reply.error) {
     if (reply.error->code == ErrorCode::kTooLarge) return fail(op, *reply.error, turn);
-    work.error = *std::move(reply.error);
-    work.tried |= bit;  // it would reject a mutation too
+    quorum.error = *std::move(reply.error);
+    quorum.tried_owners |= bit;  // it would reject a mutation too
     return;
   }
-  add_read_response(work, bit, std::move(reply));
-  if (!work.sets.has_quorum(work.responded, work.responses_needed)) return;
-  const CausalToken* seen = work.seen.get();
-  if (seen && seen->placement == pending.placement && !work.merged_token.past.covers(seen->past)) {
-    work.error =
+  add_read_response(quorum, bit, std::move(reply));
+  if (!quorum.sets.has_quorum(quorum.responders, quorum.responses_needed)) return;
+  const CausalToken* causal_context = quorum.causal_context.get();
+  if (causal_context && causal_context->placement == pending.placement && !quorum.merged_token.past.covers(causal_context->past)) {
+    quorum.error =
         ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                     "the replicas have not caught up with the request's causal context", "retry"};
     return;
@@ -184,13 +184,13 @@ void Coordinator::handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn) 
 }
 
 void Coordinator::merge_reads(OpId op, Turn& turn) {
-  const Pending& pending = *pending_.find(op);
-  const Work& work = *pending.work;
-  std::vector<std::string> requested = work.read.subkeys;
+  const RequestState& pending = *pending_ops_.find(op);
+  const QuorumState& quorum = *pending.quorum;
+  std::vector<std::string> requested = quorum.read.subkeys;
   if (pending.type == BucketType::kLww) requested = {std::string(crdt::kRegisterSubkey)};
-  const bool exact = work.strict && pending.operation == Operation::kSetContains;
-  const MergedResponses merged = merge_responses(work.responses, requested, exact);
-  if (work.mutation) {
+  const bool exact = quorum.is_strict && pending.operation == Operation::kSetContains;
+  const MergedResponses merged = merge_responses(quorum.responses, requested, exact);
+  if (quorum.mutation) {
     prepare_mutation(op, merged, turn);
   } else {
     complete_read(op, merged, turn);
@@ -198,31 +198,31 @@ void Coordinator::merge_reads(OpId op, Turn& turn) {
 }
 
 void Coordinator::complete_read(OpId op, const MergedResponses& merged, Turn& turn) {
-  Pending& pending = *pending_.find(op);
-  Work& work = *pending.work;
+  RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending.quorum;
   // One owner's clock is ahead, and the key has expired by that clock. A quorum must learn this
   // time, or a later read from other owners would return the key again (D14).
-  if (work.strict && expires_between(*merged.state, work.read.now_ms, pending.now_ms)) {
-    work.read.now_ms = pending.now_ms;
+  if (quorum.is_strict && expires_between(*merged.state, quorum.read.now_ms, pending.now_ms)) {
+    quorum.read.now_ms = pending.now_ms;
     return begin_quorum_read(renew_id(op), turn);
   }
-  work.reply = to_reply(pending.operation, *merged.state, pending.now_ms, pending.limit,
-                        merged.more, merged.last);
-  work.reply.context = encode_token(work.merged_token);
-  OwnerMask holders = work.responded;
+  quorum.reply = to_reply(pending.operation, *merged.state, pending.now_ms, pending.limit,
+                        merged.more, merged.last_subkey);
+  quorum.reply.context = encode_token(quorum.merged_token);
+  OwnerMask holders = quorum.responders;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
-    if (!work.strict || work.sets.has_quorum(entry.holders, work.w)) continue;
+    if (!quorum.is_strict || quorum.sets.has_quorum(entry.holders, quorum.w)) continue;
     holders &= entry.holders;
-    work.subkeys.push_back(entry.subkey);
+    quorum.subkeys.push_back(entry.subkey);
   }
-  if (work.subkeys.empty()) {
+  if (quorum.subkeys.empty()) {
     read_repair(pending, merged, turn);
-    if (!probe_set(op, work.reply, turn)) finish(op, std::move(work.reply), turn);
+    if (!probe_set(op, quorum.reply, turn)) finish(op, std::move(quorum.reply), turn);
     return;
   }
-  work.stage = Stage::kWritingBack;
-  work.holders = holders;
-  work.senders = holders != 0 ? pick_owner(holders, work.sets, turn) : work.responded;
+  quorum.stage = Stage::kWritingBack;
+  quorum.holders = holders;
+  quorum.senders = holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
   push_entries(op, turn);
 }
 
@@ -230,16 +230,16 @@ void Coordinator::complete_read(OpId op, const MergedResponses& merged, Turn& tu
 // is read from the beginning until an element is found, and the reply reports only its existence.
 // Returns true if another read was started, and false if `reply` is final.
 bool Coordinator::probe_set(OpId op, ClientReply& reply, Turn& turn) {
-  Pending& pending = *pending_.find(op);
-  if (pending.operation != Operation::kSetMembers || !pending.work) return false;
-  Work& work = *pending.work;
-  if (!work.probing_set) {
-    if (!work.read.after || reply.kind != ClientReply::Kind::kNotFound) return false;
-    work.probing_set = true;
-    work.read.after.reset();
-    pending.limit = work.read.limit = kProbeElements;
+  RequestState& pending = *pending_ops_.find(op);
+  if (pending.operation != Operation::kSetMembers || !pending.quorum) return false;
+  QuorumState& quorum = *pending.quorum;
+  if (!quorum.is_probing_set) {
+    if (!quorum.read.after || reply.kind != ClientReply::Kind::kNotFound) return false;
+    quorum.is_probing_set = true;
+    quorum.read.after.reset();
+    pending.limit = quorum.read.limit = kProbeElements;
   } else if (reply.items.empty() && reply.next) {
-    work.read.after = std::move(reply.next);
+    quorum.read.after = std::move(reply.next);
   } else {
     reply.items.clear();
     reply.next.reset();
@@ -247,11 +247,11 @@ bool Coordinator::probe_set(OpId op, ClientReply& reply, Turn& turn) {
   }
   // The next read must be at least as recent as this page.
   if (absl::StatusOr<CausalToken> page_token = decode_token(reply.context); page_token.ok())
-    (work.read.single_replica ? work.read.seen : work.seen) =
+    (quorum.read.single_replica ? quorum.read.causal_context : quorum.causal_context) =
         std::make_shared<const CausalToken>(*std::move(page_token));
-  work.tried = 0;
-  work.clear_responses();
-  if (work.read.single_replica) {
+  quorum.tried_owners = 0;
+  quorum.clear_responses();
+  if (quorum.read.single_replica) {
     read_next_replica(renew_id(op), turn);
   } else {
     begin_quorum_read(renew_id(op), turn);
@@ -261,29 +261,29 @@ bool Coordinator::probe_set(OpId op, ClientReply& reply, Turn& turn) {
 
 // Sends missing entries to the owners whose responses were stale. The client does not wait for
 // this.
-void Coordinator::read_repair(const Pending& pending, const MergedResponses& merged, Turn& turn) {
-  if (turn.env.buggify(CoordinatorSite::kSkipsReadRepair)) return;
-  const Work& work = *pending.work;
-  OwnerMask holders = work.responded;
+void Coordinator::read_repair(const RequestState& pending, const MergedResponses& merged, Turn& turn) {
+  if (turn.env.buggify(CoordinatorSite::kSkipReadRepair)) return;
+  const QuorumState& quorum = *pending.quorum;
+  OwnerMask holders = quorum.responders;
   KeyPush push;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
-    if (entry.holders == work.responded) continue;
+    if (entry.holders == quorum.responders) continue;
     holders &= entry.holders;
     push.subkeys.push_back(entry.subkey);
   }
   if (push.subkeys.empty()) return;
-  ++repairs_;
-  const OwnerMask senders = holders != 0 ? pick_owner(holders, work.sets, turn) : work.responded;
+  ++read_repairs_;
+  const OwnerMask senders = holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
   push.shard = shard_;
-  push.pv = work.sets.pv;
+  push.pv = quorum.sets.pv;
   push.placement = pending.placement;
-  push.bucket = work.read.bucket;
-  push.key = work.read.key;
-  for (const NodeNumber sender : work.sets.nodes) {
-    if ((work.sets.bit(sender) & senders) == 0) continue;
+  push.bucket = quorum.read.bucket;
+  push.key = quorum.read.key;
+  for (const NodeNumber sender : quorum.sets.nodes) {
+    if ((quorum.sets.bit(sender) & senders) == 0) continue;
     push.targets.clear();
-    for (const NodeNumber node : work.sets.nodes) {
-      const OwnerMask bit = work.sets.bit(node) & work.responded & ~holders;
+    for (const NodeNumber node : quorum.sets.nodes) {
+      const OwnerMask bit = quorum.sets.bit(node) & quorum.responders & ~holders;
       if (bit != 0 && node != sender) push.targets.push_back(node);
     }
     if (!push.targets.empty()) turn.outbox.push_back(to_owner(sender, push, turn));
@@ -293,36 +293,36 @@ void Coordinator::read_repair(const Pending& pending, const MergedResponses& mer
 // Sends the merged result of the quorum read to the owner that will execute the mutation, unless
 // that owner already holds it.
 void Coordinator::prepare_mutation(OpId op, const MergedResponses& merged, Turn& turn) {
-  Pending& pending = *pending_.find(op);
-  Work& work = *pending.work;
+  RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending.quorum;
   const crdt::Entry* meta = merged.state->find(crdt::meta_subkey());
-  if (meta && !work.read.subkeys.empty()) {
+  if (meta && !quorum.read.subkeys.empty()) {
     const uint64_t now_ms = hlc_.at(turn.env.clock.now()).ms();
-    if (crdt::meta_expired(*meta, now_ms)) {
+    if (crdt::is_expired_at(*meta, now_ms)) {
       // The mutation first purges the expired key, so its owner needs all entries of the key.
-      work.read.subkeys.clear();
+      quorum.read.subkeys.clear();
       return begin_quorum_read(renew_id(op), turn);
     }
   }
-  work.mutator = choose_mutator(pending, turn);
-  const OwnerMask mutator = work.sets.bit(work.mutator);
+  quorum.mutator = choose_mutator(pending, turn);
+  const OwnerMask mutator = quorum.sets.bit(quorum.mutator);
   if (mutator == 0) return wait_for_owner(op, turn);
-  work.holders = work.responded;
+  quorum.holders = quorum.responders;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (pending.operation == Operation::kDelete && pending.type != BucketType::kLww) {
-      work.reported_subkeys.push_back(entry.subkey);
+      quorum.reported_subkeys.push_back(entry.subkey);
       const bool held = is_entry_present(*merged.state, entry.subkey)
                             ? (entry.holders & mutator) != 0
-                            : work.sets.has_quorum(entry.holders, work.w);
-      if (!held) work.uncovered_subkeys.push_back(entry.subkey);
+                            : quorum.sets.has_quorum(entry.holders, quorum.w);
+      if (!held) quorum.uncovered_subkeys.push_back(entry.subkey);
     }
     if ((entry.holders & mutator) != 0) continue;
-    work.holders &= entry.holders;
-    work.subkeys.push_back(entry.subkey);
+    quorum.holders &= entry.holders;
+    quorum.subkeys.push_back(entry.subkey);
   }
-  if (work.subkeys.empty()) return send_mutation(op, turn);
-  work.stage = Stage::kRepairingOwner;
-  work.senders = work.holders != 0 ? pick_owner(work.holders, work.sets, turn) : work.responded;
+  if (quorum.subkeys.empty()) return send_mutation(op, turn);
+  quorum.stage = Stage::kRepairingOwner;
+  quorum.senders = quorum.holders != 0 ? pick_owner(quorum.holders, quorum.sets, turn) : quorum.responders;
   push_entries(op, turn);
 }
 

@@ -19,9 +19,9 @@ TEST_CASE("coordinator: an R=1 read goes to one owner, preferably the local one"
   Harness harness({2, 1, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 1,1");
   CHECK(harness.count<KeyRead>() == 1);
-  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
+  harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1});
   CHECK(harness.reply(client).value == "v");
-  CHECK(harness.waiting() == 0);
+  CHECK(harness.unfinished_requests() == 0);
 }
 
 TEST_CASE("coordinator: an R=1 read fails over to the next owner") {
@@ -30,24 +30,24 @@ TEST_CASE("coordinator: an R=1 read fails over to the next owner") {
   const KeyRead first = harness.take<KeyRead>(2);
   CHECK(first.single_replica);
   SUBCASE("when the first does not respond") {
-    harness.advance(350);
-    harness.respond_to_read(3, Harness::value("v", kDot1, 5));
+    harness.advance_ms(350);
+    harness.respond_to_read(3, Harness::register_state("v", kDot1, 5));
   }
   SUBCASE("when the first rejects it") {
     KeyReadReply rejected = harness.read_reply(first, 2);
     rejected.error = ClientError{ErrorCode::kNotReady, Outcome::kRejected, "", ""};
     harness.deliver(rejected);
-    harness.respond_to_read(3, Harness::value("v", kDot1, 5));
+    harness.respond_to_read(3, Harness::register_state("v", kDot1, 5));
   }
   SUBCASE("when the first has another placement version") {
     KeyReadReply moved = harness.read_reply(first, 2);
-    moved.moved = true;
+    moved.has_version_changed = true;
     harness.deliver(moved);
-    harness.respond_to_read(3, Harness::value("v", kDot1, 5));
+    harness.respond_to_read(3, Harness::register_state("v", kDot1, 5));
   }
   SUBCASE("and accepts a late response from the first") {
-    harness.advance(350);
-    harness.deliver(harness.read_reply(first, 2, Harness::value("v", kDot1, 5)));
+    harness.advance_ms(350);
+    harness.deliver(harness.read_reply(first, 2, Harness::register_state("v", kDot1, 5)));
   }
   CHECK(harness.reply(client).value == "v");
 }
@@ -56,21 +56,21 @@ TEST_CASE("coordinator: a replica that is catching up does not serve an R=1 read
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 1,1");
   KeyReadReply stale =
-      harness.read_reply(harness.take<KeyRead>(1), 1, Harness::value("local", kDot1, 5), {kDot1});
-  stale.stale = true;
+      harness.read_reply(harness.take<KeyRead>(1), 1, Harness::register_state("local", kDot1, 5), {kDot1});
+  stale.is_stale = true;
   std::string expected = "local";
   SUBCASE("a current replica has a newer value") {
     harness.deliver(stale);
-    harness.respond_to_read(2, Harness::value(expected = "newer", kDot2, 6), {kDot2});
+    harness.respond_to_read(2, Harness::register_state(expected = "newer", kDot2, 6), {kDot2});
   }
   SUBCASE("the stale replica's own write has not arrived there yet") {
     harness.deliver(stale);
-    harness.respond_to_read(2, Harness::value("older", kDot2, 4), {kDot2});
+    harness.respond_to_read(2, Harness::register_state("older", kDot2, 4), {kDot2});
   }
   SUBCASE("the other replica does not respond") {
     harness.deliver(stale);
     CHECK_FALSE(harness.has_reply(client));
-    harness.advance(350);
+    harness.advance_ms(350);
   }
   SUBCASE("all other replicas are suspected") {
     harness.suspect({2, 3});
@@ -83,19 +83,19 @@ TEST_CASE("coordinator: a read without responses is rejected at its timeout") {
   Harness harness({2, 3, 4});
   const ClientId weak = harness.submit(Operation::kGet, "lww 1,1");
   const ClientId strict = harness.submit(Operation::kGet, "lww 2,2");
-  harness.advance(3100);
-  CHECK(harness.failed(weak, Outcome::kRejected));
-  CHECK(harness.failed(strict, Outcome::kRejected));
-  CHECK(harness.waiting() == 0);
+  harness.advance_ms(3100);
+  CHECK(harness.has_failed(weak, Outcome::kRejected));
+  CHECK(harness.has_failed(strict, Outcome::kRejected));
+  CHECK(harness.unfinished_requests() == 0);
 }
 
 TEST_CASE("coordinator: a quorum read completes at once if W responses agree") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
   CHECK(harness.count<KeyRead>() == 3);
-  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
+  harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1});
   CHECK_FALSE(harness.has_reply(client));
-  harness.respond_to_read(3, Harness::value("v", kDot1, 5), {kDot1, kDot2});
+  harness.respond_to_read(3, Harness::register_state("v", kDot1, 5), {kDot1, kDot2});
   CHECK(harness.reply(client).value == "v");
   CHECK(harness.count<KeyPush>() == 0);
 }
@@ -103,8 +103,8 @@ TEST_CASE("coordinator: a quorum read completes at once if W responses agree") {
 TEST_CASE("coordinator: differing responses are written back before the reply") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
-  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(1, Harness::register_state("old", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
   CHECK_FALSE(harness.has_reply(client));
   const KeyPush push = harness.take<KeyPush>(2);  // the one that holds the merged value
   CHECK(harness.count<KeyPush>() == 0);
@@ -120,8 +120,8 @@ TEST_CASE("coordinator: a write-back counts W in both sets while the placement m
   Harness harness({1, 2, 3});
   harness.change_owners({1, 2, 3}, {4, 5, 6});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("new", kDot1, 9), {kDot1});
-  harness.respond_to_read(2, Harness::value("new", kDot1, 9), {kDot1});
+  harness.respond_to_read(1, Harness::register_state("new", kDot1, 9), {kDot1});
+  harness.respond_to_read(2, Harness::register_state("new", kDot1, 9), {kDot1});
   CHECK(harness.count<KeyPush>() == 0);  // no pending owner has responded yet
   harness.respond_to_read(4);
   harness.respond_to_read(5);
@@ -137,8 +137,8 @@ TEST_CASE("coordinator: a write-back counts W in both sets while the placement m
 TEST_CASE("coordinator: if no owner holds the merged state, every responder pushes its own") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kSetMembers, "orswot 2,2");
-  harness.respond_to_read(1, Harness::members({{"x", kDot1}}), {kDot1});
-  harness.respond_to_read(2, Harness::members({{"x", kDot2}}), {kDot2});
+  harness.respond_to_read(1, Harness::set_state({{"x", kDot1}}), {kDot1});
+  harness.respond_to_read(2, Harness::set_state({{"x", kDot2}}), {kDot2});
   CHECK_FALSE(harness.has_reply(client));
   const KeyPush one = harness.take<KeyPush>(1);
   const KeyPush two = harness.take<KeyPush>(2);
@@ -155,9 +155,9 @@ TEST_CASE("coordinator: if no owner holds the merged state, every responder push
 TEST_CASE("coordinator: a read with W=3, R=1 completes once three owners hold the result") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 3,1");
-  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
+  harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1});
   CHECK_FALSE(harness.has_reply(client));
-  harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
   harness.respond_to_read(3);
   CHECK_FALSE(harness.has_reply(client));
   harness.ack_push(1, {3});
@@ -167,16 +167,16 @@ TEST_CASE("coordinator: a read with W=3, R=1 completes once three owners hold th
 TEST_CASE("coordinator: a lost push is retried, and the read is periodically repeated") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
-  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(1, Harness::register_state("old", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
   harness.drop_all();
-  harness.advance(300);
+  harness.advance_ms(300);
   CHECK(harness.count<KeyPush>(2) == 1);
   harness.drop_all();
-  harness.advance(600);
+  harness.advance_ms(600);
   CHECK(harness.count<KeyRead>() == 3);
-  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
-  harness.respond_to_read(3, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(2, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(3, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
   CHECK(harness.reply(client).value == "new");
 }
 
@@ -184,27 +184,27 @@ TEST_CASE("coordinator: responses under another version are dropped, and the rea
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
   const KeyRead late = harness.take<KeyRead>(2);
-  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
+  harness.respond_to_read(1, Harness::register_state("old", kDot1, 5), {kDot1});
   KeyReadReply moved =
-      harness.read_reply(harness.take<KeyRead>(3), 3, Harness::value("old", kDot1, 5), {kDot1});
-  moved.moved = true;
+      harness.read_reply(harness.take<KeyRead>(3), 3, Harness::register_state("old", kDot1, 5), {kDot1});
+  moved.has_version_changed = true;
   harness.deliver(moved);
   CHECK_FALSE(harness.has_reply(client));
   harness.drop_all();
   harness.change_owners({1, 2, 4});
-  harness.deliver(harness.read_reply(late, 2, Harness::value("old", kDot1, 5), {kDot1}));
+  harness.deliver(harness.read_reply(late, 2, Harness::register_state("old", kDot1, 5), {kDot1}));
   CHECK_FALSE(harness.has_reply(client));
   CHECK(harness.count<KeyRead>() == 3);
-  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
-  harness.respond_to_read(4, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(2, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(4, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
   CHECK(harness.reply(client).value == "new");
 }
 
 TEST_CASE("coordinator: a version change during a write-back restarts the read") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
-  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(1, Harness::register_state("old", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
   const KeyPush push = harness.take<KeyPush>(2);
   harness.change_owners({1, 2, 4});
   harness.deliver(harness.ack(push.op, 1, 2));
@@ -216,7 +216,7 @@ TEST_CASE("coordinator: a quorum must learn the time at which a key was seen to 
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kSetMembers, "orswot 2,2 ttl");
   const uint64_t deadline_ms = harness.wall_ms() + 500;
-  const auto set = Harness::members({{"x", kDot1}}, deadline_ms);
+  const auto set = Harness::set_state({{"x", kDot1}}, deadline_ms);
   const auto respond_at = [&](NodeNumber node, uint64_t now_ms) {
     KeyReadReply reply = harness.read_reply(harness.take<KeyRead>(node), node, set, {kDot1});
     reply.now_ms = now_ms;
@@ -238,8 +238,8 @@ TEST_CASE("coordinator: an R>1 read with W+R <= N replies at once and repairs in
   ClientRequest get = harness.request(Operation::kGet, "lww 1,1");
   get.r = 2;
   const ClientId client = harness.submit(get);
-  harness.respond_to_read(1, Harness::value("old", kDot1, 5), {kDot1});
-  harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+  harness.respond_to_read(1, Harness::register_state("old", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
   CHECK(harness.reply(client).value == "new");
   const KeyPush push = harness.take<KeyPush>(2);
   CHECK(push.targets == std::vector<NodeNumber>{1});
@@ -253,29 +253,29 @@ TEST_CASE("coordinator: an r below the bucket's R reads fewer owners, without a 
   get.r = 1;
   const ClientId client = harness.submit(get);
   CHECK(harness.count<KeyRead>() == 1);
-  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
-  CHECK(harness.succeeded(client));
+  harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1});
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE(
     "coordinator: a quorum read's token covers all responses, and a later read waits for it") {
   Harness harness({1, 2, 3});
   ClientId client = harness.submit(Operation::kGet, "lww 2,2");
-  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1, kDot2});
-  harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1, kDot3});
-  const absl::StatusOr<CausalToken> seen =
+  harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1, kDot2});
+  harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1, kDot3});
+  const absl::StatusOr<CausalToken> causal_context =
       verify_token(harness.cluster_id(), harness.reply(client).context);
-  REQUIRE(seen.ok());
-  for (const crdt::Dot& dot : {kDot1, kDot2, kDot3}) CHECK(seen->past.contains(dot));
+  REQUIRE(causal_context.ok());
+  for (const crdt::Dot& dot : {kDot1, kDot2, kDot3}) CHECK(causal_context->past.contains(dot));
   ClientRequest get = harness.request(Operation::kGet, "lww 2,2");
   get.context = harness.reply(client).context;
   harness.drop_all();
   client = harness.submit(get);
-  harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1, kDot2});
-  harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
+  harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1, kDot2});
+  harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
   CHECK_FALSE(harness.has_reply(client));
-  harness.respond_to_read(3, Harness::value("v", kDot1, 5), {kDot1, kDot3});
-  CHECK(harness.succeeded(client));
+  harness.respond_to_read(3, Harness::register_state("v", kDot1, 5), {kDot1, kDot3});
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: a merged page ends where the shortest response ends") {
@@ -286,9 +286,9 @@ TEST_CASE("coordinator: a merged page ends where the shortest response ends") {
   const KeyRead one = harness.take<KeyRead>(1);
   CHECK(one.limit == 2);
   KeyReadReply first =
-      harness.read_reply(one, 1, Harness::members({{"a", kDot1}, {"c", kDot1}}), {kDot1});
+      harness.read_reply(one, 1, Harness::set_state({{"a", kDot1}, {"c", kDot1}}), {kDot1});
   KeyReadReply second = harness.read_reply(harness.take<KeyRead>(2), 2,
-                                           Harness::members({{"a", kDot1}, {"d", kDot1}}), {kDot1});
+                                           Harness::set_state({{"a", kDot1}, {"d", kDot1}}), {kDot1});
   first.more = second.more = true;
   harness.deliver(first);
   harness.deliver(second);
@@ -315,7 +315,7 @@ void check_page_past_end(const std::string& bucket, const std::vector<NodeNumber
       CHECK_FALSE(again.after);
       CHECK(again.limit > 0);
       harness.deliver(harness.read_reply(
-          again, node, exists ? Harness::members({{"a", kDot1}}) : nullptr, {kDot1}));
+          again, node, exists ? Harness::set_state({{"a", kDot1}}) : nullptr, {kDot1}));
     }
     CHECK(harness.reply(client).items.empty());
     CHECK_FALSE(harness.reply(client).next);
@@ -342,7 +342,7 @@ TEST_CASE("coordinator: a key listing queries one owner per partition, and fails
     rejected.error = ClientError{ErrorCode::kCorrupt, Outcome::kRejected, "", ""};
     harness.deliver(rejected);
   }
-  SUBCASE("when the owner does not respond") { harness.advance(350); }
+  SUBCASE("when the owner does not respond") { harness.advance_ms(350); }
   SUBCASE("and retries all owners while they are not ready") {
     KeyListReply rejected;
     rejected.error = ClientError{ErrorCode::kNotReady, Outcome::kRejected, "", ""};
@@ -354,7 +354,7 @@ TEST_CASE("coordinator: a key listing queries one owner per partition, and fails
     }
     CHECK(harness.count<KeyList>() == 0);
     CHECK(!harness.has_reply(client));
-    harness.advance(350);
+    harness.advance_ms(350);
     rejected.op = harness.take<KeyList>(2).op;
     harness.deliver(rejected);
   }
@@ -363,12 +363,12 @@ TEST_CASE("coordinator: a key listing queries one owner per partition, and fails
   reply.keys = {"a", "b"};
   harness.deliver(reply);
   CHECK(harness.reply(client).items == std::vector<std::string>{"a", "b"});
-  CHECK(harness.waiting() == 0);
+  CHECK(harness.unfinished_requests() == 0);
 }
 
 TEST_CASE("coordinator: slow and partly connected replicas are tried last (C34)") {
-  for (const PeersSuspected& peers :
-       {PeersSuspected{.slow = {2}}, PeersSuspected{.broken_links = {{2, 3}, {2, 4}}}}) {
+  for (const PeerHealth& peers :
+       {PeerHealth{.slow_nodes = {2}}, PeerHealth{.broken_links = {{2, 3}, {2, 4}}}}) {
     CoordinatorHarness harness({2, 3, 4});
     harness.peers() = peers;
     harness.submit(Operation::kPut, "lww 2,1");
@@ -378,14 +378,14 @@ TEST_CASE("coordinator: slow and partly connected replicas are tried last (C34)"
     CHECK(harness.count<KeyRead>(2) == 0);
     harness.submit(Operation::kGet, "lww 1,3");
     CHECK(harness.count<KeyRead>(2) == 1);
-    harness.advance(300);
+    harness.advance_ms(300);
     CHECK(harness.count<KeyRead>(2) == 3);
   }
 }
 
 TEST_CASE("coordinator: a read quorum includes a slow replica rather than a broken link (C34)") {
   CoordinatorHarness harness({2, 3, 4});
-  harness.peers() = {.slow = {3}, .broken_links = {{2, 3}, {2, 4}}};
+  harness.peers() = {.slow_nodes = {3}, .broken_links = {{2, 3}, {2, 4}}};
   harness.submit(Operation::kGet, "lww 2,2");
   CHECK(harness.count<KeyRead>(2) == 0);
   CHECK(harness.count<KeyRead>() == 2);

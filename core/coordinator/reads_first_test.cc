@@ -21,18 +21,18 @@ void check_reads_quorum_first(Operation operation) {
   const ClientId client = harness.submit(operation, "lww 2,2");
   CHECK(harness.count<KeyMutation>() == 0);
   SUBCASE("the executing owner has the quorum's state") {
-    harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
-    harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
+    harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1});
+    harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
     CHECK(harness.count<KeyPush>() == 0);
   }
   SUBCASE("the executing owner has a newer state") {
-    harness.respond_to_read(1, Harness::value("new", kDot2, 9), {kDot1, kDot2});
-    harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
+    harness.respond_to_read(1, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
+    harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
     CHECK(harness.count<KeyPush>() == 0);
   }
   SUBCASE("the executing owner is repaired first") {
-    harness.respond_to_read(1, Harness::value("v", kDot1, 5), {kDot1});
-    harness.respond_to_read(2, Harness::value("new", kDot2, 9), {kDot1, kDot2});
+    harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1});
+    harness.respond_to_read(2, Harness::register_state("new", kDot2, 9), {kDot1, kDot2});
     CHECK(harness.count<KeyMutation>() == 0);
     const KeyPush push = harness.take<KeyPush>(2);
     CHECK(push.targets == std::vector<NodeNumber>{1});
@@ -45,28 +45,28 @@ void check_reads_quorum_first(Operation operation) {
     harness.deliver(harness.ack(push.op, 3, 2));
   }
   SUBCASE("the executing owner is not in the read quorum") {
-    harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
-    harness.respond_to_read(3, Harness::value("v", kDot1, 5), {kDot1});
+    harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
+    harness.respond_to_read(3, Harness::register_state("v", kDot1, 5), {kDot1});
     harness.ack_push(2, {1});
   }
   const KeyMutation m = harness.take<KeyMutation>(1);
   harness.deliver(harness.mutation_reply(m, 1));
   CHECK_FALSE(harness.has_reply(client));
   harness.deliver(harness.ack(m.op, 3, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 // Nodes 2 and 3 respond with the same value.
 void respond_from_others(Harness& harness) {
-  harness.respond_to_read(2, Harness::value("v", kDot1, 5), {kDot1});
-  harness.respond_to_read(3, Harness::value("v", kDot1, 5), {kDot1});
+  harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
+  harness.respond_to_read(3, Harness::register_state("v", kDot1, 5), {kDot1});
 }
 
 void check_second_mutates(Harness& harness, ClientId client) {
   const KeyMutation m = harness.take<KeyMutation>(2);
   harness.deliver(harness.mutation_reply(m, 2));
   harness.deliver(harness.ack(m.op, 3, 2));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 }  // namespace
@@ -112,8 +112,8 @@ TEST_CASE("coordinator: only state-dependent mutations with W+R > N read first")
 TEST_CASE("coordinator: an addition to an expired key first reads all entries to purge") {
   Harness harness({1, 2, 3});
   harness.submit(Operation::kSetAdd, "orswot 2,2 ttl");
-  const auto expired = Harness::members({{"y", kDot1}}, harness.wall_ms() - 10);
-  const auto meta_only = Harness::members({}, harness.wall_ms() - 10);
+  const auto expired = Harness::set_state({{"y", kDot1}}, harness.wall_ms() - 10);
+  const auto meta_only = Harness::set_state({}, harness.wall_ms() - 10);
   CHECK_FALSE(harness.take<KeyRead>(3).subkeys.empty());
   harness.respond_to_read(1, meta_only, {Harness::dot(1, 99)});
   harness.respond_to_read(2, meta_only, {Harness::dot(1, 99)});
@@ -139,11 +139,11 @@ TEST_CASE("coordinator: a no-op removal waits until W owners hold the observed s
     const KeyPush push = harness.ack_push(1, {2});
     CHECK(push.subkeys == std::vector<std::string>{kX});
     CHECK(push.targets == std::vector<NodeNumber>{2, 3});
-    CHECK(harness.succeeded(client));
+    CHECK(harness.has_succeeded(client));
   }
   SUBCASE("it is rejected on timeout, since nothing changed") {
-    harness.advance(5100);
-    CHECK(harness.failed(client, Outcome::kRejected));
+    harness.advance_ms(5100);
+    CHECK(harness.has_failed(client, Outcome::kRejected));
   }
   SUBCASE("the placement version changes") {
     harness.change_owners({1, 3, 4});
@@ -154,7 +154,7 @@ TEST_CASE("coordinator: a no-op removal waits until W owners hold the observed s
     harness.deliver(harness.ack(after.op, 3, 1));
     CHECK_FALSE(harness.has_reply(client));  // node 1 has not acknowledged under the new version
     harness.deliver(harness.ack(after.op, 1, 1));
-    CHECK(harness.succeeded(client));
+    CHECK(harness.has_succeeded(client));
   }
 }
 
@@ -162,12 +162,12 @@ TEST_CASE("coordinator: deleting a set writes back every entry that an owner rep
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kDelete, "orswot 2,2");
   harness.respond_to_read(1, nullptr, {kDot1, kDot2});
-  harness.respond_to_read(2, Harness::members({{"x", kDot1}}), {kDot1});
+  harness.respond_to_read(2, Harness::set_state({{"x", kDot1}}), {kDot1});
   const KeyMutation m = harness.take<KeyMutation>(1);
   harness.deliver(harness.mutation_reply(m, 1, 0));
   CHECK_FALSE(harness.has_reply(client));
   CHECK(harness.ack_push(1, {3}).subkeys == std::vector<std::string>{kX});
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 // An owner that has removed an entry no longer knows its subkey, so W=3, R=1 reads all owners.
@@ -177,7 +177,7 @@ TEST_CASE("coordinator: deleting a set reads at least W owners") {
   harness.respond_to_read(1, nullptr, {kDot1, kDot2});
   harness.respond_to_read(2, nullptr, {kDot1, kDot2});
   CHECK(harness.count<KeyMutation>() == 0);
-  harness.respond_to_read(3, Harness::members({{"x", kDot1}}), {kDot1});
+  harness.respond_to_read(3, Harness::set_state({{"x", kDot1}}), {kDot1});
   CHECK(harness.count<KeyMutation>(1) == 1);
 }
 
@@ -197,7 +197,7 @@ TEST_CASE("coordinator: an owner that does not acknowledge its repair is replace
   respond_from_others(harness);
   CHECK(harness.count<KeyPush>() == 1);
   harness.drop_all();
-  for (int round = 0; round < 20 && harness.count<KeyRead>(2) == 0; ++round) harness.advance(50);
+  for (int round = 0; round < 20 && harness.count<KeyRead>(2) == 0; ++round) harness.advance_ms(50);
   respond_from_others(harness);
   check_second_mutates(harness, client);
 }
@@ -206,9 +206,9 @@ TEST_CASE("coordinator: a mutation whose quorum read times out is rejected") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kPut, "lww 2,2");
   harness.respond_to_read(1);
-  harness.advance(5100);
+  harness.advance_ms(5100);
   CHECK(harness.count<KeyMutation>() == 0);
-  CHECK(harness.failed(client, Outcome::kRejected));
+  CHECK(harness.has_failed(client, Outcome::kRejected));
 }
 
 }  // namespace reads_first_test

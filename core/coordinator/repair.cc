@@ -16,101 +16,101 @@
 namespace vordb::coordinator {
 
 void Coordinator::push_entries(OpId op, Turn& turn) {
-  const Pending& pending = *pending_.find(op);
-  Work& work = *pending_.find(op)->work;
-  const OwnerSets& sets = work.sets;
-  if (work.acked_senders.size() != sets.nodes.size())
-    work.acked_senders.assign(sets.nodes.size(), 0);
+  const RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending_ops_.find(op)->quorum;
+  const OwnerSets& sets = quorum.sets;
+  if (quorum.acked_senders.size() != sets.nodes.size())
+    quorum.acked_senders.assign(sets.nodes.size(), 0);
   KeyPush push;
   push.op = op;
   push.shard = shard_;
   push.pv = sets.pv;
   push.placement = pending.placement;
-  push.bucket = work.read.bucket;
-  push.key = work.read.key;
-  push.subkeys = work.subkeys;
+  push.bucket = quorum.read.bucket;
+  push.key = quorum.read.key;
+  push.subkeys = quorum.subkeys;
   const OwnerMask targets =
-      work.stage == Stage::kRepairingOwner ? sets.bit(work.mutator) : sets.members;
+      quorum.stage == Stage::kRepairingOwner ? sets.bit(quorum.mutator) : sets.members;
   for (const NodeNumber sender : sets.nodes) {
-    const OwnerMask from = sets.bit(sender) & work.senders;
+    const OwnerMask from = sets.bit(sender) & quorum.senders;
     if (from == 0) continue;
     push.targets.clear();
     for (size_t i = 0; i < sets.nodes.size(); ++i) {
-      const OwnerMask to = (OwnerMask{1} << i) & targets & ~work.holders;
-      if (to != 0 && (work.acked_senders[i] & from) == 0) push.targets.push_back(sets.nodes[i]);
+      const OwnerMask to = (OwnerMask{1} << i) & targets & ~quorum.holders;
+      if (to != 0 && (quorum.acked_senders[i] & from) == 0) push.targets.push_back(sets.nodes[i]);
     }
     if (!push.targets.empty()) turn.outbox.push_back(to_owner(sender, push, turn));
   }
-  work.next_us = turn.env.clock.monotonic_us() + retry_delay_us(work.round, turn);
+  quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
 }
 
-OwnerMask Coordinator::entry_holders(const Work& work) {
-  OwnerMask holders = work.holders;
-  for (size_t i = 0; i < work.acked_senders.size(); ++i) {
-    if (work.senders != 0 && (work.senders & ~work.acked_senders[i]) == 0)
+OwnerMask Coordinator::entry_holders(const QuorumState& quorum) {
+  OwnerMask holders = quorum.holders;
+  for (size_t i = 0; i < quorum.acked_senders.size(); ++i) {
+    if (quorum.senders != 0 && (quorum.senders & ~quorum.acked_senders[i]) == 0)
       holders |= OwnerMask{1} << i;
   }
   return holders;
 }
 
 void Coordinator::check_push_acks(OpId op, Turn& turn) {
-  Work& work = *pending_.find(op)->work;
-  const OwnerMask holders = entry_holders(work);
-  if (work.stage == Stage::kRepairingOwner && (holders & work.sets.bit(work.mutator)) != 0) {
+  QuorumState& quorum = *pending_ops_.find(op)->quorum;
+  const OwnerMask holders = entry_holders(quorum);
+  if (quorum.stage == Stage::kRepairingOwner && (holders & quorum.sets.bit(quorum.mutator)) != 0) {
     // The mutation gets a new ID, so that a late acknowledgement of the push does not count for it.
     return send_mutation(renew_id(op), turn);
   }
-  if (work.stage == Stage::kWritingBack && work.sets.has_quorum(holders, work.w)) {
-    if (!probe_set(op, work.reply, turn)) finish(op, std::move(work.reply), turn);
+  if (quorum.stage == Stage::kWritingBack && quorum.sets.has_quorum(holders, quorum.w)) {
+    if (!probe_set(op, quorum.reply, turn)) finish(op, std::move(quorum.reply), turn);
   }
 }
 
 // Queries each owner that has not acknowledged the dot yet, and instructs the owner that executed
 // the mutation to send the dot to them.
 void Coordinator::push_dot(OpId op, Turn& turn) {
-  const Pending& pending = *pending_.find(op);
-  Work& work = *pending_.find(op)->work;
+  const RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending_ops_.find(op)->quorum;
   KeyPush push;
   push.op = op;
   push.shard = shard_;
-  push.pv = work.sets.pv;
+  push.pv = quorum.sets.pv;
   push.placement = pending.placement;
-  push.dot = work.dot;
+  push.dot = quorum.dot;
   std::vector<NodeNumber> missing;
-  for (const NodeNumber node : work.sets.nodes) {
-    if ((work.sets.bit(node) & work.sets.members & ~work.holders) == 0) continue;
+  for (const NodeNumber node : quorum.sets.nodes) {
+    if ((quorum.sets.bit(node) & quorum.sets.members & ~quorum.holders) == 0) continue;
     push.targets = {node};
     turn.outbox.push_back(to_owner(node, push, turn));
-    if (node != work.mutator) missing.push_back(node);
+    if (node != quorum.mutator) missing.push_back(node);
   }
-  if (!missing.empty() && turn.configuration.is_member(work.mutator)) {
+  if (!missing.empty() && turn.configuration.is_member(quorum.mutator)) {
     push.targets = std::move(missing);
-    turn.outbox.push_back(to_owner(work.mutator, push, turn));
+    turn.outbox.push_back(to_owner(quorum.mutator, push, turn));
   }
-  work.next_us = turn.env.clock.monotonic_us() + retry_delay_us(work.round, turn);
+  quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
 }
 
 void Coordinator::step(KeyAck ack, Turn& turn) {
   record_response(ack.node, turn);
-  Pending* pending = pending_.find(ack.op);
-  if (!pending || !pending->work || ack.rejected || turn.env.buggify(CoordinatorSite::kIgnoresAck))
+  RequestState* pending = pending_ops_.find(ack.op);
+  if (!pending || !pending->quorum || ack.is_rejected || turn.env.buggify(CoordinatorSite::kIgnoreAck))
     return;
-  Work& work = *pending->work;
-  const OwnerSets& sets = work.sets;
+  QuorumState& quorum = *pending->quorum;
+  const OwnerSets& sets = quorum.sets;
   const OwnerMask bit = sets.bit(ack.node == 0 ? turn.node : ack.node) & sets.members;
   if (bit == 0) return;
-  switch (work.stage) {
+  switch (quorum.stage) {
     case Stage::kMutating:
-      if (!work.ignore_acks) work.holders |= bit;
+      if (!quorum.ignore_acks) quorum.holders |= bit;
       return;
     case Stage::kCollecting:
-      work.holders |= bit;
+      quorum.holders |= bit;
       return check_write_quorum(ack.op, turn);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {
       const OwnerMask source = sets.bit(ack.source == 0 ? turn.node : ack.source);
-      for (size_t i = 0; i < work.acked_senders.size(); ++i) {
-        if (bit == OwnerMask{1} << i) work.acked_senders[i] |= source;
+      for (size_t i = 0; i < quorum.acked_senders.size(); ++i) {
+        if (bit == OwnerMask{1} << i) quorum.acked_senders[i] |= source;
       }
       return check_push_acks(ack.op, turn);
     }

@@ -32,10 +32,10 @@ ClientReply counter_reply(const KeyState& state, bool expired) {
     crdt::EntryKind kind;
     if (!crdt::parse_kind(e.subkey, &kind) || kind != crdt::EntryKind::kCounter) continue;
     sum.add(*e.entry);
-    if (crdt::counter_present(*e.entry)) reply.kind = ReplyKind::kCounter;
+    if (crdt::is_counter_present(*e.entry)) reply.kind = ReplyKind::kCounter;
   }
-  reply.counter = sum.saturated();
-  reply.saturated = !sum.fits();
+  reply.counter = sum.saturated_value();
+  reply.saturated = !sum.fits_int64();
   return reply;
 }
 
@@ -56,7 +56,7 @@ ClientReply members_reply(const KeyState& state, bool expired, uint32_t limit, b
       break;
     }
     last = crdt::element_of(e.subkey);
-    if (crdt::element_present(*e.entry)) reply.items.emplace_back(last);
+    if (crdt::is_element_present(*e.entry)) reply.items.emplace_back(last);
   }
   crdt::EntryKind end_kind;
   if (!truncated && crdt::parse_kind(end, &end_kind) && end_kind == crdt::EntryKind::kElement) {
@@ -73,7 +73,7 @@ ClientReply contains_reply(const KeyState& state, bool expired) {
   for (const KeyEntry& e : state.entries) {
     crdt::EntryKind kind;
     if (!crdt::parse_kind(e.subkey, &kind) || kind != crdt::EntryKind::kElement) continue;
-    reply.contains = reply.contains || (!expired && crdt::element_present(*e.entry));
+    reply.contains = reply.contains || (!expired && crdt::is_element_present(*e.entry));
   }
   return reply;
 }
@@ -83,7 +83,7 @@ ClientReply contains_reply(const KeyState& state, bool expired) {
 ClientReply Coordinator::to_reply(Operation operation, const KeyState& state, uint64_t now_ms,
                                   uint32_t limit, bool more, std::string_view last) {
   const crdt::Entry* meta = state.find(crdt::meta_subkey());
-  const bool expired = meta && crdt::meta_expired(*meta, now_ms);
+  const bool expired = meta && crdt::is_expired_at(*meta, now_ms);
   switch (operation) {
     case Operation::kSetMembers:
       return members_reply(state, expired, limit, more, last);

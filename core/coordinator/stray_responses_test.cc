@@ -46,7 +46,7 @@ TEST_CASE("coordinator: a peer's response to a local-only request is ignored") {
   send_stray_responses(harness, put.op, 2);
   CHECK_FALSE(harness.has_reply(client));
   harness.deliver(harness.mutation_reply(put, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 }  // namespace stray_responses_test

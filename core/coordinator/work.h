@@ -31,34 +31,34 @@ enum class Stage : uint8_t {
   kWritingBack,     // waiting until W owners hold the state that the reply reports
 };
 
-struct Work {
+struct QuorumState {
   Stage stage = Stage::kReadingOne;
   OwnerSets sets;                // of the current attempt
   uint8_t responses_needed = 1;  // read responses required per owner set
   uint8_t w = 1;                 // owners per set that must hold the result before the reply
-  bool strict = false;           // a read with W+R > N
-  bool probing_set = false;      // the page was empty: checking whether the set exists
-  bool reads_first = false;      // a mutation that needs a quorum read first (C16)
+  bool is_strict = false;           // a read with W+R > N
+  bool is_probing_set = false;      // the page was empty: checking whether the set exists
+  bool needs_read = false;      // a mutation that needs a quorum read first (C16)
 
   KeyRead read;                             // the read that is sent to owners
-  std::shared_ptr<const CausalToken> seen;  // the result must cover this token; may be null
+  std::shared_ptr<const CausalToken> causal_context;  // the result must cover this token; may be null
   Box<KeyMutation> mutation;
 
   // The largest quorum that any stage of the request needs.
   unsigned largest_quorum() const {
-    return mutation && !reads_first ? w : std::max(w, responses_needed);
+    return mutation && !needs_read ? w : std::max(w, responses_needed);
   }
   // Whether the partition has too few replicas for the request until a handoff completes.
   bool awaits_handoff() const { return sets.max_quorum() < largest_quorum(); }
 
   // ---- reads
-  OwnerMask tried = 0;  // owners that failed; a mutation goes to another one
-  OwnerMask responded = 0;
+  OwnerMask tried_owners = 0;  // owners that failed; a mutation goes to another one
+  OwnerMask responders = 0;
   std::vector<OwnerResponse> responses;
   CausalToken merged_token;          // join of the responses' causal tokens
   std::optional<ClientError> error;  // the last error from an owner
   void clear_responses() {
-    responded = 0;
+    responders = 0;
     responses.clear();
     merged_token = CausalToken{read.placement, {}, {}};
   }
@@ -72,64 +72,64 @@ struct Work {
 
   // ---- the mutation
   NodeNumber mutator = 0;
-  bool sent_twice = false;   // if so, a rejection does not prove that nothing was applied
+  bool was_resent = false;   // if so, a rejection does not prove that nothing was applied
   bool ignore_acks = false;  // the partition version changed after the mutation was sent
   // For the deletion of a set or counter: all entries that any owner reported, and those among them
   // that the mutation's dot may not cover although other owners still have them.
   std::vector<std::string> reported_subkeys;
   std::vector<std::string> uncovered_subkeys;
   crdt::Dot dot;
-  bool applied() const { return dot.counter != 0; }  // false for a no-op
-  bool may_be_applied() const { return stage == Stage::kMutating || applied(); }
+  bool is_applied() const { return dot.counter != 0; }  // false for a no-op
+  bool may_be_applied() const { return stage == Stage::kMutating || is_applied(); }
 
   ClientReply reply;  // sent when the request completes
 
-  uint64_t next_us = UINT64_MAX;  // when to retry
-  uint8_t round = 0;
-  VORDB_FIELDS(Work, stage, sets, responses_needed, w, strict, probing_set, reads_first, read, seen,
-               mutation, tried, responded, responses, merged_token, error, subkeys, senders,
-               holders, acked_senders, mutator, sent_twice, ignore_acks, reported_subkeys,
-               uncovered_subkeys, dot, reply, next_us, round)
+  uint64_t retry_us = UINT64_MAX;  // when to retry
+  uint8_t retry_round = 0;
+  VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_probing_set, needs_read, read, causal_context,
+               mutation, tried_owners, responders, responses, merged_token, error, subkeys, senders,
+               holders, acked_senders, mutator, was_resent, ignore_acks, reported_subkeys,
+               uncovered_subkeys, dot, reply, retry_us, retry_round)
 };
 
 // The state of a key listing (list_keys.cc). Each partition is a separate operation (ListingPart).
-struct Listing {
+struct ListingState {
   BucketId bucket = 0;
   uint8_t replication_n = 0;
   std::vector<OpId> parts;  // in partition order
   uint32_t next_partition = 0;
   std::vector<std::string> keys;
-  VORDB_FIELDS(Listing, bucket, replication_n, parts, next_partition, keys)
+  VORDB_FIELDS(ListingState, bucket, replication_n, parts, next_partition, keys)
 };
 
 struct ListingPart {
   OpId listing = 0;
   std::string after;
   uint32_t limit = 0;
-  OwnerMask tried = 0;  // owners that were already tried
-  uint64_t next_us = 0;
-  bool done = false;
+  OwnerMask tried_owners = 0;  // owners that were already tried
+  uint64_t retry_us = 0;
+  bool is_done = false;
   std::vector<std::string> keys;
-  VORDB_FIELDS(ListingPart, listing, after, limit, tried, next_us, done, keys)
+  VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, retry_us, is_done, keys)
 };
 
-struct Pending {
+struct RequestState {
   ClientId client = 0;
   LockRequest locks;  // held until the reply is sent
   Operation operation = Operation::kPing;
   BucketType type = BucketType::kLww;
   PlacementId placement;
   uint32_t limit = 0;        // page size
-  bool uncontended = false;  // see ConcurrencyLimit
-  bool released = false;  // waits only for unresponsive replicas: exempt from the limit
+  bool is_uncontended = false;  // see ConcurrencyLimit
+  bool is_stuck = false;  // waits only for unresponsive replicas: exempt from the limit
   uint64_t deadline_us = 0;
   uint64_t now_ms = 0;  // reads: the time at which expiry is evaluated
   uint64_t pv = 0;  // as sent to the vnode
-  Box<Work> work;
-  Box<Listing> listing;
+  Box<QuorumState> quorum;
+  Box<ListingState> listing;
   Box<ListingPart> part;
-  VORDB_FIELDS(Pending, client, locks, operation, type, placement, limit, uncontended, released,
-               deadline_us, now_ms, pv, work, listing, part)
+  VORDB_FIELDS(RequestState, client, locks, operation, type, placement, limit, is_uncontended, is_stuck,
+               deadline_us, now_ms, pv, quorum, listing, part)
 };
 
 }  // namespace vordb::coordinator

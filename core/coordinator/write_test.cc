@@ -34,11 +34,11 @@ TEST_CASE("coordinator: a W=1 write takes one round trip to the local vnode") {
   const KeyMutation m = harness.take<KeyMutation>(1);
   CHECK(m.pv == 20);
   harness.deliver(harness.mutation_reply(m, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
   CHECK(harness.count<KeyPush>() == 0);
   harness.deliver(
       harness.ack(m.op, 2, 1));  // from a receiver of the delta, after the request completed
-  CHECK(harness.waiting() == 0);
+  CHECK(harness.unfinished_requests() == 0);
 }
 
 TEST_CASE("coordinator: a node that is not an owner forwards the mutation to one owner") {
@@ -47,7 +47,7 @@ TEST_CASE("coordinator: a node that is not an owner forwards the mutation to one
   const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
   CHECK(harness.count<KeyMutation>() == 1);
   harness.deliver(harness.mutation_reply(harness.take<KeyMutation>(3), 3));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: a suspected owner is used if there is no other, and counts toward W") {
@@ -55,7 +55,7 @@ TEST_CASE("coordinator: a suspected owner is used if there is no other, and coun
   harness.suspect({2});
   const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
   harness.deliver(harness.mutation_reply(harness.take<KeyMutation>(2), 2));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: W counts distinct owners") {
@@ -66,11 +66,11 @@ TEST_CASE("coordinator: W counts distinct owners") {
   harness.deliver(harness.ack(write.mutation.op, 5, 1));  // not an owner
   CHECK_FALSE(harness.has_reply(write.client));
   KeyAck rejected = harness.ack(write.mutation.op, 2, 1);
-  rejected.rejected = true;
+  rejected.is_rejected = true;
   harness.deliver(rejected);
   CHECK_FALSE(harness.has_reply(write.client));
   harness.deliver(harness.ack(write.mutation.op, 3, 1));
-  CHECK(harness.succeeded(write.client));
+  CHECK(harness.has_succeeded(write.client));
 }
 
 TEST_CASE("coordinator: acknowledgements that arrive before the owner's reply are counted") {
@@ -81,7 +81,7 @@ TEST_CASE("coordinator: acknowledgements that arrive before the owner's reply ar
   harness.deliver(harness.ack(m.op, 3, 1));
   CHECK_FALSE(harness.has_reply(client));  // the reply's timestamp is not known yet
   harness.deliver(harness.mutation_reply(m, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
   CHECK(harness.reply(client).timestamp_ms == 1000);
 }
 
@@ -94,7 +94,7 @@ TEST_CASE("coordinator: during a move, a write needs W owners of both sets") {
   harness.deliver(harness.ack(write.mutation.op, 4, 1));
   CHECK_FALSE(harness.has_reply(write.client));
   harness.deliver(harness.ack(write.mutation.op, 3, 1));  // in both sets
-  CHECK(harness.succeeded(write.client));
+  CHECK(harness.has_succeeded(write.client));
 }
 
 TEST_CASE("coordinator: during a move, a W=1 write needs one owner of each set") {
@@ -105,33 +105,33 @@ TEST_CASE("coordinator: during a move, a W=1 write needs one owner of each set")
   harness.deliver(harness.mutation_reply(m, 1));
   CHECK_FALSE(harness.has_reply(client));
   harness.deliver(harness.ack(m.op, 6, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: a removed member does not count toward W") {
   Harness harness({1, 2, 3});
   SUBCASE("its acknowledgement arrives after the removal") {
     const Applied write(harness);
-    harness.remove(3);
+    harness.remove_member(3);
     harness.deliver(harness.ack(write.mutation.op, 3, 1));
     CHECK_FALSE(harness.has_reply(write.client));
     harness.deliver(harness.ack(write.mutation.op, 2, 1));
-    CHECK(harness.succeeded(write.client));
+    CHECK(harness.has_succeeded(write.client));
   }
   SUBCASE("its acknowledgement arrived before the removal") {
     const ClientId client = harness.submit(Operation::kPut, "lww 2,1");
     const KeyMutation m = harness.take<KeyMutation>(1);
     harness.deliver(harness.ack(m.op, 3, 1));
-    harness.remove(3);
+    harness.remove_member(3);
     harness.deliver(harness.mutation_reply(m, 1));
     CHECK_FALSE(harness.has_reply(client));
   }
   SUBCASE("quorums are not lowered") {
-    harness.remove(2);
-    harness.remove(3);
+    harness.remove_member(2);
+    harness.remove_member(3);
     const ClientId client = harness.submit(Operation::kPut, "lww 2,1");
-    harness.advance(5000);
-    CHECK(harness.failed(client, Outcome::kRejected));
+    harness.advance_ms(5000);
+    CHECK(harness.has_failed(client, Outcome::kRejected));
     CHECK(harness.count<KeyMutation>() == 0);
   }
 }
@@ -159,7 +159,7 @@ TEST_CASE("coordinator: a version change invalidates acknowledgements, and the d
   harness.deliver(harness.ack(own.op, 2, 2));
   CHECK_FALSE(harness.has_reply(client));
   harness.deliver(harness.ack(own.op, 4, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: the version changes before the owner replies") {
@@ -178,14 +178,14 @@ TEST_CASE("coordinator: the version changes before the owner replies") {
   harness.deliver(harness.ack(push.op, 2, 1));
   CHECK_FALSE(harness.has_reply(client));
   harness.deliver(harness.ack(push.op, 4, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: a W=1 write applied under another version is acknowledged again") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
   KeyMutationReply moved = harness.mutation_reply(harness.take<KeyMutation>(1), 1);
-  moved.moved = true;
+  moved.has_version_changed = true;
   harness.deliver(moved);
   CHECK_FALSE(harness.has_reply(client));
   CHECK(harness.take<KeyPush>(1).pv == 20);
@@ -195,7 +195,7 @@ TEST_CASE("coordinator: a W=1 write applied under another version is acknowledge
   CHECK(push.pv == 21);
   CHECK(push.dot == Harness::dot(1, 1));
   harness.deliver(harness.ack(push.op, 1, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: an owner with another placement version does not count toward W") {
@@ -203,39 +203,39 @@ TEST_CASE("coordinator: an owner with another placement version does not count t
   const ClientId client = harness.submit(Operation::kPut, "lww 2,1");
   const KeyMutation m = harness.take<KeyMutation>(1);
   KeyMutationReply moved = harness.mutation_reply(m, 1);
-  moved.moved = true;
+  moved.has_version_changed = true;
   harness.deliver(moved);
   harness.deliver(harness.ack(m.op, 2, 1));
   CHECK_FALSE(harness.has_reply(client));
   harness.deliver(harness.ack(m.op, 3, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: missing acknowledgements are requested again with backoff") {
   Harness harness({1, 2, 3});
   const Applied write(harness);
-  harness.advance(200);
+  harness.advance_ms(200);
   CHECK(harness.count<KeyPush>() == 0);
-  harness.advance(100);
+  harness.advance_ms(100);
   CHECK(harness.count<KeyPush>(1) == 1);
   CHECK(harness.take<KeyPush>(1).targets == std::vector<NodeNumber>{2, 3});
   CHECK(harness.take<KeyPush>(2).targets == std::vector<NodeNumber>{2});
   harness.drop_all();
-  harness.advance(3000);
+  harness.advance_ms(3000);
   const size_t later = harness.count<KeyPush>(1);
   CHECK(later >= 2);
   CHECK(later <= 6);
   CHECK(harness.count<KeyMutation>() == 0);
   harness.deliver(harness.ack(harness.take<KeyPush>(1).op, 3, 1));
-  CHECK(harness.succeeded(write.client));
+  CHECK(harness.has_succeeded(write.client));
 }
 
 TEST_CASE("coordinator: a quorum timeout gives exactly one reply, with an unknown outcome") {
   Harness harness({1, 2, 3});
   const Applied write(harness);
-  harness.advance(5100);
-  CHECK(harness.failed(write.client, Outcome::kUnknown));
-  CHECK(harness.waiting() == 0);
+  harness.advance_ms(5100);
+  CHECK(harness.has_failed(write.client, Outcome::kUnknown));
+  CHECK(harness.unfinished_requests() == 0);
   harness.deliver(harness.ack(write.mutation.op, 2, 1));
 }
 
@@ -243,12 +243,12 @@ TEST_CASE("coordinator: a mutation without a reply is never resent") {
   Harness harness({2, 3, 4});
   const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
   CHECK(harness.count<KeyMutation>() == 1);
-  harness.advance(4000);
+  harness.advance_ms(4000);
   harness.change_owners({3, 4, 5});
-  harness.advance(800);
+  harness.advance_ms(800);
   CHECK(harness.count<KeyMutation>() == 1);
-  harness.advance(400);
-  CHECK(harness.failed(client, Outcome::kUnknown));
+  harness.advance_ms(400);
+  CHECK(harness.has_failed(client, Outcome::kUnknown));
 }
 
 TEST_CASE("coordinator: after an owner rejects a mutation, the next owner is tried") {
@@ -257,7 +257,7 @@ TEST_CASE("coordinator: after an owner rejects a mutation, the next owner is tri
   harness.deliver(harness.rejection(harness.take<KeyMutation>(2), 2, ErrorCode::kNotReady));
   harness.deliver(harness.rejection(harness.take<KeyMutation>(3), 3, ErrorCode::kCorrupt));
   harness.deliver(harness.mutation_reply(harness.take<KeyMutation>(4), 4));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: a mutation that all owners reject fails after a few rounds") {
@@ -268,9 +268,9 @@ TEST_CASE("coordinator: a mutation that all owners reject fails after a few roun
       harness.deliver(
           harness.rejection(harness.take<KeyMutation>(node), node, ErrorCode::kNotReady));
     }
-    harness.advance(1000);
+    harness.advance_ms(1000);
   }
-  CHECK(harness.failed(client, Outcome::kRejected));
+  CHECK(harness.has_failed(client, Outcome::kRejected));
   CHECK(harness.reply(client).error.code == ErrorCode::kNotReady);
 }
 
@@ -278,18 +278,18 @@ TEST_CASE("coordinator: a rejection that no other owner could avoid is returned 
   Harness harness({2, 3, 4});
   const ClientId client = harness.submit(Operation::kCounterIncrement, "pn_counter 1,1");
   harness.deliver(harness.rejection(harness.take<KeyMutation>(2), 2, ErrorCode::kOverflow));
-  CHECK(harness.failed(client, Outcome::kRejected));
+  CHECK(harness.has_failed(client, Outcome::kRejected));
 }
 
 TEST_CASE("coordinator: after a local rejection, other owners are preferred for a while") {
   Harness harness({1, 2, 3});
   const ClientId first = harness.submit(Operation::kPut, "lww 1,1");
   harness.deliver(harness.rejection(harness.take<KeyMutation>(1), 1, ErrorCode::kNotReady));
-  CHECK(harness.failed(first, Outcome::kRejected));
+  CHECK(harness.has_failed(first, Outcome::kRejected));
   const ClientId second = harness.submit(Operation::kPut, "lww 1,1");
   harness.deliver(harness.mutation_reply(harness.take<KeyMutation>(2), 2));
-  CHECK(harness.succeeded(second));
-  harness.advance(1100);
+  CHECK(harness.has_succeeded(second));
+  harness.advance_ms(1100);
   harness.submit(Operation::kPut, "lww 1,1");
   CHECK(harness.count<KeyMutation>(1) == 1);
 }
@@ -301,43 +301,43 @@ TEST_CASE("coordinator: a mutation with an idempotency key goes only to the firs
   SUBCASE("it is resent until the owner replies") {
     const ClientId client = harness.submit(put);
     const KeyMutation m = harness.take<KeyMutation>(2);
-    harness.advance(700);
+    harness.advance_ms(700);
     CHECK(harness.count<KeyMutation>() >= 1);
     CHECK(harness.count<KeyMutation>(2) == harness.count<KeyMutation>());
     CHECK(harness.take<KeyMutation>(2).op == m.op);
     harness.deliver(harness.mutation_reply(m, 2));
-    CHECK(harness.succeeded(client));
+    CHECK(harness.has_succeeded(client));
   }
   SUBCASE("it is not sent if the owner is suspected") {
     harness.suspect({2});
-    CHECK(harness.failed(harness.submit(put), Outcome::kRejected));
+    CHECK(harness.has_failed(harness.submit(put), Outcome::kRejected));
     CHECK(harness.count<KeyMutation>() == 0);
   }
   SUBCASE("no other owner is tried after a rejection") {
     const ClientId client = harness.submit(put);
     harness.deliver(harness.rejection(harness.take<KeyMutation>(2), 2, ErrorCode::kNotReady));
-    harness.advance(400);
+    harness.advance_ms(400);
     CHECK(harness.count<KeyMutation>() == 1);
     harness.deliver(harness.mutation_reply(harness.take<KeyMutation>(2), 2));
-    CHECK(harness.succeeded(client));
+    CHECK(harness.has_succeeded(client));
   }
   SUBCASE("after a resend, a rejection leaves the outcome unknown") {
     const ClientId client = harness.submit(put);
     const KeyMutation m = harness.take<KeyMutation>(2);
-    harness.advance(700);
+    harness.advance_ms(700);
     for (int i = 0; i < 20 && !harness.has_reply(client); ++i) {
       while (harness.count<KeyMutation>(2) > 0) {
         harness.deliver(harness.rejection(harness.take<KeyMutation>(2), 2, ErrorCode::kNotReady));
       }
-      harness.advance(400);
+      harness.advance_ms(400);
     }
-    CHECK(harness.failed(client, Outcome::kUnknown));
+    CHECK(harness.has_failed(client, Outcome::kUnknown));
   }
   SUBCASE("without a reply, the outcome is unknown") {
     const ClientId client = harness.submit(put);
-    harness.advance(5100);
+    harness.advance_ms(5100);
     CHECK(harness.count<KeyMutation>(2) == harness.count<KeyMutation>());
-    CHECK(harness.failed(client, Outcome::kUnknown));
+    CHECK(harness.has_failed(client, Outcome::kUnknown));
   }
 }
 
@@ -345,7 +345,7 @@ TEST_CASE("coordinator: a quorum larger than the cluster is rejected with an exp
   Harness harness({1});
   harness.configuration().members.resize(1);
   const ClientId client = harness.submit(Operation::kPut, "lww 2,2");
-  CHECK(harness.failed(client, Outcome::kRejected));
+  CHECK(harness.has_failed(client, Outcome::kRejected));
   CHECK(harness.reply(client).error.message ==
         "the request needs 2 replicas, but the cluster has 1");
   ClientRequest put = harness.request(Operation::kPut, "lww 1,1");
@@ -366,7 +366,7 @@ TEST_CASE("coordinator: a request's w overrides the bucket's write quorum") {
   harness.deliver(harness.ack(m.op, 2, 1));
   CHECK_FALSE(harness.has_reply(client));
   harness.deliver(harness.ack(m.op, 3, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 TEST_CASE("coordinator: a node that is not ready rejects requests") {
@@ -375,15 +375,15 @@ TEST_CASE("coordinator: a node that is not ready rejects requests") {
     harness.configuration() = Configuration{};
     for (const Operation operation : {Operation::kPut, Operation::kGet, Operation::kListBuckets}) {
       const ClientId client = harness.submit(operation, "lww 1,1");
-      CHECK(harness.failed(client, Outcome::kRejected));
+      CHECK(harness.has_failed(client, Outcome::kRejected));
       CHECK(harness.reply(client).error.message == "the node is still joining its cluster");
     }
   }
   SUBCASE("left") {
-    harness.remove(1);
+    harness.remove_member(1);
     const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
-    CHECK(harness.failed(client, Outcome::kRejected));
-    CHECK(harness.reply(client).error.code == ErrorCode::kLeft);
+    CHECK(harness.has_failed(client, Outcome::kRejected));
+    CHECK(harness.reply(client).error.code == ErrorCode::kLeftCluster);
   }
   SUBCASE("a leaving node still serves") {
     harness.configuration().members[0].status = MemberStatus::kLeaving;
@@ -393,7 +393,7 @@ TEST_CASE("coordinator: a node that is not ready rejects requests") {
   SUBCASE("the clock is far ahead: mutations are rejected") {
     harness.set_clock_ahead(true);
     const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
-    CHECK(harness.failed(client, Outcome::kRejected));
+    CHECK(harness.has_failed(client, Outcome::kRejected));
     CHECK(harness.reply(client).error.message.find("max_clock_drift_ms") != std::string::npos);
     CHECK(harness.count<KeyMutation>() == 0);
     harness.submit(Operation::kGet, "lww 1,1");
@@ -402,10 +402,10 @@ TEST_CASE("coordinator: a node that is not ready rejects requests") {
   SUBCASE("read-only: mutations are rejected, including those being prepared") {
     const ClientId prepared = harness.submit(Operation::kPut, "lww 2,2");
     harness.pause(true);
-    CHECK(harness.failed(harness.submit(Operation::kPut, "lww 1,1"), Outcome::kRejected));
+    CHECK(harness.has_failed(harness.submit(Operation::kPut, "lww 1,1"), Outcome::kRejected));
     harness.respond_to_read(1);
     harness.respond_to_read(2);
-    CHECK(harness.failed(prepared, Outcome::kRejected));
+    CHECK(harness.has_failed(prepared, Outcome::kRejected));
     CHECK(harness.count<KeyMutation>() == 0);
     harness.submit(Operation::kGet, "lww 1,1");
     CHECK(harness.count<KeyRead>(1) == 1);
@@ -417,9 +417,9 @@ TEST_CASE("coordinator: a request waits for the handoff that will provide its qu
   const ClientId late_write = harness.submit(Operation::kPut, "lww 2,1");
   const ClientId late_read = harness.submit(Operation::kGet, "lww 2,2");
   harness.respond_to_read(1);
-  harness.advance(5000);
+  harness.advance_ms(5000);
   for (const ClientId client : {late_write, late_read}) {
-    CHECK(harness.failed(client, Outcome::kRejected));
+    CHECK(harness.has_failed(client, Outcome::kRejected));
     CHECK(harness.reply(client).error.message.find("handoff") != std::string::npos);
   }
   const ClientId client = harness.submit(Operation::kPut, "lww 2,1");
@@ -429,7 +429,7 @@ TEST_CASE("coordinator: a request waits for the handoff that will provide its qu
   const KeyMutation m = harness.take<KeyMutation>(1);
   harness.deliver(harness.mutation_reply(m, 1));
   harness.deliver(harness.ack(m.op, 2, 1));
-  CHECK(harness.succeeded(client));
+  CHECK(harness.has_succeeded(client));
 }
 
 }  // namespace write_test

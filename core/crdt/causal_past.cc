@@ -15,8 +15,8 @@ auto find_node(Replicas& replicas, NodeNumber node) {
 }  // namespace
 
 bool CausalPast::is_fully_covered(const ReplicaId& replica) const {
-  const auto at = find_node(full_below_, replica.node);
-  return at != full_below_.end() && at->node == replica.node && replica < *at;
+  const auto at = find_node(generation_bounds_, replica.node);
+  return at != generation_bounds_.end() && at->node == replica.node && replica < *at;
 }
 
 bool CausalPast::contains(const Dot& dot) const {
@@ -25,9 +25,9 @@ bool CausalPast::contains(const Dot& dot) const {
 
 bool CausalPast::covers(const CausalPast& other) const {
   const bool covers_bounds = std::all_of(
-      other.full_below_.begin(), other.full_below_.end(), [&](const ReplicaId& replica) {
-        const auto at = find_node(full_below_, replica.node);
-        return at != full_below_.end() && at->node == replica.node && replica <= *at;
+      other.generation_bounds_.begin(), other.generation_bounds_.end(), [&](const ReplicaId& replica) {
+        const auto at = find_node(generation_bounds_, replica.node);
+        return at != generation_bounds_.end() && at->node == replica.node && replica <= *at;
       });
   if (!covers_bounds) return false;
   const auto& replicas = other.clock_.replicas();
@@ -42,14 +42,14 @@ void CausalPast::add(const Dot& dot) {
 
 void CausalPast::join(const CausalPast& other) {
   clock_.join(other.clock_);
-  for (const ReplicaId& replica : other.full_below_) fill_below(replica);
-  for (const ReplicaId& replica : full_below_) clock_.drop_below(replica);
+  for (const ReplicaId& replica : other.generation_bounds_) add_generations_below(replica);
+  for (const ReplicaId& replica : generation_bounds_) clock_.drop_below(replica);
 }
 
-void CausalPast::fill_below(const ReplicaId& replica) {
-  const auto at = find_node(full_below_, replica.node);
-  if (at == full_below_.end() || at->node != replica.node) {
-    full_below_.insert(at, replica);
+void CausalPast::add_generations_below(const ReplicaId& replica) {
+  const auto at = find_node(generation_bounds_, replica.node);
+  if (at == generation_bounds_.end() || at->node != replica.node) {
+    generation_bounds_.insert(at, replica);
   } else if (*at < replica) {
     *at = replica;
   } else {

@@ -18,7 +18,7 @@ class CausalPast {
 
   const VnodeClock& clock() const { return clock_; }
   // At most one per node, sorted.
-  const std::vector<ReplicaId>& full_below() const { return full_below_; }
+  const std::vector<ReplicaId>& generation_bounds() const { return generation_bounds_; }
 
   bool contains(const Dot& dot) const;
   bool covers(const CausalPast& other) const;
@@ -26,7 +26,7 @@ class CausalPast {
   void add(const Dot& dot);
   void join(const CausalPast& other);
   // Adds all dots of the same node's generations below `replica`.
-  void fill_below(const ReplicaId& replica);
+  void add_generations_below(const ReplicaId& replica);
 
   bool operator==(const CausalPast&) const = default;
 
@@ -34,8 +34,8 @@ class CausalPast {
   bool is_fully_covered(const ReplicaId& replica) const;
 
   VnodeClock clock_;  // omits generations that are fully covered
-  std::vector<ReplicaId> full_below_;
-  VORDB_FIELDS(CausalPast, clock_, full_below_)
+  std::vector<ReplicaId> generation_bounds_;
+  VORDB_FIELDS(CausalPast, clock_, generation_bounds_)
 };
 
 }  // namespace vordb::crdt

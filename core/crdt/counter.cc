@@ -12,9 +12,9 @@ const LiveDot* newest(const Entry& entry) {
 
 }  // namespace
 
-Entry counter_raise(const Entry& current, const Dot& dot, Number p, Number n) {
+Entry counter_add(const Entry& current, const Dot& dot, Number p, Number n) {
   Entry delta;
-  delta.context = current.observed();
+  delta.context = current.full_context();
   delta.baseline = current.baseline;
   Payload payload;
   if (const LiveDot* last = newest(current)) {
@@ -30,7 +30,7 @@ Entry counter_raise(const Entry& current, const Dot& dot, Number p, Number n) {
 
 Entry counter_reset(const Entry& current, Hlc hlc) {
   Entry delta = current;
-  if (!counter_present(current)) return delta;
+  if (!is_counter_present(current)) return delta;
   const Payload& totals = newest(current)->payload;
   delta.baseline =
       Baseline{totals.counter_epoch, totals.p, totals.n, std::max(hlc, current.baseline.reset_hlc)};
@@ -49,7 +49,7 @@ CounterShare counter_share(const Entry& entry) {
 }
 
 bool can_drop_counter(const Entry& entry, Hlc global_stable) {
-  return !entry.live.empty() && !counter_present(entry) && entry.baseline.reset_hlc < global_stable;
+  return !entry.live.empty() && !is_counter_present(entry) && entry.baseline.reset_hlc < global_stable;
 }
 
 void CounterSum::add(const Entry& entry) {
@@ -57,7 +57,7 @@ void CounterSum::add(const Entry& entry) {
   add(share.p, share.n);
 }
 
-int64_t CounterSum::saturated() const {
+int64_t CounterSum::saturated_value() const {
   return sum_ > INT64_MAX ? INT64_MAX : sum_ < INT64_MIN ? INT64_MIN : int64_t(sum_);
 }
 

@@ -18,7 +18,7 @@ namespace vordb::crdt {
 
 // Returns the delta that adds (p, n) to the totals of `dot`'s replica. `dot` is the mutation's ID.
 // If the entry has no totals, this starts a new counter epoch.
-Entry counter_raise(const Entry& current, const Dot& dot, Number p, Number n);
+Entry counter_add(const Entry& current, const Dot& dot, Number p, Number n);
 
 // Returns the delta that resets the totals in `current`. It equals `current` if the reset is a
 // no-op and can be skipped.
@@ -32,7 +32,7 @@ struct CounterShare {
 CounterShare counter_share(const Entry& entry);
 
 // Whether the entry has increments or decrements that no reset has observed.
-inline bool counter_present(const Entry& entry) {
+inline bool is_counter_present(const Entry& entry) {
   const CounterShare share = counter_share(entry);
   return share.p != 0 || share.n != 0;
 }
@@ -48,8 +48,8 @@ class CounterSum {
   void add(CounterTotal p, CounterTotal n) {
     sum_ += static_cast<__int128>(p) - static_cast<__int128>(n);
   }
-  bool fits() const { return sum_ >= INT64_MIN && sum_ <= INT64_MAX; }
-  int64_t saturated() const;
+  bool fits_int64() const { return sum_ >= INT64_MIN && sum_ <= INT64_MAX; }
+  int64_t saturated_value() const;
 
  private:
   __int128 sum_ = 0;

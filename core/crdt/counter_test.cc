@@ -20,7 +20,7 @@ Entry apply(const Entry& state, const Entry& delta) {
 }
 
 Entry raise(const Entry& state, uint64_t counter, uint64_t p, uint64_t n) {
-  return apply(state, counter_raise(state, {kA, counter}, p, n));
+  return apply(state, counter_add(state, {kA, counter}, p, n));
 }
 
 }  // namespace
@@ -39,14 +39,14 @@ TEST_CASE("counter: totals are cumulative, and a vacant entry starts a counter e
 
 TEST_CASE("counter: applying a delta twice counts it once") {
   const Entry one = raise({}, 1, 5, 0);
-  const Entry delta = counter_raise(one, {kA, 2}, 3, 0);
+  const Entry delta = counter_add(one, {kA, 2}, 3, 0);
   CHECK(counter_share(apply(apply(one, delta), delta)).p == 8);
 }
 
 TEST_CASE("counter: a reset removes observed increments and keeps a concurrent one") {
   const Entry ten = raise({}, 1, 10, 2);
   const Entry reset = apply(ten, counter_reset(ten, Hlc{5}));
-  CHECK_FALSE(counter_present(reset));
+  CHECK_FALSE(is_counter_present(reset));
   const Entry eleven = raise(ten, 2, 1, 0);
   CHECK(counter_share(apply(eleven, reset)).p == 1);
   CHECK(counter_share(apply(reset, eleven)).p == 1);
@@ -63,10 +63,10 @@ TEST_CASE("counter: resetting a reset or empty entry is a no-op") {
 
 TEST_CASE("counter: a counter whose value returns to zero still exists") {
   const Entry zero = raise(raise({}, 1, 3, 0), 2, 0, 3);
-  CHECK(counter_present(zero));
+  CHECK(is_counter_present(zero));
   CounterSum sum;
   sum.add(zero);
-  CHECK(sum.saturated() == 0);
+  CHECK(sum.saturated_value() == 0);
 }
 
 TEST_CASE("counter: a baseline of another counter epoch is ignored") {
@@ -96,8 +96,8 @@ TEST_CASE("counter: totals may exceed 64 bits while the value fits") {
   CHECK(counter_share(entry).p > UINT64_MAX);
   CounterSum sum;
   sum.add(entry);
-  CHECK(sum.fits());
-  CHECK(sum.saturated() == 2);
+  CHECK(sum.fits_int64());
+  CHECK(sum.saturated_value() == 2);
 }
 
 TEST_CASE("counter: the sum of many maximal totals is exact") {
@@ -105,31 +105,31 @@ TEST_CASE("counter: the sum of many maximal totals is exact") {
   entry.live[0].payload.p = kCounterTotalMax;
   CounterSum sum;
   for (int i = 0; i < 10'000; ++i) sum.add(entry);
-  CHECK_FALSE(sum.fits());
+  CHECK_FALSE(sum.fits_int64());
   entry.live[0].payload.p = 7;
   entry.live[0].payload.n = kCounterTotalMax;
   for (int i = 0; i < 10'000; ++i) sum.add(entry);
-  CHECK(sum.fits());
-  CHECK(sum.saturated() == 70'000);
+  CHECK(sum.fits_int64());
+  CHECK(sum.saturated_value() == 70'000);
 }
 
 TEST_CASE("counter: sums are exact, report int64 overflow, and saturate") {
   CounterSum sum;
   sum.add(INT64_MAX, 0);
-  CHECK(sum.fits());
-  CHECK(sum.saturated() == INT64_MAX);
+  CHECK(sum.fits_int64());
+  CHECK(sum.saturated_value() == INT64_MAX);
   sum.add(1, 0);
-  CHECK_FALSE(sum.fits());
-  CHECK(sum.saturated() == INT64_MAX);
+  CHECK_FALSE(sum.fits_int64());
+  CHECK(sum.saturated_value() == INT64_MAX);
   sum.add(0, CounterTotal{1} << 63);
-  CHECK(sum.fits());
-  CHECK(sum.saturated() == 0);
+  CHECK(sum.fits_int64());
+  CHECK(sum.saturated_value() == 0);
   sum.add(0, CounterTotal{1} << 63);
-  CHECK(sum.fits());
-  CHECK(sum.saturated() == INT64_MIN);
+  CHECK(sum.fits_int64());
+  CHECK(sum.saturated_value() == INT64_MIN);
   sum.add(0, 1);
-  CHECK_FALSE(sum.fits());
-  CHECK(sum.saturated() == INT64_MIN);
+  CHECK_FALSE(sum.fits_int64());
+  CHECK(sum.saturated_value() == INT64_MIN);
 }
 
 }  // namespace counter_test

@@ -29,7 +29,7 @@ constexpr Number make_generation(Number boot, Number creation, Number random) {
 constexpr Number boot_of(Number generation) { return generation >> 32; }
 constexpr Number creation_of(Number generation) { return generation >> 16 & 0xffff; }
 
-constexpr bool generations_increase() {
+constexpr bool are_generations_ordered() {
   Number last = 0;
   for (const Number boot : {1u, 2u, UINT32_MAX}) {
     for (const Number creation : {0, 1, 0x100, 0xffff}) {
@@ -39,7 +39,7 @@ constexpr bool generations_increase() {
   }
   return true;
 }
-static_assert(generations_increase());
+static_assert(are_generations_ordered());
 
 inline constexpr Number kDotCounterMax = Number{1} << 62;
 

@@ -24,7 +24,7 @@ const LiveDot* Entry::find(const Dot& dot) const {
   return at != live.end() && at->dot == dot ? &*at : nullptr;
 }
 
-VersionVector Entry::observed() const {
+VersionVector Entry::full_context() const {
   VersionVector seen;
   for (const LiveDot& l : live) seen.raise(l.dot);
   return seen;

@@ -27,10 +27,10 @@ struct Payload {
   Number counter_epoch = 0;  // counters: identifies this series of totals (D13)
   CounterTotal p = 0;        // counters: cumulative increments in this counter epoch
   CounterTotal n = 0;        // counters: cumulative decrements in this counter epoch
-  bool tombstone = false;    // registers
+  bool is_tombstone = false;    // registers
   std::string value;         // registers
   auto operator<=>(const Payload&) const = default;
-  VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, p, n, tombstone, value)
+  VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, p, n, is_tombstone, value)
 };
 
 struct LiveDot {
@@ -57,10 +57,10 @@ struct Entry {
   Baseline baseline;  // counters only
 
   // Whether the entry is equivalent to an absent one and need not be stored.
-  bool vacant() const { return live.empty() && context.empty() && baseline == Baseline{}; }
+  bool is_empty() const { return live.empty() && context.empty() && baseline == Baseline{}; }
   const LiveDot* find(const Dot& dot) const;
   // Returns the context for a mutation that has observed this entry. It covers every live dot.
-  VersionVector observed() const;
+  VersionVector full_context() const;
   // Returns the highest timestamp in the entry. A receiver must advance its HLC to it (D4).
   Hlc highest_hlc() const;
 

@@ -58,16 +58,16 @@ TEST_CASE("subkeys round-trip their element or replica and preserve its order") 
 }
 
 TEST_CASE("an entry is vacant only without live dots, context and baseline") {
-  CHECK(Entry{}.vacant());
+  CHECK(Entry{}.is_empty());
   Entry live;
   live.live.push_back({{kA, 1}, {}});
-  CHECK_FALSE(live.vacant());
+  CHECK_FALSE(live.is_empty());
   Entry context;
   context.context.raise(kA, 1);
-  CHECK_FALSE(context.vacant());
+  CHECK_FALSE(context.is_empty());
   Entry baseline;
   baseline.baseline.counter_epoch = 1;
-  CHECK_FALSE(baseline.vacant());
+  CHECK_FALSE(baseline.is_empty());
 }
 
 TEST_CASE("an entry finds its live dots, and observed() has the highest of each replica") {
@@ -79,8 +79,8 @@ TEST_CASE("an entry finds its live dots, and observed() has the highest of each 
   CHECK(entry.find({kA, 4})->dot == Dot{kA, 4});
   CHECK_FALSE(entry.find({kA, 2}));
   CHECK_FALSE(entry.find({kB, 3}));
-  CHECK(entry.observed().get(kA) == 4);
-  CHECK(entry.observed().get(kB) == 2);
+  CHECK(entry.full_context().get(kA) == 4);
+  CHECK(entry.full_context().get(kB) == 2);
 }
 
 TEST_CASE("highest_hlc covers all live dots and the last reset") {

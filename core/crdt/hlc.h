@@ -60,14 +60,14 @@ class HlcClock {
 
   // Returns a new timestamp that is greater than all earlier ones and not behind the wall clock.
   constexpr Hlc tick(const Instant& now) {
-    const Hlc reached = at(now);
-    observe(reached > last_ ? reached : Hlc{last_.word + 1}, now);
+    const Hlc current = at(now);
+    observe(current > last_ ? current : Hlc{last_.word + 1}, now);
     return last_;
   }
 
   // Ensures that later ticks are greater than `timestamp`.
-  constexpr void observe(Hlc seen, const Instant& now) {
-    if (seen > last_) last_ = clamp_to_max(seen);
+  constexpr void observe(Hlc timestamp, const Instant& now) {
+    if (timestamp > last_) last_ = clamp_to_max(timestamp);
     if (anchored_at_us_ == kNever || last_.ms() * 1000 > extrapolated_us(now)) {
       anchor_us_ = last_.ms() * 1000;
       anchored_at_us_ = now.monotonic_us;

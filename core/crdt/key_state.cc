@@ -27,7 +27,7 @@ const crdt::Entry* KeyState::find(std::string_view subkey) const {
 void KeyState::set(std::string_view subkey, SharedEntry entry) {
   const auto at = lower(entries, subkey);
   const bool exists = at != entries.end() && at->subkey == subkey;
-  const bool vacant = !entry || entry->vacant();
+  const bool vacant = !entry || entry->is_empty();
   if (exists && vacant) {
     entries.erase(at);
   } else if (exists) {
@@ -54,9 +54,9 @@ bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_
     case crdt::EntryKind::kRegister:
       return crdt::register_read(entry, now_ms) != nullptr;
     case crdt::EntryKind::kElement:
-      return crdt::element_present(entry);
+      return crdt::is_element_present(entry);
     case crdt::EntryKind::kCounter:
-      return crdt::counter_present(entry);
+      return crdt::is_counter_present(entry);
     case crdt::EntryKind::kMeta:
       return false;
   }
@@ -66,7 +66,7 @@ bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,
                      uint64_t later_ms) {
   if (subkey == crdt::meta_subkey()) {
-    return crdt::meta_expired(entry, later_ms) && !crdt::meta_expired(entry, earlier_ms);
+    return crdt::is_expired_at(entry, later_ms) && !crdt::is_expired_at(entry, earlier_ms);
   }
   return subkey == crdt::kRegisterSubkey && !crdt::register_read(entry, later_ms) &&
          crdt::register_read(entry, earlier_ms);
@@ -74,8 +74,8 @@ bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t
 
 bool expires_between(const KeyState& state, uint64_t earlier_ms, uint64_t later_ms) {
   const std::string meta = crdt::meta_subkey();
-  const crdt::Entry* deadline = state.find(meta);
-  if (deadline) return expires_between(meta, *deadline, earlier_ms, later_ms);
+  const crdt::Entry* meta_entry = state.find(meta);
+  if (meta_entry) return expires_between(meta, *meta_entry, earlier_ms, later_ms);
   const crdt::Entry* entry = state.find(crdt::kRegisterSubkey);
   return entry && expires_between(crdt::kRegisterSubkey, *entry, earlier_ms, later_ms);
 }

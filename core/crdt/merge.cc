@@ -37,18 +37,18 @@ void drop_stale_baseline(Entry& entry) {
 
 }  // namespace
 
-Entry merge(EntryKind kind, const Filled& ours, const Filled& theirs) {
+Entry merge(EntryKind kind, const EntryWithBase& local, const EntryWithBase& remote) {
   Entry merged;
-  auto a = ours.entry.live.begin();
-  auto b = theirs.entry.live.begin();
-  while (a != ours.entry.live.end() || b != theirs.entry.live.end()) {
-    const bool a_ended = a == ours.entry.live.end();
-    const bool b_ended = b == theirs.entry.live.end();
+  auto a = local.entry.live.begin();
+  auto b = remote.entry.live.begin();
+  while (a != local.entry.live.end() || b != remote.entry.live.end()) {
+    const bool a_ended = a == local.entry.live.end();
+    const bool b_ended = b == remote.entry.live.end();
     if (b_ended || (!a_ended && a->dot < b->dot)) {
-      if (!theirs.has_seen(a->dot)) merged.live.push_back(*a);
+      if (!remote.has_seen(a->dot)) merged.live.push_back(*a);
       ++a;
     } else if (a_ended || b->dot < a->dot) {
-      if (!ours.has_seen(b->dot)) merged.live.push_back(*b);
+      if (!local.has_seen(b->dot)) merged.live.push_back(*b);
       ++b;
     } else {
       // A dot has only one payload. If the two ever differ, both sides still pick the same one.
@@ -58,10 +58,10 @@ Entry merge(EntryKind kind, const Filled& ours, const Filled& theirs) {
     }
   }
   keep_highest(kind, merged);
-  merged.context = ours.entry.context;
-  merged.context.join(theirs.entry.context);
-  merged.context.join(theirs.base);
-  merged.baseline = join(ours.entry.baseline, theirs.entry.baseline);
+  merged.context = local.entry.context;
+  merged.context.join(remote.entry.context);
+  merged.context.join(remote.base);
+  merged.baseline = join(local.entry.baseline, remote.entry.baseline);
   drop_stale_baseline(merged);
   return merged;
 }

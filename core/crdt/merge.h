@@ -12,7 +12,7 @@ namespace vordb::crdt {
 
 // An entry and the base (gap-free prefix) of its vnode's clock. The base restores the part of the
 // causal context that is omitted in storage. Dots above the base are never used for this (D6).
-struct Filled {
+struct EntryWithBase {
   const Entry& entry;
   const VersionVector& base;
 
@@ -21,6 +21,6 @@ struct Filled {
 
 // Returns the join of both sides. Its context covers both entries' contexts and `remote.base`; the
 // caller removes the part that its own base covers.
-Entry merge(EntryKind kind, const Filled& ours, const Filled& theirs);
+Entry merge(EntryKind kind, const EntryWithBase& local, const EntryWithBase& remote);
 
 }  // namespace vordb::crdt

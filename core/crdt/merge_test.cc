@@ -70,9 +70,9 @@ TEST_CASE("merge: dots are compared individually, not by replica") {
 TEST_CASE("merge: the context covers both contexts and the other side's base") {
   Entry a = removed({kA, 3});
   Entry b = removed({kB, 2});
-  const VersionVector ours = up_to({kA, 9});
-  const VersionVector theirs = up_to({kB, 5});
-  const Entry merged = merge(EntryKind::kElement, {a, ours}, {b, theirs});
+  const VersionVector local = up_to({kA, 9});
+  const VersionVector remote = up_to({kB, 5});
+  const Entry merged = merge(EntryKind::kElement, {a, local}, {b, remote});
   CHECK(merged.context.get(kA) == 3);
   CHECK(merged.context.get(kB) == 5);
 }

@@ -10,7 +10,7 @@ namespace {
 Entry replace(const Entry& current, const Dot& dot, Payload payload) {
   Entry delta;
   delta.live.push_back(LiveDot{dot, std::move(payload)});
-  delta.context = current.observed();
+  delta.context = current.full_context();
   return delta;
 }
 
@@ -39,13 +39,13 @@ Entry register_put(const Entry& current, const Dot& dot, Hlc hlc, std::string va
 Entry register_delete(const Entry& current, const Dot& dot, Hlc hlc) {
   Payload payload;
   payload.hlc = hlc;
-  payload.tombstone = true;
+  payload.is_tombstone = true;
   return replace(current, dot, std::move(payload));
 }
 
 const Payload* register_read(const Entry& entry, Number now_ms) {
   const LiveDot* best = winner(entry);
-  if (!best || best->payload.tombstone) return nullptr;
+  if (!best || best->payload.is_tombstone) return nullptr;
   const Number expires = best->payload.expires_at_ms;
   return expires != 0 && expires <= now_ms ? nullptr : &best->payload;
 }
@@ -53,7 +53,7 @@ const Payload* register_read(const Entry& entry, Number now_ms) {
 bool can_drop_register(const Entry& entry, Hlc stable) {
   const LiveDot* best = winner(entry);
   if (!best) return false;
-  if (best->payload.tombstone) return best->payload.hlc < stable;
+  if (best->payload.is_tombstone) return best->payload.hlc < stable;
   const Number expires = best->payload.expires_at_ms;
   return expires != 0 && best->payload.hlc < stable && Hlc::from_ms(expires) < stable;
 }

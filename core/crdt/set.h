@@ -18,19 +18,19 @@ Entry element_remove(const Entry& current);
 
 // Returns the delta that removes the live dots of `current` that are in `causal_past`, so that a
 // client removes only additions that it has read.
-Entry element_remove_seen(const Entry& current, const CausalPast& seen);
+Entry element_remove_observed(const Entry& current, const CausalPast& causal_past);
 
-inline bool element_present(const Entry& entry) { return !entry.live.empty(); }
+inline bool is_element_present(const Entry& entry) { return !entry.live.empty(); }
 
 // Returns the delta that extends the expiration time. It never moves earlier.
-Entry meta_renew(const Entry& current, const Dot& dot, Number expires_at_ms);
+Entry meta_extend_expiry(const Entry& current, const Dot& dot, Number expires_at_ms);
 
 // Returns the key's expiration time, or 0 if it has none.
-Number meta_deadline(const Entry& meta);
+Number meta_expiry_ms(const Entry& meta);
 
-inline bool meta_expired(const Entry& meta, Number now_ms) {
-  const Number deadline = meta_deadline(meta);
-  return deadline != 0 && deadline <= now_ms;
+inline bool is_expired_at(const Entry& meta, Number now_ms) {
+  const Number expiry_ms = meta_expiry_ms(meta);
+  return expiry_ms != 0 && expiry_ms <= now_ms;
 }
 
 }  // namespace vordb::crdt

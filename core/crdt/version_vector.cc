@@ -39,9 +39,9 @@ void VersionVector::join(const VersionVector& other) {
   for (const Component& c : other.components_) raise(c.replica, c.counter);
 }
 
-void VersionVector::strip(const VersionVector& covered) {
+void VersionVector::remove_covered(const VersionVector& other) {
   std::erase_if(components_,
-                [&](const Component& c) { return c.counter <= covered.get(c.replica); });
+                [&](const Component& c) { return c.counter <= other.get(c.replica); });
 }
 
 }  // namespace vordb::crdt

@@ -33,7 +33,7 @@ class VersionVector {
   void join(const VersionVector& other);
 
   // Removes every component that is not above its counterpart in `other`.
-  void strip(const VersionVector& covered);
+  void remove_covered(const VersionVector& other);
 
   bool operator==(const VersionVector&) const = default;
 

@@ -70,9 +70,9 @@ TEST_CASE("version vector: a join takes the higher of each component") {
 
 TEST_CASE("version vector: strip removes covered components and keeps higher ones") {
   VersionVector v = of({{kA, 4}, {kB, 2}, {kC, 1}});
-  v.strip(of({{kA, 3}, {kB, 2}}));
+  v.remove_covered(of({{kA, 3}, {kB, 2}}));
   CHECK(v == of({{kA, 4}, {kC, 1}}));
-  v.strip(of({{kA, 9}, {kC, 9}}));
+  v.remove_covered(of({{kA, 9}, {kC, 9}}));
   CHECK(v.empty());
 }
 

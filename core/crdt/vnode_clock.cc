@@ -31,26 +31,26 @@ VnodeClock::Replica& VnodeClock::find_or_insert(const ReplicaId& id) {
 bool VnodeClock::contains(const Replica* replica, const Range& range) {
   if (!replica) return false;
   if (range.last <= replica->base) return true;
-  const auto at = std::partition_point(replica->above.begin(), replica->above.end(),
+  const auto at = std::partition_point(replica->ranges.begin(), replica->ranges.end(),
                                        [&](const Range& held) { return held.last < range.last; });
-  return at != replica->above.end() && at->first <= range.first;
+  return at != replica->ranges.end() && at->first <= range.first;
 }
 
 // Moves ranges that have become contiguous from `ranges` into the base.
-void VnodeClock::absorb(Replica& replica) {
-  auto end = replica.above.begin();
-  for (; end != replica.above.end() && end->first <= replica.base + 1; ++end)
+void VnodeClock::merge_ranges_into_base(Replica& replica) {
+  auto end = replica.ranges.begin();
+  for (; end != replica.ranges.end() && end->first <= replica.base + 1; ++end)
     replica.base = std::max(replica.base, end->last);
-  replica.above.erase(replica.above.begin(), end);
+  replica.ranges.erase(replica.ranges.begin(), end);
 }
 
 bool VnodeClock::contains(const Dot& dot) const {
   return contains(find(dot.replica), {dot.counter, dot.counter});
 }
 
-bool VnodeClock::contiguous() const {
+bool VnodeClock::is_contiguous() const {
   return std::all_of(replicas_.begin(), replicas_.end(),
-                     [](const Replica& r) { return r.above.empty(); });
+                     [](const Replica& r) { return r.ranges.empty(); });
 }
 
 Number VnodeClock::base_of(const ReplicaId& id) const {
@@ -61,7 +61,7 @@ Number VnodeClock::base_of(const ReplicaId& id) const {
 Number VnodeClock::highest_of(const ReplicaId& id) const {
   const Replica* r = find(id);
   if (!r) return 0;
-  return r->above.empty() ? r->base : r->above.back().last;
+  return r->ranges.empty() ? r->base : r->ranges.back().last;
 }
 
 VersionVector VnodeClock::base() const {
@@ -72,14 +72,14 @@ VersionVector VnodeClock::base() const {
 
 bool VnodeClock::covers(const VnodeClock& other) const {
   return std::all_of(other.replicas_.begin(), other.replicas_.end(),
-                     [&](const Replica& theirs) { return covers(theirs); });
+                     [&](const Replica& remote) { return covers(remote); });
 }
 
-bool VnodeClock::covers(const Replica& theirs) const {
-  const Replica* ours = find(theirs.id);
-  if (theirs.base > (ours ? ours->base : 0)) return false;
-  return std::all_of(theirs.above.begin(), theirs.above.end(),
-                     [&](const Range& range) { return contains(ours, range); });
+bool VnodeClock::covers(const Replica& remote) const {
+  const Replica* local = find(remote.id);
+  if (remote.base > (local ? local->base : 0)) return false;
+  return std::all_of(remote.ranges.begin(), remote.ranges.end(),
+                     [&](const Range& range) { return contains(local, range); });
 }
 
 bool VnodeClock::add(const Dot& dot) { return add(dot.replica, {dot.counter, dot.counter}); }
@@ -90,17 +90,17 @@ bool VnodeClock::add(const ReplicaId& id, const Range& range) {
   if (range.last <= r.base) return false;
   if (range.first <= r.base + 1) {
     r.base = range.last;
-    absorb(r);
+    merge_ranges_into_base(r);
     return true;
   }
-  const auto begin = std::partition_point(r.above.begin(), r.above.end(), [&](const Range& held) {
+  const auto begin = std::partition_point(r.ranges.begin(), r.ranges.end(), [&](const Range& held) {
     return held.last < range.first - 1;
   });
   Range merged = range;
   auto end = begin;
-  for (; end != r.above.end() && end->first - 1 <= range.last; ++end)
+  for (; end != r.ranges.end() && end->first - 1 <= range.last; ++end)
     merged = {std::min(merged.first, end->first), std::max(merged.last, end->last)};
-  r.above.insert(r.above.erase(begin, end), merged);
+  r.ranges.insert(r.ranges.erase(begin, end), merged);
   return false;
 }
 
@@ -109,19 +109,19 @@ bool VnodeClock::raise_base(const ReplicaId& id, Number counter) {
   Replica& r = find_or_insert(id);
   if (counter <= r.base) return false;
   r.base = counter;
-  absorb(r);
+  merge_ranges_into_base(r);
   return true;
 }
 
 bool VnodeClock::join(const VnodeClock& other) {
   bool grew = false;
-  for (const Replica& theirs : other.replicas_) grew |= join(theirs);
+  for (const Replica& remote : other.replicas_) grew |= join(remote);
   return grew;
 }
 
-bool VnodeClock::join(const Replica& theirs) {
-  bool grew = raise_base(theirs.id, theirs.base);
-  for (const Range& range : theirs.above) grew |= add(theirs.id, range);
+bool VnodeClock::join(const Replica& remote) {
+  bool grew = raise_base(remote.id, remote.base);
+  for (const Range& range : remote.ranges) grew |= add(remote.id, range);
   return grew;
 }
 
@@ -139,22 +139,22 @@ Number VnodeClock::count_missing(const VnodeClock& other) const {
   return missing;
 }
 
-std::vector<VnodeClock::Range> VnodeClock::difference(const Replica& ours, const Replica* theirs) {
+std::vector<VnodeClock::Range> VnodeClock::difference(const Replica& local, const Replica* remote) {
   static const Replica kEmpty;
-  if (!theirs) theirs = &kEmpty;
+  if (!remote) remote = &kEmpty;
   std::vector<Range> missing;
-  auto held = theirs->above.begin();
+  auto held = remote->ranges.begin();
   const auto subtract = [&](Range range) {
-    range.first = std::max(range.first, theirs->base + 1);
-    for (; held != theirs->above.end() && held->first <= range.last; ++held) {
+    range.first = std::max(range.first, remote->base + 1);
+    for (; held != remote->ranges.end() && held->first <= range.last; ++held) {
       if (range.first < held->first) missing.push_back({range.first, held->first - 1});
       range.first = std::max(range.first, held->last + 1);
       if (held->last > range.last) return;  // it may overlap the next range too
     }
     if (range.first <= range.last) missing.push_back(range);
   };
-  subtract({1, ours.base});
-  for (const Range& range : ours.above) subtract(range);
+  subtract({1, local.base});
+  for (const Range& range : local.ranges) subtract(range);
   return missing;
 }
 

@@ -26,9 +26,9 @@ class VnodeClock {
   struct Replica {
     ReplicaId id;
     Number base = 0;
-    std::vector<Range> above;  // ascending, with a gap before each
+    std::vector<Range> ranges;  // ascending, with a gap before each
     bool operator==(const Replica&) const = default;
-    VORDB_FIELDS(Replica, id, base, above)
+    VORDB_FIELDS(Replica, id, base, ranges)
   };
 
   VnodeClock() = default;
@@ -44,13 +44,13 @@ class VnodeClock {
   const Replica* find(const ReplicaId& id) const;
   bool contains(const Dot& dot) const;
   // True when no replica has dots above its base.
-  bool contiguous() const;
+  bool is_contiguous() const;
   Number base_of(const ReplicaId& id) const;
   // The highest counter of `id` in this clock, base or above.
   Number highest_of(const ReplicaId& id) const;
   VersionVector base() const;
   bool covers(const VnodeClock& other) const;
-  bool covers(const Replica& theirs) const;
+  bool covers(const Replica& remote) const;
 
   // Returns whether the base of the dot's replica grew.
   bool add(const Dot& dot);
@@ -59,7 +59,7 @@ class VnodeClock {
   bool raise_base(const ReplicaId& id, Number counter);
   // Returns whether any base grew.
   bool join(const VnodeClock& other);
-  bool join(const Replica& theirs);
+  bool join(const Replica& remote);
 
   // Removes the earlier replica IDs of `bound`'s node.
   void drop_below(const ReplicaId& bound);
@@ -80,13 +80,13 @@ class VnodeClock {
   // Returns the number of dots of this clock that `other` lacks.
   Number count_missing(const VnodeClock& other) const;
   // The counters of `local` that `remote` lacks, ascending. `remote` may be null.
-  static std::vector<Range> difference(const Replica& ours, const Replica* theirs);
+  static std::vector<Range> difference(const Replica& local, const Replica* remote);
 
   bool operator==(const VnodeClock&) const = default;
 
  private:
   static bool contains(const Replica* replica, const Range& range);
-  static void absorb(Replica& replica);
+  static void merge_ranges_into_base(Replica& replica);
   Replica& find_or_insert(const ReplicaId& id);
 
   std::vector<Replica> replicas_;  // sorted by id

@@ -39,9 +39,9 @@ TEST_CASE("vnode clock: its size depends on the number of gaps, not of dots") {
   for (uint64_t counter = 2; counter <= 1000; ++counter) {
     if (counter != 500) clock.add({{1, 1, 1}, counter});
   }
-  CHECK(clock.replicas()[0].above == std::vector<VnodeClock::Range>{{2, 499}, {501, 1000}});
+  CHECK(clock.replicas()[0].ranges == std::vector<VnodeClock::Range>{{2, 499}, {501, 1000}});
   clock.add({{1, 1, 1}, 500});
-  CHECK(clock.replicas()[0].above == std::vector<VnodeClock::Range>{{2, 1000}});
+  CHECK(clock.replicas()[0].ranges == std::vector<VnodeClock::Range>{{2, 1000}});
 }
 
 TEST_CASE("vnode clock: dots in order raise the base") {
@@ -51,7 +51,7 @@ TEST_CASE("vnode clock: dots in order raise the base") {
   CHECK(clock.add({kA, 2}));
   CHECK_FALSE(clock.add({kA, 2}));
   CHECK(clock.base_of(kA) == 2);
-  CHECK(clock.contiguous());
+  CHECK(clock.is_contiguous());
   CHECK(clock.contains({kA, 1}));
   CHECK_FALSE(clock.contains({kA, 3}));
   CHECK_FALSE(clock.contains({kB, 1}));
@@ -61,23 +61,23 @@ TEST_CASE("vnode clock: a gap keeps later dots above the base until it fills") {
   VnodeClock clock = of({{kA, 3}, {kA, 5}, {kA, 4}});
   CHECK(clock.base_of(kA) == 0);
   CHECK(clock.highest_of(kA) == 5);
-  CHECK_FALSE(clock.contiguous());
+  CHECK_FALSE(clock.is_contiguous());
   CHECK(clock.contains({kA, 4}));
   CHECK_FALSE(clock.contains({kA, 1}));
   CHECK(clock.base().empty());
   CHECK(clock.add({kA, 1}));
   CHECK(clock.base_of(kA) == 1);
-  CHECK(clock.replicas()[0].above == std::vector<VnodeClock::Range>{{3, 5}});
+  CHECK(clock.replicas()[0].ranges == std::vector<VnodeClock::Range>{{3, 5}});
   CHECK(clock.add({kA, 2}));
   CHECK(clock.base_of(kA) == 5);
-  CHECK(clock.contiguous());
+  CHECK(clock.is_contiguous());
 }
 
 TEST_CASE("vnode clock: raising the base absorbs overlapping and adjacent ranges") {
   VnodeClock clock = of({{kA, 3}, {kA, 5}, {kA, 8}});
   CHECK(clock.raise_base(kA, 4));
   CHECK(clock.base_of(kA) == 5);
-  CHECK(clock.replicas()[0].above == std::vector<VnodeClock::Range>{{8, 8}});
+  CHECK(clock.replicas()[0].ranges == std::vector<VnodeClock::Range>{{8, 8}});
   CHECK_FALSE(clock.raise_base(kA, 5));
   CHECK_FALSE(clock.raise_base(kA, 1));
   CHECK(clock.base_of(kA) == 5);

@@ -6,16 +6,16 @@
 namespace vordb {
 
 enum class CoordinatorSite : uint8_t {
-  kAvoidsLocalReplica,
-  kReadsTwice,
-  kIgnoresReadResponse,
-  kIgnoresAck,
-  kRetriesAtOnce,
-  kSkipsReadRepair,
-  kMutatesTwice,  // a mutation for another node is sent twice
-  kListsOneByOne,  // a key listing queries one partition at a time
-  kListFailsOverEarly,  // a key listing tries another replica without waiting
-  kRepeatsQuorumRead,  // instead of retrying a pending repair or write-back
+  kAvoidLocalReplica,
+  kDuplicateRead,
+  kIgnoreReadResponse,
+  kIgnoreAck,
+  kRetryWithoutDelay,
+  kSkipReadRepair,
+  kDuplicateMutation,  // a mutation for another node is sent twice
+  kListSequentially,  // a key listing queries one partition at a time
+  kFailOverListEarly,  // a key listing tries another replica without waiting
+  kRepeatQuorumRead,  // instead of retrying a pending repair or write-back
 };
 
 }  // namespace vordb

@@ -34,7 +34,7 @@ struct ReadRequest {
   uint32_t limit_records = 1;
   uint64_t limit_bytes = UINT64_MAX;  // stops after the record that reaches it
   SnapshotId snapshot = 0;
-  bool background = false;  // no client waits for the result: other reads may go first
+  bool is_background = false;  // no client waits for the result: other reads may go first
 
   bool is_point() const { return end.empty(); }
 };
@@ -78,7 +78,7 @@ struct DiskBacklog {
   uint64_t age_us = 0;  // of the oldest commit, sync or read; 0: none is pending
   uint64_t bytes = 0;   // of the batches that are not durable yet
 
-  bool stalled() const { return age_us >= kStalledUs; }
+  bool is_stalled() const { return age_us >= kStalledUs; }
   VORDB_FIELDS(DiskBacklog, age_us, bytes)
 };
 

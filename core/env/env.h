@@ -19,7 +19,7 @@ struct Env {
   Disk& disk;
   Random& random;
   Telemetry& telemetry;
-  Tuning knobs;
+  KnobRefs knobs;
   Buggify* sites = nullptr;  // null in production
 
   // Whether the fault point fires this time (core/env/buggify.h).

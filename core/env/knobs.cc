@@ -4,7 +4,7 @@ namespace vordb {
 
 constexpr Knobs kDefaultKnobs;
 
-Tuning::Tuning(const Knobs& knobs)
+KnobRefs::KnobRefs(const Knobs& knobs)
     : coordinator(knobs), shard(knobs), membership(knobs), vnode(knobs) {}
 
 }  // namespace vordb

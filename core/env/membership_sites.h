@@ -6,19 +6,19 @@
 namespace vordb {
 
 enum class MembershipSite : uint8_t {
-  kSkipsHeartbeat,
-  kSendsConfigUpdate,  // although the member has not requested it
-  kRequestsConfigUpdate,
-  kSuspectsMember,  // a healthy member is treated as unresponsive
-  kReportsMoves,  // the progress report on partition moves
-  kMoveReportFailsOver,  // the report goes to the next member
-  kProposesAtOnce,  // completed moves are proposed without delay
-  kAbandonsBallot,
-  kRequestsTwice,
-  kVotesTwice,
-  kHousekeepsLater,
-  kResetsEmptyReports,  // a joining node verifies again that a shard has no data
-  kBootstrapsLater,
+  kSkipHeartbeat,
+  kSendExtraConfigUpdate,  // although the member has not requested it
+  kRequestExtraConfigUpdate,
+  kSuspectMember,  // a healthy member is treated as unresponsive
+  kSendMoveReportEarly,  // the progress report on partition moves
+  kFailOverMoveReport,  // the report goes to the next member
+  kProposeProgressEarly,  // completed moves are proposed without delay
+  kAbandonBallot,
+  kDuplicatePaxosRequest,
+  kDuplicatePaxosResponse,
+  kDelayMaintenance,
+  kRestartEmptyCheck,  // a joining node verifies again that a shard has no data
+  kDelayBootstrap,
 };
 
 }  // namespace vordb

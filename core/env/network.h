@@ -25,7 +25,7 @@ class PeerMessage;
 }
 
 // This node's identity in the cluster, and the address of each member.
-struct Peers {
+struct PeerDirectory {
   uint64_t cluster = 0;  // hash of the cluster ID; 0: not in a cluster
   uint64_t epoch = 0;
   NodeNumber self = 0;
@@ -52,7 +52,7 @@ class Network {
   virtual void send_to(std::string_view address, const pb::PeerMessage& message) = 0;
 
   // Sets the identity and addresses for all later messages.
-  virtual void set_peers(const Peers& peers) = 0;
+  virtual void set_peers(const PeerDirectory& peers) = 0;
 
   // Sends to an actor on another shard of this node.
   virtual void send_local(Envelope&& envelope) = 0;

@@ -6,9 +6,9 @@
 namespace vordb {
 
 enum class ShardSite : uint8_t {
-  kResendsDigest,  // an unchanged anti-entropy digest is sent early
-  kReportsAgain,  // an unchanged report is sent to membership
-  kReportsLater,
+  kResendDigest,  // an unchanged anti-entropy digest is sent early
+  kRepeatShardReport,  // an unchanged report is sent to membership
+  kDelayShardReport,
 };
 
 }  // namespace vordb

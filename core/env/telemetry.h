@@ -16,14 +16,14 @@ class Telemetry {
   virtual ~Telemetry() = default;
 
   // Records that an actor received an event. `tag` is its index in the actor's message table.
-  virtual void received(ActorKind actor, uint8_t tag) = 0;
+  virtual void record_received(ActorKind actor, uint8_t tag) = 0;
   // Records that an actor sent a message.
-  virtual void sent(ActorKind actor, uint8_t tag) = 0;
+  virtual void record_sent(ActorKind actor, uint8_t tag) = 0;
   // Records that a field of the actor's state has changed. `field` is its index in VORDB_FIELDS.
   // Called only by tools that compare states.
-  virtual void transition(ActorKind actor, uint8_t field) = 0;
+  virtual void record_transition(ActorKind actor, uint8_t field) = 0;
   // Records that an input violated a schema constraint, given as "Message.field rule".
-  virtual void violated(std::string_view constraint) = 0;
+  virtual void record_violation(std::string_view constraint) = 0;
   // Logs a message for the operator. `text` must not contain user data.
   virtual void log(LogLevel level, std::string_view text) = 0;
 };

@@ -12,10 +12,10 @@ struct VnodeKnobs;
 
 extern const Knobs kDefaultKnobs;  // the production values
 
-struct Tuning {
+struct KnobRefs {
   // `knobs` must outlive this object.
   // NOLINTNEXTLINE(google-explicit-constructor): an Env is initialized directly with Knobs
-  Tuning(const Knobs& knobs = kDefaultKnobs);
+  KnobRefs(const Knobs& knobs = kDefaultKnobs);
 
   const CoordinatorKnobs& coordinator;
   const ShardKnobs& shard;

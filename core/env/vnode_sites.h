@@ -7,59 +7,59 @@ namespace vordb {
 
 enum class VnodeSite : uint8_t {
   // ---- reads
-  kLoadBypassesCache,  // a mutation loads its key from the disk
-  kReadBypassesCache,  // a read loads its key from the disk
-  kLoadNotCached,      // a key loaded for a mutation is not cached
-  kReadNotCached,      // a key loaded for a read is not cached
-  kWriteNotCached,     // a key that was just written is not cached
-  kDeleteStepOfOne,    // a deletion removes one entry of the key per batch
-  kListPageOfOne,
+  kBypassCacheOnLoad,  // a mutation loads its key from the disk
+  kBypassCacheOnRead,  // a read loads its key from the disk
+  kSkipCachingLoad,      // a key loaded for a mutation is not cached
+  kSkipCachingRead,      // a key loaded for a read is not cached
+  kSkipCachingWrite,     // a key that was just written is not cached
+  kSingleEntryDeleteStep,    // a deletion removes one entry of the key per batch
+  kSingleRecordListPage,
   // ---- writes and replication
-  kCommitsEmptyBatch,
-  kRewritesRecord,  // although it is unchanged
-  kAnnouncesLater,  // the periodic message with the vnode's replication state
-  kAnnouncesAgain,
-  kAnnouncementWantsReply,
-  kRepliesTwice,
-  kAcksTwice,
-  kRejectsAck,
-  kDropsEarlyAck,  // instead of deferring it until its partition version arrives
-  kDeltaTwice,  // a replication message is sent twice
-  kDeltaEndsEarly,  // a replication message is sent before it is full
-  kGossipsInFlight,  // although their replication is probably still in progress
-  kCatchesUpEarly,  // although the backlog is below the threshold
-  kGossipsLater,
-  kGossipOfOneDot,
-  kBodyOfOneKey,
-  kRejectsPush,  // a coordinator's request to repair other replicas
-  kPushTwice,
+  kCommitEmptyBatch,
+  kRewriteVnodeRecord,  // although it is unchanged
+  kDelayAnnouncement,  // the periodic message with the vnode's replication state
+  kRepeatAnnouncement,
+  kRequestAnnouncementReply,
+  kDuplicateMutationReply,
+  kDuplicateAck,
+  kSendAckAsRejection,
+  kRejectEarlyAck,  // instead of deferring it until its partition version arrives
+  kDuplicateDelta,  // a replication message is sent twice
+  kFlushDeltaEarly,  // a replication message is sent before it is full
+  kGossipInFlightMutations,  // although their replication is probably still in progress
+  kStartCatchUpEarly,  // although the backlog is below the threshold
+  kDelayGossip,
+  kSingleMutationGossip,
+  kSingleKeyUpdateMessage,
+  kRejectPushRequest,  // a coordinator's request to repair other replicas
+  kDuplicatePush,
   // ---- snapshots
-  kAbandonsFetch,
-  kFetchesLater,
-  kFetchesAnyway,  // although the vnode's clock covers the peer's
-  kPullTwice,
-  kPullsAtOnce,
-  kSenderDropsSession,
-  kSenderTimesOut,
-  kPartOfOne,
+  kAbortSnapshotFetch,
+  kDelaySnapshotFetch,
+  kForceSnapshotFetch,  // although the vnode's clock covers the peer's
+  kDuplicatePartRequest,
+  kRequestPartWithoutDelay,
+  kDropSenderSession,
+  kTimeOutSenderSession,
+  kSingleRecordSnapshotPart,
   // ---- background work
-  kSweepsLater,  // the periodic garbage collection scan
-  kSweepPageOfOne,
-  kTrimsLogLater,
-  kKeepsLogRecord,  // although it could be trimmed
-  kKeepsStoredResult,  // although its idempotency key has expired
-  kPurgesOutOfTurn,  // an expired key is purged without waiting for earlier owners
-  kPurgesLater,
-  kKeepsDroppableEntry,  // an entry that no longer has any effect is kept
-  kStripsLater,  // the compaction of entries' causal contexts
-  kStripsOne,
-  kScrubsNow,  // the comparison of the replicas' entries
-  kAbandonsScrub,
-  kScrubIncomparable,
-  kHandsOffLater,
-  kDropsLater,  // of data that was handed off
-  kStableLater,  // the time up to which all mutations are known to be merged
-  kTicksLater,
+  kDelaySweep,  // the periodic garbage collection scan
+  kSingleRecordSweepPage,
+  kDelayLogTrim,
+  kKeepLogRecord,  // although it could be trimmed
+  kKeepStoredResult,  // although its idempotency key has expired
+  kPurgeWithoutStagger,  // an expired key is purged without waiting for earlier owners
+  kDelayPurge,
+  kKeepObsoleteEntry,  // an entry that no longer has any effect is kept
+  kDelayContextStrip,  // the compaction of entries' causal contexts
+  kStripSingleEntry,
+  kStartScrubEarly,  // the comparison of the replicas' entries
+  kAbortScrub,
+  kReportScrubIncomparable,
+  kDelayHandoff,
+  kDelayErase,  // of data that was handed off
+  kDelayStableTime,  // the time up to which all mutations are known to be merged
+  kSkipTick,
 };
 
 }  // namespace vordb

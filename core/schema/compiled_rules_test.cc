@@ -166,8 +166,8 @@ std::vector<Change> changes_of(const AnyMessage& part) {
 
 template <typename M>
 void check_all(const std::string& directory, const std::string& prefix,
-               Constraints::Unknown unknown) {
-  const Constraints constraints({M::descriptor()}, unknown);
+               ConstraintChecker::UnknownFieldPolicy unknown) {
+  const ConstraintChecker constraints({M::descriptor()}, unknown);
   uint32_t valid = 0, invalid = 0;
   for (M sample : samples<M>(directory, prefix)) {
     REQUIRE(satisfies_rules(sample));
@@ -190,16 +190,16 @@ void check_all(const std::string& directory, const std::string& prefix,
 }
 
 TEST_CASE("compiled rules: agree with the constraints on client requests") {
-  check_all<pb::Request>("client", "Request", Constraints::Unknown::kAllow);
+  check_all<pb::Request>("client", "Request", ConstraintChecker::UnknownFieldPolicy::kAllow);
 }
 
 TEST_CASE("compiled rules: agree with the constraints on causal tokens") {
-  check_all<pb::CausalToken>("client", "CausalToken", Constraints::Unknown::kAllow);
+  check_all<pb::CausalToken>("client", "CausalToken", ConstraintChecker::UnknownFieldPolicy::kAllow);
 }
 
 TEST_CASE("compiled rules: agree with the constraints on peer messages" *
           doctest::test_suite("long")) {
-  check_all<pb::PeerMessage>("peer", "", Constraints::Unknown::kReject);
+  check_all<pb::PeerMessage>("peer", "", ConstraintChecker::UnknownFieldPolicy::kReject);
 }
 
 }  // namespace

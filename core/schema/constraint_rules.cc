@@ -70,10 +70,10 @@ FieldRule read_options(const FieldDescriptor* field) {
   if (options.HasExtension(pb::min_bytes)) rule.min_bytes = options.GetExtension(pb::min_bytes);
   if (options.HasExtension(pb::max_bytes)) rule.max_bytes = options.GetExtension(pb::max_bytes);
   if (options.HasExtension(pb::max_items)) rule.max_items = options.GetExtension(pb::max_items);
-  rule.utf8 = options.GetExtension(pb::utf8);
-  rule.subkey = options.GetExtension(pb::is_subkey);
-  rule.required = options.GetExtension(pb::required);
-  rule.ascending = options.GetExtension(pb::ascending);
+  rule.is_utf8_text = options.GetExtension(pb::utf8);
+  rule.is_subkey = options.GetExtension(pb::is_subkey);
+  rule.is_required = options.GetExtension(pb::required);
+  rule.is_ascending = options.GetExtension(pb::ascending);
 
   const bool is_bytes = rule.type == FieldDescriptor::CPPTYPE_STRING;
   const bool is_message = rule.type == FieldDescriptor::CPPTYPE_MESSAGE;
@@ -81,9 +81,9 @@ FieldRule read_options(const FieldDescriptor* field) {
                "min and max apply only to integer fields");
   VORDB_ASSERT(is_bytes || !rule.has_byte_rules(),
                "byte rules apply only to string and bytes fields");
-  VORDB_ASSERT(!rule.required || (is_message && !rule.is_repeated),
+  VORDB_ASSERT(!rule.is_required || (is_message && !rule.is_repeated),
                "required applies only to singular message fields");
-  VORDB_ASSERT(!rule.ascending || rule.is_repeated, "ascending applies only to repeated fields");
+  VORDB_ASSERT(!rule.is_ascending || rule.is_repeated, "ascending applies only to repeated fields");
   return rule;
 }
 
@@ -170,7 +170,7 @@ void RuleTables::fill(const Descriptor* type, MessageRules* out) const {
   }
   for (int i = 0; i < type->oneof_decl_count(); ++i) {
     if (is_oneof_required(type->oneof_decl(i)))
-      oneof_rules(type->oneof_decl(i), out).required = true;
+      oneof_rules(type->oneof_decl(i), out).is_required = true;
   }
 }
 

@@ -37,16 +37,16 @@ struct FieldRule {
   uint32_t max_items = std::numeric_limits<uint32_t>::max();
   google::protobuf::FieldDescriptor::CppType type{};
   bool is_repeated = false;
-  bool utf8 = false;
-  bool subkey = false;
-  bool required = false;
-  bool ascending = false;
+  bool is_utf8_text = false;
+  bool is_subkey = false;
+  bool is_required = false;
+  bool is_ascending = false;
 
   bool has_byte_rules() const {
-    return min_bytes > 0 || max_bytes != std::numeric_limits<uint32_t>::max() || utf8 || subkey;
+    return min_bytes > 0 || max_bytes != std::numeric_limits<uint32_t>::max() || is_utf8_text || is_subkey;
   }
   bool has_rules() const {
-    return !range.is_unbounded() || has_byte_rules() || required || ascending ||
+    return !range.is_unbounded() || has_byte_rules() || is_required || is_ascending ||
            message != nullptr || max_items != std::numeric_limits<uint32_t>::max();
   }
 };
@@ -54,7 +54,7 @@ struct FieldRule {
 // The rules of a oneof: only the field that is set is checked.
 struct OneofRules {
   const google::protobuf::OneofDescriptor* oneof = nullptr;
-  bool required = false;
+  bool is_required = false;
   std::vector<std::optional<FieldRule>> by_index;
 };
 

@@ -37,10 +37,10 @@ std::string length_text(const FieldRule& rule) {
 bool check_bytes(const FieldRule& rule, std::string_view bytes, std::string* error) {
   if (bytes.size() < rule.min_bytes || bytes.size() > rule.max_bytes) [[unlikely]]
     return fail(rule, absl::StrCat(bytes.size(), " bytes, must be ", length_text(rule)), error);
-  if (rule.utf8 && !bytes.empty() && !is_utf8(bytes)) [[unlikely]]
+  if (rule.is_utf8_text && !bytes.empty() && !is_utf8(bytes)) [[unlikely]]
     return fail(rule, "must be valid UTF-8", error);
   crdt::EntryKind kind;
-  if (rule.subkey && !crdt::parse_kind(bytes, &kind)) [[unlikely]]
+  if (rule.is_subkey && !crdt::parse_kind(bytes, &kind)) [[unlikely]]
     return fail(rule, "must be a valid subkey", error);
   return true;
 }
@@ -143,7 +143,7 @@ bool check_repeated(const FieldRule& rule, const AnyMessage& message, const Refl
     return fail(rule, absl::StrCat(items, " items, must be at most ", rule.max_items), error);
   std::string scratch;
   for (int i = 0; i < items; ++i) {
-    if (rule.ascending && i > 0 && !is_ascending_at(rule, message, reflection, i)) [[unlikely]]
+    if (rule.is_ascending && i > 0 && !is_ascending_at(rule, message, reflection, i)) [[unlikely]]
       return fail(rule, "must be in strictly ascending order", error);
     bool valid = true;
     if (rule.message != nullptr) {
@@ -166,7 +166,7 @@ bool check_field(const FieldRule& rule, const AnyMessage& message, const Reflect
   if (rule.is_repeated) return check_repeated(rule, message, reflection, error);
   if (rule.type == FieldDescriptor::CPPTYPE_MESSAGE) {
     if (!reflection.HasField(message, rule.field))
-      return !rule.required || fail(rule, "is required", error);
+      return !rule.is_required || fail(rule, "is required", error);
     return rule.message == nullptr ||
            check_message(*rule.message, reflection.GetMessage(message, rule.field), error);
   }
@@ -187,7 +187,7 @@ bool check_message(const MessageRules& rules, const AnyMessage& message, std::st
   }
   for (const OneofRules& oneof_rules : rules.oneofs) {
     const FieldDescriptor* set = reflection.GetOneofFieldDescriptor(message, oneof_rules.oneof);
-    if (set == nullptr && oneof_rules.required) [[unlikely]] {
+    if (set == nullptr && oneof_rules.is_required) [[unlikely]] {
       *error = absl::StrCat(message.GetDescriptor()->name(), ".", oneof_rules.oneof->name(),
                             ": is required");
       return false;
@@ -223,14 +223,14 @@ class LengthPrinter : public google::protobuf::TextFormat::FastFieldValuePrinter
 
 }  // namespace
 
-struct Constraints::Tables {
+struct ConstraintChecker::Tables {
   RuleTables rules;
   google::protobuf::TextFormat::Printer printer;
 };
 
-Constraints::Constraints(const std::vector<const google::protobuf::Descriptor*>& roots,
-                         Unknown unknown)
-    : tables_(new Tables{RuleTables(roots, unknown == Unknown::kReject), {}}) {
+ConstraintChecker::ConstraintChecker(const std::vector<const google::protobuf::Descriptor*>& roots,
+                         UnknownFieldPolicy unknown_fields)
+    : tables_(new Tables{RuleTables(roots, unknown_fields == UnknownFieldPolicy::kReject), {}}) {
   google::protobuf::TextFormat::Printer& printer = tables_->printer;
   for (const google::protobuf::Descriptor* type : tables_->rules.types()) {
     for (int i = 0; i < type->field_count(); ++i) {
@@ -259,9 +259,9 @@ bool has_unknown_fields(const AnyMessage& message) {
   return false;
 }
 
-Constraints::~Constraints() = default;
+ConstraintChecker::~ConstraintChecker() = default;
 
-absl::Status Constraints::check(const AnyMessage& message) const {
+absl::Status ConstraintChecker::check(const AnyMessage& message) const {
   const MessageRules* rules = tables_->rules.find(message.GetDescriptor());
   VORDB_ASSERT(rules != nullptr, "no rule table for this message type");
   std::string error;
@@ -269,7 +269,7 @@ absl::Status Constraints::check(const AnyMessage& message) const {
   return absl::InvalidArgumentError(error);
 }
 
-std::string Constraints::redact(const AnyMessage& message) const {
+std::string ConstraintChecker::redact(const AnyMessage& message) const {
   std::string text;
   tables_->printer.PrintToString(message, &text);
   while (!text.empty() && text.back() == ' ') text.pop_back();

@@ -17,16 +17,16 @@ class Message;
 
 namespace vordb {
 
-class Constraints {
+class ConstraintChecker {
  public:
   // How to treat fields that are not in the schema.
-  enum class Unknown : uint8_t { kAllow, kReject };
+  enum class UnknownFieldPolicy : uint8_t { kAllow, kReject };
   // Builds tables for `roots` and all message types that they contain.
-  explicit Constraints(const std::vector<const google::protobuf::Descriptor*>& roots,
-                       Unknown unknown = Unknown::kAllow);
-  ~Constraints();
-  Constraints(const Constraints&) = delete;
-  Constraints& operator=(const Constraints&) = delete;
+  explicit ConstraintChecker(const std::vector<const google::protobuf::Descriptor*>& roots,
+                       UnknownFieldPolicy unknown_fields = UnknownFieldPolicy::kAllow);
+  ~ConstraintChecker();
+  ConstraintChecker(const ConstraintChecker&) = delete;
+  ConstraintChecker& operator=(const ConstraintChecker&) = delete;
 
   // Returns InvalidArgument for the first field that violates a rule, such as "PutRequest.key: 0
   // bytes, must be 1..65535". The error never contains a field's value. Takes tens of nanoseconds.

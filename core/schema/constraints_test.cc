@@ -18,8 +18,8 @@ namespace {
 using google::protobuf::DescriptorProto;
 using google::protobuf::FieldDescriptorProto;
 
-const Constraints& client_constraints() {
-  static const Constraints constraints({pb::Request::descriptor()});
+const ConstraintChecker& client_constraints() {
+  static const ConstraintChecker constraints({pb::Request::descriptor()});
   return constraints;
 }
 
@@ -66,7 +66,7 @@ struct RuntimeType {
         ->mutable_options()
         ->SetExtension(pb::sensitive, true);
     descriptor = pool.BuildFile(file)->message_type(0);
-    constraints = std::make_unique<Constraints>(std::vector{descriptor});
+    constraints = std::make_unique<ConstraintChecker>(std::vector{descriptor});
   }
 
   std::unique_ptr<google::protobuf::Message> make(uint64_t size) {
@@ -78,7 +78,7 @@ struct RuntimeType {
   google::protobuf::DescriptorPool pool;
   google::protobuf::DynamicMessageFactory factory;
   const google::protobuf::Descriptor* descriptor = nullptr;
-  std::unique_ptr<Constraints> constraints;
+  std::unique_ptr<ConstraintChecker> constraints;
 };
 
 }  // namespace

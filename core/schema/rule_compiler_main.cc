@@ -46,8 +46,8 @@ std::string value_condition(const FieldRule& rule, const std::string& value) {
     const std::string size = absl::StrCat(value, ".size()");
     parts.push_back(range_condition(size, rule.min_bytes, rule.max_bytes - rule.min_bytes));
   }
-  if (rule.utf8) parts.push_back(absl::StrCat("is_utf8(", value, ")"));
-  if (rule.subkey) parts.push_back(absl::StrCat("is_subkey(", value, ")"));
+  if (rule.is_utf8_text) parts.push_back(absl::StrCat("is_utf8(", value, ")"));
+  if (rule.is_subkey) parts.push_back(absl::StrCat("is_subkey(", value, ")"));
   std::string joined;
   for (const std::string& part : parts)
     absl::StrAppend(&joined, joined.empty() ? "" : " && ", part);
@@ -74,7 +74,7 @@ void print_repeated(const FieldRule& rule, const std::string& field) {
     std::printf("  for (const auto& value : %s) {\n    if (!(%s)) return false;\n  }\n",
                 field.c_str(), condition.c_str());
   }
-  if (!rule.ascending) return;
+  if (!rule.is_ascending) return;
   // Messages are ordered by their first field.
   const Descriptor* type = rule.field->message_type();
   const auto element_key = [&](const std::string& value) {
@@ -94,7 +94,7 @@ void print_field(const FieldRule& rule) {
   const std::string field = absl::StrCat("message.", name, "()");
   if (rule.is_repeated) return print_repeated(rule, field);
   const std::string condition = value_condition(rule, field);
-  if (rule.required) std::printf("  if (!message.has_%s()) return false;\n", name.c_str());
+  if (rule.is_required) std::printf("  if (!message.has_%s()) return false;\n", name.c_str());
   if (condition == "true") return;
   // A submessage or a oneof field is checked only if it is present.
   const bool is_optional =
@@ -111,7 +111,7 @@ void print_type(const MessageRules& rules, const Descriptor* type) {
         "  if (!message.GetReflection()->GetUnknownFields(message).empty()) return false;\n");
   for (const FieldRule& rule : rules.fields) print_field(rule);
   for (const OneofRules& oneof_rules : rules.oneofs) {
-    if (oneof_rules.required) {
+    if (oneof_rules.is_required) {
       std::printf("  if (message.%s_case() == %s::%s_NOT_SET) return false;\n",
                   oneof_rules.oneof->name().c_str(), class_of(type).c_str(),
                   absl::AsciiStrToUpper(oneof_rules.oneof->name()).c_str());

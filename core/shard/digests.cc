@@ -18,7 +18,7 @@ struct Draft {
   pb::PeerMessage message;
   // Stable times by index into `contents`, ascending by index.
   std::vector<std::pair<int, Hlc>> stable;
-  bool settled = true;
+  bool is_converged = true;
 };
 
 void add_stable(const std::vector<std::pair<int, Hlc>>& stable, pb::AnnouncementDigest* digest) {
@@ -39,15 +39,15 @@ Hlc stable_at(const pb::AnnouncementDigest& digest, int index) {
 
 }  // namespace
 
-void Digests::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::Turn& turn) {
+void DigestSender::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::Turn& turn) {
   const uint32_t step = turn.options.shards;
   std::map<Peer, Draft> drafts;
   vnodes.for_each([&](VnodeTable::Slot& vnode) {
     const PlacementId id = vnode->id();
     const std::optional<vnode::IdleDigest> item = vnode->idle_digest(turn);
     if (!item) return;
-    const bool settled = vnode->is_converged(turn.configuration);
-    for (const NodeNumber other : vnode->roles().others) {
+    const bool is_converged = vnode->is_converged(turn.configuration);
+    for (const NodeNumber other : vnode->roles().peers) {
       Draft& draft = drafts[{other, id.n}];
       pb::AnnouncementDigest* digest = draft.message.mutable_digest();
       if (digest->step() == 0) {
@@ -62,8 +62,8 @@ void Digests::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::T
       const int index = int((id.partition - shard) / step);
       digest->mutable_contents()->Resize(index, 0);
       digest->add_contents(item->content_hash);
-      draft.stable.emplace_back(index, item->stable);
-      draft.settled = draft.settled && settled;
+      draft.stable.emplace_back(index, item->stable_time);
+      draft.is_converged = draft.is_converged && is_converged;
     }
     if (vnode->highest_hlc() < item->hlc)
       vnode.edit().record_announced(item->hlc, turn.env.clock.now());
@@ -75,18 +75,18 @@ void Digests::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::T
     message.set_from_node(self);
     message.set_cluster(turn.configuration.cluster_hash());
     message.set_epoch(turn.configuration.epoch);
-    if (is_due(to, message, draft.settled, turn)) turn.env.network.send(to.first, message);
+    if (is_due(to, message, draft.is_converged, turn)) turn.env.network.send(to.first, message);
   }
 }
 
-bool Digests::is_due(const Peer& to, const pb::PeerMessage& message, bool settled,
+bool DigestSender::is_due(const Peer& to, const pb::PeerMessage& message, bool is_converged,
                      const vnode::Turn& turn) {
   Fingerprint fingerprint;
   fingerprint.add(message.SerializeAsString());
-  LastSent& last = last_sent_[to];
+  SentDigest& last = last_sent_[to];
   const bool unchanged = last.hash == fingerprint.digest();
-  if (unchanged && settled && ++last.skipped < turn.env.knobs.shard.digest_resend_intervals &&
-      !turn.env.buggify(ShardSite::kResendsDigest))
+  if (unchanged && is_converged && ++last.skipped_intervals < turn.env.knobs.shard.digest_resend_intervals &&
+      !turn.env.buggify(ShardSite::kResendDigest))
     return false;
   last = {fingerprint.digest(), 0};
   return true;
@@ -105,7 +105,7 @@ void dispatch_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_
     if (digest.contents(i) != 0) {
       const PlacementId id{uint8_t(digest.replication_n()), uint16_t(partition)};
       item.content_hash = digest.contents(i);
-      item.stable = stable_at(digest, i);
+      item.stable_time = stable_at(digest, i);
       if (VnodeTable::Slot* vnode = vnodes.find(id)) {
         vnode->edit().on_idle_digest(message.from_node(), item, message.epoch(), turn);
       }

@@ -19,27 +19,27 @@
 
 namespace vordb {
 
-class Digests {
+class DigestSender {
  public:
   // Sends digests to the nodes that share data with this shard. Call once per sync interval.
   void send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::Turn& turn);
 
-  bool operator==(const Digests&) const = default;
+  bool operator==(const DigestSender&) const = default;
 
  private:
   using Peer = std::pair<NodeNumber, uint8_t>;  // node and replication factor
-  struct LastSent {
+  struct SentDigest {
     std::pair<uint64_t, uint64_t> hash{0, 0};  // fingerprint of the digest
-    uint32_t skipped = 0;                      // intervals since it was sent
-    bool operator==(const LastSent&) const = default;
-    VORDB_FIELDS(LastSent, hash, skipped)
+    uint32_t skipped_intervals = 0;                      // intervals since it was sent
+    bool operator==(const SentDigest&) const = default;
+    VORDB_FIELDS(SentDigest, hash, skipped_intervals)
   };
 
-  bool is_due(const Peer& to, const pb::PeerMessage& message, bool settled,
+  bool is_due(const Peer& to, const pb::PeerMessage& message, bool is_converged,
               const vnode::Turn& turn);
 
-  std::map<Peer, LastSent> last_sent_;
-  VORDB_FIELDS(Digests, last_sent_)
+  std::map<Peer, SentDigest> last_sent_;
+  VORDB_FIELDS(DigestSender, last_sent_)
 };
 
 // Passes each item of a digest to its vnode, if that is on this shard. Ignores malformed digests.

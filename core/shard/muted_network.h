@@ -16,7 +16,7 @@ class MutedNetwork final : public Network {
 
   void send(NodeNumber, const pb::PeerMessage&) override {}
   void send_to(std::string_view, const pb::PeerMessage&) override {}
-  void set_peers(const Peers& peers) override { base_.set_peers(peers); }
+  void set_peers(const PeerDirectory& peers) override { base_.set_peers(peers); }
   void send_local(Envelope&& envelope) override { base_.send_local(std::move(envelope)); }
   void reply(ClientId client, ClientReply&& reply) override {
     base_.reply(client, std::move(reply));

@@ -38,7 +38,7 @@ bool pauses_replication(const DiskBacklog& backlog) {
   constexpr uint64_t kBurstUs = 500'000;
   constexpr uint64_t kBurstBytesMax = 256 << 20;
   constexpr uint64_t kSustainedBytesMax = 16 << 20;
-  return backlog.stalled() ||
+  return backlog.is_stalled() ||
          backlog.bytes >= (backlog.age_us < kBurstUs ? kBurstBytesMax : kSustainedBytesMax);
 }
 
@@ -66,16 +66,16 @@ struct Shard::Call final : LocalVnodes {
   // Until the wall clock has been compared with a peer's, vnodes get a wall time of 0, so that
   // their HLCs continue from the stored upper bound.
   Env& vnode_env() {
-    const bool held = is_held(s.service);
-    Env& timed = held || s.clock.uncompared ? corrected.emplace(env, 0).env : checked_env();
-    return held || s.clock.muted ? muted.emplace(timed).env : timed;
+    const bool held = is_waiting_to_serve(s.service);
+    Env& timed = held || s.clock.awaits_peer_clock ? corrected.emplace(env, 0).env : checked_env();
+    return held || s.clock.is_muted ? muted.emplace(timed).env : timed;
   }
 
   // ---- actors
   coordinator::Turn coordinator_turn() {
     return {checked_env(),      *s.configuration, *s.options, s.cache,       s.outbox,
-            s.started.node,     s.peers,          s.service,  s.clock.ahead, *this,
-            s.backlog.stalled()};
+            s.start_state.node,     s.peer_health,          s.service,  s.clock.is_ahead, *this,
+            s.backlog.is_stalled()};
   }
   cluster::Turn membership_turn() { return {env, s.outbox}; }
   vnode::Turn vnode_turn() {
@@ -85,38 +85,38 @@ struct Shard::Call final : LocalVnodes {
             s.cache,
             s.index,
             s.outbox,
-            s.vnodes.unflushed,
+            s.vnodes.unflushed_vnodes,
             s.vnodes.hlc_upper_bound,
-            s.vnodes.fetches,
+            s.vnodes.active_fetches,
             s.vnodes.metrics,
-            s.vnodes.background,
-            s.clock.ahead,
-            s.backlog.stalled(),
-            s.peers.blocked,
-            s.peers.nodes};
+            s.vnodes.background_limits,
+            s.clock.is_ahead,
+            s.backlog.is_stalled(),
+            s.peer_health.blocked_nodes,
+            s.peer_health.suspected_nodes};
   }
 
   void update_peers() {
     const Configuration& configuration = *s.configuration;
-    Peers peers;
+    PeerDirectory peers;
     peers.cluster = configuration.epoch == 0 ? 0 : configuration.cluster_hash();
     peers.epoch = configuration.epoch;
-    peers.self = s.started.node;
-    peers.incarnation = s.started.incarnation;
-    peers.start_id = s.started.history.current.id;
+    peers.self = s.start_state.node;
+    peers.incarnation = s.start_state.incarnation;
+    peers.start_id = s.start_state.history.current.id;
     for (const auto& [node, found] : s.endpoints) peers.addresses[node] = found.address;
     for (const Member& member : configuration.members)
       peers.addresses.try_emplace(member.node, member.address);
     // If another member is listed at this node's address, that address is stale.
     std::erase_if(peers.addresses, [&](const auto& peer) {
-      return peer.second == s.options->address && peer.first != s.started.node;
+      return peer.second == s.options->address && peer.first != s.start_state.node;
     });
     env.network.set_peers(peers);
   }
 
   void apply_configuration(std::shared_ptr<const Configuration> configuration) {
     s.configuration = std::move(configuration);
-    s.configured_at = s.ticks;
+    s.last_config_tick = s.ticks;
     update_peers();
     vnode::Turn turn = vnode_turn();
     s.vnodes.configuration_changed(turn);
@@ -126,8 +126,8 @@ struct Shard::Call final : LocalVnodes {
 
   // ---- dispatch
   void drain() {
-    if (s.dispatching) return;
-    s.dispatching = true;
+    if (s.is_dispatching) return;
+    s.is_dispatching = true;
     for (;;) {
       if (s.next_out < s.outbox.size()) {
         Envelope envelope = std::move(s.outbox[s.next_out++]);
@@ -145,35 +145,35 @@ struct Shard::Call final : LocalVnodes {
     s.outbox.clear();
     s.requests.clear();
     s.next_out = s.next_request = 0;
-    s.dispatching = false;
+    s.is_dispatching = false;
   }
 
   void submit(ClientRequest&& request) {
-    if (s.dispatching) {
+    if (s.is_dispatching) {
       // A reentrant call, made while a reply is being delivered: queue the request.
       s.requests.push_back(std::move(request));
       return;
     }
-    s.dispatching = true;
+    s.is_dispatching = true;
     accept(std::move(request));
-    s.dispatching = false;
+    s.is_dispatching = false;
     drain();
   }
 
   void accept(ClientRequest&& request) {
-    if (s.service == Service::kHeld) return s.held_requests.push_back(std::move(request));
-    env.telemetry.received(ActorKind::kCoordinator, kTagRequest);
+    if (s.service == ServiceLevel::kStarting) return s.queued_requests.push_back(std::move(request));
+    env.telemetry.record_received(ActorKind::kCoordinator, kTagRequest);
     coordinator::Turn turn = coordinator_turn();
     s.coordinator.edit().submit(std::move(request), turn);
   }
 
   void send_remote(const ActorId& to, const Message& message, NodeNumber node) {
     pb::PeerMessage out;
-    if (s.clock.muted || !to_peer(message, to, &out)) return;
-    out.set_from_node(s.started.node);
+    if (s.clock.is_muted || !to_peer(message, to, &out)) return;
+    out.set_from_node(s.start_state.node);
     out.set_cluster(s.configuration->cluster_hash());
     out.set_epoch(s.configuration->epoch);
-    env.telemetry.sent(to.kind, uint8_t(kTagMessages + message.index()));
+    env.telemetry.record_sent(to.kind, uint8_t(kTagMessages + message.index()));
     convert_to_form(wire_form(*s.configuration, node), &out);
     env.network.send(node, out);
   }
@@ -182,15 +182,15 @@ struct Shard::Call final : LocalVnodes {
     const uint16_t shard = to.kind == ActorKind::kVnode        ? s.shard_of(to.placement)
                            : to.kind == ActorKind::kMembership ? 0
                                                                : to.shard;
-    if (node != 0 && node != s.started.node) return send_remote(to, message, node);
+    if (node != 0 && node != s.start_state.node) return send_remote(to, message, node);
     if (shard >= s.options->shards) return;  // a peer's request named an invalid reply shard
     if (shard != s.index) {
-      env.telemetry.sent(to.kind, uint8_t(kTagMessages + message.index()));
+      env.telemetry.record_sent(to.kind, uint8_t(kTagMessages + message.index()));
       to.shard = shard;
       env.network.send_local({to, std::move(message)});
       return;
     }
-    env.telemetry.received(to.kind, uint8_t(kTagMessages + message.index()));
+    env.telemetry.record_received(to.kind, uint8_t(kTagMessages + message.index()));
     std::visit([&](auto& body) { handle(to, std::move(body)); }, message);
   }
 
@@ -206,16 +206,16 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, BucketChange&& m) { step_membership(std::move(m)); }
   void handle(ActorId, const ConfigurationInUse& m) { step_membership(m); }
   void handle(ActorId, ShardReport&& m) { step_membership(std::move(m)); }
-  void handle(ActorId, PeersSuspected&& m) { s.peers = std::move(m); }
+  void handle(ActorId, PeerHealth&& m) { s.peer_health = std::move(m); }
   void handle(ActorId, MemberEndpoints&& m) {
     s.endpoints = std::move(m.members);
     update_peers();
   }
-  void handle(ActorId, ClockChecked&& m) { s.clock = m; }
+  void handle(ActorId, ClockStatus&& m) { s.clock = m; }
   void handle(ActorId, ServiceChanged&& m) {
     s.service = m.service;
-    std::move(s.held_requests.begin(), s.held_requests.end(), std::back_inserter(s.requests));
-    s.held_requests.clear();
+    std::move(s.queued_requests.begin(), s.queued_requests.end(), std::back_inserter(s.requests));
+    s.queued_requests.clear();
     if (!has_no_vnodes(s.service)) return;
     s.cache.clear();
     s.vnodes.reset({});
@@ -230,9 +230,9 @@ struct Shard::Call final : LocalVnodes {
     s.cache.clear();
     s.endpoints.clear();
     s.coordinator.edit().reset_clock();  // its HLC may never have been confirmed (C35)
-    s.started.node = m.node;
-    s.started.incarnation = m.configuration->member(m.node)->admitted;
-    s.vnodes.reset(s.started);
+    s.start_state.node = m.node;
+    s.start_state.incarnation = m.configuration->member(m.node)->admission_epoch;
+    s.vnodes.reset(s.start_state);
     apply_configuration(std::move(m.configuration));
     send_to_membership(ConfigurationInUse{s.index, s.configuration->epoch});
   }
@@ -250,12 +250,12 @@ struct Shard::Call final : LocalVnodes {
 
   template <typename M>
   void step_vnode(PlacementId id, M&& message) {
-    s.clock.uncompared = false;  // a request needs the time, and there is no better clock
+    s.clock.awaits_peer_clock = false;  // a request needs the time, and there is no better clock
     vnode::Turn turn = vnode_turn();
     if (vnode::Vnode* vnode = s.vnodes.find_or_create(id, turn)) {
       vnode->step(std::forward<M>(message), turn);
     } else {
-      vnode::reject_absent(message, s.started.node, s.outbox);
+      vnode::reject_without_vnode(message, s.start_state.node, s.outbox);
     }
   }
   template <typename M>
@@ -274,7 +274,7 @@ struct Shard::Call final : LocalVnodes {
 
   void handle_peer_message(const Addressing& addressing, const pb::PeerMessage& message) {
     const ActorKind actor = peer_target(message);
-    env.telemetry.received(actor, kTagPeer);
+    env.telemetry.record_received(actor, kTagPeer);
     if (const absl::Status status = check_peer_message(message); !status.ok()) {
       return reject_invalid(status);
     }
@@ -287,7 +287,7 @@ struct Shard::Call final : LocalVnodes {
       cluster::Turn turn = membership_turn();
       s.membership->edit().record_message(addressing, from, message.epoch(), turn);
     }
-    if (is_held(s.service)) return;
+    if (is_waiting_to_serve(s.service)) return;
     if (const auto reason = s.rejection_reason(addressing, message))
       return reject_sender(from, *reason);
     if (pauses_replication(s.backlog) && (message.has_digest() || is_between_vnodes(message)))
@@ -322,7 +322,7 @@ struct Shard::Call final : LocalVnodes {
 
   void reject_invalid(const absl::Status& reason) {
     const std::string rule(reason.message());
-    env.telemetry.violated(rule);
+    env.telemetry.record_violation(rule);
     env.telemetry.log(LogLevel::kWarning, "rejected an invalid peer message: " + rule);
   }
 
@@ -332,18 +332,18 @@ struct Shard::Call final : LocalVnodes {
     out.shard = s.index;
     out.epoch = s.configuration->epoch;
     out.shards = s.options->shards;
-    const bool quiescent = s.coordinator->waiting() == 0 && s.vnodes.is_idle();
-    out.paused = has_no_vnodes(s.service) || (s.service == Service::kReadOnly && quiescent);
-    out.corrupt = env.disk.has_corruption();
+    const bool quiescent = s.coordinator->unfinished_requests() == 0 && s.vnodes.is_idle();
+    out.is_paused = has_no_vnodes(s.service) || (s.service == ServiceLevel::kReadOnly && quiescent);
+    out.has_corruption = env.disk.has_corruption();
     s.vnodes.add_to(out, *s.configuration);
     const ShardReport& last = s.last_report;
-    if (env.buggify(ShardSite::kReportsLater)) return;
-    const bool due = s.ticks >= s.reported_at + env.knobs.shard.report_ticks ||
-                     env.buggify(ShardSite::kReportsAgain);
-    if (!due && out.caught_up == last.caught_up && out.drained == last.drained &&
-        out.paused == last.paused && out.epoch == last.epoch && out.corrupt == last.corrupt)
+    if (env.buggify(ShardSite::kDelayShardReport)) return;
+    const bool due = s.ticks >= s.last_report_tick + env.knobs.shard.report_ticks ||
+                     env.buggify(ShardSite::kRepeatShardReport);
+    if (!due && out.caught_up_vnodes == last.caught_up_vnodes && out.drained_partitions == last.drained_partitions &&
+        out.is_paused == last.is_paused && out.epoch == last.epoch && out.has_corruption == last.has_corruption)
       return;
-    s.reported_at = s.ticks;
+    s.last_report_tick = s.ticks;
     s.last_report = out;
     send_to_membership(std::move(out));
   }
@@ -362,7 +362,7 @@ Shard::Shard(Shard&&) noexcept = default;
 Shard& Shard::operator=(Shard&&) noexcept = default;
 
 Shard::Shard(const Shard& other) : impl_(std::make_unique<Impl>(*other.impl_)) {
-  VORDB_ASSERT(!impl_->dispatching, "shard copied during a call");
+  VORDB_ASSERT(!impl_->is_dispatching, "shard copied during a call");
 }
 
 Shard& Shard::operator=(const Shard& other) { return *this = Shard(other); }
@@ -371,23 +371,23 @@ absl::Status Shard::start(Env& env) {
   Impl& s = *impl_;
   absl::StatusOr<StartState> started = start_node(s.index, *s.options, env);
   if (!started.ok()) return started.status();
-  s.started = *std::move(started);
-  s.options.edit().column_families = s.started.column_families;
-  s.configuration = s.started.configuration;
-  s.endpoints = s.started.peer_starts.endpoints();
+  s.start_state = *std::move(started);
+  s.options.edit().column_families = s.start_state.column_families;
+  s.configuration = s.start_state.configuration;
+  s.endpoints = s.start_state.peer_starts.endpoints();
   s.coordinator = Cow(coordinator::Coordinator(s.index, env.random.next()));
   Call(s, env).update_peers();
   if (s.index == 0) {
-    s.membership.emplace(cluster::Membership(s.started, *s.options));
+    s.membership.emplace(cluster::Membership(s.start_state, *s.options));
     cluster::Turn startup_turn{env, s.outbox};
     s.membership->edit().announce_start(startup_turn);
   }
-  s.service = s.started.service;
+  s.service = s.start_state.service;
   if (has_no_vnodes(s.service)) return absl::OkStatus();
-  s.vnodes.reset(s.started);
+  s.vnodes.reset(s.start_state);
   Call call(s, env);
   vnode::Turn turn = call.vnode_turn();
-  absl::Status recovered = s.vnodes.recover(s.started.hlc_upper_bound, turn);
+  absl::Status recovered = s.vnodes.recover(s.start_state.hlc_upper_bound, turn);
   if (!recovered.ok()) return recovered;
   end_turn(env);
   return absl::OkStatus();
@@ -415,7 +415,7 @@ void Shard::change_cluster(const ClusterChange& change, Env& env) {
   call.drain();
 }
 
-void Shard::full_sync(Env& env) {
+void Shard::start_scrub(Env& env) {
   Call call(*impl_, env);
   vnode::Turn turn = call.vnode_turn();
   impl_->vnodes.announce_all(turn);
@@ -427,7 +427,7 @@ void Shard::on_disk(DiskEvent event, Env& env) {
   Impl& s = *impl_;
   Call call(s, env);
   const bool committed = event.kind == DiskEvent::Kind::kCommitted;
-  env.telemetry.received(event.actor.kind, committed ? kTagCommitted : kTagRead);
+  env.telemetry.record_received(event.actor.kind, committed ? kTagCommitted : kTagRead);
   if (committed) ++s.commits;
   switch (event.actor.kind) {
     case ActorKind::kVnode:
@@ -449,7 +449,7 @@ void Shard::on_disk(DiskEvent event, Env& env) {
 void Shard::tick(Env& env) {
   Impl& s = *impl_;
   Call call(s, env);
-  env.telemetry.received(ActorKind::kCoordinator, kTagTick);
+  env.telemetry.record_received(ActorKind::kCoordinator, kTagTick);
   s.backlog = env.disk.backlog();
   coordinator::Turn turn = call.coordinator_turn();
   s.coordinator.edit().tick(turn);
@@ -462,7 +462,7 @@ void Shard::tick(Env& env) {
   if (++s.ticks % env.knobs.shard.report_check_ticks == 0) call.send_report();
   // While the node is held, its disk may be a clone, from which nothing may be deleted. Paused
   // vnodes send no announcements, so their peers send no repairs that would be dropped.
-  if (!is_held(s.service) && !pauses_replication(s.backlog)) {
+  if (!is_waiting_to_serve(s.service) && !pauses_replication(s.backlog)) {
     vnode::Turn vnodes = call.vnode_turn();
     s.vnodes.tick(vnodes);
   }
@@ -484,10 +484,10 @@ std::optional<ReceiverState> Shard::Impl::rejection_reason(const Addressing& add
                                                            const pb::PeerMessage& message) const {
   const NodeNumber from = message.from_node();
   if (configuration->epoch == 0) return ReceiverState::kNoCluster;
-  if (message.cluster() != configuration->cluster_hash()) return ReceiverState::kForeign;
-  if (addressing.to != started.node) return ReceiverState::kMisaddressed;
+  if (message.cluster() != configuration->cluster_hash()) return ReceiverState::kWrongCluster;
+  if (addressing.to != start_state.node) return ReceiverState::kWrongMember;
   if (!configuration->is_member(from)) return ReceiverState::kNonMember;
-  if (from == started.node) return ReceiverState::kFromSelf;
+  if (from == start_state.node) return ReceiverState::kFromSelf;
   const auto member = endpoints.find(from);
   if (addressing.start_id != 0 && member != endpoints.end() &&
       member->second.start_id != addressing.start_id)
@@ -501,15 +501,15 @@ ReceiverState Shard::receiver_state(const Addressing& addressing,
   const ActorKind actor = peer_target(message);
   if (actor == ActorKind::kMembership) {
     return s.membership ? (*s.membership)->state_for({addressing, message})
-                        : ReceiverState::kMisplaced;
+                        : ReceiverState::kInvalidTarget;
   }
-  if (is_held(s.service)) return ReceiverState::kHeld;
+  if (is_waiting_to_serve(s.service)) return ReceiverState::kStarting;
   if (const auto reason = s.rejection_reason(addressing, message)) return *reason;
   const Configuration& configuration = *s.configuration;
   if (message.has_digest()) return ReceiverState::kShard;
   if (actor == ActorKind::kCoordinator) return s.coordinator->state_for(message);
   const PlacementId id{uint8_t(message.replication_n()), uint16_t(message.partition())};
-  if (!s.is_local(id)) return ReceiverState::kMisplaced;
+  if (!s.is_local(id)) return ReceiverState::kInvalidTarget;
   if (const vnode::Vnode* vnode = s.vnodes.peek(id)) {
     return vnode->state_for(message, configuration);
   }
@@ -518,20 +518,20 @@ ReceiverState Shard::receiver_state(const Addressing& addressing,
 
 std::shared_ptr<const Configuration> Shard::configuration() const { return impl_->configuration; }
 
-Service Shard::service() const { return impl_->service; }
+ServiceLevel Shard::service() const { return impl_->service; }
 
-NodeNumber Shard::node() const { return impl_->started.node; }
+NodeNumber Shard::node() const { return impl_->start_state.node; }
 
 bool Shard::turn_has_work() const {
-  return !impl_->vnodes.unflushed.empty() || impl_->committed_in_turn;
+  return !impl_->vnodes.unflushed_vnodes.empty() || impl_->committed_in_turn;
 }
 
-bool Shard::is_saturated() const { return impl_->coordinator->saturated(); }
+bool Shard::is_saturated() const { return impl_->coordinator->is_saturated(); }
 
 bool Shard::is_idle() const {
   const Impl& s = *impl_;
-  if (!s.held_requests.empty() || s.coordinator->waiting() > 0 ||
-      (s.membership && !(*s.membership)->idle()))
+  if (!s.queued_requests.empty() || s.coordinator->unfinished_requests() > 0 ||
+      (s.membership && !(*s.membership)->is_idle()))
     return false;
   return s.vnodes.is_idle();
 }
@@ -544,34 +544,34 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   stats.cache_bytes = s.cache.bytes();
   stats.commits = s.commits;
   stats.service = s.service;
-  stats.waiting_operations = s.coordinator->waiting();
+  stats.waiting_operations = s.coordinator->unfinished_requests();
   stats.queued_requests = s.coordinator->admission().size();
   stats.shed_requests = s.coordinator->shed_requests();
   stats.deferred_retries = s.coordinator->deferred_retries();
-  stats.contexts_withheld = s.coordinator->contexts_withheld();
-  stats.repairs = s.coordinator->repairs();
+  stats.omitted_contexts = s.coordinator->omitted_contexts();
+  stats.read_repairs = s.coordinator->read_repairs();
   stats.rejected_messages = s.rejected_messages;
-  stats.suspected = s.peers.nodes;
+  stats.suspected_members = s.peer_health.suspected_nodes;
   stats.disk = s.backlog;
-  stats.isolated = s.configuration->has_other_members(s.started.node) &&
+  stats.is_isolated = s.configuration->has_other_members(s.start_state.node) &&
                    std::all_of(s.configuration->members.begin(), s.configuration->members.end(),
                                [&](const Member& member) {
-                                 return member.node == s.started.node ||
+                                 return member.node == s.start_state.node ||
                                         member.status == MemberStatus::kRemoved ||
-                                        s.peers.is_suspected(member.node);
+                                        s.peer_health.is_suspected(member.node);
                                });
   if (s.membership) {
-    stats.rebuilding = (*s.membership)->is_rebuilding();
+    stats.is_rebuilding = (*s.membership)->is_rebuilding();
     stats.joining_reason = (*s.membership)->join_wait_reason();
-    if (is_held(s.service)) stats.awaited_members = (*s.membership)->awaited();
-    for (const auto& [node, ahead_ms] : (*s.membership)->clock_leads())
+    if (is_waiting_to_serve(s.service)) stats.awaited_members = (*s.membership)->awaited_members();
+    for (const auto& [node, ahead_ms] : (*s.membership)->clock_skews_ms())
       stats.peers[node].clock_ahead_ms = ahead_ms;
     for (const Member& m : s.configuration->members) {
       const uint64_t epoch = (*s.membership)->epoch_of(m.node);
       if (epoch != 0 && m.status != MemberStatus::kRemoved) stats.peers[m.node].epoch = epoch;
     }
   }
-  s.vnodes.add_to(stats, *s.configuration, now_ms, (s.ticks - s.configured_at) * kTickMs);
+  s.vnodes.add_to(stats, *s.configuration, now_ms, (s.ticks - s.last_config_tick) * kTickMs);
   return stats;
 }
 
@@ -597,15 +597,15 @@ namespace {
 // Calls visit(actor, before, after) for each actor that exists in both shards and is not shared.
 template <typename Impl, typename Visit>
 void for_each_actor_pair(const Impl& old_state, const Impl& new_state, const Visit& visit) {
-  if (!old_state.coordinator.shares(new_state.coordinator))
+  if (!old_state.coordinator.shares_value_with(new_state.coordinator))
     visit(ActorId{ActorKind::kCoordinator, new_state.index, {}}, *old_state.coordinator,
           *new_state.coordinator);
   if (old_state.membership && new_state.membership &&
-      !old_state.membership->shares(*new_state.membership))
+      !old_state.membership->shares_value_with(*new_state.membership))
     visit(ActorId{ActorKind::kMembership, 0, {}}, **old_state.membership, **new_state.membership);
   new_state.vnodes.for_each_pair(
       old_state.vnodes, [&](const VnodeTable::Slot& old, const VnodeTable::Slot& now) {
-        if (old.shares(now)) return;
+        if (old.shares_value_with(now)) return;
         visit(ActorId{ActorKind::kVnode, new_state.index, now->id()}, old->state(), now->state());
       });
 }
@@ -627,21 +627,21 @@ void Shard::diff_fields(const Shard& before, const VisitDifference& visit) const
       });
 }
 
-void Shard::diff_values(const Shard& before, size_t max, const VisitChange& visit) const {
+void Shard::diff_values(const Shard& before, size_t max_bytes, const VisitChange& visit) const {
   for_each_actor_pair(
       *before.impl_, *impl_, [&](ActorId actor, const auto& old_state, const auto& new_state) {
         const auto compare = [&](const char* name, const auto& old, const auto& now) {
           if (same_fields(old, now)) return;
-          visit(actor, display_name(name), debug_string(old, max), debug_string(now, max));
+          visit(actor, display_name(name), debug_string(old, max_bytes), debug_string(now, max_bytes));
         };
         for_each_field(compare, old_state, new_state);
       });
 }
 
-void Shard::describe(size_t max, const VisitField& visit) const {
+void Shard::describe(size_t max_bytes, const VisitField& visit) const {
   const auto describe_actor = [&](ActorId actor, const auto& state) {
     const auto describe_field = [&](const char* name, const auto& field) {
-      visit(actor, display_name(name), debug_string(field, max));
+      visit(actor, display_name(name), debug_string(field, max_bytes));
     };
     for_each_field(describe_field, state);
   };

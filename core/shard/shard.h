@@ -63,7 +63,7 @@ class Shard {
   void tick(Env& env);
   void end_turn(Env& env);
   // Starts anti-entropy in both directions, and a scrub (replica comparison), on every vnode.
-  void full_sync(Env& env);
+  void start_scrub(Env& env);
 
   // Whether end_turn() has work to do. A driver may skip empty turns.
   bool turn_has_work() const;
@@ -84,7 +84,7 @@ class Shard {
   // The configuration in use on this shard. Its epoch is 0 until the node has joined a cluster.
   std::shared_ptr<const Configuration> configuration() const;
 
-  Service service() const;
+  ServiceLevel service() const;
   // This node's member number; 0 until it has joined a cluster.
   NodeNumber node() const;
 
@@ -97,12 +97,12 @@ class Shard {
   using VisitDifference = std::function<void(ActorId, std::string_view field, uint8_t index)>;
   void diff_fields(const Shard& before, const VisitDifference& visit) const;
   // Like diff_fields(), but passes the old and new values as text, each truncated to `max_bytes`.
-  using VisitChange = std::function<void(ActorId, std::string_view field, const std::string& was,
-                                         const std::string& is)>;
-  void diff_values(const Shard& before, size_t max, const VisitChange& visit) const;
+  using VisitChange = std::function<void(ActorId, std::string_view field, const std::string& old_value,
+                                         const std::string& new_value)>;
+  void diff_values(const Shard& before, size_t max_bytes, const VisitChange& visit) const;
   // Calls `visit` for every field of every actor, with its value as text truncated to `max_bytes`.
   using VisitField = std::function<void(ActorId, std::string_view field, const std::string& value)>;
-  void describe(size_t max, const VisitField& visit) const;
+  void describe(size_t max_bytes, const VisitField& visit) const;
   // Returns the state of the receiving actor that determines how it handles this message
   // (core/wire/message_table.h). The message must have passed check_peer_message().
   ReceiverState receiver_state(const Addressing& addressing, const pb::PeerMessage& message) const;

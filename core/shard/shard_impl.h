@@ -37,28 +37,28 @@ struct Shard::Impl {
 
   uint16_t index;
   Cow<NodeOptions> options;
-  StartState started;
+  StartState start_state;
   std::shared_ptr<const Configuration> configuration;
   std::optional<Cow<cluster::Membership>> membership;
   Cow<coordinator::Coordinator> coordinator;
   VnodeSet vnodes;
-  PeersSuspected peers;
+  PeerHealth peer_health;
   DiskBacklog backlog;  // as of the last tick
   std::map<NodeNumber, MemberEndpoint> endpoints;
-  Service service = Service::kFull;
-  ClockChecked clock;
+  ServiceLevel service = ServiceLevel::kFull;
+  ClockStatus clock;
   KeyCache cache;
   uint64_t ticks = 0;
-  uint64_t configured_at = 0;
+  uint64_t last_config_tick = 0;
   ShardReport last_report;  // sent to the membership actor
-  uint64_t reported_at = 0;
+  uint64_t last_report_tick = 0;
 
   std::vector<Envelope> outbox;
   std::vector<ClientRequest> requests;
-  std::vector<ClientRequest> held_requests;  // requests queued until the node starts serving
+  std::vector<ClientRequest> queued_requests;  // requests queued until the node starts serving
   size_t next_out = 0;
   size_t next_request = 0;
-  bool dispatching = false;
+  bool is_dispatching = false;
   bool committed_in_turn = false;  // by an actor other than a vnode
   uint64_t commits = 0;
   std::map<ReceiverState, uint64_t> rejected_messages;  // by the result of rejection_reason()
@@ -66,9 +66,9 @@ struct Shard::Impl {
   // Adds the state that Shard::fingerprint() covers.
   void add_to(Fingerprint& fingerprint) const;
 
-  VORDB_FIELDS(Impl, index, options, started, configuration, membership, coordinator, vnodes, peers,
-               backlog, endpoints, service, clock, cache, ticks, configured_at, last_report,
-               reported_at, outbox, requests, held_requests, next_out, next_request, dispatching,
+  VORDB_FIELDS(Impl, index, options, start_state, configuration, membership, coordinator, vnodes, peer_health,
+               backlog, endpoints, service, clock, cache, ticks, last_config_tick, last_report,
+               last_report_tick, outbox, requests, queued_requests, next_out, next_request, is_dispatching,
                committed_in_turn, commits, rejected_messages)
 };
 

@@ -24,16 +24,16 @@ struct PeerStats {
 // A snapshot taken on the shard's thread. Counters are cumulative since the process started.
 struct ShardStats {
   uint32_t vnodes = 0;
-  Service service = Service::kFull;
+  ServiceLevel service = ServiceLevel::kFull;
   uint64_t cache_hits = 0;
   uint64_t cache_misses = 0;
   uint64_t cache_bytes = 0;
   uint64_t keys_purged = 0;
-  uint64_t contexts_withheld = 0;  // causal contexts too large to return to a client
+  uint64_t omitted_contexts = 0;  // causal contexts too large to return to a client
   uint64_t commits = 0;
   DiskBacklog disk;  // for the whole node
   uint64_t corrupt_vnodes = 0;
-  bool rebuilding = false;  // the node is leaving because of corruption, to rejoin empty
+  bool is_rebuilding = false;  // the node is leaving because of corruption, to rejoin empty
   uint64_t waiting_operations = 0;
   uint64_t queued_requests = 0;   // waiting for admission
   uint64_t shed_requests = 0;     // rejected because of overload
@@ -49,8 +49,8 @@ struct ShardStats {
   uint64_t delta_bytes = 0;
   uint64_t gossip_keys = 0;
   uint64_t gossip_bytes = 0;
-  uint64_t repairs = 0;          // read repairs
-  uint64_t due_entries = 0;      // garbage found by the last scans that cannot be deleted yet
+  uint64_t read_repairs = 0;          // read repairs
+  uint64_t uncollected_entries = 0;      // garbage found by the last scans that cannot be deleted yet
   uint64_t fetching_vnodes = 0;  // currently receiving a snapshot
   uint64_t handoff_received_bytes = 0;  // snapshot bytes
   uint64_t handoff_sent_bytes = 0;
@@ -68,8 +68,8 @@ struct ShardStats {
   uint64_t stable_lag_ms = 0;
   LagHistogram convergence;  // sampled time from local commit until all owners have acknowledged
   std::map<NodeNumber, PeerStats> peers;
-  std::vector<NodeNumber> suspected;  // members that are not expected to respond
-  bool isolated = false;              // there are other members, and all are suspected
+  std::vector<NodeNumber> suspected_members;  // members that are not expected to respond
+  bool is_isolated = false;              // there are other members, and all are suspected
   std::vector<NodeNumber>
       awaited_members;         // members whose confirmation is needed before serving (C24)
   std::string joining_reason;  // why the node is not a member yet

@@ -13,18 +13,18 @@
 
 namespace vordb {
 
-void VnodeSet::reset(const StartState& started) {
-  unflushed.clear();
+void VnodeSet::reset(const StartState& start_state) {
+  unflushed_vnodes.clear();
   vnodes_.clear();
   last_generations_.clear();
-  digests_ = {};
-  fetches = 0;
-  background = {};
+  digest_sender_ = {};
+  active_fetches = 0;
+  background_limits = {};
   hlc_upper_bound = vnode::HlcUpperBound();
   identity_.hlc_floor = {};
-  identity_.node = started.node;
-  identity_.incarnation = started.incarnation;
-  boot_ = started.history.current.boot;
+  identity_.node = start_state.node;
+  identity_.incarnation = start_state.incarnation;
+  boot_ = start_state.history.current.boot;
 }
 
 absl::Status VnodeSet::recover(Hlc hlc_bound, vnode::Turn& turn) {
@@ -65,7 +65,7 @@ absl::Status VnodeSet::recover_vnode(PlacementId id, const vnode::StoredVnode& s
   }
   vnode::Vnode& vnode = add(id, turn);
   absl::Status recovered = vnode.recover(stored, turn);
-  if (recovered.ok()) vnode.configuration_changed(turn);
+  if (recovered.ok()) vnode.on_configuration_change(turn);
   return recovered;
 }
 
@@ -82,7 +82,7 @@ const vnode::Vnode* VnodeSet::peek(PlacementId id) const {
 bool VnodeSet::serves(PlacementId id, const Configuration& configuration) const {
   const bool used =
       id.n > 0 && id.n <= kReplicationMax && configuration.replication_since[id.n - 1] != 0;
-  return used && vnode::roles_of(configuration, id, identity_.node).serves();
+  return used && vnode::roles_of(configuration, id, identity_.node).is_serving();
 }
 
 vnode::Vnode* VnodeSet::find_or_create(PlacementId id, vnode::Turn& turn) {
@@ -108,7 +108,7 @@ vnode::Vnode& VnodeSet::add(PlacementId id, vnode::Turn& turn) {
 // Replaces a dropped vnode with an empty one when this node serves the placement again.
 void VnodeSet::replace_dropped(PlacementId id, vnode::Turn& turn) {
   const vnode::Vnode& dropped = **vnodes_.find(id);
-  VORDB_ASSERT(!dropped.fetching(), "a dropped vnode is still receiving a snapshot");
+  VORDB_ASSERT(!dropped.is_fetching_snapshot(), "a dropped vnode is still receiving a snapshot");
   last_generations_[id] = dropped.self().generation;
   vnodes_.erase(id);
   add(id, turn);
@@ -123,11 +123,11 @@ void VnodeSet::add_owned(vnode::Turn& turn) {
     for (uint32_t p = shard_; p < configuration.partitions.size(); p += turn.options.shards) {
       const PlacementId id{n, uint16_t(p)};
       const vnode::Roles roles = vnode::roles_of(configuration, id, identity_.node);
-      if (!roles.serves()) continue;
+      if (!roles.is_serving()) continue;
       const VnodeTable::Slot* found = vnodes_.find(id);
-      if (found && (*found)->dropped()) {
+      if (found && (*found)->is_dropped()) {
         replace_dropped(id, turn);
-      } else if (!found && !roles.others.empty()) {
+      } else if (!found && !roles.peers.empty()) {
         add(id, turn);
       }
     }
@@ -142,17 +142,17 @@ void VnodeSet::configuration_changed(vnode::Turn& turn) {
     if (!vnode->is_unused()) return;
     const PlacementId id = vnode->id();
     last_generations_[id] = vnode->self().generation;
-    fetches -= vnode->fetching();
+    active_fetches -= vnode->is_fetching_snapshot();
     vnodes_.erase(id);
   });
-  vnodes_.for_each([&](VnodeTable::Slot& vnode) { vnode.edit().configuration_changed(turn); });
+  vnodes_.for_each([&](VnodeTable::Slot& vnode) { vnode.edit().on_configuration_change(turn); });
   add_owned(turn);
 }
 
 void VnodeSet::tick(vnode::Turn& turn) {
   if (vnodes_.empty()) return;
   vnodes_.for_each([&](VnodeTable::Slot& vnode) {
-    if (vnode->has_pulse()) vnode.edit().pulse(turn);
+    if (vnode->needs_poll()) vnode.edit().poll(turn);
   });
   const auto visit_share = [&](uint64_t interval_ms, uint64_t& credit, PlacementId& cursor,
                                auto&& visit) {
@@ -168,20 +168,20 @@ void VnodeSet::tick(vnode::Turn& turn) {
   digest_wait_ms_ += kTickMs;
   if (digest_wait_ms_ < turn.options.sync_interval_ms) return;
   digest_wait_ms_ = 0;
-  digests_.send(vnodes_, shard_, identity_.node, turn);
+  digest_sender_.send(vnodes_, shard_, identity_.node, turn);
 }
 
 void VnodeSet::flush(vnode::Turn& turn) {
-  const bool catch_up_ended = background.catch_ups.take_wakeup();
-  if (background.fast_scans.take_wakeup() || catch_up_ended) {
+  const bool catch_up_ended = background_limits.catch_ups.take_wakeup();
+  if (background_limits.fast_scans.take_wakeup() || catch_up_ended) {
     vnodes_.for_each([&](VnodeTable::Slot& vnode) {
       if (vnode->has_backlog()) vnode.edit().resume_backlog(turn);
     });
   }
-  for (const PlacementId id : unflushed) {
+  for (const PlacementId id : unflushed_vnodes) {
     if (vnode::Vnode* vnode = find(id)) vnode->flush(turn);
   }
-  unflushed.clear();
+  unflushed_vnodes.clear();
 }
 
 void VnodeSet::announce_all(vnode::Turn& turn) {
@@ -198,23 +198,23 @@ void VnodeSet::on_digest(const pb::PeerMessage& message, vnode::Turn& turn) {
 
 bool VnodeSet::is_idle() const {
   bool all_idle = true;
-  vnodes_.for_each([&](const vnode::Vnode& vnode) { all_idle = all_idle && vnode.idle(); });
+  vnodes_.for_each([&](const vnode::Vnode& vnode) { all_idle = all_idle && vnode.is_idle(); });
   return all_idle;
 }
 
 void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) const {
   std::vector<uint16_t> undrained;  // partitions with a vnode that is still draining
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
-    if (vnode.is_caught_up()) report.caught_up.push_back({vnode.id(), vnode.roles().move});
+    if (vnode.is_caught_up()) report.caught_up_vnodes.push_back({vnode.id(), vnode.roles().move_epoch});
     report.has_data = report.has_data || vnode.has_data();
-    report.corrupt = report.corrupt || (vnode.corrupt() && !vnode.dropped());
-    if (vnode.roles().draining && !vnode.dropped()) undrained.push_back(vnode.id().partition);
+    report.has_corruption = report.has_corruption || (vnode.is_corrupt() && !vnode.is_dropped());
+    if (vnode.roles().is_draining && !vnode.is_dropped()) undrained.push_back(vnode.id().partition);
   });
   std::sort(undrained.begin(), undrained.end());
   for (size_t p = shard_; p < configuration.partitions.size(); p += report.shards) {
-    const bool is_draining = contains(configuration.partitions[p].draining, identity_.node);
+    const bool is_draining = contains(configuration.partitions[p].draining_owners, identity_.node);
     if (is_draining && !std::binary_search(undrained.begin(), undrained.end(), uint16_t(p))) {
-      report.drained.push_back(uint16_t(p));
+      report.drained_partitions.push_back(uint16_t(p));
     }
   }
 }
@@ -223,10 +223,10 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
                       uint64_t initial_lag_ms) const {
   stats.vnodes = uint32_t(vnodes_.size());
   stats.keys_purged = metrics.keys_purged;
-  stats.scrub_ranges = metrics.scrub.ranges;
-  stats.scrub_entries = metrics.scrub.entries;
+  stats.scrub_ranges = metrics.scrub.matched_ranges;
+  stats.scrub_entries = metrics.scrub.matched_entries;
   stats.scrub_differences = metrics.scrub.differences;
-  stats.scrubs_abandoned = metrics.scrub.abandoned;
+  stats.scrubs_abandoned = metrics.scrub.skipped_peers;
   stats.delta_messages = metrics.replication.delta_messages;
   stats.delta_keys = metrics.replication.delta_keys;
   stats.delta_bytes = metrics.replication.delta_bytes;
@@ -238,18 +238,18 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
   stats.convergence = metrics.convergence;
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
     const vnode::Roles& roles = vnode.roles();
-    const bool receiving = roles.pending_owner && !roles.owner;
-    stats.corrupt_vnodes += vnode.corrupt() && !vnode.dropped();
-    stats.moving_vnodes += roles.move != 0 && roles.serves();
+    const bool receiving = roles.is_pending_owner && !roles.is_owner;
+    stats.corrupt_vnodes += vnode.is_corrupt() && !vnode.is_dropped();
+    stats.moving_vnodes += roles.move_epoch != 0 && roles.is_serving();
     stats.receiving_vnodes += receiving;
     stats.caught_up_vnodes += receiving && vnode.is_caught_up();
-    stats.draining_vnodes += roles.draining && !vnode.dropped();
-    stats.fetching_vnodes += vnode.fetching();
-    stats.catching_up_vnodes += vnode.catching_up();
+    stats.draining_vnodes += roles.is_draining && !vnode.is_dropped();
+    stats.fetching_vnodes += vnode.is_fetching_snapshot();
+    stats.catching_up_vnodes += vnode.is_catching_up();
     stats.dot_log_records += vnode.dot_log_records();
-    stats.due_entries += vnode.due_entries();
-    stats.scrubbing_vnodes += vnode.scrubbing();
-    if (roles.others.empty()) return;
+    stats.uncollected_entries += vnode.due_entries();
+    stats.scrubbing_vnodes += vnode.is_scrubbing();
+    if (roles.peers.empty()) return;
     uint64_t max_dots = 0;
     for (const auto& [node, dots] : vnode.unacknowledged_dots()) {
       stats.peers[node].unacknowledged_dots += dots;

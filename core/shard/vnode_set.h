@@ -24,7 +24,7 @@ class VnodeSet {
   VnodeSet(uint16_t shard, uint32_t ring_size) : shard_(shard), vnodes_(ring_size) {}
 
   // Sets this node's identity and discards the vnodes of any earlier one.
-  void reset(const StartState& started);
+  void reset(const StartState& start_state);
   // Recovers this shard's vnodes from disk, during startup only. `hlc_bound` is the stored HLC
   // upper bound. Returns DataLoss for a corrupt record, or the error of a failed read.
   absl::Status recover(Hlc hlc_bound, vnode::Turn& turn);
@@ -67,11 +67,11 @@ class VnodeSet {
               uint64_t initial_lag_ms) const;
 
   // Shard-wide state that vnodes access through vnode::Turn.
-  std::vector<PlacementId> unflushed;
+  std::vector<PlacementId> unflushed_vnodes;
   vnode::HlcUpperBound hlc_upper_bound;
-  uint32_t fetches = 0;
+  uint32_t active_fetches = 0;
   vnode::VnodeMetrics metrics;
-  vnode::BackgroundLimits background;
+  vnode::BackgroundLimits background_limits;
 
  private:
   vnode::Vnode& add(PlacementId id, vnode::Turn& turn);
@@ -88,12 +88,12 @@ class VnodeSet {
   uint64_t tick_credit_ = 0;
   uint64_t sweep_credit_ = 0;
   uint64_t digest_wait_ms_ = 0;
-  Digests digests_;
+  DigestSender digest_sender_;
   PlacementId tick_cursor_;
   PlacementId sweep_cursor_;
-  VORDB_FIELDS(VnodeSet, unflushed, hlc_upper_bound, fetches, metrics, background, shard_,
+  VORDB_FIELDS(VnodeSet, unflushed_vnodes, hlc_upper_bound, active_fetches, metrics, background_limits, shard_,
                identity_, boot_, vnodes_, last_generations_, vnodes_created_, tick_credit_,
-               sweep_credit_, digest_wait_ms_, digests_, tick_cursor_, sweep_cursor_)
+               sweep_credit_, digest_wait_ms_, digest_sender_, tick_cursor_, sweep_cursor_)
 };
 
 }  // namespace vordb

@@ -20,9 +20,9 @@ namespace {
 constexpr size_t kPartBytesMax = 64;
 
 void write_placement(PlacementId placement, Hlc hlc, MessageWriter& out) {
-  out.fixed64(3, hlc.word);
-  out.number(2, placement.partition);
-  out.number(1, placement.n);
+  out.write_fixed64(3, hlc.word);
+  out.write_uint64(2, placement.partition);
+  out.write_uint64(1, placement.n);
 }
 
 using TokenTag = std::array<unsigned char, kTokenTagBytes>;
@@ -44,38 +44,38 @@ std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot) {
   MessageWriter out(2 * kPartBytesMax);
   const bool first = dot.counter == 1;
   const crdt::VnodeClock::Range range{dot.counter, dot.counter};
-  out.message(4, [&] {
+  out.write_message(4, [&] {
     write_clock(dot.replica, first ? 1 : 0, absl::MakeConstSpan(&range, first ? 0 : 1), out);
   });
   write_placement(placement, hlc, out);
-  return std::string(out.written());
+  return std::string(out.output());
 }
 
 std::string encode_token(const CausalToken& token) {
   const auto& replicas = token.past.clock().replicas();
-  const auto& full_below = token.past.full_below();
+  const auto& full_below = token.past.generation_bounds();
   // Distribute the range budget over the replicas in order. Each keeps its newest ranges.
   absl::InlinedVector<size_t, 8> dots;
   size_t left = kTokenDotsMax;
   for (const crdt::VnodeClock::Replica& replica : replicas) {
-    dots.push_back(std::min(left, replica.above.size()));
+    dots.push_back(std::min(left, replica.ranges.size()));
     left -= dots.back();
   }
   MessageWriter out((1 + replicas.size() + full_below.size()) * kPartBytesMax +
-                    2 * (kTokenDotsMax - left) * kNumberBytesMax);
+                    2 * (kTokenDotsMax - left) * kMaxVarintBytes);
   for (size_t i = full_below.size(); i-- > 0;) write_id(5, full_below[i], out);
   for (size_t i = replicas.size(); i-- > 0;) {
-    const absl::Span<const crdt::VnodeClock::Range> above = replicas[i].above;
-    out.message(4,
+    const absl::Span<const crdt::VnodeClock::Range> above = replicas[i].ranges;
+    out.write_message(4,
                 [&] { write_clock(replicas[i].id, replicas[i].base, above.last(dots[i]), out); });
   }
   write_placement(token.placement, token.hlc, out);
-  return std::string(out.written());
+  return std::string(out.output());
 }
 
-void observe_token_time(const CausalToken& seen, const Instant& now, uint64_t drift_ms,
+void observe_token_time(const CausalToken& token, const Instant& now, uint64_t max_drift_ms,
                         HlcClock& clock) {
-  if (seen.hlc <= Hlc::from_ms(now.wall_ms + drift_ms)) clock.observe(seen.hlc, now);
+  if (token.hlc <= Hlc::from_ms(now.wall_ms + max_drift_ms)) clock.observe(token.hlc, now);
 }
 
 absl::StatusOr<CausalToken> decode_token(std::string_view bytes) {
@@ -87,7 +87,7 @@ absl::StatusOr<CausalToken> decode_token(std::string_view bytes) {
   seen.placement = {uint8_t(token.replication_n()), uint16_t(token.partition())};
   seen.hlc = Hlc{token.hlc()};
   seen.past = crdt::CausalPast(clock_from_pb(token.clock()));
-  for (const pb::ReplicaId& below : token.full_below()) seen.past.fill_below(from_pb(below));
+  for (const pb::ReplicaId& below : token.full_below()) seen.past.add_generations_below(from_pb(below));
   return seen;
 }
 

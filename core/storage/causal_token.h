@@ -25,9 +25,9 @@ struct CausalToken {
 
 // The causal token of a read, in both decoded and encoded form.
 struct ReadToken {
-  CausalToken seen;
-  std::string bytes;
-  VORDB_FIELDS(ReadToken, seen, bytes)
+  CausalToken decoded;
+  std::string encoded;
+  VORDB_FIELDS(ReadToken, decoded, encoded)
 };
 
 // The maximum number of ranges of dots (mutation IDs) after a gap that an encoded token keeps. Each
@@ -43,7 +43,7 @@ std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot);
 
 // Advances `clock` past the token's timestamp. A timestamp more than `max_drift_ms` ahead of the
 // wall clock comes from a faulty clock and is ignored.
-void observe_token_time(const CausalToken& seen, const Instant& now, uint64_t drift_ms,
+void observe_token_time(const CausalToken& token, const Instant& now, uint64_t max_drift_ms,
                         HlcClock& clock);
 
 // Returns InvalidArgument if `bytes` is not a valid causal token.

@@ -21,9 +21,9 @@ TEST_CASE("causal context: round-trips") {
   clock.add({kA, 7});
   clock.add({kB, 3});
   CausalPast past(clock);
-  past.fill_below({1, 16, 1});
-  past.fill_below({4, 20, 7});
-  past.fill_below({5, UINT64_MAX, UINT64_MAX});  // a removed node
+  past.add_generations_below({1, 16, 1});
+  past.add_generations_below({4, 20, 7});
+  past.add_generations_below({5, UINT64_MAX, UINT64_MAX});  // a removed node
   const auto decoded = decode_token(encode_token({{3, 0xffff}, Hlc{99}, past}));
   REQUIRE(decoded.ok());
   CHECK(decoded->placement == PlacementId{3, 0xffff});
@@ -47,7 +47,7 @@ TEST_CASE("causal context: excess dots above the base are omitted, and none are 
   REQUIRE(decoded.ok());
   CHECK(clock.covers(decoded->past.clock()));
   size_t above = 0;
-  for (const VnodeClock::Replica& r : decoded->past.clock().replicas()) above += r.above.size();
+  for (const VnodeClock::Replica& r : decoded->past.clock().replicas()) above += r.ranges.size();
   CHECK(above == kTokenDotsMax);
   CHECK(decoded->past.contains({kA, 200}));
   CHECK_FALSE(decoded->past.contains({kA, 2}));

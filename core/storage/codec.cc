@@ -32,8 +32,8 @@ uint64_t checksum(std::string_view key, std::string_view bytes) {
 
 std::string with_checksum(std::string_view key, const MessageWriter& message) {
   std::string bytes;
-  bytes.reserve(message.written().size() + kChecksumBytes);
-  bytes = message.written();
+  bytes.reserve(message.output().size() + kChecksumBytes);
+  bytes = message.output();
   append_big_endian(bytes, checksum(key, bytes));
   return bytes;
 }
@@ -82,7 +82,7 @@ Dot from_pb(const pb::Dot& from) { return Dot{from_pb(from.replica()), from.coun
 void to_pb(const VnodeClock::Replica& from, pb::ReplicaClock* to) {
   to_pb(from.id, to->mutable_replica());
   to->set_base(from.base);
-  for (const VnodeClock::Range& range : from.above) {
+  for (const VnodeClock::Range& range : from.ranges) {
     if (range.first == range.last) {
       to->add_above(range.first);
     } else {
@@ -134,7 +134,7 @@ void to_pb(const Entry& from, pb::Entry* to) {
     to_pb(l.dot, out->mutable_dot());
     out->set_hlc(l.payload.hlc.word);
     out->set_value(l.payload.value);
-    out->set_tombstone(l.payload.tombstone);
+    out->set_tombstone(l.payload.is_tombstone);
     out->set_expires_at_ms(l.payload.expires_at_ms);
     out->set_counter_epoch(l.payload.counter_epoch);
     set_totals(l.payload, out);
@@ -159,7 +159,7 @@ absl::Status from_pb(const pb::Entry& from, Entry* to) {
     }
     live.payload.hlc = Hlc{l.hlc()};
     live.payload.value = l.value();
-    live.payload.tombstone = l.tombstone();
+    live.payload.is_tombstone = l.tombstone();
     live.payload.expires_at_ms = l.expires_at_ms();
     live.payload.counter_epoch = l.counter_epoch();
     get_totals(l, &live.payload);
@@ -183,10 +183,10 @@ std::string encode_record(std::string_view key, const google::protobuf::MessageL
 }
 
 void write_id(uint32_t field, const ReplicaId& id, MessageWriter& out) {
-  out.message(field, [&] {
-    out.fixed64(3, id.generation);
-    out.number(2, id.incarnation);
-    out.number(1, id.node);
+  out.write_message(field, [&] {
+    out.write_fixed64(3, id.generation);
+    out.write_uint64(2, id.incarnation);
+    out.write_uint64(1, id.node);
   });
 }
 
@@ -200,15 +200,15 @@ void write_clock(const ReplicaId& id, uint64_t base, absl::Span<const VnodeClock
       ranges.insert(ranges.end(), {range.first, range.last});
     }
   }
-  out.numbers(4, ranges);
-  out.numbers(3, singles);
-  out.number(2, base);
+  out.write_packed(4, ranges);
+  out.write_packed(3, singles);
+  out.write_uint64(2, base);
   write_id(1, id, out);
 }
 
 std::string encode_clock_row(std::string_view record_key, const VnodeClock::Replica& replica) {
-  MessageWriter out(kSmallMessageBytes + 2 * replica.above.size() * kNumberBytesMax);
-  write_clock(replica.id, replica.base, replica.above, out);
+  MessageWriter out(kSmallMessageBytes + 2 * replica.ranges.size() * kMaxVarintBytes);
+  write_clock(replica.id, replica.base, replica.ranges, out);
   return with_checksum(record_key, out);
 }
 
@@ -231,29 +231,29 @@ namespace {
 void write_live(const LiveDot& live, MessageWriter& out) {
   const crdt::Payload& payload = live.payload;
   check_totals(payload);
-  out.number(10, uint64_t(payload.n >> 64));
-  out.number(9, uint64_t(payload.p >> 64));
-  out.number(8, uint64_t(payload.n));
-  out.number(7, uint64_t(payload.p));
-  out.number(6, payload.counter_epoch);
-  out.number(5, payload.expires_at_ms);
-  out.number(4, payload.tombstone);
-  out.bytes(3, payload.value);
-  out.fixed64(2, payload.hlc.word);
-  out.message(1, [&] {
-    out.number(2, live.dot.counter);
+  out.write_uint64(10, uint64_t(payload.n >> 64));
+  out.write_uint64(9, uint64_t(payload.p >> 64));
+  out.write_uint64(8, uint64_t(payload.n));
+  out.write_uint64(7, uint64_t(payload.p));
+  out.write_uint64(6, payload.counter_epoch);
+  out.write_uint64(5, payload.expires_at_ms);
+  out.write_uint64(4, payload.is_tombstone);
+  out.write_bytes(3, payload.value);
+  out.write_fixed64(2, payload.hlc.word);
+  out.write_message(1, [&] {
+    out.write_uint64(2, live.dot.counter);
     write_id(1, live.dot.replica, out);
   });
 }
 
 void write_baseline(const crdt::Baseline& baseline, MessageWriter& out) {
   check_totals(baseline);
-  out.number(6, uint64_t(baseline.n >> 64));
-  out.number(5, uint64_t(baseline.p >> 64));
-  out.fixed64(4, baseline.reset_hlc.word);
-  out.number(3, uint64_t(baseline.n));
-  out.number(2, uint64_t(baseline.p));
-  out.number(1, baseline.counter_epoch);
+  out.write_uint64(6, uint64_t(baseline.n >> 64));
+  out.write_uint64(5, uint64_t(baseline.p >> 64));
+  out.write_fixed64(4, baseline.reset_hlc.word);
+  out.write_uint64(3, uint64_t(baseline.n));
+  out.write_uint64(2, uint64_t(baseline.p));
+  out.write_uint64(1, baseline.counter_epoch);
 }
 
 }  // namespace
@@ -264,12 +264,12 @@ std::string encode_entry(std::string_view record_key, const Entry& entry) {
     size_bound += kSmallMessageBytes + live.payload.value.size();
   MessageWriter out(size_bound);
   if (entry.baseline != crdt::Baseline{})
-    out.message(3, [&] { write_baseline(entry.baseline, out); });
+    out.write_message(3, [&] { write_baseline(entry.baseline, out); });
   const auto& context = entry.context.components();
   for (auto c = context.rbegin(); c != context.rend(); ++c)
-    out.message(2, [&] { write_clock(c->replica, c->counter, {}, out); });
+    out.write_message(2, [&] { write_clock(c->replica, c->counter, {}, out); });
   for (auto live = entry.live.rbegin(); live != entry.live.rend(); ++live)
-    out.message(1, [&] { write_live(*live, out); });
+    out.write_message(1, [&] { write_live(*live, out); });
   return with_checksum(record_key, out);
 }
 

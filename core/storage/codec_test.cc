@@ -18,7 +18,7 @@ Entry rich_entry() {
   Entry entry;
   entry.live.push_back({{kA, 1}, {.hlc = Hlc{UINT64_MAX}, .expires_at_ms = 5, .value = "value"}});
   entry.live.push_back({{kA, 9}, {.counter_epoch = 3, .p = UINT64_MAX, .n = 1}});
-  entry.live.push_back({{kB, 1}, {.tombstone = true, .value = std::string("\0\xff", 2)}});
+  entry.live.push_back({{kB, 1}, {.is_tombstone = true, .value = std::string("\0\xff", 2)}});
   entry.context.raise(kA, 7);
   entry.context.raise(kB, UINT64_MAX);
   entry.baseline = {3, 4, 5, Hlc{6}};

@@ -24,7 +24,7 @@ std::string node_record_key() { return "n"; }
 std::string configuration_record_key() { return "c"; }
 std::string acceptor_record_key() { return "a"; }
 std::string corruption_record_key() { return "d"; }
-std::string starts_record_key() { return "l"; }
+std::string start_history_key() { return "l"; }
 
 std::string vnode_state_key(PlacementId id) {
   std::string key = state_prefix();
@@ -132,17 +132,17 @@ bool parse_dot_name(std::string_view name, crdt::Dot* dot) {
   return true;
 }
 
-std::string touched_prefix(BucketId bucket, std::string_view key, std::string_view subkey) {
+std::string entry_dots_prefix(BucketId bucket, std::string_view key, std::string_view subkey) {
   std::string name = key_begin(bucket, key);
   append_big_endian(name, uint32_t(subkey.size()));
   name.append(subkey);
   return name;
 }
 
-std::string due_name(Hlc when, std::string_view entry) {
+std::string gc_queue_name(Hlc due_time, std::string_view entry) {
   std::string name;
   name.reserve(kDueTimeBytes + entry.size());
-  append_big_endian(name, when.word);
+  append_big_endian(name, due_time.word);
   name.append(entry);
   return name;
 }

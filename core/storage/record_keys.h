@@ -19,10 +19,10 @@ namespace vordb::vnode {
 enum class Table : char {
   kEntries = 'e',     // bucket, key, subkey -> Entry
   kDots = 'd',        // dot -> DotRecord
-  kTouched = 't',     // bucket, key, subkey, dot -> empty: an entry's logged dots (D3)
+  kEntryDots = 't',     // bucket, key, subkey, dot -> empty: an entry's logged dots (D3)
   kPurges = 'p',      // bucket, key, dot -> empty: a key's logged expiry removals (D12)
   kUnstripped = 'x',  // bucket, key, subkey -> empty: entries with a stored causal context (D6)
-  kDue = 'g',      // time, bucket, key, subkey -> empty: garbage collection queue
+  kGcQueue = 'g',      // time, bucket, key, subkey -> empty: garbage collection queue
   kResults = 'a',  // idempotency key -> StoredResult
 };
 
@@ -31,7 +31,7 @@ std::string node_record_key();
 std::string configuration_record_key();
 std::string acceptor_record_key();
 std::string corruption_record_key();
-std::string starts_record_key();  // the history of the node's starts
+std::string start_history_key();  // the history of the node's starts
 std::string vnode_state_key(PlacementId id);
 // The key of one replica's row of a vnode clock. These rows directly follow the vnode's state
 // record.
@@ -76,10 +76,10 @@ bool parse_dot_name(std::string_view name, crdt::Dot* dot);
 inline constexpr size_t kDotNameBytes = 4 + 8 + 8 + 8;
 
 // Returns the prefix of an entry's names in Table::kEntryDots. Each is followed by a dot name.
-std::string touched_prefix(BucketId bucket, std::string_view key, std::string_view subkey);
+std::string entry_dots_prefix(BucketId bucket, std::string_view key, std::string_view subkey);
 
 // Returns the name in Table::kGcQueue for the entry name `entry`.
-std::string due_name(Hlc when, std::string_view entry);
+std::string gc_queue_name(Hlc due_time, std::string_view entry);
 inline constexpr size_t kDueTimeBytes = 8;
 inline constexpr size_t kTablePrefixBytes = 1 + 2 + 1;
 

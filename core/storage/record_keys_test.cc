@@ -103,8 +103,8 @@ TEST_CASE("the entries of a key are sorted by subkey") {
 
 TEST_CASE("the key ranges of all tables and vnodes are disjoint") {
   const std::vector<PlacementId> placements = {{1, 0}, {1, 255}, {1, 256}, {3, 0xffff}, {255, 0}};
-  const Table tables[] = {Table::kEntries,    Table::kDots, Table::kTouched,
-                          Table::kUnstripped, Table::kDue,  Table::kResults};
+  const Table tables[] = {Table::kEntries,    Table::kDots, Table::kEntryDots,
+                          Table::kUnstripped, Table::kGcQueue,  Table::kResults};
   for (const PlacementId id : placements) {
     for (const Table table : tables) {
       CHECK(table_begin(id, table).size() == kTablePrefixBytes);
@@ -175,18 +175,18 @@ TEST_CASE("dot names round-trip and sort like dots") {
 TEST_CASE("an entry's touched prefix covers its own dots and no others") {
   const std::string dot = dot_name({{1, 16, 1}, 1});
   for (const std::string& subkey : kEdgeCases) {
-    const std::string prefix = touched_prefix(1, "k", subkey);
+    const std::string prefix = entry_dots_prefix(1, "k", subkey);
     for (const std::string& other : kEdgeCases) {
-      const std::string row = touched_prefix(1, "k", other) + dot;
+      const std::string row = entry_dots_prefix(1, "k", other) + dot;
       CHECK(within(row, prefix, prefix_end(prefix)) == (other == subkey));
     }
   }
 }
 
 TEST_CASE("due names sort by time first") {
-  CHECK(due_name(Hlc{255}, "z") < due_name(Hlc{256}, "a"));
-  CHECK(due_name(Hlc{256}, "a") < due_name(Hlc{256}, "b"));
-  CHECK(due_name(Hlc{1}, "entry").substr(kDueTimeBytes) == "entry");
+  CHECK(gc_queue_name(Hlc{255}, "z") < gc_queue_name(Hlc{256}, "a"));
+  CHECK(gc_queue_name(Hlc{256}, "a") < gc_queue_name(Hlc{256}, "b"));
+  CHECK(gc_queue_name(Hlc{1}, "entry").substr(kDueTimeBytes) == "entry");
 }
 
 }  // namespace record_keys_test

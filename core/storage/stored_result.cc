@@ -31,7 +31,7 @@ void to_pb(const StoredResult& from, pb::StoredResult* to) {
   to_pb(from.dot, to->mutable_dot());
   to->set_hlc(from.hlc.word);
   to->set_fingerprint(from.fingerprint);
-  to->set_unchanged(from.unchanged);
+  to->set_unchanged(from.is_noop);
 }
 
 void to_pb(const KeyedResult& from, pb::KeyedResult* to) {

@@ -24,11 +24,11 @@ struct StoredResult {
   crdt::Dot dot;
   Hlc hlc;
   std::string fingerprint;
-  bool unchanged = false;  // the mutation was a no-op: the dot only replicates this result
+  bool is_noop = false;  // the mutation was a no-op: the dot only replicates this result
   // Returns the mutation's dot, or a dot with counter 0 if it was a no-op.
-  crdt::Dot effective_dot() const { return unchanged ? crdt::Dot{} : dot; }
+  crdt::Dot effective_dot() const { return is_noop ? crdt::Dot{} : dot; }
   bool operator==(const StoredResult&) const = default;
-  VORDB_FIELDS(StoredResult, dot, hlc, fingerprint, unchanged)
+  VORDB_FIELDS(StoredResult, dot, hlc, fingerprint, is_noop)
 };
 
 // Returns a 128-bit hash of the request, to detect reuse of an idempotency key for another request.

@@ -12,14 +12,14 @@
 
 namespace vordb::vnode {
 
-class Acknowledgements : Component {
+class AckSender : Component {
  public:
-  explicit Acknowledgements(const Component& component) : Component(component) {}
+  explicit AckSender(const Component& component) : Component(component) {}
 
   // Schedules the reply to the task's mutation for when `dot` (its ID) is durable.
   void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
   // Schedules the reply to a mutation that had no effect.
-  void acknowledge_unchanged(KeyTask& task, Hlc hlc);
+  void acknowledge_noop(KeyTask& task, Hlc hlc);
   // Stores the result of a request under its idempotency key, for retries (D17).
   void store_result(const KeyedResult& result);
   void reject(const KeyMutation& mutation, ClientError error);
@@ -27,11 +27,11 @@ class Acknowledgements : Component {
   void send_reply(Waiter&& waiter);
   // Acknowledges merged data once the newest pending commit group (write batch) is durable. The
   // data may be in that group or in an earlier one.
-  void acknowledge_merge(const AckWaiter& waiter, bool rejected);
+  void acknowledge_merge(const AckWaiter& waiter, bool is_rejected);
   // Acknowledges durable data, or rejects it if the partition version has changed (C12). An
   // acknowledgement for a later version is delayed until this node has that configuration.
   void acknowledge_durable(const AckWaiter& waiter);
-  void send_ack(const AckWaiter& waiter, bool rejected);
+  void send_ack(const AckWaiter& waiter, bool is_rejected);
 
  private:
   void add_waiter(const KeyTask& task, const crdt::Dot& dot, Hlc hlc);

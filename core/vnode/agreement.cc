@@ -13,8 +13,8 @@ using crdt::ReplicaId;
 using crdt::VersionVector;
 using crdt::VnodeClock;
 
-bool Agreement::admit(const ReplicaId& from) {
-  if (!contains(vnode.roles.others, from.node) ||
+bool StabilityTracker::admit_sender(const ReplicaId& from) {
+  if (!contains(vnode.roles.peers, from.node) ||
       is_retired(from, vnode.status.fence, turn.configuration))
     return false;
   const ReplicaId* known = vnode.status.fence.latest(from.node);
@@ -22,18 +22,18 @@ bool Agreement::admit(const ReplicaId& from) {
   return true;
 }
 
-void Agreement::merge_fence(const Fence& fence) {
+void StabilityTracker::merge_fence(const Fence& fence) {
   Fence joined = vnode.status.fence;
   if (joined.join(fence)) mutable_status().fence = std::move(joined);
-  if (!vnode.superseded() || !vnode.status.fenced) return;
+  if (!vnode.is_superseded() || !vnode.status.has_fence) return;
   // This node runs from a cloned disk or a restored backup, and must not serve.
-  mutable_status().fenced = false;
+  mutable_status().has_fence = false;
   turn.env.telemetry.log(LogLevel::kError,
                          "peers report a later start of this node, so its disk is a clone or backup; "
                          "deactivating this vnode");
 }
 
-void Agreement::seal() {
+void StabilityTracker::seal_retired_replicas() {
   const Configuration& configuration = turn.configuration;
   const Fence& fence = vnode.durable.status.fence;
   if (!vnode.durable.has_batch) return;
@@ -55,8 +55,8 @@ void Agreement::seal() {
   for (const PeerView* view : *views) {
     if (!vnode.durable.clock.covers(view->clock)) return;
     raise_clock(view->clock);
-    raise_all(view->sealed);
-    raise_all(view->contexts);
+    raise_all(view->sealed_counters);
+    raise_all(view->retired_contexts);
   }
   apply_seals(highest);
   if (!vnode.status.seals.all_sealed(fence, configuration)) {
@@ -65,27 +65,27 @@ void Agreement::seal() {
   GarbageCollector(*this).begin_strips();
 }
 
-void Agreement::apply_seals(const VersionVector& sealed) {
-  for (const auto& c : sealed.components()) {
+void StabilityTracker::apply_seals(const VersionVector& sealed_counters) {
+  for (const auto& c : sealed_counters.components()) {
     if (vnode.clock.base_of(c.replica) >= c.counter) continue;
     ReplicaStatus& status = mutable_status();
     if (!status.seals.contains(c.replica)) {
       const VnodeClock::Replica* known = vnode.clock.find(c.replica);
       status.seals.add(known ? *known : VnodeClock::Replica{c.replica, 0, {}});
     }
-    open_group().bases.push_back(Dot{c.replica, c.counter});
+    open_group().sealed_bases.push_back(Dot{c.replica, c.counter});
     vnode.clock.raise_base(c.replica, c.counter);
   }
 }
 
-void Agreement::update_stable() {
-  vnode.stable.limited_locally = true;
+void StabilityTracker::update_stable_time() {
+  vnode.stable_time.is_limited_locally = true;
   const Hlc own = announced_time();
-  if (vnode.sole_owner()) return vnode.stable.advance(own, vnode.durable.clock, {});
-  if (!vnode.status.fenced || !vnode.durable.has_batch || turn.env.buggify(VnodeSite::kStableLater))
+  if (vnode.is_sole_owner()) return vnode.stable_time.advance(own, vnode.durable.clock, {});
+  if (!vnode.status.has_fence || !vnode.durable.has_batch || turn.env.buggify(VnodeSite::kDelayStableTime))
     return;
   const auto views = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));
-  if (views) vnode.stable.advance(own, vnode.durable.clock, *views);
+  if (views) vnode.stable_time.advance(own, vnode.durable.clock, *views);
 }
 
 }  // namespace vordb::vnode

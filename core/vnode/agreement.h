@@ -8,21 +8,21 @@
 
 namespace vordb::vnode {
 
-class Agreement : Component {
+class StabilityTracker : Component {
  public:
-  explicit Agreement(const Component& component) : Component(component) {}
+  explicit StabilityTracker(const Component& component) : Component(component) {}
 
   // Returns false if the sender's messages must be rejected, because it is retired or has no role
   // in the partition. Otherwise adds the sender to the fence.
-  bool admit(const crdt::ReplicaId& from);
+  bool admit_sender(const crdt::ReplicaId& from);
   void merge_fence(const Fence& fence);
   // Once all owners agree, seals each retired replica up to the highest counter in any owner's
   // clock, seals or stored causal contexts, so that all owners choose the same counter.
-  void seal();
+  void seal_retired_replicas();
   // Fills the clock up to `sealed_counters`. Missing mutations are then treated as no-ops.
-  void apply_seals(const crdt::VersionVector& sealed);
+  void apply_seals(const crdt::VersionVector& sealed_counters);
   // Advances the local and global stable times. For a sole owner, all durable data is stable.
-  void update_stable();
+  void update_stable_time();
 };
 
 }  // namespace vordb::vnode

@@ -16,13 +16,13 @@ class PeerMessage;
 
 namespace vordb::vnode {
 
-class Announcements : Component {
+class AnnouncementHandler : Component {
  public:
-  explicit Announcements(const Component& component) : Component(component) {}
+  explicit AnnouncementHandler(const Component& component) : Component(component) {}
 
   // `request_reply` requests the peers' announcements, and `request_catch_up` the next batch of a
   // backlog.
-  void announce(std::span<const NodeNumber> to, bool request_reply, bool catch_up = false);
+  void announce(std::span<const NodeNumber> to, bool request_reply, bool request_catch_up = false);
   // Requests the next batch of a catch-up, if one is due.
   void continue_catch_up();
   // Called every sync interval. Announces if anything but the timestamps has changed.
@@ -37,7 +37,7 @@ class Announcements : Component {
   void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch);
 
  private:
-  void on_peer_update(NodeNumber from, bool first, const std::vector<crdt::ReplicaId>& streaming);
+  void on_peer_update(NodeNumber from, bool is_first, const std::vector<crdt::ReplicaId>& active_replicas);
 };
 
 }  // namespace vordb::vnode

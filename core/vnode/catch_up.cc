@@ -14,23 +14,23 @@ using Phase = CatchUpState::Phase;
 
 // Returns the peer's announcement if the peer can supply missing dots, otherwise null.
 const PeerView* CatchUp::source_view(NodeNumber peer) const {
-  if (!vnode.roles.serves() || !vnode.status.fenced || vnode.corrupt() || vnode.is_erased() ||
+  if (!vnode.roles.is_serving() || !vnode.status.has_fence || vnode.is_corrupt() || vnode.is_erased() ||
       vnode.incoming_snapshot.in_progress() || vnode.incoming_snapshot.queued_source() != 0 ||
       contains(turn.blocked_peers, peer))
     return nullptr;
   const PeerView* view = vnode.peers.find_current(peer, vnode.peer_context(turn.configuration));
-  return view && view->complete && !vnode.clock.covers(view->clock) ? view : nullptr;
+  return view && view->is_complete && !vnode.clock.covers(view->clock) ? view : nullptr;
 }
 
 uint64_t CatchUp::next_deadline_us() const {
   return turn.env.clock.monotonic_us() +
          turn.env.knobs.vnode.catch_up_timeout_intervals * turn.options.sync_interval_ms * 1000 +
-         kPulseUs;
+         kPollIntervalUs;
 }
 
 // A peer's deltas precede its announcement on the same link, so its own dots are missing only if
 // they were lost. Dots of third nodes may still be in flight, and count only once they are overdue.
-void CatchUp::maybe_queue(NodeNumber peer, bool first) {
+void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
   CatchUpState& state = vnode.catch_up;
   const PeerView* view = source_view(peer);
   if (!view) {
@@ -46,13 +46,13 @@ void CatchUp::maybe_queue(NodeNumber peer, bool first) {
   });
   crdt::VnodeClock lost;
   for (const crdt::VnodeClock::Replica& replica : view->clock.replicas()) {
-    if (first || !vnode.status.complete || replica.id.node == peer) lost.join(replica);
+    if (is_first || !vnode.status.is_complete || replica.id.node == peer) lost.join(replica);
   }
   const bool due = overdue ||
                    lost.count_missing(vnode.clock) > turn.env.knobs.vnode.catch_up_threshold ||
-                   turn.env.buggify(VnodeSite::kCatchesUpEarly);
+                   turn.env.buggify(VnodeSite::kStartCatchUpEarly);
   // The peer that announced last is the most likely to be up when a slot becomes free.
-  if ((due && !state.active()) || state.session.phase == Phase::kQueued)
+  if ((due && !state.is_active()) || state.session.phase == Phase::kQueued)
     state.session = {Phase::kQueued, peer, next_deadline_us(), {}};
 }
 
@@ -65,10 +65,10 @@ void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
   }
   const bool progress = !vnode.clock.covers(dots);
   if (session.phase != Phase::kRequested || session.source != peer) {
-    if (progress) vnode.announced.schedule_ack(peer);
+    if (progress) vnode.announcement_schedule.schedule_ack(peer);
     return;
   }
-  turn.background.catch_up_rate.charge(updates.ByteSizeLong(), turn.options.handoff_bytes_per_s,
+  turn.background_limits.catch_up_rate.charge(updates.ByteSizeLong(), turn.options.handoff_bytes_per_s,
                                        turn.env.clock.monotonic_us());
   if (!progress) return stop();
   session = {Phase::kMerging, peer, next_deadline_us(), std::move(dots)};
@@ -79,7 +79,7 @@ NodeNumber CatchUp::advance() {
   if (session.phase == Phase::kIdle) return 0;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (session.phase == Phase::kMerging && vnode.durable.clock.covers(session.batch)) {
-    vnode.announced.schedule_ack(session.source);
+    vnode.announcement_schedule.schedule_ack(session.source);
     session = {Phase::kQueued, session.source, next_deadline_us(), {}};
   }
   if (now_us >= session.deadline_us ||
@@ -89,13 +89,13 @@ NodeNumber CatchUp::advance() {
   }
   const uint64_t deadline_us = next_deadline_us();
   // A peer serves only a replica that announces itself as fenced.
-  if (session.phase != Phase::kQueued || !vnode.durable.status.fenced ||
-      !turn.background.catch_up_rate.allows(now_us) ||
+  if (session.phase != Phase::kQueued || !vnode.durable.status.has_fence ||
+      !turn.background_limits.catch_up_rate.allows(now_us) ||
       turn.env.disk.free_space() == FreeSpace::kCritical ||
-      !turn.background.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.catch_ups_max, now_us,
+      !turn.background_limits.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.catch_ups_max, now_us,
                                          deadline_us))
     return 0;
-  vnode.announced.cancel_ack(session.source);
+  vnode.announcement_schedule.cancel_ack(session.source);
   session.phase = Phase::kRequested;
   session.deadline_us = deadline_us;
   return session.source;
@@ -103,7 +103,7 @@ NodeNumber CatchUp::advance() {
 
 void CatchUp::stop() {
   vnode.catch_up.session = {};
-  turn.background.catch_ups.release(vnode.id);
+  turn.background_limits.catch_ups.release(vnode.id);
 }
 
 }  // namespace vordb::vnode

@@ -13,7 +13,7 @@ class CatchUp : Component {
 
   // Queues a catch-up if the peer's latest announcement (periodic clock report) shows a backlog.
   // `is_first` is true for the first announcement received since this vnode started.
-  void maybe_queue(NodeNumber peer, bool first);
+  void maybe_queue(NodeNumber peer, bool is_first);
   // Records gossip from a peer, before it is merged.
   void record_batch(NodeNumber peer, const pb::Updates& updates);
   // Ends a catch-up that is complete or has timed out. Returns the peer from which the caller must

@@ -7,26 +7,26 @@
 namespace vordb::vnode {
 
 CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) const {
-  const BodyLimits body = turn.env.buggify(VnodeSite::kBodyOfOneKey)
+  const BodyLimits body = turn.env.buggify(VnodeSite::kSingleKeyUpdateMessage)
                               ? BodyLimits{1, 1, 1, 1}
                               : BodyLimits::of(turn.env.knobs.vnode);
-  crdt::VersionVector known = vnode.peers.acknowledged(vnode.durable.clock.base(), to,
+  crdt::VersionVector known = vnode.peers.acknowledged_base(vnode.durable.clock.base(), to,
                                                        vnode.peer_context(turn.configuration));
-  known.join(vnode.log.trimmed());
+  known.join(vnode.log.trimmed_through());
   return {vnode.id, turn.env.disk.open_snapshot(), turn.options.max_reply_bytes, body,
           crdt::VnodeClock(known)};
 }
 
-std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResult* completed) {
+std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResult* read_result) {
   absl::Status status;
   const auto* round = std::get_if<GossipRound>(&task.purpose);
   while (status.ok()) {
     // The peer needs a snapshot, which will include the remaining dots.
-    if (round && round->peer_incomplete && !completed && task.causal_delta.unlogged()) break;
+    if (round && round->is_peer_incomplete && !read_result && task.causal_delta.first_unlogged_dot()) break;
     std::optional<ReadRequest> request;
-    if (!completed && !(request = task.causal_delta.next_read(family()))) break;
+    if (!read_result && !(request = task.causal_delta.next_read(column_family()))) break;
     const std::optional<ReadResult> result =
-        next_result(task, completed, [&] { return *std::move(request); });
+        next_result(task, read_result, [&] { return *std::move(request); });
     if (!result) return std::nullopt;
     status = task.causal_delta.consume(*result, turn.configuration);
   }

@@ -20,7 +20,7 @@ class CausalDeltaReader : Component {
   // Continues the collection, starting with `read_result` if it is non-null. Returns nullopt if the
   // task was suspended to wait for the disk. Otherwise closes the disk snapshot and returns the
   // final status: OK, or an error of CausalDelta::consume().
-  std::optional<absl::Status> read(CollectTask& task, ReadResult* completed);
+  std::optional<absl::Status> read(CollectTask& task, ReadResult* read_result);
 };
 
 }  // namespace vordb::vnode

@@ -9,9 +9,9 @@
 
 namespace vordb::vnode {
 
-class Commits : Component {
+class GroupCommitter : Component {
  public:
-  explicit Commits(const Component& component) : Component(component) {}
+  explicit GroupCommitter(const Component& component) : Component(component) {}
 
   // Commits the open group, if it is in use, together with the vnode's changed metadata.
   void flush();

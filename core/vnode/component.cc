@@ -10,13 +10,13 @@
 
 namespace vordb::vnode {
 
-Family Component::family() const {
+Family Component::column_family() const {
   return Family(1 + vnode.id.partition % turn.options.column_families);
 }
 
 ReadRequest Component::table_read(Table table) const {
   ReadRequest request;
-  request.family = family();
+  request.family = column_family();
   request.begin = table_begin(vnode.id, table);
   request.end = table_end(vnode.id, table);
   return request;
@@ -24,14 +24,14 @@ ReadRequest Component::table_read(Table table) const {
 
 ReadRequest Component::point_read(Table table, std::string_view name) const {
   ReadRequest request;
-  request.family = family();
+  request.family = column_family();
   request.begin = record_key(vnode.id, table, name);
   return request;
 }
 
 ReadRequest Component::range_read(Table table, std::string_view begin, std::string_view end) const {
   ReadRequest request;
-  request.family = family();
+  request.family = column_family();
   request.begin = record_key(vnode.id, table, begin);
   request.end = record_key(vnode.id, table, end);
   return request;
@@ -51,7 +51,7 @@ SharedEntry Component::decode(const Record& record, absl::Status* status) {
 }
 
 void Component::check_corruption(const absl::Status& status) {
-  if (!absl::IsDataLoss(status) || vnode.corrupt()) return;
+  if (!absl::IsDataLoss(status) || vnode.is_corrupt()) return;
   vnode.lifecycle.mark_corrupt();
   turn.env.telemetry.log(
       LogLevel::kError,
@@ -60,8 +60,8 @@ void Component::check_corruption(const absl::Status& status) {
 }
 
 CommitGroup& Component::open_group() {
-  CommitGroup& group = vnode.uncommitted.open();
-  if (!std::exchange(group.in_use, true)) turn.unflushed.push_back(vnode.id);
+  CommitGroup& group = vnode.uncommitted.open_group();
+  if (!std::exchange(group.in_use, true)) turn.vnodes_to_flush.push_back(vnode.id);
   return group;
 }
 

@@ -30,7 +30,7 @@ struct Component {
   State& vnode;
   Turn& turn;
 
-  Family family() const;
+  Family column_family() const;
   ReadRequest table_read(Table table) const;
   ReadRequest point_read(Table table, std::string_view name) const;
   ReadRequest range_read(Table table, std::string_view begin, std::string_view end) const;
@@ -41,17 +41,17 @@ struct Component {
   // Consumes and returns `read_result` if it is non-null. Otherwise issues `request()` and returns
   // its result, or parks the task and returns nullopt if the read has to wait for the disk.
   template <typename AnyTask, typename MakeRequest>
-  std::optional<ReadResult> next_result(AnyTask& task, ReadResult*& completed,
+  std::optional<ReadResult> next_result(AnyTask& task, ReadResult*& read_result,
                                         MakeRequest&& request) {
-    if (ReadResult* ready = std::exchange(completed, nullptr)) return std::move(*ready);
+    if (ReadResult* ready = std::exchange(read_result, nullptr)) return std::move(*ready);
     ReadRequest next = request();
-    next.background = is_background(task);
+    next.is_background = is_background(task);
     std::optional<ReadResult> result = read(next);
     if (!result) vnode.tasks.park(std::move(task));
     return result;
   }
   // Whether the task's reads succeeded and the vnode is not corrupt.
-  bool is_loaded(const KeyTask& task) const { return task.load.status.ok() && !vnode.corrupt(); }
+  bool is_loaded(const KeyTask& task) const { return task.load.status.ok() && !vnode.is_corrupt(); }
   // Decodes an entry. If it is corrupt, returns null, updates `status` and calls
   // check_corruption().
   SharedEntry decode(const Record& record, absl::Status* status);

@@ -64,7 +64,7 @@ const Entry& entry_at(const std::vector<const Change*>& changes, const EntryId& 
 std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
   std::vector<std::string_view> touched;
   for (const Delta* delta : deltas) {
-    touched.insert(touched.end(), delta->logged.subkeys.begin(), delta->logged.subkeys.end());
+    touched.insert(touched.end(), delta->logged_dot.subkeys.begin(), delta->logged_dot.subkeys.end());
   }
   sort_unique(touched);
   return touched;
@@ -74,15 +74,15 @@ std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
 
 // Entries are sent with the clock base as of the batch. All mutations of one key go in the same
 // message, because its entries reflect all of them (D3).
-void Deltas::send_group(const CommitGroup& group) {
-  if (group.deltas.empty() || !vnode.durable.status.fenced || vnode.roles.receivers.empty()) return;
+void DeltaSender::send_group(const CommitGroup& group) {
+  if (group.deltas.empty() || !vnode.durable.status.has_fence || vnode.roles.receivers.empty()) return;
   std::vector<const Delta*> deltas;
   std::vector<Dot> voids;
   for (const Delta& delta : group.deltas) {
     if (turn.configuration.bucket(delta.bucket)) {
       deltas.push_back(&delta);
     } else {
-      voids.push_back(delta.logged.dot);
+      voids.push_back(delta.logged_dot.dot);
     }
   }
   sort_by(deltas, key_of);
@@ -104,7 +104,7 @@ void Deltas::send_group(const CommitGroup& group) {
     turn.metrics.replication.delta_messages += receivers;
     turn.metrics.replication.delta_bytes += body->size.bytes * receivers;
     for (const NodeNumber receiver : vnode.roles.receivers) {
-      if (turn.env.buggify(VnodeSite::kDeltaTwice)) send(receiver, *body->message);
+      if (turn.env.buggify(VnodeSite::kDuplicateDelta)) send(receiver, *body->message);
     }
     send(vnode.roles.receivers, *body->message);
     body.reset();
@@ -123,7 +123,7 @@ void Deltas::send_group(const CommitGroup& group) {
     key->set_bucket_id(name.first);
     key->set_key(std::string(name.second));
     for (const Delta* delta : of_key) {
-      add_dot(delta->logged, key);
+      add_dot(delta->logged_dot, key);
       if (const auto origin = origin_of(*delta)) add_origin(*origin, key);
     }
     for (const std::string_view subkey : touched_by(of_key)) {
@@ -131,7 +131,7 @@ void Deltas::send_group(const CommitGroup& group) {
     }
     turn.metrics.replication.delta_keys += receivers;
     const bool full = body->size.add_and_check_full(key->ByteSizeLong(), of_key.size(), limits);
-    if (full || turn.env.buggify(VnodeSite::kDeltaEndsEarly)) send_body();
+    if (full || turn.env.buggify(VnodeSite::kFlushDeltaEarly)) send_body();
   }
   for (const Dot& dot : voids) {
     to_pb(dot, open_body()->add_voids());
@@ -142,7 +142,7 @@ void Deltas::send_group(const CommitGroup& group) {
 
 // Returns the coordinator that receivers must acknowledge the delta to, unless the partition
 // version has changed since the mutation arrived.
-std::optional<Origin> Deltas::origin_of(const Delta& delta) const {
+std::optional<Origin> DeltaSender::origin_of(const Delta& delta) const {
   const std::optional<Waiter>& waiter = delta.waiter;
   if (!waiter || !waiter->wants_acks || waiter->pv != vnode.roles.pv) return std::nullopt;
   return Origin{waiter->op, waiter->from == 0 ? vnode.self.node : waiter->from, waiter->shard};
@@ -150,7 +150,7 @@ std::optional<Origin> Deltas::origin_of(const Delta& delta) const {
 
 // A mutation of a purged key must not arrive before the purge, or its renewed expiry would revive
 // the expired data (D12). It is therefore sent with its causal closure, which includes the purge.
-void Deltas::begin_closed_delta(std::span<const Delta* const> deltas) {
+void DeltaSender::begin_closed_delta(std::span<const Delta* const> deltas) {
   ClosedDelta delta;
   delta.to = vnode.roles.receivers;
   // Skip peers that are down, or the purge would be resent with every write until they return.
@@ -158,7 +158,7 @@ void Deltas::begin_closed_delta(std::span<const Delta* const> deltas) {
   if (delta.to.empty()) return;
   std::vector<Dot> dots;
   for (const Delta* each : deltas) {
-    dots.push_back(each->logged.dot);
+    dots.push_back(each->logged_dot.dot);
     if (const auto origin = origin_of(*each)) delta.origins.push_back(*origin);
   }
   CausalDelta causal_delta =
@@ -166,7 +166,7 @@ void Deltas::begin_closed_delta(std::span<const Delta* const> deltas) {
   vnode.tasks.start(CollectTask{std::move(delta), std::move(causal_delta)});
 }
 
-void Deltas::finish_closed_delta(const ClosedDelta& delta, const CausalDelta& causal_delta) {
+void DeltaSender::finish_closed_delta(const ClosedDelta& delta, const CausalDelta& causal_delta) {
   // The bucket was dropped or the causal delta is too large. Gossip handles both cases.
   if (causal_delta.keys().empty()) return;
   pb::PeerMessage message;
@@ -181,20 +181,20 @@ void Deltas::finish_closed_delta(const ClosedDelta& delta, const CausalDelta& ca
 
 // Like gossip, a push sends a causal delta of durable data. Each target acknowledges it to the
 // coordinator.
-void Deltas::begin_push(KeyPush push) {
+void DeltaSender::begin_push(KeyPush push) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.pv, vnode.self.node};
   const bool by_dot = push.dot.counter != 0;
   const bool is_empty = push.subkeys.empty() && !by_dot;
-  if (vnode.corrupt() || vnode.is_erased() || !vnode.status.fenced || push.pv != vnode.roles.pv ||
-      is_empty || turn.disk_stalled || turn.env.buggify(VnodeSite::kRejectsPush) ||
+  if (vnode.is_corrupt() || vnode.is_erased() || !vnode.status.has_fence || push.pv != vnode.roles.pv ||
+      is_empty || turn.is_disk_stalled || turn.env.buggify(VnodeSite::kRejectPushRequest) ||
       (by_dot && !vnode.durable.clock_without_voids().contains(push.dot))) {
-    return Acknowledgements(*this).send_ack(waiter, true);
+    return AckSender(*this).send_ack(waiter, true);
   }
   // If this owner is the only target, its clock proves that it has the dot, even if the log record
   // was trimmed.
   const bool only_self = push.targets.size() == 1 && push.targets[0] == vnode.self.node;
   if (by_dot && only_self) {
-    return Acknowledgements(*this).send_ack(waiter, !vnode.roles.serves());
+    return AckSender(*this).send_ack(waiter, !vnode.roles.is_serving());
   }
   std::vector<NodeNumber> others = push.targets;
   std::erase(others, vnode.self.node);
@@ -205,13 +205,13 @@ void Deltas::begin_push(KeyPush push) {
   vnode.tasks.start(CollectTask{std::move(push), std::move(causal_delta)});
 }
 
-void Deltas::finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok) {
+void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.pv, vnode.self.node};
   size_t entries = 0;
   for (const CausalDelta::Key& key : causal_delta.keys()) entries += key.entries.size();
-  if (!ok || vnode.corrupt() || causal_delta.keys().empty() ||
+  if (!ok || vnode.is_corrupt() || causal_delta.keys().empty() ||
       entries > turn.env.knobs.vnode.push_entries_max || push.pv != vnode.roles.pv) {
-    return Acknowledgements(*this).send_ack(waiter, true);
+    return AckSender(*this).send_ack(waiter, true);
   }
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_push());
@@ -219,9 +219,9 @@ void Deltas::finish_push(const KeyPush& push, const CausalDelta& causal_delta, b
   add_origin(origin, message.mutable_push()->mutable_keys(0));
   for (const NodeNumber target : push.targets) {
     if (target == vnode.self.node) {
-      Acknowledgements(*this).send_ack(waiter, false);
+      AckSender(*this).send_ack(waiter, false);
     } else {
-      if (turn.env.buggify(VnodeSite::kPushTwice)) send(target, message);
+      if (turn.env.buggify(VnodeSite::kDuplicatePush)) send(target, message);
       send(target, message);
     }
   }

@@ -11,9 +11,9 @@
 
 namespace vordb::vnode {
 
-class Deltas : Component {
+class DeltaSender : Component {
  public:
-  explicit Deltas(const Component& component) : Component(component) {}
+  explicit DeltaSender(const Component& component) : Component(component) {}
 
   // Sends the deltas of a commit group (write batch) that has become durable.
   void send_group(const CommitGroup& group);

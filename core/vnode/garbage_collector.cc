@@ -39,34 +39,34 @@ constexpr uint64_t kFastScanLeaseUs = 1'000'000;
 }  // namespace
 
 void GarbageCollector::begin_scan(ScanTask::Kind kind) {
-  if (vnode.corrupt() || vnode.scans.in_progress(kind)) return;
+  if (vnode.is_corrupt() || vnode.scan_cursors.in_progress(kind)) return;
   if (kind == ScanTask::Kind::kResults &&
-      !vnode.scans.try_begin_results_scan(vnode.time.at(turn.env.clock.now()).ms() /
+      !vnode.scan_cursors.try_begin_results_scan(vnode.time.at(turn.env.clock.now()).ms() /
                                           kResultScanIntervalMs))
     return;
-  vnode.scans.begin(kind,
+  vnode.scan_cursors.begin(kind,
                     kind == ScanTask::Kind::kDue ? vnode.time.tick(turn.env.clock.now()) : Hlc{});
   scan(kind, turn.env.knobs.vnode.sweep_page_records);
 }
 
 void GarbageCollector::begin_log_trim() {
-  if (!turn.env.buggify(VnodeSite::kTrimsLogLater)) begin_scan(ScanTask::Kind::kDotLog);
+  if (!turn.env.buggify(VnodeSite::kDelayLogTrim)) begin_scan(ScanTask::Kind::kDotLog);
 }
 
 void GarbageCollector::continue_scans() {
-  for (const ScanTask::Kind kind : Scans::kKinds) {
-    if (vnode.scans.ready(kind)) scan(kind, turn.env.knobs.vnode.sweep_page_records);
+  for (const ScanTask::Kind kind : ScanCursorTable::kKinds) {
+    if (vnode.scan_cursors.is_ready(kind)) scan(kind, turn.env.knobs.vnode.sweep_page_records);
   }
 }
 
 void GarbageCollector::continue_fast_scans() {
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  for (const ScanTask::Kind kind : Scans::kKinds) {
-    if (!vnode.scans.is_behind(kind) || !vnode.scans.ready(kind) || vnode.is_erased()) continue;
+  for (const ScanTask::Kind kind : ScanCursorTable::kKinds) {
+    if (!vnode.scan_cursors.is_backlogged(kind) || !vnode.scan_cursors.is_ready(kind) || vnode.is_erased()) continue;
     // The tasks of the last page may still be waiting for the disk.
     if (kind == ScanTask::Kind::kDue && vnode.tasks.size() > knobs.fast_page_records) continue;
-    if (turn.background.fast_scans.acquire(vnode.id, knobs.fast_scans_max, now_us,
+    if (turn.background_limits.fast_scans.acquire(vnode.id, knobs.fast_scans_max, now_us,
                                            now_us + kFastScanLeaseUs))
       scan(kind, knobs.fast_page_records);
   }
@@ -75,24 +75,24 @@ void GarbageCollector::continue_fast_scans() {
 // A dot that the announced clocks of all receivers have will never be requested again (D15).
 // Returns the end of the first range of such dots that is still in the log.
 std::optional<Dot> GarbageCollector::next_trim_target() const {
-  const crdt::VersionVector acknowledged = vnode.peers.acknowledged(
+  const crdt::VersionVector acknowledged = vnode.peers.acknowledged_base(
       vnode.durable.clock.base(), vnode.roles.receivers, vnode.peer_context(turn.configuration));
   for (const auto& [replica, counter] : acknowledged.components()) {
-    if (!vnode.log.trimmed().covers(Dot{replica, counter})) return Dot{replica, counter};
+    if (!vnode.log.trimmed_through().covers(Dot{replica, counter})) return Dot{replica, counter};
   }
   return std::nullopt;
 }
 
 // Reads the next page of a scan.
 void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
-  static constexpr Table kTables[] = {Table::kDue, Table::kResults, Table::kDots};
+  static constexpr Table kTables[] = {Table::kGcQueue, Table::kResults, Table::kDots};
   const Table table = kTables[int(kind)];
-  const std::string& last_key = vnode.scans.last_key(kind);
+  const std::string& last_key = vnode.scan_cursors.last_key(kind);
   ScanTask task{kind};
   ReadRequest request = table_read(table);
   if (!last_key.empty()) request.begin = last_key + '\0';
   if (kind == ScanTask::Kind::kDue) {
-    request.end = record_key(vnode.id, table, due_name(vnode.scans.until(kind), {}));
+    request.end = record_key(vnode.id, table, gc_queue_name(vnode.scan_cursors.end_time(kind), {}));
     if (request.begin >= request.end) return end_scan(kind);
   } else if (kind == ScanTask::Kind::kDotLog) {
     const std::optional<Dot> last = next_trim_target();
@@ -102,12 +102,12 @@ void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
     request.begin = std::move(untrimmed.begin);
     request.end = std::move(untrimmed.end);
   }
-  request.limit_records = turn.env.buggify(VnodeSite::kSweepPageOfOne) ? 1 : uint32_t(records);
+  request.limit_records = turn.env.buggify(VnodeSite::kSingleRecordSweepPage) ? 1 : uint32_t(records);
   request.limit_bytes = kDotBytesMax;
-  request.background = true;
+  request.is_background = true;
   std::optional<ReadResult> result = read(request);
   if (!result) {
-    vnode.scans.mark_waiting(kind);
+    vnode.scan_cursors.mark_waiting(kind);
     vnode.tasks.park(task);
     return;
   }
@@ -115,28 +115,28 @@ void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
 }
 
 void GarbageCollector::end_scan(ScanTask::Kind kind) {
-  vnode.scans.end(kind);
-  if (!vnode.scans.any_behind()) turn.background.fast_scans.release(vnode.id);
+  vnode.scan_cursors.end(kind);
+  if (!vnode.scan_cursors.has_backlog()) turn.background_limits.fast_scans.release(vnode.id);
 }
 
 void GarbageCollector::process_page(const ScanTask& task, const ReadResult& result) {
   check_corruption(result.status);
   if (!result.status.ok() || vnode.is_erased()) return end_scan(task.kind);
-  vnode.scans.advance(task.kind, result);
+  vnode.scan_cursors.advance(task.kind, result);
   switch (task.kind) {
     case ScanTask::Kind::kDue:
       start_sweeps(result);
       break;
     case ScanTask::Kind::kResults:
       expire_results(result);
-      vnode.scans.set_behind(task.kind);
+      vnode.scan_cursors.mark_backlog(task.kind);
       break;
     case ScanTask::Kind::kDotLog:
       trim_log(task.last, result);
       break;
   }
-  if (vnode.scans.is_behind(task.kind)) open_group().resumes_scans = true;
-  if (!vnode.scans.any_behind()) turn.background.fast_scans.release(vnode.id);
+  if (vnode.scan_cursors.is_backlogged(task.kind)) open_group().resumes_scans = true;
+  if (!vnode.scan_cursors.has_backlog()) turn.background_limits.fast_scans.release(vnode.id);
 }
 
 void GarbageCollector::start_sweeps(const ReadResult& result) {
@@ -146,7 +146,7 @@ void GarbageCollector::start_sweeps(const ReadResult& result) {
     if (name.size() < kDueTimeBytes || !parse_entry_name(name.substr(kDueTimeBytes), &entry))
       continue;
     if (!turn.configuration.bucket(entry.bucket)) {
-      open_group().batch.erase(family(), row.key);
+      open_group().batch.erase(column_family(), row.key);
       continue;
     }
     KeyTask task = KeyTask::of(entry.bucket, entry.key);
@@ -158,18 +158,18 @@ void GarbageCollector::start_sweeps(const ReadResult& result) {
   // Entries newer than the stable time cannot be deleted yet, so a fast scan would not help.
   const std::string_view last =
       std::string_view(result.records.back().key).substr(kTablePrefixBytes);
-  if (last < due_name(vnode.stable.stable, {})) vnode.scans.set_behind(ScanTask::Kind::kDue);
+  if (last < gc_queue_name(vnode.stable_time.local, {})) vnode.scan_cursors.mark_backlog(ScanTask::Kind::kDue);
 }
 
 void GarbageCollector::plan(KeyTask& task) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   if (sweep.subkey == crdt::meta_subkey()) {
-    task.load.whole_range = true;
+    task.load.reads_range = true;
     task.load.range_after = sweep.purge_after;
     task.load.limit = uint32_t(turn.env.knobs.vnode.step_entries_max);
-    if (!vnode.sole_owner()) task.load.probes = vnode.log.data_ranges(task.bucket, task.key);
+    if (!vnode.is_sole_owner()) task.load.probes = vnode.log.data_ranges(task.bucket, task.key);
   }
-  task.load.points.push_back(sweep.subkey);
+  task.load.point_subkeys.push_back(sweep.subkey);
 }
 
 bool GarbageCollector::sweep(KeyTask& task) {
@@ -178,11 +178,11 @@ bool GarbageCollector::sweep(KeyTask& task) {
   if (!turn.configuration.bucket(task.bucket)) return true;
   const Entry* found = task.load.state.find(sweep.subkey);
   const Entry entry = found ? *found : Entry{};
-  if (due_at(sweep.subkey, entry) != sweep.due) {
+  if (due_at(sweep.subkey, entry) != sweep.due_time) {
     // The index row is stale. If the entry still has a due time, it has another row.
     const std::string name = entry_name(task.bucket, task.key, sweep.subkey);
-    open_group().batch.erase(family(),
-                             record_key(vnode.id, Table::kDue, due_name(sweep.due, name)));
+    open_group().batch.erase(column_family(),
+                             record_key(vnode.id, Table::kGcQueue, gc_queue_name(sweep.due_time, name)));
     return true;
   }
   crdt::EntryKind kind;
@@ -190,15 +190,15 @@ bool GarbageCollector::sweep(KeyTask& task) {
   if (kind == crdt::EntryKind::kMeta) return purge(task);
   const bool collectable =
       kind == crdt::EntryKind::kRegister
-          ? crdt::can_drop_register(entry, vnode.stable.stable) && !has_unsealed_gaps()
-          : crdt::can_drop_counter(entry, vnode.stable.global);
-  if (!collectable || turn.env.buggify(VnodeSite::kKeepsDroppableEntry)) {
-    vnode.stable.request(sweep.due);
+          ? crdt::can_drop_register(entry, vnode.stable_time.local) && !has_unsealed_gaps()
+          : crdt::can_drop_counter(entry, vnode.stable_time.global);
+  if (!collectable || turn.env.buggify(VnodeSite::kKeepObsoleteEntry)) {
+    vnode.stable_time.request(sweep.due_time);
     return true;
   }
   Entry after;
   after.context = entry.context;
-  Writes(*this).write_entry(task, sweep.subkey, &entry, std::move(after));
+  ChangeWriter(*this).write_entry(task, sweep.subkey, &entry, std::move(after));
   ++turn.metrics.keys_purged;
   return true;
 }
@@ -208,7 +208,7 @@ bool GarbageCollector::sweep(KeyTask& task) {
 bool GarbageCollector::has_unsealed_gaps() const {
   const auto& replicas = vnode.clock.replicas();
   return std::any_of(replicas.begin(), replicas.end(), [&](const auto& replica) {
-    return !replica.above.empty() && is_retired(replica.id, vnode.status.fence, turn.configuration);
+    return !replica.ranges.empty() && is_retired(replica.id, vnode.status.fence, turn.configuration);
   });
 }
 
@@ -223,26 +223,26 @@ bool GarbageCollector::purge(KeyTask& task) {
   const Hlc now = vnode.time.tick(turn.env.clock.now());
   uint64_t delay_ms =
       std::min(now.ms(), uint64_t(position) * turn.env.knobs.vnode.purge_stagger_ms);
-  if (turn.env.buggify(VnodeSite::kPurgesOutOfTurn)) delay_ms = 0;
-  const Entry& deadline = *task.load.state.find(crdt::meta_subkey());
-  const bool should_purge = vnode.roles.owner && crdt::meta_expired(deadline, now.ms() - delay_ms);
+  if (turn.env.buggify(VnodeSite::kPurgeWithoutStagger)) delay_ms = 0;
+  const Entry& meta_entry = *task.load.state.find(crdt::meta_subkey());
+  const bool should_purge = vnode.roles.is_owner && crdt::is_expired_at(meta_entry, now.ms() - delay_ms);
   if (!should_purge || turn.env.disk.free_space() == FreeSpace::kCritical ||
-      turn.env.buggify(VnodeSite::kPurgesLater))
+      turn.env.buggify(VnodeSite::kDelayPurge))
     return true;
-  if (!has_all_renewals(*turn.configuration.bucket(task.bucket), sweep.due)) {
-    vnode.stable.request(Hlc{sweep.due.word + 1});
+  if (!has_all_renewals(*turn.configuration.bucket(task.bucket), sweep.due_time)) {
+    vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
     return true;
   }
   MutationApplier(*this).clear_entries(task, now, nullptr, false);
-  sweep.purge_after = task.load.last;
-  if (task.load.more) return false;
+  sweep.purge_after = task.load.last_subkey;
+  if (task.load.has_more) return false;
   const bool removals_pending =
-      !vnode.sole_owner() &&
-      (task.load.found || Writes(*this).has_uncommitted_log(task, &LoggedKey::touches_data));
-  const bool stable = sweep.due < vnode.stable.stable;
-  if (!stable) vnode.stable.request(Hlc{sweep.due.word + 1});
+      !vnode.is_sole_owner() &&
+      (task.load.probe_matched || ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::affects_data));
+  const bool stable = sweep.due_time < vnode.stable_time.local;
+  if (!stable) vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
   if (removals_pending || !stable) return true;
-  MutationApplier(*this).drop_deadline(task, now);
+  MutationApplier(*this).remove_expiry(task, now);
   ++turn.metrics.keys_purged;
   return true;
 }
@@ -251,7 +251,7 @@ bool GarbageCollector::purge(KeyTask& task) {
 // remove data that the renewal kept alive. W owners have such a renewal, so once all but W-1 owners
 // have announced a time after the expiry, one of their announcements includes it. A renewal that is
 // acknowledged later arrived after the key had expired.
-bool GarbageCollector::has_all_renewals(const Bucket& bucket, Hlc deadline) const {
+bool GarbageCollector::has_all_renewals(const Bucket& bucket, Hlc expiry) const {
   const size_t owners = vnode.roles.owners.size();
   const size_t w = std::min<size_t>(bucket.config.write_quorum, owners);
   const size_t r = std::min<size_t>(bucket.config.read_quorum, owners);
@@ -259,7 +259,7 @@ bool GarbageCollector::has_all_renewals(const Bucket& bucket, Hlc deadline) cons
   const auto is_covered = [&](NodeNumber owner) {
     if (owner == vnode.self.node) return true;
     const PeerView* view = vnode.peers.find_current(owner, vnode.peer_context(turn.configuration));
-    return view && view->hlc > deadline && vnode.clock.covers(view->clock);
+    return view && view->hlc > expiry && vnode.clock.covers(view->clock);
   };
   return size_t(std::count_if(vnode.roles.owners.begin(), vnode.roles.owners.end(), is_covered)) +
              w >
@@ -273,8 +273,8 @@ void GarbageCollector::expire_results(const ReadResult& result) {
     const absl::Status opened = decode_record(record.key, record.value, &stored);
     check_corruption(opened);
     if (opened.ok() && Hlc{stored.hlc()}.ms() + kResultTtlMs < now_ms &&
-        !turn.env.buggify(VnodeSite::kKeepsStoredResult)) {
-      open_group().batch.erase(family(), record.key);
+        !turn.env.buggify(VnodeSite::kKeepStoredResult)) {
+      open_group().batch.erase(column_family(), record.key);
     }
   }
 }
@@ -288,24 +288,24 @@ void GarbageCollector::trim_log(const Dot& last, const ReadResult& result) {
     if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) continue;
     const absl::Status opened = decode_record(row.key, row.value, &record);
     check_corruption(opened);
-    if (!opened.ok() || turn.env.buggify(VnodeSite::kKeepsLogRecord)) return end_scan(kKind);
-    vnode.log.erase(dot, record, family(), open_group().batch);
-    vnode.log.set_trimmed(dot);
+    if (!opened.ok() || turn.env.buggify(VnodeSite::kKeepLogRecord)) return end_scan(kKind);
+    vnode.log.erase(dot, record, column_family(), open_group().batch);
+    vnode.log.set_trimmed_through(dot);
   }
-  if (result.more) return vnode.scans.set_behind(kKind);
-  vnode.log.set_trimmed(last);
+  if (result.more) return vnode.scan_cursors.mark_backlog(kKind);
+  vnode.log.set_trimmed_through(last);
   begin_scan(kKind);  // continue with the next replica
 }
 
 void GarbageCollector::begin_strips() {
-  if (vnode.unstripped.empty() || vnode.unstripped.is_stripping() || vnode.corrupt() ||
+  if (vnode.unstripped_entries.empty() || vnode.unstripped_entries.is_stripping() || vnode.is_corrupt() ||
       vnode.is_erased())
     return;
-  if (turn.env.buggify(VnodeSite::kStripsLater)) return;
+  if (turn.env.buggify(VnodeSite::kDelayContextStrip)) return;
   const uint64_t limit =
-      turn.env.buggify(VnodeSite::kStripsOne) ? 1 : turn.env.knobs.vnode.strips_max;
-  const std::vector<std::string> names = vnode.unstripped.covered(vnode.clock.base(), limit);
-  vnode.unstripped.begin_strips(names.size());
+      turn.env.buggify(VnodeSite::kStripSingleEntry) ? 1 : turn.env.knobs.vnode.strips_max;
+  const std::vector<std::string> names = vnode.unstripped_entries.find_strippable(vnode.clock.base(), limit);
+  vnode.unstripped_entries.begin_strips(names.size());
   for (const std::string& raw : names) {
     EntryName name;
     VORDB_ASSERT(parse_entry_name(raw, &name), "locally built entry names must be valid");
@@ -317,14 +317,14 @@ void GarbageCollector::begin_strips() {
 
 void GarbageCollector::strip(KeyTask& task) {
   const std::string& subkey = std::get<StripTask>(task.action).subkey;
-  vnode.unstripped.end_strip();
+  vnode.unstripped_entries.end_strip();
   if (!is_loaded(task)) return;
   const Entry* before = task.load.state.find(subkey);
   if (!before || turn.configuration.bucket(task.bucket) == nullptr) return;
   Entry after = *before;
-  after.context.strip(vnode.clock.base());
+  after.context.remove_covered(vnode.clock.base());
   if (after.context != before->context)
-    Writes(*this).write_entry(task, subkey, before, std::move(after));
+    ChangeWriter(*this).write_entry(task, subkey, before, std::move(after));
 }
 
 }  // namespace vordb::vnode

@@ -47,7 +47,7 @@ class GarbageCollector : Component {
   void trim_log(const crdt::Dot& last, const ReadResult& result);
   bool has_unsealed_gaps() const;
   bool purge(KeyTask& task);
-  bool has_all_renewals(const Bucket& bucket, Hlc deadline) const;
+  bool has_all_renewals(const Bucket& bucket, Hlc expiry) const;
 };
 
 }  // namespace vordb::vnode

@@ -13,36 +13,36 @@ namespace vordb::vnode {
 
 using crdt::Dot;
 
-void Gossip::repair(NodeNumber to, const std::vector<crdt::ReplicaId>& streaming) {
-  if (vnode.progress.in_round(to, true) || turn.env.buggify(VnodeSite::kGossipsLater)) return;
-  begin(to, false, streaming);
+void Gossip::maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas) {
+  if (vnode.progress.in_round(to, true) || turn.env.buggify(VnodeSite::kDelayGossip)) return;
+  begin(to, false, active_replicas);
 }
 
-void Gossip::serve(NodeNumber to) { begin(to, true, {}); }
+void Gossip::begin_requested_round(NodeNumber to) { begin(to, true, {}); }
 
 // An incomplete vnode sends nothing, because its entries may contain dots that its clock lacks.
-void Gossip::begin(NodeNumber to, bool requested, const std::vector<crdt::ReplicaId>& streaming) {
+void Gossip::begin(NodeNumber to, bool is_requested, const std::vector<crdt::ReplicaId>& active_replicas) {
   if (contains(turn.blocked_peers, to)) return;
   const PeerView* peer = vnode.peers.find(to);
   const bool receives = contains(vnode.roles.receivers, to);
-  if (!receives || !peer || !peer->fenced || vnode.progress.in_round(to, requested)) return;
-  if (!vnode.durable.status.complete) return;
+  if (!receives || !peer || !peer->has_fence || vnode.progress.in_round(to, is_requested)) return;
+  if (!vnode.durable.status.is_complete) return;
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   const crdt::VnodeClock known = vnode.durable.clock_without_voids();
-  crdt::VnodeClock omitted = peer->seen();
-  for (const crdt::ReplicaId& replica : streaming) {
+  crdt::VnodeClock omitted = peer->covered_dots();
+  for (const crdt::ReplicaId& replica : active_replicas) {
     const crdt::VnodeClock::Range tail{omitted.highest_of(replica) + 1, known.highest_of(replica)};
-    if (tail.first <= tail.last && !turn.env.buggify(VnodeSite::kGossipsInFlight))
+    if (tail.first <= tail.last && !turn.env.buggify(VnodeSite::kGossipInFlightMutations))
       omitted.add(replica, tail);
   }
-  if (!requested && known.count_missing(omitted) > knobs.catch_up_threshold) return;
-  if (const std::optional<Dot> after = vnode.progress.take_skipped(to)) {
+  if (!is_requested && known.count_missing(omitted) > knobs.catch_up_threshold) return;
+  if (const std::optional<Dot> after = vnode.progress.take_skip_position(to)) {
     for (const crdt::VnodeClock::Replica& replica : known.replicas()) {
       if (replica.id < after->replica) omitted.join(replica);
     }
     omitted.raise_base(after->replica, after->counter);
   }
-  const uint64_t limit = turn.env.buggify(VnodeSite::kGossipOfOneDot) ? 1 : knobs.gossip_dots_max;
+  const uint64_t limit = turn.env.buggify(VnodeSite::kSingleMutationGossip) ? 1 : knobs.gossip_dots_max;
   std::vector<Dot> wanted;
   known.for_each_missing(omitted, [&](const Dot& dot) {
     wanted.push_back(dot);
@@ -51,26 +51,26 @@ void Gossip::begin(NodeNumber to, bool requested, const std::vector<crdt::Replic
   if (wanted.empty()) return;
   GossipRound round;
   round.to = to;
-  round.peer_incomplete = !peer->complete;
-  round.requested = requested;
+  round.is_peer_incomplete = !peer->is_complete;
+  round.is_requested = is_requested;
   if (wanted.size() == limit) round.last = wanted.back();
-  vnode.progress.begin_round(to, requested);
+  vnode.progress.begin_round(to, is_requested);
   CausalDelta causal_delta =
       CausalDelta::of_dots(CausalDeltaReader(*this).begin({&to, 1}), std::move(wanted));
   vnode.tasks.start(CollectTask{round, std::move(causal_delta)});
 }
 
 void Gossip::finish(const GossipRound& round, const CausalDelta& causal_delta, bool ok) {
-  vnode.progress.end_round(round.to, round.requested);
+  vnode.progress.end_round(round.to, round.is_requested);
   if (!ok) return;
   // None of the dots looked up is in the log, so the next round starts after them.
   if (causal_delta.included_dots().empty() && round.last)
-    vnode.progress.skip(round.to, *round.last);
+    vnode.progress.skip_through(round.to, *round.last);
   if (causal_delta.empty()) return;
-  VORDB_ASSERT(vnode.durable.status.complete, "only a complete owner may send gossip");
+  VORDB_ASSERT(vnode.durable.status.is_complete, "only a complete owner may send gossip");
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_gossip());
-  message.mutable_gossip()->set_unlogged(causal_delta.unlogged().has_value());
+  message.mutable_gossip()->set_unlogged(causal_delta.first_unlogged_dot().has_value());
   turn.metrics.replication.gossip_keys += causal_delta.keys().size();
   turn.metrics.replication.gossip_bytes += message.gossip().ByteSizeLong();
   send(round.to, message);

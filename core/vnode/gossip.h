@@ -16,14 +16,14 @@ class Gossip : Component {
   // Begins a round if the peer lacks only a few mutations; it requests a larger backlog itself
   // (catch_up.h). The peer is currently receiving the mutations of `active_replicas`, so their
   // newest ones are not resent.
-  void repair(NodeNumber to, const std::vector<crdt::ReplicaId>& streaming);
+  void maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas);
   // Begins a round that the peer requested.
-  void serve(NodeNumber to);
+  void begin_requested_round(NodeNumber to);
   // Sends the collected causal delta. `ok` is false after a read error.
   void finish(const GossipRound& round, const CausalDelta& causal_delta, bool ok);
 
  private:
-  void begin(NodeNumber to, bool requested, const std::vector<crdt::ReplicaId>& streaming);
+  void begin(NodeNumber to, bool is_requested, const std::vector<crdt::ReplicaId>& active_replicas);
 };
 
 }  // namespace vordb::vnode

@@ -12,25 +12,25 @@ namespace vordb::vnode {
 // (D8), or once all other owners are known to be empty too. An announcement whose fence lacks this
 // generation is ignored: it may predate this vnode and come from a replica that is now retired.
 void Handoff::try_activate(const PeerView& view) {
-  if (vnode.superseded()) return;
+  if (vnode.is_superseded()) return;
   const crdt::ReplicaId* self_row = view.fence.latest(vnode.self.node);
   if (!self_row || *self_row != vnode.self) return;
-  if (view.fenced) return activate(view.hlc);
+  if (view.has_fence) return activate(view.hlc);
   Hlc latest;
-  for (const NodeNumber other : vnode.roles.others) {
+  for (const NodeNumber other : vnode.roles.peers) {
     const PeerView* peer = vnode.peers.find(other);
-    if (!peer || peer->pv != vnode.roles.pv || peer->fenced || !peer->clock.empty()) return;
+    if (!peer || peer->pv != vnode.roles.pv || peer->has_fence || !peer->clock.empty()) return;
     latest = std::max(latest, peer->hlc);
   }
   if (!vnode.clock.empty()) return;
   activate(latest);
   ReplicaStatus& status = mutable_status();
-  status.complete = status.synced = true;
+  status.is_complete = status.is_synced = true;
 }
 
-void Handoff::activate(Hlc at_least) {
-  vnode.time.observe(at_least, turn.env.clock.now());
-  mutable_status().fenced = true;
+void Handoff::activate(Hlc min_hlc) {
+  vnode.time.observe(min_hlc, turn.env.clock.now());
+  mutable_status().has_fence = true;
 }
 
 // Counts the owners whose announcement under the current partition version is covered by the
@@ -39,7 +39,7 @@ size_t Handoff::count_covered_owners() const {
   size_t num_covered = 0;
   for (const NodeNumber owner : vnode.roles.owners) {
     const PeerView* peer = vnode.peers.find(owner);
-    const bool covered = peer && peer->pv == vnode.roles.pv && peer->fenced &&
+    const bool covered = peer && peer->pv == vnode.roles.pv && peer->has_fence &&
                          vnode.durable.clock.covers(peer->clock);
     if (owner == vnode.self.node || covered) ++num_covered;
   }
@@ -49,10 +49,10 @@ size_t Handoff::count_covered_owners() const {
 // Whether the durable clock covers an announcement that a complete owner made after learning of
 // this generation. If so, this vnode has everything that was sent before it started (D16).
 bool Handoff::covers_complete_owner() const {
-  return std::any_of(vnode.roles.others.begin(), vnode.roles.others.end(), [&](NodeNumber node) {
+  return std::any_of(vnode.roles.peers.begin(), vnode.roles.peers.end(), [&](NodeNumber node) {
     const PeerView* view = vnode.peers.find_current(node, vnode.peer_context(turn.configuration));
     const crdt::ReplicaId* self_row = view ? view->fence.latest(vnode.self.node) : nullptr;
-    return view && view->complete && self_row && *self_row == vnode.self &&
+    return view && view->is_complete && self_row && *self_row == vnode.self &&
            vnode.durable.clock.covers(view->clock);
   });
 }
@@ -64,36 +64,36 @@ void Handoff::update_results_since() {
   const Roles& roles = vnode.roles;
   if (!roles.is_idempotency_owner || vnode.has_all_results()) return;
   const bool all_covered =
-      std::all_of(roles.others.begin(), roles.others.end(), [&](NodeNumber node) {
+      std::all_of(roles.peers.begin(), roles.peers.end(), [&](NodeNumber node) {
         const PeerView* view = vnode.peers.find(node);
         return view && view->epoch >= roles.idempotency_owner_since &&
                vnode.durable.clock.covers(view->clock);
       });
-  if (all_covered) mutable_status().results_since = roles.idempotency_owner_since;
+  if (all_covered) mutable_status().results_since_epoch = roles.idempotency_owner_since;
 }
 
 void Handoff::advance() {
-  if (vnode.corrupt()) return maybe_drop();
-  if (!vnode.status.fenced || vnode.incoming_snapshot.in_progress() ||
-      turn.env.buggify(VnodeSite::kHandsOffLater))
+  if (vnode.is_corrupt()) return maybe_drop();
+  if (!vnode.status.has_fence || vnode.incoming_snapshot.in_progress() ||
+      turn.env.buggify(VnodeSite::kDelayHandoff))
     return;
   update_results_since();
-  if (!vnode.status.complete && covers_complete_owner()) {
-    mutable_status().complete = true;
+  if (!vnode.status.is_complete && covers_complete_owner()) {
+    mutable_status().is_complete = true;
   }
   if (vnode.needs_snapshot_to_drain()) return fetch_snapshot();
-  const bool caught_up = vnode.roles.move == 0 || !vnode.roles.pending_owner ||
-                         vnode.lifecycle.is_caught_up(vnode.roles.move);
-  if (vnode.status.synced && caught_up) return maybe_drop();
+  const bool caught_up = vnode.roles.move_epoch == 0 || !vnode.roles.is_pending_owner ||
+                         vnode.lifecycle.is_caught_up(vnode.roles.move_epoch);
+  if (vnode.status.is_synced && caught_up) return maybe_drop();
   const size_t needed = cluster::handoff_quorum(turn.configuration, vnode.id);
   const size_t num_covered = count_covered_owners();
-  if (vnode.roles.pending_owner && vnode.roles.move != 0 && num_covered >= needed)
-    vnode.lifecycle.mark_caught_up(vnode.roles.move);
+  if (vnode.roles.is_pending_owner && vnode.roles.move_epoch != 0 && num_covered >= needed)
+    vnode.lifecycle.mark_caught_up(vnode.roles.move_epoch);
   // To serve reads alone, this vnode must cover enough of the other owners.
-  const size_t others_covered = num_covered - (vnode.roles.owner ? 1 : 0);
-  const size_t others = vnode.roles.owners.size() - (vnode.roles.owner ? 1 : 0);
-  if (!vnode.status.synced && others_covered >= std::min(needed, others)) {
-    mutable_status().synced = true;
+  const size_t others_covered = num_covered - (vnode.roles.is_owner ? 1 : 0);
+  const size_t others = vnode.roles.owners.size() - (vnode.roles.is_owner ? 1 : 0);
+  if (!vnode.status.is_synced && others_covered >= std::min(needed, others)) {
+    mutable_status().is_synced = true;
   }
   maybe_drop();
 }
@@ -102,7 +102,7 @@ void Handoff::advance() {
 void Handoff::fetch_snapshot() {
   for (const NodeNumber node : vnode.roles.receivers) {
     const PeerView* view = vnode.peers.find_current(node, vnode.peer_context(turn.configuration));
-    if (view && view->complete) return SnapshotReceiver(*this).maybe_fetch(node);
+    if (view && view->is_complete) return SnapshotReceiver(*this).maybe_fetch(node);
   }
 }
 
@@ -115,28 +115,28 @@ bool Handoff::is_handed_off() const {
          std::all_of(receivers.begin(), receivers.end(), [&](NodeNumber receiver) {
            const PeerView* peer =
                vnode.peers.find_current(receiver, vnode.peer_context(turn.configuration));
-           return peer && peer->seen().covers(local);
+           return peer && peer->covered_dots().covers(local);
          });
 }
 
 // C22: erases all data in one batch if nothing is pending and the handoff is complete. Corrupt data
 // cannot be handed off. It is treated as a lost disk (C23), and the move has completed without it.
 void Handoff::maybe_drop() {
-  if (!vnode.roles.draining || vnode.is_erased()) return;
-  if (!vnode.idle() || vnode.progress.in_any_round() || !vnode.snapshot_sessions.empty()) return;
+  if (!vnode.roles.is_draining || vnode.is_erased()) return;
+  if (!vnode.is_idle() || vnode.progress.in_any_round() || !vnode.snapshot_sessions.empty()) return;
   if (vnode.incoming_snapshot.in_progress()) return;
-  if (!vnode.corrupt() && !is_handed_off()) return;
-  if (turn.env.buggify(VnodeSite::kDropsLater)) return;
+  if (!vnode.is_corrupt() && !is_handed_off()) return;
+  if (turn.env.buggify(VnodeSite::kDelayErase)) return;
   CommitGroup& group = open_group();
-  group.drops = true;
+  group.erases_vnode = true;
   vnode.lifecycle.begin_drop();
   erase_all(group.batch);
 }
 
 void Handoff::erase_all(Batch& batch) const {
-  for (const Table table : {Table::kEntries, Table::kDots, Table::kTouched, Table::kPurges,
-                            Table::kUnstripped, Table::kDue, Table::kResults}) {
-    batch.erase_range(family(), table_begin(vnode.id, table), table_end(vnode.id, table));
+  for (const Table table : {Table::kEntries, Table::kDots, Table::kEntryDots, Table::kPurges,
+                            Table::kUnstripped, Table::kGcQueue, Table::kResults}) {
+    batch.erase_range(column_family(), table_begin(vnode.id, table), table_end(vnode.id, table));
   }
 }
 

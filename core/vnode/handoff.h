@@ -17,7 +17,7 @@ class Handoff : Component {
   void advance();
 
  private:
-  void activate(Hlc at_least);
+  void activate(Hlc min_hlc);
   size_t count_covered_owners() const;
   bool covers_complete_owner() const;
   void update_results_since();

@@ -10,24 +10,24 @@ namespace vordb::vnode {
 
 enum class LoadProgress : uint8_t { kReady, kWaiting };
 
-class Loads : Component {
+class KeyLoader : Component {
  public:
-  explicit Loads(const Component& component) : Component(component) {}
+  explicit KeyLoader(const Component& component) : Component(component) {}
 
   // Performs the reads planned in `task.load`, starting with `read_result` if the task was waiting
   // for one. Returns kWaiting if the task was suspended to wait for the disk.
-  LoadProgress load(KeyTask& task, ReadResult* completed);
+  LoadProgress load(KeyTask& task, ReadResult* read_result);
   // Reuses the state that the previous task on the key loaded and kept up to date, instead of
   // reading it again.
-  void inherit(KeyTask& task, Load&& previous);
+  void reuse_previous_load(KeyTask& task, KeyLoad&& previous);
 
  private:
-  LoadProgress load_stored_result(KeyTask& task, ReadResult* completed);
-  LoadProgress load_range(KeyTask& task, ReadResult* completed);
+  LoadProgress load_stored_result(KeyTask& task, ReadResult* read_result);
+  LoadProgress load_range(KeyTask& task, ReadResult* read_result);
   bool load_cached(KeyTask& task);
   void consume_range(KeyTask& task, const ReadResult& result);
-  LoadProgress load_points(KeyTask& task, ReadResult* completed);
-  LoadProgress load_probes(KeyTask& task, ReadResult* completed);
+  LoadProgress load_points(KeyTask& task, ReadResult* read_result);
+  LoadProgress load_probes(KeyTask& task, ReadResult* read_result);
 };
 
 }  // namespace vordb::vnode

@@ -19,24 +19,24 @@ namespace vordb::vnode {
 using crdt::Entry;
 using crdt::ReplicaId;
 
-void Merges::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t pv,
-                     bool background) {
-  MergeTask common;
-  common.background = background;
-  common.pv = pv;
-  common.from = from;
-  common.base = vector_from_pb(updates.base());
-  common.hlc = Hlc{updates.hlc()};
-  for (const pb::Dot& dot : updates.voids()) Writes(*this).settle_void(from_pb(dot));
-  for (const pb::KeyUpdate& update : updates.keys()) receive_key(update, common);
+void UpdateMerger::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t pv,
+                     bool is_background) {
+  MergeTask prototype;
+  prototype.is_background = is_background;
+  prototype.pv = pv;
+  prototype.from = from;
+  prototype.base = vector_from_pb(updates.base());
+  prototype.hlc = Hlc{updates.hlc()};
+  for (const pb::Dot& dot : updates.voids()) ChangeWriter(*this).add_void_dot(from_pb(dot));
+  for (const pb::KeyUpdate& update : updates.keys()) receive_key(update, prototype);
 }
 
-bool Merges::receive_key(const pb::KeyUpdate& update, const MergeTask& common) {
-  VORDB_ASSERT(vnode.status.fenced, "a vnode must have the fence before it accepts data");
+bool UpdateMerger::receive_key(const pb::KeyUpdate& update, const MergeTask& prototype) {
+  VORDB_ASSERT(vnode.status.has_fence, "a vnode must have the fence before it accepts data");
   // The bucket is from a configuration that this node does not have yet. Gossip resends the data.
   if (update.bucket_id() > turn.configuration.epoch) return false;
   KeyTask task = KeyTask::of(update.bucket_id(), update.key());
-  MergeTask merge = common;
+  MergeTask merge = prototype;
   for (const pb::KeyEntry& e : update.entries()) {
     auto entry = std::make_shared<Entry>();
     crdt::EntryKind kind;
@@ -56,9 +56,9 @@ bool Merges::receive_key(const pb::KeyUpdate& update, const MergeTask& common) {
   return true;
 }
 
-void Merges::apply(KeyTask& task) {
+void UpdateMerger::apply(KeyTask& task) {
   MergeTask& merge = std::get<MergeTask>(task.action);
-  if (!is_loaded(task)) return vnode.incoming_snapshot.record_failed(merge);
+  if (!is_loaded(task)) return vnode.incoming_snapshot.record_merge_failure(merge);
   // The sender may have been retired while the task waited for the disk.
   if (is_retired(merge.from, vnode.status.fence, turn.configuration)) return;
   vnode.time.observe(merge.hlc, turn.env.clock.now());
@@ -72,30 +72,30 @@ void Merges::apply(KeyTask& task) {
                     [&](const auto& subkey) { return received.contains(subkey); });
     if (!has_all_entries || vnode.clock.contains(logged.dot)) continue;
     if (dropped) {
-      Writes(*this).settle_void(logged.dot);
+      ChangeWriter(*this).add_void_dot(logged.dot);
       continue;
     }
-    Writes(*this).settle(logged.dot);
-    if (logged.stored_result) Acknowledgements(*this).store_result(*logged.stored_result);
+    ChangeWriter(*this).add_remote_dot(logged.dot);
+    if (logged.stored_result) AckSender(*this).store_result(*logged.stored_result);
     // In a catch-up, this owner is usually the last to get the dot, so no peer will request it and
     // it needs no log record (D15).
-    if (merge.background &&
-        vnode.peers.all_have(logged.dot, vnode.peer_context(turn.configuration))) {
-      --open_group().unlogged;
+    if (merge.is_background &&
+        vnode.peers.all_have_dot(logged.dot, vnode.peer_context(turn.configuration))) {
+      --open_group().unlogged_dots;
     } else {
-      Writes(*this).write_log(task, logged);
+      ChangeWriter(*this).write_log(task, logged);
     }
   }
   if (!dropped) {
     const crdt::VersionVector base_after = vnode.clock.base();
-    const IncomingSnapshot::ImplicitContext seen(vnode.incoming_snapshot, base_before);
+    const IncomingSnapshot::ImplicitContext implicit_context(vnode.incoming_snapshot, base_before);
     for (const KeyEntry& remote : merge.entries) {
       crdt::EntryKind kind;
       crdt::parse_kind(remote.subkey, &kind);
       const Entry* found = task.load.state.find(remote.subkey);
       const Entry before = found ? *found : Entry{};
       vnode.time.observe(remote.entry->highest_hlc(), turn.env.clock.now());
-      Entry after = crdt::merge(kind, {before, seen.for_entry(task, remote.subkey)},
+      Entry after = crdt::merge(kind, {before, implicit_context.for_entry(task, remote.subkey)},
                                 {*remote.entry, merge.base});
       vnode.incoming_snapshot.shorten_context(merge, before.context, &after.context);
       if (kind == crdt::EntryKind::kRegister && !remote.entry->live.empty() &&
@@ -108,17 +108,17 @@ void Merges::apply(KeyTask& task) {
           if (!vnode.clock.contains(live.dot)) after.context.raise(live.dot);
         }
       }
-      after.context.strip(base_after);
+      after.context.remove_covered(base_after);
       if (after != before) {
-        task.load.state.set(remote.subkey, Writes(*this).write_entry(task, remote.subkey, &before,
+        task.load.state.set(remote.subkey, ChangeWriter(*this).write_entry(task, remote.subkey, &before,
                                                                      std::move(after)));
       }
     }
   }
-  vnode.incoming_snapshot.record_merged(task);
+  vnode.incoming_snapshot.record_merge(task);
   GarbageCollector(*this).begin_strips();
   for (const Origin& origin : merge.origins) {
-    Acknowledgements(*this).acknowledge_merge(
+    AckSender(*this).acknowledge_merge(
         {origin.op, origin.node, origin.shard, merge.pv, merge.from.node}, dropped);
   }
 }

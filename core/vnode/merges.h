@@ -12,17 +12,17 @@ class Updates;
 
 namespace vordb::vnode {
 
-class Merges : Component {
+class UpdateMerger : Component {
  public:
-  explicit Merges(const Component& component) : Component(component) {}
+  explicit UpdateMerger(const Component& component) : Component(component) {}
 
   // Starts a merge task for each key. `partition_version` is the sender's. `is_background` gives
   // the disk reads low priority.
   void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t pv,
-               bool background = false);
+               bool is_background = false);
   // Starts the merge task of one key. `prototype` has the fields shared by all keys of the message.
   // Returns false if the update is malformed or its bucket is not known yet.
-  bool receive_key(const pb::KeyUpdate& update, const MergeTask& common);
+  bool receive_key(const pb::KeyUpdate& update, const MergeTask& prototype);
   // Merges the received entries once the local ones are loaded.
   void apply(KeyTask& task);
 };

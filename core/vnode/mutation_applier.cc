@@ -35,24 +35,24 @@ bool MutationApplier::apply_register(KeyTask& task, const Bucket& bucket, Hlc hl
   const Entry* found = task.load.state.find(crdt::kRegisterSubkey);
   const Entry current = found ? *found : Entry{};
   const bool deletes = m.operation == Operation::kDelete;
-  if (deletes && m.seen) {
+  if (deletes && m.causal_context) {
     // A client cannot delete a value that it has not seen.
     for (const crdt::LiveDot& live : current.live) {
-      if (!m.seen->past.contains(live.dot)) {
-        Acknowledgements(*this).acknowledge_unchanged(task, hlc);
+      if (!m.causal_context->past.contains(live.dot)) {
+        AckSender(*this).acknowledge_noop(task, hlc);
         return true;
       }
     }
   }
-  const Dot dot = Writes(*this).mint(task, hlc);
+  const Dot dot = ChangeWriter(*this).assign_dot(task, hlc);
   const uint64_t expires = bucket.config.ttl_seconds == 0 ? 0 : hlc.ms() + bucket.ttl_ms();
   // This must come first: the stored result's fingerprint covers the value, which is moved below.
-  Acknowledgements(*this).acknowledge(task, dot, hlc);
+  AckSender(*this).acknowledge(task, dot, hlc);
   const Entry delta = deletes ? crdt::register_delete(current, dot, hlc)
                               : crdt::register_put(current, dot, hlc, std::move(m.value), expires);
-  std::vector<std::string> touched;
-  merge_delta(task, std::string(crdt::kRegisterSubkey), delta, touched);
-  Writes(*this).log_dot(task, dot, std::move(touched), false);
+  std::vector<std::string> affected_subkeys;
+  merge_delta(task, std::string(crdt::kRegisterSubkey), delta, affected_subkeys);
+  ChangeWriter(*this).log_dot(task, dot, std::move(affected_subkeys), false);
   return true;
 }
 
@@ -63,38 +63,38 @@ bool MutationApplier::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   for (const std::string& element : m.elements) {
     std::string subkey = crdt::element_subkey(element);
     const Entry* current = task.load.state.find(subkey);
-    const bool changes = adds || (current && crdt::element_present(*current));
+    const bool changes = adds || (current && crdt::is_element_present(*current));
     (changes ? subkeys : absent).push_back(std::move(subkey));
   }
   sort_unique(subkeys);
   sort_unique(absent);
   if (subkeys.empty()) {
-    Acknowledgements(*this).acknowledge_unchanged(task, hlc);
+    AckSender(*this).acknowledge_noop(task, hlc);
     return true;
   }
-  const Dot dot = Writes(*this).mint(task, hlc);
-  std::vector<std::string> touched;
+  const Dot dot = ChangeWriter(*this).assign_dot(task, hlc);
+  std::vector<std::string> affected_subkeys;
   for (std::string& subkey : subkeys) {
     const Entry* found = task.load.state.find(subkey);
     const Entry current = found ? *found : Entry{};
     const Entry delta = adds     ? crdt::element_add(current, dot)
-                        : m.seen ? crdt::element_remove_seen(current, m.seen->past)
+                        : m.causal_context ? crdt::element_remove_observed(current, m.causal_context->past)
                                  : crdt::element_remove(current);
-    merge_delta(task, std::move(subkey), delta, touched);
+    merge_delta(task, std::move(subkey), delta, affected_subkeys);
   }
   // The reply implies that these elements are absent, but only this owner may have removed them.
-  for (std::string& subkey : absent) touch_unchanged(task, std::move(subkey), touched);
+  for (std::string& subkey : absent) attach_unchanged_entry(task, std::move(subkey), affected_subkeys);
   // A renewal that is in flight may revive an expired set, so a removal must take effect there too.
   // It counts as a partial purge, and does not renew the expiry (D12).
   const Entry* meta = task.load.state.find(crdt::meta_subkey());
-  const bool purge = !adds && meta && crdt::meta_expired(*meta, hlc.ms());
+  const bool purge = !adds && meta && crdt::is_expired_at(*meta, hlc.ms());
   if (purge) {
-    touch_unchanged(task, crdt::meta_subkey(), touched);
+    attach_unchanged_entry(task, crdt::meta_subkey(), affected_subkeys);
   } else {
-    renew_deadline(task, bucket, hlc, dot, touched);
+    extend_expiry(task, bucket, hlc, dot, affected_subkeys);
   }
-  Acknowledgements(*this).acknowledge(task, dot, hlc);
-  Writes(*this).log_dot(task, dot, std::move(touched), purge);
+  AckSender(*this).acknowledge(task, dot, hlc);
+  ChangeWriter(*this).log_dot(task, dot, std::move(affected_subkeys), purge);
   return true;
 }
 
@@ -112,25 +112,25 @@ bool MutationApplier::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc
   }
   sum.add(p, n);
   const crdt::Payload totals = current.live.empty() ? crdt::Payload{} : current.live.back().payload;
-  if (!sum.fits()) {
-    Acknowledgements(*this).reject(
+  if (!sum.fits_int64()) {
+    AckSender(*this).reject(
         m,
         rejected(ErrorCode::kOverflow, "counter value would overflow a signed 64-bit integer", ""));
     return true;
   }
   if (p > crdt::kCounterTotalMax - totals.p || n > crdt::kCounterTotalMax - totals.n) {
-    Acknowledgements(*this).reject(
+    AckSender(*this).reject(
         m, rejected(ErrorCode::kOverflow,
                     "the counter's total increments or decrements would exceed 2^96",
                     "delete the counter or use another key"));
     return true;
   }
-  const Dot dot = Writes(*this).mint(task, hlc);
-  std::vector<std::string> touched;
-  merge_delta(task, subkey, crdt::counter_raise(current, dot, p, n), touched);
-  renew_deadline(task, bucket, hlc, dot, touched);
-  Acknowledgements(*this).acknowledge(task, dot, hlc);
-  Writes(*this).log_dot(task, dot, std::move(touched), false);
+  const Dot dot = ChangeWriter(*this).assign_dot(task, hlc);
+  std::vector<std::string> affected_subkeys;
+  merge_delta(task, subkey, crdt::counter_add(current, dot, p, n), affected_subkeys);
+  extend_expiry(task, bucket, hlc, dot, affected_subkeys);
+  AckSender(*this).acknowledge(task, dot, hlc);
+  ChangeWriter(*this).log_dot(task, dot, std::move(affected_subkeys), false);
   return true;
 }
 
@@ -140,16 +140,16 @@ bool MutationApplier::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc
 // (D3).
 bool MutationApplier::apply_delete(KeyTask& task, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
-  const CausalToken* seen = mutate.mutation.seen.get();
+  const CausalToken* causal_token = mutate.mutation.causal_context.get();
   std::vector<std::string> links;
   if (!mutate.dots.empty()) links.push_back(*mutate.purge_after);
-  if (task.load.more) links.push_back(task.load.last);
-  const std::optional<Dot> dot = clear_entries(task, hlc, seen, !task.load.more, std::move(links));
-  if (task.load.more) {
-    mutate.purge_after = task.load.last;
+  if (task.load.has_more) links.push_back(task.load.last_subkey);
+  const std::optional<Dot> dot = clear_entries(task, hlc, causal_token, !task.load.has_more, std::move(links));
+  if (task.load.has_more) {
+    mutate.purge_after = task.load.last_subkey;
     return false;
   }
-  if (!dot) Acknowledgements(*this).acknowledge_unchanged(task, hlc);
+  if (!dot) AckSender(*this).acknowledge_noop(task, hlc);
   return true;
 }
 
@@ -157,89 +157,89 @@ bool MutationApplier::apply_delete(KeyTask& task, Hlc hlc) {
 // `link_subkeys` has entries that chain this step to them. The expiry is kept but touched by the
 // dot, so that no owner receives part of the key without its expiry, or the removal of expired data
 // after the expiry's renewal (D12).
-std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
+std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const CausalToken* causal_token,
                                                   bool is_final_step,
-                                                  std::vector<std::string> linked) {
+                                                  std::vector<std::string> link_subkeys) {
   std::vector<std::pair<std::string, Entry>> deltas;
   for (const KeyEntry& e : task.load.state.entries) {
     crdt::EntryKind kind;
     if (!crdt::parse_kind(e.subkey, &kind)) continue;
-    if (kind == crdt::EntryKind::kElement && crdt::element_present(*e.entry)) {
+    if (kind == crdt::EntryKind::kElement && crdt::is_element_present(*e.entry)) {
       Entry delta =
-          seen ? crdt::element_remove_seen(*e.entry, seen->past) : crdt::element_remove(*e.entry);
+          causal_token ? crdt::element_remove_observed(*e.entry, causal_token->past) : crdt::element_remove(*e.entry);
       if (!delta.context.empty()) deltas.emplace_back(e.subkey, std::move(delta));
-    } else if (kind == crdt::EntryKind::kCounter && crdt::counter_present(*e.entry)) {
+    } else if (kind == crdt::EntryKind::kCounter && crdt::is_counter_present(*e.entry)) {
       // Totals are cumulative, so the part that the client saw cannot be separated from a newer
       // total.
-      const bool unseen = seen && !seen->past.contains(e.entry->live.back().dot);
+      const bool unseen = causal_token && !causal_token->past.contains(e.entry->live.back().dot);
       if (!unseen) deltas.emplace_back(e.subkey, crdt::counter_reset(*e.entry, hlc));
     }
   }
-  const bool links_steps = !linked.empty() && !std::get<MutateTask>(task.action).dots.empty();
+  const bool links_steps = !link_subkeys.empty() && !std::get<MutateTask>(task.action).dots.empty();
   if (deltas.empty() && !links_steps) return std::nullopt;
-  const Dot dot = Writes(*this).mint(task, hlc);
-  if (is_final_step) Acknowledgements(*this).acknowledge(task, dot, hlc);
-  std::vector<std::string> touched;
-  for (auto& [subkey, delta] : deltas) merge_delta(task, std::move(subkey), delta, touched);
+  const Dot dot = ChangeWriter(*this).assign_dot(task, hlc);
+  if (is_final_step) AckSender(*this).acknowledge(task, dot, hlc);
+  std::vector<std::string> affected_subkeys;
+  for (auto& [subkey, delta] : deltas) merge_delta(task, std::move(subkey), delta, affected_subkeys);
   bool purge = false;
-  const std::string deadline = crdt::meta_subkey();
-  if (const Entry* meta = task.load.state.find(deadline); meta && !vnode.sole_owner()) {
-    purge = crdt::meta_expired(*meta, hlc.ms());
-    linked.push_back(deadline);
+  const std::string expiry_subkey = crdt::meta_subkey();
+  if (const Entry* meta = task.load.state.find(expiry_subkey); meta && !vnode.is_sole_owner()) {
+    purge = crdt::is_expired_at(*meta, hlc.ms());
+    link_subkeys.push_back(expiry_subkey);
   }
-  for (std::string& subkey : linked) {
-    const bool changed = std::find(touched.begin(), touched.end(), subkey) != touched.end();
-    if (!changed) touch_unchanged(task, std::move(subkey), touched);
+  for (std::string& subkey : link_subkeys) {
+    const bool changed = std::find(affected_subkeys.begin(), affected_subkeys.end(), subkey) != affected_subkeys.end();
+    if (!changed) attach_unchanged_entry(task, std::move(subkey), affected_subkeys);
   }
   // A non-final step is indexed like a purge, so that a causal delta never omits it.
-  const bool continued = task.load.more && std::holds_alternative<MutateTask>(task.action);
-  Writes(*this).log_dot(task, dot, std::move(touched), purge || continued);
+  const bool continued = task.load.has_more && std::holds_alternative<MutateTask>(task.action);
+  ChangeWriter(*this).log_dot(task, dot, std::move(affected_subkeys), purge || continued);
   return dot;
 }
 
-void MutationApplier::drop_deadline(KeyTask& task, Hlc hlc) {
-  const std::string deadline = crdt::meta_subkey();
-  const Entry meta = *task.load.state.find(deadline);
-  const Dot dot = Writes(*this).mint(task, hlc);
-  std::vector<std::string> touched;
-  merge_delta(task, deadline, crdt::element_remove(meta), touched);
-  Writes(*this).log_dot(task, dot, std::move(touched), false);
+void MutationApplier::remove_expiry(KeyTask& task, Hlc hlc) {
+  const std::string expiry_subkey = crdt::meta_subkey();
+  const Entry meta = *task.load.state.find(expiry_subkey);
+  const Dot dot = ChangeWriter(*this).assign_dot(task, hlc);
+  std::vector<std::string> affected_subkeys;
+  merge_delta(task, expiry_subkey, crdt::element_remove(meta), affected_subkeys);
+  ChangeWriter(*this).log_dot(task, dot, std::move(affected_subkeys), false);
 }
 
-void MutationApplier::renew_deadline(KeyTask& task, const Bucket& bucket, Hlc hlc, const Dot& dot,
-                                     std::vector<std::string>& touched) {
+void MutationApplier::extend_expiry(KeyTask& task, const Bucket& bucket, Hlc hlc, const Dot& dot,
+                                     std::vector<std::string>& affected_subkeys) {
   if (bucket.config.ttl_seconds == 0) return;
   const std::string subkey = crdt::meta_subkey();
   const Entry* found = task.load.state.find(subkey);
   const Entry current = found ? *found : Entry{};
-  merge_delta(task, subkey, crdt::meta_renew(current, dot, hlc.ms() + bucket.ttl_ms()), touched);
+  merge_delta(task, subkey, crdt::meta_extend_expiry(current, dot, hlc.ms() + bucket.ttl_ms()), affected_subkeys);
 }
 
 // Makes the dot touch an entry without changing it, so that every owner that receives the dot also
 // receives the entry's local state. The entry must be loaded.
-void MutationApplier::touch_unchanged(const KeyTask& task, std::string subkey,
-                                      std::vector<std::string>& touched) {
-  if (vnode.sole_owner()) return;
+void MutationApplier::attach_unchanged_entry(const KeyTask& task, std::string subkey,
+                                      std::vector<std::string>& affected_subkeys) {
+  if (vnode.is_sole_owner()) return;
   const Entry* found = task.load.state.find(subkey);
   auto entry = std::make_shared<const Entry>(found ? *found : Entry{});
   open_group().changes.push_back(
       Change{task.bucket, task.hash, task.key, subkey, std::move(entry)});
-  touched.push_back(std::move(subkey));
+  affected_subkeys.push_back(std::move(subkey));
 }
 
 // Merges `delta` into the entry. Both sides use an empty clock base: the vnode's clock already has
 // the delta's dot, so with the real base the merge would treat that dot as removed.
 void MutationApplier::merge_delta(KeyTask& task, std::string subkey, const Entry& delta,
-                                  std::vector<std::string>& touched) {
+                                  std::vector<std::string>& affected_subkeys) {
   static const crdt::VersionVector kEmptyBase;
   crdt::EntryKind kind;
   VORDB_ASSERT(crdt::parse_kind(subkey, &kind), "locally built subkeys must be valid");
   const Entry* before = task.load.state.find(subkey);
   Entry after = before ? crdt::merge(kind, {*before, kEmptyBase}, {delta, kEmptyBase}) : delta;
-  if (!after.context.empty()) after.context.strip(vnode.clock.base());
-  SharedEntry written = Writes(*this).write_entry(task, subkey, before, std::move(after));
+  if (!after.context.empty()) after.context.remove_covered(vnode.clock.base());
+  SharedEntry written = ChangeWriter(*this).write_entry(task, subkey, before, std::move(after));
   task.load.state.set(subkey, std::move(written));
-  touched.push_back(std::move(subkey));
+  affected_subkeys.push_back(std::move(subkey));
 }
 
 }  // namespace vordb::vnode

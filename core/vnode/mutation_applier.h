@@ -21,21 +21,21 @@ class MutationApplier : Component {
   // Removes the loaded elements or counts under one dot; only those that `causal_token` covers, if
   // it is set. `is_final_step` also schedules the reply. `link_subkeys` are replicated with the dot
   // to chain the steps of a large deletion. Returns nullopt if no dot was needed.
-  std::optional<crdt::Dot> clear_entries(KeyTask& task, Hlc hlc, const CausalToken* seen,
-                                         bool is_final_step, std::vector<std::string> linked = {});
+  std::optional<crdt::Dot> clear_entries(KeyTask& task, Hlc hlc, const CausalToken* causal_token,
+                                         bool is_final_step, std::vector<std::string> link_subkeys = {});
   // Removes the expiration time of an otherwise empty key, under a new dot.
-  void drop_deadline(KeyTask& task, Hlc hlc);
+  void remove_expiry(KeyTask& task, Hlc hlc);
 
  private:
   bool apply_register(KeyTask& task, const Bucket& bucket, Hlc hlc);
   bool apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc);
   bool apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc);
   bool apply_delete(KeyTask& task, Hlc hlc);
-  void renew_deadline(KeyTask& task, const Bucket& bucket, Hlc hlc, const crdt::Dot& dot,
-                      std::vector<std::string>& touched);
-  void touch_unchanged(const KeyTask& task, std::string subkey, std::vector<std::string>& touched);
+  void extend_expiry(KeyTask& task, const Bucket& bucket, Hlc hlc, const crdt::Dot& dot,
+                      std::vector<std::string>& affected_subkeys);
+  void attach_unchanged_entry(const KeyTask& task, std::string subkey, std::vector<std::string>& affected_subkeys);
   void merge_delta(KeyTask& task, std::string subkey, const crdt::Entry& delta,
-                   std::vector<std::string>& touched);
+                   std::vector<std::string>& affected_subkeys);
 };
 
 }  // namespace vordb::vnode

@@ -9,9 +9,9 @@
 
 namespace vordb::vnode {
 
-class Mutations : Component {
+class MutationHandler : Component {
  public:
-  explicit Mutations(const Component& component) : Component(component) {}
+  explicit MutationHandler(const Component& component) : Component(component) {}
 
   // Starts the mutation's task, or rejects the mutation.
   void begin(KeyMutation&& mutation);
@@ -22,7 +22,7 @@ class Mutations : Component {
 
  private:
   std::optional<ClientError> admission_error(const KeyMutation& mutation) const;
-  bool is_overdue(const MutateTask& mutate) const;
+  bool has_timed_out(const MutateTask& mutate) const;
   bool handle_retry(KeyTask& task);
   bool purge_step(KeyTask& task, Hlc hlc);
 };

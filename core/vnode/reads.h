@@ -15,20 +15,20 @@
 
 namespace vordb::vnode {
 
-class Reads : Component {
+class ReadHandler : Component {
  public:
-  explicit Reads(const Component& component) : Component(component) {}
+  explicit ReadHandler(const Component& component) : Component(component) {}
 
   void begin(KeyRead&& read);
   // Fast path. Returns nullopt if the key is not cached or this vnode cannot serve the read alone
   // and immediately.
   std::optional<CachedKey> find_cached(const CachedRead& read);
   // Continues a read. `read_result` is the disk read that it waited for, or null.
-  void resume(ReadTask task, ReadResult* completed);
+  void resume(ReadTask task, ReadResult* read_result);
   void begin_listing(KeyList list);
-  void resume_listing(ListTask task, ReadResult* completed);
+  void resume_listing(ListTask task, ReadResult* read_result);
   // Sends a reply that was held until its timestamp became durable.
-  void release(HeldReply held);
+  void send_held_reply(HeldReply held_reply);
 
  private:
   // Advances the HLC, so that later requests evaluate expiry at `now_ms` or later.
@@ -39,10 +39,10 @@ class Reads : Component {
   // The gap-free prefix of the durable clock, sent with a reply; empty without other replicas.
   crdt::VersionVector durable_base() const;
   // Returns the causal token of a reply. `now_ms` is the time used for expiry, or 0 if none.
-  std::string context_of(const KeyState& state, uint64_t now_ms, const ReadToken& token);
+  std::string causal_token_of(const KeyState& state, uint64_t now_ms, const ReadToken& token);
   // Whether the key has expired at `now_ms` but could reappear after a restart.
   bool exposes_expiry(const KeyState& state, uint64_t now_ms) const;
-  void send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state, bool more,
+  void send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state, bool has_more,
                   const ReadToken& token, crdt::VersionVector base);
 };
 

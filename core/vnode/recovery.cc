@@ -10,9 +10,9 @@ namespace vordb::vnode {
 
 using crdt::Entry;
 
-absl::Status Recovery::recover(const StoredVnode& stored) {
-  const pb::VnodeState& state = stored.record;
-  vnode.clock = stored.clock;
+absl::Status Recovery::recover(const StoredVnode& stored_vnode) {
+  const pb::VnodeState& state = stored_vnode.record;
+  vnode.clock = stored_vnode.clock;
   vnode.lifecycle.recover(state.dropped());
   vnode.status = decode_status(state);
   const crdt::ReplicaId previous = from_pb(state.self());
@@ -23,7 +23,7 @@ absl::Status Recovery::recover(const StoredVnode& stored) {
                "stored data must belong to this incarnation of the node");
   VORDB_ASSERT(previous < vnode.self, "a new generation must be higher than the previous one");
   vnode.status.fence.raise(vnode.self);
-  if (vnode.sole_owner())
+  if (vnode.is_sole_owner())
     vnode.status.seals.mark_all_sealed(vnode.status.fence, turn.configuration);
   absl::Status indexes = recover_unstripped();
   if (indexes.ok()) indexes = recover_log();
@@ -56,9 +56,9 @@ absl::Status Recovery::recover_unstripped() {
     Entry entry;
     absl::Status decoded = decode_entry(entry_at.begin, found.records[0].value, &entry);
     if (!decoded.ok()) return decoded;
-    vnode.unstripped.update(name, entry.context);
+    vnode.unstripped_entries.update(name, entry.context);
   }
-  vnode.durable.unstripped_contexts = vnode.unstripped.highest();
+  vnode.durable.unstripped_contexts = vnode.unstripped_entries.highest_counters();
   return absl::OkStatus();
 }
 

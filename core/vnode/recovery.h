@@ -15,7 +15,7 @@ class Recovery : Component {
   // Restores the state from `stored_vnode` and rebuilds the in-memory indexes with blocking reads.
   // Corruption in the indexes marks only this vnode as corrupt and returns OK. Other read errors
   // (Unavailable) are returned, and the node cannot start.
-  absl::Status recover(const StoredVnode& stored);
+  absl::Status recover(const StoredVnode& stored_vnode);
 
  private:
   absl::Status recover_unstripped();

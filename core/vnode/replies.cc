@@ -53,32 +53,32 @@ ClientError bucket_deleted() {
   return rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", "");
 }
 
-void reject_absent(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox) {
+void reject_without_vnode(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox) {
   KeyMutationReply reply;
   reply.op = mutation.op;
   reply.error = not_owner();
   outbox.push_back(to_coordinator(self, mutation, std::move(reply)));
 }
 
-void reject_absent(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox) {
+void reject_without_vnode(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox) {
   KeyReadReply reply;
   reply.op = read.op;
-  reply.moved = true;
+  reply.has_version_changed = true;
   outbox.push_back(to_coordinator(self, read, std::move(reply)));
 }
 
-void reject_absent(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox) {
+void reject_without_vnode(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox) {
   KeyListReply reply;
   reply.op = list.op;
   reply.error = not_owner();
   outbox.push_back(to_coordinator(self, list, std::move(reply)));
 }
 
-void reject_absent(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox) {
+void reject_without_vnode(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox) {
   KeyAck ack;
   ack.op = push.op;
   ack.source = self;
-  ack.rejected = true;
+  ack.is_rejected = true;
   outbox.push_back(to_coordinator(self, push, ack));
 }
 

@@ -34,9 +34,9 @@ ClientError bucket_deleted();
 
 // Rejects a request for a partition for which this node has no vnode, without creating one. Such
 // requests come from peers with a different configuration.
-void reject_absent(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox);
-void reject_absent(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox);
-void reject_absent(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox);
-void reject_absent(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox);
+void reject_without_vnode(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox);
+void reject_without_vnode(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox);
+void reject_without_vnode(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox);
+void reject_without_vnode(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox);
 
 }  // namespace vordb::vnode

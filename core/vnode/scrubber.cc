@@ -33,27 +33,27 @@ uint64_t spread(PlacementId id, NodeNumber node) {
 }  // namespace
 
 bool Scrubber::can_scrub() const {
-  return vnode.roles.owner && vnode.roles.move == 0 && vnode.durable.status.fenced &&
-         !vnode.corrupt() && !vnode.is_erased() && !vnode.incoming_snapshot.in_progress();
+  return vnode.roles.is_owner && vnode.roles.move_epoch == 0 && vnode.durable.status.has_fence &&
+         !vnode.is_corrupt() && !vnode.is_erased() && !vnode.incoming_snapshot.in_progress();
 }
 
 void Scrubber::tick() {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (vnode.scrub.in_progress()) {
-    if (vnode.scrub.has_suspicion()) check_suspicion();
+    if (vnode.scrub.has_suspected_mismatch()) check_suspected_mismatch();
     if (vnode.scrub.in_progress() && vnode.scrub.should_request(now_us, turn.env.knobs.vnode))
       compare_range();
     return;
   }
   if (interval_us() == 0) return;
   if (vnode.scrub.is_due(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
-      turn.env.buggify(VnodeSite::kScrubsNow))
+      turn.env.buggify(VnodeSite::kStartScrubEarly))
     begin(false);
 }
 
-void Scrubber::begin(bool urgent) {
+void Scrubber::begin(bool is_urgent) {
   vnode.scrub.reschedule(turn.env.clock.monotonic_us() + interval_us());
-  if (can_scrub() && vnode.scrub.begin(vnode.roles.owners, vnode.self.node, urgent))
+  if (can_scrub() && vnode.scrub.begin(vnode.roles.owners, vnode.self.node, is_urgent))
     compare_range();
 }
 
@@ -61,7 +61,7 @@ void Scrubber::compare_range() {
   if (!can_scrub()) return vnode.scrub.stop();
   const NodeNumber peer = vnode.scrub.peer();
   if (!contains(vnode.roles.owners, peer) || vnode.scrub.is_out_of_retries() ||
-      turn.env.buggify(VnodeSite::kAbandonsScrub))
+      turn.env.buggify(VnodeSite::kAbortScrub))
     return abandon_peer();
   ScrubTask task;
   task.peer = peer;
@@ -76,7 +76,7 @@ void Scrubber::compare_range() {
 
 void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch) {
   if (!can_scrub() || epoch != turn.configuration.epoch ||
-      turn.env.buggify(VnodeSite::kScrubIncomparable))
+      turn.env.buggify(VnodeSite::kReportScrubIncomparable))
     return respond(from, request.session(), kIncomparable, 0);
   ScrubTask task;
   task.peer = from;
@@ -85,9 +85,9 @@ void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_
   task.epoch = epoch;
   task.disk_snapshot = turn.env.disk.open_snapshot();
   task.cursor = request.from();
-  task.to = request.to();
+  task.range_end = request.to();
   task.hlc = Hlc{request.hlc()};
-  task.peer_clock = {request.clock_high(), request.clock_low()};
+  task.peer_clock_hash = {request.clock_high(), request.clock_low()};
   task.peer_digest = {request.entries(), {request.hash_high(), request.hash_low()}};
   resume(std::move(task), nullptr);
 }
@@ -96,22 +96,22 @@ void Scrubber::receive(const pb::ScrubResponse& response, NodeNumber from) {
   if (!vnode.scrub.expects(from, response.session())) return;
   switch (Verdict(response.verdict())) {
     case kSame:
-      ++turn.metrics.scrub.ranges;
-      turn.metrics.scrub.entries += response.entries();
+      ++turn.metrics.scrub.matched_ranges;
+      turn.metrics.scrub.matched_entries += response.entries();
       return advance();
     case kDifferent:
       vnode.scrub.suspect_mismatch(vnode.time.last(), response.entries());
-      return vnode.stable.request(vnode.time.last());
+      return vnode.stable_time.request(vnode.time.last());
     case kIncomparable:
       vnode.scrub.schedule_retry();
   }
 }
 
-void Scrubber::check_suspicion() {
-  using Finding = ScrubProgress::Finding;
+void Scrubber::check_suspected_mismatch() {
+  using Finding = ScrubProgress::MismatchStatus;
   const auto others = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));
   const Finding finding =
-      others ? vnode.scrub.evaluate_suspicion(*others, vnode.durable) : Finding::kUndecided;
+      others ? vnode.scrub.evaluate_mismatch(*others, vnode.durable) : Finding::kUndecided;
   if (finding == Finding::kUndecided) return;
   if (finding == Finding::kInconclusive) return vnode.scrub.schedule_retry();
   ++turn.metrics.scrub.differences;
@@ -129,16 +129,16 @@ void Scrubber::advance() {
 }
 
 void Scrubber::abandon_peer() {
-  ++turn.metrics.scrub.abandoned;
+  ++turn.metrics.scrub.skipped_peers;
   if (vnode.scrub.next_peer()) compare_range();
 }
 
-void Scrubber::resume(ScrubTask task, ReadResult* completed) {
+void Scrubber::resume(ScrubTask task, ReadResult* read_result) {
   for (;;) {
     std::optional<ReadRequest> request;
-    if (!completed && !(request = next_read(task))) return finish(std::move(task));
+    if (!read_result && !(request = next_read(task))) return finish(std::move(task));
     const std::optional<ReadResult> result =
-        next_result(task, completed, [&] { return *std::move(request); });
+        next_result(task, read_result, [&] { return *std::move(request); });
     if (!result) return;
     const absl::Status status = consume(*result, task);
     check_corruption(status);
@@ -150,8 +150,8 @@ void Scrubber::resume(ScrubTask task, ReadResult* completed) {
 }
 
 std::optional<ReadRequest> Scrubber::next_read(const ScrubTask& task) const {
-  if (!task.clock_known) {
-    ReadRequest stored = read_stored(vnode.id);
+  if (!task.has_clock) {
+    ReadRequest stored = stored_vnode_request(vnode.id);
     stored.snapshot = task.disk_snapshot;
     return stored;
   }
@@ -159,12 +159,12 @@ std::optional<ReadRequest> Scrubber::next_read(const ScrubTask& task) const {
   // count, because the peer's range size may be much larger than the local one.
   const uint64_t entries_max = task.peer_digest.entries + 4 * turn.env.knobs.vnode.scrub_records;
   const bool differs =
-      task.is_responder && (task.clock != task.peer_clock || task.digest.entries > entries_max);
-  if (task.done || differs) return std::nullopt;
+      task.is_responder && (task.clock_hash != task.peer_clock_hash || task.digest.entries > entries_max);
+  if (task.is_done || differs) return std::nullopt;
   ReadRequest page = table_read(Table::kEntries);
   page.begin.append(task.cursor);
-  if (task.is_responder && !task.to.empty())
-    page.end = record_key(vnode.id, Table::kEntries, task.to);
+  if (task.is_responder && !task.range_end.empty())
+    page.end = record_key(vnode.id, Table::kEntries, task.range_end);
   page.limit_records = uint32_t(turn.env.knobs.vnode.scrub_records);
   page.snapshot = task.disk_snapshot;
   return page;
@@ -172,12 +172,12 @@ std::optional<ReadRequest> Scrubber::next_read(const ScrubTask& task) const {
 
 absl::Status Scrubber::consume(const ReadResult& result, ScrubTask& task) {
   if (!result.status.ok()) return result.status;
-  if (!task.clock_known) {
+  if (!task.has_clock) {
     StoredVnode stored;
-    absl::Status decoded = decode_stored(vnode.id, result.records, &stored);
+    absl::Status decoded = decode_stored_vnode(vnode.id, result.records, &stored);
     if (!decoded.ok()) return decoded;
-    task.clock_known = true;
-    task.clock = digest_of_fields(stored.clock);
+    task.has_clock = true;
+    task.clock_hash = digest_of_fields(stored.clock);
     task.base = stored.clock.base();
     return absl::OkStatus();
   }
@@ -185,8 +185,8 @@ absl::Status Scrubber::consume(const ReadResult& result, ScrubTask& task) {
     if (absl::Status added = hash_entry(record, task); !added.ok()) return added;
   }
   if (result.more) task.cursor = result.records.back().key.substr(kTablePrefixBytes) + '\0';
-  if (!task.is_responder) task.to = result.more ? task.cursor : std::string();
-  task.done = !task.is_responder || !result.more;
+  if (!task.is_responder) task.range_end = result.more ? task.cursor : std::string();
+  task.is_done = !task.is_responder || !result.more;
   return absl::OkStatus();
 }
 
@@ -201,12 +201,12 @@ absl::Status Scrubber::hash_entry(const Record& record, ScrubTask& task) const {
     return decoded;
   if (!parse_entry_name(raw, &name) || !crdt::parse_kind(name.subkey, &kind))
     return absl::DataLossError("corrupt entry record: invalid key");
-  entry.context.strip(task.base);
+  entry.context.remove_covered(task.base);
   const bool collectable =
       kind == crdt::EntryKind::kRegister  ? crdt::can_drop_register(entry, task.hlc)
       : kind == crdt::EntryKind::kCounter ? crdt::can_drop_counter(entry, task.hlc)
                                           : false;
-  if (collectable || entry.vacant() || !turn.configuration.bucket(name.bucket))
+  if (collectable || entry.is_empty() || !turn.configuration.bucket(name.bucket))
     return absl::OkStatus();
   Fingerprint fingerprint;
   fingerprint.add(task.digest.hash.first);
@@ -221,7 +221,7 @@ absl::Status Scrubber::hash_entry(const Record& record, ScrubTask& task) const {
 void Scrubber::finish(ScrubTask task) {
   turn.env.disk.close_snapshot(task.disk_snapshot);
   if (task.is_responder) {
-    const bool comparable = task.clock == task.peer_clock && task.epoch == turn.configuration.epoch;
+    const bool comparable = task.clock_hash == task.peer_clock_hash && task.epoch == turn.configuration.epoch;
     const Verdict verdict = !comparable                       ? kIncomparable
                             : task.digest == task.peer_digest ? kSame
                                                               : kDifferent;
@@ -234,9 +234,9 @@ void Scrubber::finish(ScrubTask task) {
   request->set_session(task.session);
   request->set_hlc(task.hlc.word);
   request->set_from(vnode.scrub.range_begin());
-  request->set_to(std::move(task.to));
-  request->set_clock_high(task.clock.first);
-  request->set_clock_low(task.clock.second);
+  request->set_to(std::move(task.range_end));
+  request->set_clock_high(task.clock_hash.first);
+  request->set_clock_low(task.clock_hash.second);
   request->set_entries(task.digest.entries);
   request->set_hash_high(task.digest.hash.first);
   request->set_hash_low(task.digest.hash.second);

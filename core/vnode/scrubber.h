@@ -21,10 +21,10 @@ class Scrubber : Component {
   void tick();
   // Begins a scrub now: with all other owners if `is_urgent`, otherwise only with those that have
   // higher node numbers, so that each pair is compared once.
-  void begin(bool urgent);
+  void begin(bool is_urgent);
   void receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch);
   void receive(const pb::ScrubResponse& response, NodeNumber from);
-  void resume(ScrubTask task, ReadResult* completed);
+  void resume(ScrubTask task, ReadResult* read_result);
 
  private:
   enum Verdict : uint32_t { kSame, kDifferent, kIncomparable };
@@ -32,7 +32,7 @@ class Scrubber : Component {
   bool can_scrub() const;
   uint64_t interval_us() const { return turn.options.scrub_interval_ms * 1000; }
   void compare_range();
-  void check_suspicion();
+  void check_suspected_mismatch();
   void advance();
   void abandon_peer();
   std::optional<ReadRequest> next_read(const ScrubTask& task) const;

@@ -31,14 +31,14 @@ void SnapshotReceiver::maybe_fetch(NodeNumber from) {
   IncomingSnapshot& snapshot = vnode.incoming_snapshot;
   const PeerView* peer = vnode.peers.find(from);
   snapshot.set_queued_source(0);
-  if (snapshot.in_progress() || vnode.corrupt() || vnode.is_erased()) return;
-  if (!(vnode.roles.serves() || vnode.needs_snapshot_to_drain()) || !peer) return;
-  if (vnode.clock.covers(peer->clock) && !turn.env.buggify(VnodeSite::kFetchesAnyway)) return;
-  if (turn.fetches >= turn.env.knobs.vnode.fetches_max ||
-      turn.env.buggify(VnodeSite::kFetchesLater))
+  if (snapshot.in_progress() || vnode.is_corrupt() || vnode.is_erased()) return;
+  if (!(vnode.roles.is_serving() || vnode.needs_snapshot_to_drain()) || !peer) return;
+  if (vnode.clock.covers(peer->clock) && !turn.env.buggify(VnodeSite::kForceSnapshotFetch)) return;
+  if (turn.incoming_snapshots >= turn.env.knobs.vnode.fetches_max ||
+      turn.env.buggify(VnodeSite::kDelaySnapshotFetch))
     return snapshot.set_queued_source(from);
-  ++turn.fetches;
-  VORDB_ASSERT(turn.fetches <= turn.env.knobs.vnode.fetches_max,
+  ++turn.incoming_snapshots;
+  VORDB_ASSERT(turn.incoming_snapshots <= turn.env.knobs.vnode.fetches_max,
                "the number of incoming snapshots per shard must not exceed fetches_max");
   snapshot.begin(from, new_session_id(turn.env.random));
   request_part();
@@ -48,81 +48,81 @@ void SnapshotReceiver::request_part() {
   pb::PeerMessage message;
   vnode.incoming_snapshot.build_request(turn.env.clock.monotonic_us(),
                                         message.mutable_snapshot_pull());
-  if (turn.env.buggify(VnodeSite::kPullTwice)) send(vnode.incoming_snapshot.source(), message);
+  if (turn.env.buggify(VnodeSite::kDuplicatePartRequest)) send(vnode.incoming_snapshot.source(), message);
   send(vnode.incoming_snapshot.source(), message);
 }
 
 void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& from) {
   IncomingSnapshot& snapshot = vnode.incoming_snapshot;
   if (!snapshot.expects(part, from.node)) return;
-  if (snapshot.should_abort(part, from) || turn.env.buggify(VnodeSite::kAbandonsFetch))
+  if (snapshot.should_abort(part, from) || turn.env.buggify(VnodeSite::kAbortSnapshotFetch))
     return abort_session();
   if (!snapshot.begin_part(part, from)) return;
   MergeTask common;
   common.from = from;
   common.base = snapshot.tail().base;
   common.hlc = Hlc{part.updates().hlc()};
-  common.background = true;
+  common.is_background = true;
   common.fetch_session = part.receiver_session();
   turn.metrics.replication.received_bytes += part.ByteSizeLong();
   for (const pb::KeyUpdate& key : part.updates().keys()) {
     turn.metrics.replication.received_entries += uint64_t(key.entries_size());
     // For example, the bucket is not known here yet, so its data cannot be stored.
-    if (!Merges(*this).receive_key(key, common)) return abort_session();
+    if (!UpdateMerger(*this).receive_key(key, common)) return abort_session();
   }
   for (const pb::KeyedResult& result : part.results()) {
-    Acknowledgements(*this).store_result({result.token(), from_pb(result.result())});
+    AckSender(*this).store_result({result.token(), from_pb(result.result())});
   }
-  for (const pb::KeyUpdate& update : part.log()) settle_merged(update);
+  for (const pb::KeyUpdate& update : part.log()) add_merged_dots(update);
   if (!snapshot.buffer_log(part, vnode.roles.epoch, vnode.clock)) return abort_session();
   // The shard's incoming snapshots share the configured rate.
   const uint64_t rate = turn.options.handoff_bytes_per_s;
-  const uint64_t cost_us = rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.fetches / rate;
+  const uint64_t cost_us = rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate;
   snapshot.end_part(part.last(), turn.env.clock.monotonic_us() + cost_us);
   if (part.last()) {
     vnode.tasks.hold();
     return advance();
   }
-  if (cost_us < kPulseUs) request_part();
+  if (cost_us < kPollIntervalUs) request_part();
 }
 
-void SnapshotReceiver::settle_merged(const pb::KeyUpdate& update) {
+void SnapshotReceiver::add_merged_dots(const pb::KeyUpdate& update) {
   std::vector<LoggedDot> dots;
   if (!turn.configuration.bucket(update.bucket_id()) || !decode_dots(update, &dots)) return;
   const KeyTask task = KeyTask::of(update.bucket_id(), update.key());
   for (const LoggedDot& logged : dots) {
-    if (vnode.clock.contains(logged.dot) || !vnode.incoming_snapshot.can_settle(task, logged))
+    if (vnode.clock.contains(logged.dot) || !vnode.incoming_snapshot.can_add_to_clock(task, logged))
       continue;
-    Writes(*this).settle(logged.dot);
-    if (logged.stored_result) Acknowledgements(*this).store_result(*logged.stored_result);
-    Writes(*this).write_log(task, logged);
+    ChangeWriter(*this).add_remote_dot(logged.dot);
+    if (logged.stored_result) AckSender(*this).store_result(*logged.stored_result);
+    ChangeWriter(*this).write_log(task, logged);
   }
 }
 
-void SnapshotReceiver::pulse() {
+void SnapshotReceiver::poll() {
   IncomingSnapshot& snapshot = vnode.incoming_snapshot;
   if (snapshot.queued_source() != 0) maybe_fetch(snapshot.queued_source());
   if (!snapshot.in_progress()) return;
   if (snapshot.is_ending()) return advance();
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  const bool sender_left = !contains(vnode.roles.others, snapshot.source());
+  const bool sender_left = !contains(vnode.roles.peers, snapshot.source());
   // A corrupt vnode accepts no parts.
-  if (sender_left || vnode.corrupt() || snapshot.is_out_of_retries(now_us, knobs))
+  if (sender_left || vnode.is_corrupt() || snapshot.is_out_of_retries(now_us, knobs))
     return abort_session();
-  if (snapshot.should_request(now_us, knobs) || turn.env.buggify(VnodeSite::kPullsAtOnce))
+  if (snapshot.should_request(now_us, knobs) || turn.env.buggify(VnodeSite::kRequestPartWithoutDelay))
     request_part();
 }
 
 void SnapshotReceiver::advance() {
-  if (!vnode.incoming_snapshot.is_ending() || !vnode.tasks.keys_idle() ||
+  if (!vnode.incoming_snapshot.is_ending() || !vnode.tasks.are_key_tasks_idle() ||
       !vnode.uncommitted.empty())
     return;
   if (vnode.incoming_snapshot.begin_comparison())
     resume(SnapshotScanTask{table_begin(vnode.id, Table::kEntries)}, nullptr);
 }
 
-void SnapshotReceiver::resume(SnapshotScanTask task, ReadResult* completed) {
+void SnapshotReceiver::resume(SnapshotScanTask task, ReadResult* read_result) {
   for (;;) {
     const auto request = [&] {
       ReadRequest page = table_read(Table::kEntries);
@@ -130,13 +130,13 @@ void SnapshotReceiver::resume(SnapshotScanTask task, ReadResult* completed) {
       page.limit_records = uint32_t(turn.env.knobs.vnode.fetch_scan_records);
       return page;
     };
-    const std::optional<ReadResult> result = next_result(task, completed, request);
+    const std::optional<ReadResult> result = next_result(task, read_result, request);
     if (!result) return;
     absl::Status status = result->status;
     for (const Record& record : result->records) {
       const std::string_view name = std::string_view(record.key).substr(kTablePrefixBytes);
       if (!status.ok() || vnode.incoming_snapshot.has_merged(name)) continue;
-      vnode.incoming_snapshot.add_local_only(name, decode(record, &status));
+      vnode.incoming_snapshot.add_local_only_entry(name, decode(record, &status));
     }
     check_corruption(status);
     if (!status.ok()) return abort_session();
@@ -151,27 +151,27 @@ void SnapshotReceiver::finish() {
       is_retired(vnode.incoming_snapshot.sender(), vnode.status.fence, turn.configuration);
   if (sender_retired || !vnode.incoming_snapshot.is_intact()) return abort_session();
   const SnapshotTail tail = vnode.incoming_snapshot.end();
-  --turn.fetches;
+  --turn.incoming_snapshots;
   ++turn.metrics.replication.received_snapshots;
   const crdt::VersionVector base_before = vnode.clock.base();
   CommitGroup& group = open_group();
-  mutable_status().complete = true;
-  settle_log(tail);
-  group.joined.join(tail.clock);
+  mutable_status().is_complete = true;
+  add_logged_dots(tail);
+  group.snapshot_clock.join(tail.clock);
   vnode.clock.join(tail.clock);
   // Adopt the sender's seals too, because the clock base is the only trace of a removed entry.
-  Agreement(*this).apply_seals(tail.base);
+  StabilityTracker(*this).apply_seals(tail.base);
   const crdt::VersionVector base_after = vnode.clock.base();
   static const Entry kAbsent;
-  for (const auto& [raw, entry] : tail.local_only) {
+  for (const auto& [raw, entry] : tail.local_only_entries) {
     EntryName name;
     crdt::EntryKind kind;
     if (!parse_entry_name(raw, &name) || !crdt::parse_kind(name.subkey, &kind)) continue;
     const KeyTask task = KeyTask::of(name.bucket, name.key);
     Entry after = crdt::merge(kind, {*entry, base_before}, {kAbsent, tail.base});
-    after.context.strip(base_after);
+    after.context.remove_covered(base_after);
     if (after != *entry)
-      Writes(*this).write_entry(task, name.subkey, entry.get(), std::move(after));
+      ChangeWriter(*this).write_entry(task, name.subkey, entry.get(), std::move(after));
   }
   GarbageCollector(*this).begin_strips();
   vnode.tasks.release();
@@ -179,25 +179,25 @@ void SnapshotReceiver::finish() {
 
 // Adds and logs the dots that arrived without entries: removals, void dots, and dots of oversized
 // keys. Without their log records, this owner could not forward the dots in its new clock (D16).
-void SnapshotReceiver::settle_log(const SnapshotTail& tail) {
+void SnapshotReceiver::add_logged_dots(const SnapshotTail& tail) {
   for (const CausalDelta::Key& key : tail.log) {
     const KeyTask task = KeyTask::of(key.bucket, key.key);
     for (const LoggedDot& logged : key.dots) {
       if (vnode.clock.contains(logged.dot)) continue;
       if (turn.configuration.bucket(key.bucket) == nullptr) {
-        Writes(*this).settle_void(logged.dot);
+        ChangeWriter(*this).add_void_dot(logged.dot);
         continue;
       }
-      Writes(*this).settle(logged.dot);
-      Writes(*this).write_log(task, logged);
+      ChangeWriter(*this).add_remote_dot(logged.dot);
+      ChangeWriter(*this).write_log(task, logged);
     }
   }
-  for (const Dot& dot : tail.voids) Writes(*this).settle_void(dot);
+  for (const Dot& dot : tail.void_dots) ChangeWriter(*this).add_void_dot(dot);
 }
 
 void SnapshotReceiver::abort_session() {
   vnode.incoming_snapshot.end();
-  --turn.fetches;
+  --turn.incoming_snapshots;
   vnode.tasks.release();
 }
 

@@ -22,17 +22,17 @@ class SnapshotReceiver : Component {
   void maybe_fetch(NodeNumber from);
   void receive(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
   // Called every shard tick. Sends requests that are due and retries those that timed out.
-  void pulse();
+  void poll();
   // Begins comparing the local entries with the snapshot, once all parts have arrived and no commit
   // is pending.
   void advance();
-  void resume(SnapshotScanTask task, ReadResult* completed);
+  void resume(SnapshotScanTask task, ReadResult* read_result);
 
  private:
   void request_part();
   void finish();
-  void settle_merged(const pb::KeyUpdate& update);
-  void settle_log(const SnapshotTail& tail);
+  void add_merged_dots(const pb::KeyUpdate& update);
+  void add_logged_dots(const SnapshotTail& tail);
   void abort_session();
 };
 

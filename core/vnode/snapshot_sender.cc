@@ -19,14 +19,14 @@ namespace vordb::vnode {
 
 using crdt::Dot;
 
-void SnapshotSender::serve(const pb::SnapshotPull& pull, NodeNumber from) {
-  using Action = SnapshotSessions::Action;
+void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber from) {
+  using Action = SnapshotSessionTable::Action;
   const ReplicaStatus& status = vnode.durable.status;
-  if (!vnode.durable.has_batch || !status.fenced || !status.complete) return;
+  if (!vnode.durable.has_batch || !status.has_fence || !status.is_complete) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  SnapshotSessions& sessions = vnode.snapshot_sessions;
+  SnapshotSessionTable& sessions = vnode.snapshot_sessions;
   if (sessions.is_outdated(from, pull) ||
-      (sessions.is_idle(from) && turn.env.buggify(VnodeSite::kSenderDropsSession)))
+      (sessions.is_idle(from) && turn.env.buggify(VnodeSite::kDropSenderSession)))
     end_session(from);
   const Action action = sessions.handle_request(from, pull, now_us);
   if (action == Action::kNone) return;
@@ -46,7 +46,7 @@ void SnapshotSender::reject(const pb::SnapshotPull& pull, NodeNumber from) {
 }
 
 void SnapshotSender::resend(NodeNumber to) {
-  const std::string& part = vnode.snapshot_sessions.get(to).sent;
+  const std::string& part = vnode.snapshot_sessions.get(to).encoded_part;
   pb::PeerMessage message;
   const bool parsed = message.mutable_snapshot_part()->ParseFromString(part);
   VORDB_ASSERT(parsed, "a stored snapshot part must parse");
@@ -54,16 +54,16 @@ void SnapshotSender::resend(NodeNumber to) {
   send(to, message);
 }
 
-void SnapshotSender::resume(SnapshotSendTask task, ReadResult* completed) {
+void SnapshotSender::resume(SnapshotSendTask task, ReadResult* read_result) {
   for (;;) {
     const SnapshotSession& session = vnode.snapshot_sessions.get(task.to);
     std::optional<ReadRequest> request;
-    if (!completed && !(request = next_read(session, task))) return send_part(task, {});
+    if (!read_result && !(request = next_read(session, task))) return send_part(task, {});
     const std::optional<ReadResult> result =
-        next_result(task, completed, [&] { return *std::move(request); });
+        next_result(task, read_result, [&] { return *std::move(request); });
     if (!result) return;
     absl::Status status = result->status;
-    if (status.ok() && !session.clock_known) {
+    if (status.ok() && !session.has_clock) {
       status = consume_clock(task.to, *result);
     } else if (status.ok() && task.page) {
       status = task.page->consume(*result, turn.configuration);
@@ -76,23 +76,23 @@ void SnapshotSender::resume(SnapshotSendTask task, ReadResult* completed) {
 }
 
 PartLimits SnapshotSender::part_limits() const {
-  if (turn.env.buggify(VnodeSite::kPartOfOne)) return {1, 1};
+  if (turn.env.buggify(VnodeSite::kSingleRecordSnapshotPart)) return {1, 1};
   return {uint32_t(turn.env.knobs.vnode.part_records), turn.env.knobs.vnode.part_bytes};
 }
 
 std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& session,
                                                      SnapshotSendTask& task) {
-  if (!session.clock_known) {
-    ReadRequest clock = read_stored(vnode.id);
+  if (!session.has_clock) {
+    ReadRequest clock = stored_vnode_request(vnode.id);
     clock.snapshot = session.disk_snapshot;
     return clock;
   }
   if (session.begin.table == Table::kEntries) {
     const CausalDelta::Bounds bounds{vnode.id, session.disk_snapshot, turn.options.max_reply_bytes,
                                      BodyLimits::of(turn.env.knobs.vnode),
-                                     crdt::VnodeClock(vnode.log.trimmed())};
+                                     crdt::VnodeClock(vnode.log.trimmed_through())};
     if (!task.page) task.page = SnapshotPage(bounds, part_limits(), session.begin);
-    return task.page->next_read(family(), turn.configuration);
+    return task.page->next_read(column_family(), turn.configuration);
   }
   ReadRequest rows = table_read(session.begin.table);
   rows.begin.append(session.begin.name);
@@ -105,7 +105,7 @@ std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& sess
 
 absl::Status SnapshotSender::consume_clock(NodeNumber to, const ReadResult& result) {
   StoredVnode stored;
-  absl::Status decoded = decode_stored(vnode.id, result.records, &stored);
+  absl::Status decoded = decode_stored_vnode(vnode.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
   if (!stored.exists) return absl::DataLossError("vnode state record is missing");
   vnode.snapshot_sessions.set_clock(
@@ -114,7 +114,7 @@ absl::Status SnapshotSender::consume_clock(NodeNumber to, const ReadResult& resu
 }
 
 void SnapshotSender::send_part(const SnapshotSendTask& task, const ReadResult& rows) {
-  VORDB_ASSERT(vnode.durable.status.complete, "only a complete owner may send a snapshot");
+  VORDB_ASSERT(vnode.durable.status.is_complete, "only a complete owner may send a snapshot");
   const SnapshotSession& session = vnode.snapshot_sessions.get(task.to);
   pb::PeerMessage message;
   pb::SnapshotPart* part = message.mutable_snapshot_part();
@@ -160,7 +160,7 @@ absl::Status SnapshotSender::add_log(const std::vector<Record>& records, pb::Sna
     pb::KeyUpdate* key = part->add_log();
     key->set_bucket_id(record.bucket_id());
     key->set_key(record.key());
-    add_dot(logged_dot(dot, record), key);
+    add_dot(decode_logged_dot(dot, record), key);
   }
   return absl::OkStatus();
 }
@@ -181,14 +181,14 @@ void SnapshotSender::end_session(NodeNumber to) {
 }
 
 void SnapshotSender::end_idle_sessions() {
-  const SnapshotSessions& sessions = vnode.snapshot_sessions;
+  const SnapshotSessionTable& sessions = vnode.snapshot_sessions;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   for (const NodeNumber to : sessions.receivers()) {
     // `peers` rather than `receivers`, because an incomplete former owner also fetches snapshots.
-    const bool receiver_left = !contains(vnode.roles.others, to);
+    const bool receiver_left = !contains(vnode.roles.peers, to);
     const bool timed_out =
         sessions.has_timed_out(to, now_us, turn.env.knobs.vnode.snapshot_idle_timeout_us) ||
-        turn.env.buggify(VnodeSite::kSenderTimesOut);
+        turn.env.buggify(VnodeSite::kTimeOutSenderSession);
     const PeerView* view = vnode.peers.find_current(to, vnode.peer_context(turn.configuration));
     const bool delivered = view && sessions.is_delivered(to, *view);
     if (sessions.is_idle(to) && (receiver_left || timed_out || delivered)) end_session(to);

@@ -22,10 +22,10 @@ class SnapshotSender : Component {
   explicit SnapshotSender(const Component& component) : Component(component) {}
 
   // Handles a request for a part, beginning a session if necessary.
-  void serve(const pb::SnapshotPull& pull, NodeNumber from);
+  void handle_request(const pb::SnapshotPull& pull, NodeNumber from);
   // Responds that the session is unknown or no snapshot is available. The receiver then aborts.
   void reject(const pb::SnapshotPull& pull, NodeNumber from);
-  void resume(SnapshotSendTask task, ReadResult* completed);
+  void resume(SnapshotSendTask task, ReadResult* read_result);
   // Ends the sessions that were delivered, have timed out, or whose receiver has left.
   void end_idle_sessions();
 

@@ -18,18 +18,18 @@ State::State(PlacementId placement, const VnodeInit& init, const Configuration& 
   update_roles(configuration);
   // There is no fence to learn (D8) if the placement still has its initial owners, so that nothing
   // was written before, or if no other node can have data.
-  const bool is_initial_owner = roles.owner && id.n > 0 && id.n <= kReplicationMax &&
+  const bool is_initial_owner = roles.is_owner && id.n > 0 && id.n <= kReplicationMax &&
                                 roles.pv <= configuration.replication_since[id.n - 1];
-  status.fenced = status.complete = status.synced = sole_owner() || is_initial_owner;
-  if (is_initial_owner) status.results_since = roles.idempotency_owner_since;
+  status.has_fence = status.is_complete = status.is_synced = is_sole_owner() || is_initial_owner;
+  if (is_initial_owner) status.results_since_epoch = roles.idempotency_owner_since;
   status.fence.raise(self);
 }
 
-pb::VnodeState State::to_record(bool dropped) const {
+pb::VnodeState State::to_record(bool is_dropped) const {
   pb::VnodeState record;
   to_pb(self, record.mutable_self());
-  record.set_dropped(dropped);
-  if (dropped) return record;
+  record.set_dropped(is_dropped);
+  if (is_dropped) return record;
   encode_status(status, &record);
   return record;
 }
@@ -38,26 +38,26 @@ PeerView State::own_view(const Configuration& configuration) const {
   PeerView view;
   view.replica = self;
   view.clock = durable.clock_without_voids();
-  view.stable = stable.stable;
+  view.stable_time = stable_time.local;
   view.fence = durable.status.fence;
-  view.contexts = retired_contexts(durable, configuration);
-  view.sealed = sealed_counters(durable);
+  view.retired_contexts = retired_contexts(durable, configuration);
+  view.sealed_counters = sealed_counters(durable);
   view.epoch = roles.epoch;
   view.pv = roles.pv;
-  view.fenced = durable.status.fenced;
-  view.complete = durable.status.complete;
+  view.has_fence = durable.status.has_fence;
+  view.is_complete = durable.status.is_complete;
   view.content_hash = announcement_hash(view);
   return view;
 }
 
 bool State::is_converged(const Configuration& configuration) const {
-  if (stable.pending_request() != Hlc{} || !durable.status.fenced || !durable.status.complete)
+  if (stable_time.pending_request() != Hlc{} || !durable.status.has_fence || !durable.status.is_complete)
     return false;
   const auto views = peers.agreeing_views(peer_context(configuration));
   if (!views) return false;
   const crdt::VnodeClock local = durable.clock_without_voids();
   return std::all_of(views->begin(), views->end(), [&](const PeerView* view) {
-    return view->complete && view->clock.covers(local) && local.covers(view->clock);
+    return view->is_complete && view->clock.covers(local) && local.covers(view->clock);
   });
 }
 
@@ -66,7 +66,7 @@ std::vector<std::pair<NodeNumber, uint64_t>> State::unacknowledged_dots() const 
   std::vector<std::pair<NodeNumber, uint64_t>> missing;
   for (const NodeNumber receiver : roles.receivers) {
     const PeerView* peer = peers.find(receiver);
-    missing.emplace_back(receiver, local.count_missing(peer ? peer->seen() : crdt::VnodeClock{}));
+    missing.emplace_back(receiver, local.count_missing(peer ? peer->covered_dots() : crdt::VnodeClock{}));
   }
   return missing;
 }
@@ -75,17 +75,17 @@ void State::update_roles(const Configuration& configuration) {
   const uint64_t pv_before = roles.pv;
   roles = roles_of(configuration, id, self.node);
   // Announcements made under another partition version do not count toward a move.
-  if (roles.pv != pv_before) announced.mark_urgent();
-  peers.keep_only(roles.others);
-  progress.keep_only(roles.others);
+  if (roles.pv != pv_before) announcement_schedule.mark_urgent();
+  peers.retain_peers(roles.peers);
+  progress.retain_peers(roles.peers);
   std::erase_if(catch_up.first_missing,
-                [&](const auto& peer) { return !contains(roles.others, peer.first); });
-  lifecycle.set_current_move(roles.move);
-  if (sole_owner()) status.results_since = roles.idempotency_owner_since;
+                [&](const auto& peer) { return !contains(roles.peers, peer.first); });
+  lifecycle.set_current_move(roles.move_epoch);
+  if (is_sole_owner()) status.results_since_epoch = roles.idempotency_owner_since;
 }
 
 bool State::has_pending_results() const {
-  return !roles.is_idempotency_owner && uncommitted.any([&](const CommitGroup& group) {
+  return !roles.is_idempotency_owner && uncommitted.any_group([&](const CommitGroup& group) {
     return std::any_of(
         group.stored_results.begin(), group.stored_results.end(),
         [&](const KeyedResult& result) { return result.second.dot.replica == self; });
@@ -102,14 +102,14 @@ void State::add_to(Fingerprint& fingerprint) const {
   uncommitted.add_to(fingerprint, tasks.next_op());
 }
 
-void State::check() const {
-  VORDB_ASSERT(uncommitted.open().unlogged == 0,
+void State::check_invariants() const {
+  VORDB_ASSERT(uncommitted.open_group().unlogged_dots == 0,
                "every dot must be committed together with its log record");
-  tasks.check();
-  incoming_snapshot.check();
-  snapshot_sessions.check();
-  scrub.check();
-  requests.check();
+  tasks.check_invariants();
+  incoming_snapshot.check_invariants();
+  snapshot_sessions.check_invariants();
+  scrub.check_invariants();
+  requests.check_invariants();
 }
 
 }  // namespace vordb::vnode

@@ -57,60 +57,60 @@ struct State {
   crdt::VnodeClock clock;
   ReplicaStatus status;
   VnodeTime time;
-  UnstrippedEntries unstripped;
+  UnstrippedEntries unstripped_entries;
   DotLog log;
   Lifecycle lifecycle;
   // The durable part of that state. Clients and other nodes see only this (D1).
   DurableCut durable;
 
   // Replication with the other owners.
-  Peers peers;
-  StableTime stable;
-  OwnAnnouncements announced;
+  PeerViewTable peers;
+  StableTime stable_time;
+  AnnouncementSchedule announcement_schedule;
   PeerProgress progress;
   CatchUpState catch_up;
 
   IncomingSnapshot incoming_snapshot;
-  SnapshotSessions snapshot_sessions;  // outgoing
+  SnapshotSessionTable snapshot_sessions;  // outgoing
 
   // Work in progress.
   UncommittedWrites uncommitted;
   TaskTable tasks;
-  Scans scans;
-  CoordinatorRequests requests;
+  ScanCursorTable scan_cursors;
+  RequestTracker requests;
 
   ScrubProgress scrub;
 
   // Whether this former owner needs a snapshot before it can hand off its data (C22).
-  bool needs_snapshot_to_drain() const { return roles.draining && !status.complete; }
+  bool needs_snapshot_to_drain() const { return roles.is_draining && !status.is_complete; }
   // Whether the data has been or is being erased. The vnode then ignores all events.
-  bool is_erased() const { return lifecycle.dropping() || lifecycle.dropped(); }
-  bool corrupt() const { return lifecycle.corrupt(); }
+  bool is_erased() const { return lifecycle.is_dropping() || lifecycle.is_dropped(); }
+  bool is_corrupt() const { return lifecycle.is_corrupt(); }
   // Whether this owner has every stored result, so that an unknown idempotency key is new (D17).
   bool has_all_results() const {
-    return roles.is_idempotency_owner && status.results_since == roles.idempotency_owner_since;
+    return roles.is_idempotency_owner && status.results_since_epoch == roles.idempotency_owner_since;
   }
   // Whether this node has stopped deduplicating idempotency keys but has stored results that are
   // not durable yet. It must not announce (report its clock to its peers) meanwhile, because its
   // successor would assume that the announced clock includes all results (D17).
   bool has_pending_results() const;
   // Whether no other node has or will receive data of this partition.
-  bool sole_owner() const { return roles.others.empty() && roles.owner; }
+  bool is_sole_owner() const { return roles.peers.empty() && roles.is_owner; }
   // Whether a mutation may overwrite an entry without reading it, which requires a clock without
   // gaps and no entries with a stored causal context.
-  bool allows_blind_writes() const { return unstripped.empty() && clock.contiguous(); }
+  bool allows_blind_writes() const { return unstripped_entries.empty() && clock.is_contiguous(); }
   // Whether this owner may lack many writes: it is catching up, or has received no announcement
   // since it started (D18).
-  bool stale() const { return catch_up.active() || (peers.empty() && !roles.others.empty()); }
+  bool is_stale() const { return catch_up.is_active() || (peers.empty() && !roles.peers.empty()); }
   // Whether a newer generation of this vnode exists, so that this one is a clone or restored
   // backup.
-  bool superseded() const { return status.fence.is_retired(self); }
-  size_t pending_count() const { return tasks.size() + uncommitted.groups(); }
-  bool idle() const { return tasks.idle() && uncommitted.empty(); }
+  bool is_superseded() const { return status.fence.is_retired(self); }
+  size_t pending_count() const { return tasks.size() + uncommitted.group_count(); }
+  bool is_idle() const { return tasks.is_idle() && uncommitted.empty(); }
   // The highest timestamp that may be announced. It is unlimited for a sole owner, because no peer
   // relies on it.
   Hlc hlc_upper_bound(const HlcUpperBound& shard_bound) const {
-    return sole_owner() ? Hlc{UINT64_MAX} : shard_bound.durable();
+    return is_sole_owner() ? Hlc{UINT64_MAX} : shard_bound.durable_bound();
   }
   PeerContext peer_context(const Configuration& configuration) const {
     return {roles, durable.status.fence, configuration};
@@ -123,16 +123,16 @@ struct State {
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const;
   // Builds the on-disk state record. If `is_dropped`, it contains only the replica ID and that
   // flag.
-  pb::VnodeState to_record(bool dropped) const;
+  pb::VnodeState to_record(bool is_dropped) const;
 
   void update_roles(const Configuration& configuration);
   // Hashes all state that affects future behavior. Metrics are excluded, and operation IDs are
   // hashed relative to the next one, so that equivalent states have equal fingerprints.
   void add_to(Fingerprint& fingerprint) const;
-  void check() const;
-  VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped, log, lifecycle, durable,
-               peers, stable, announced, progress, catch_up, incoming_snapshot, snapshot_sessions,
-               uncommitted, tasks, scans, requests, scrub)
+  void check_invariants() const;
+  VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped_entries, log, lifecycle, durable,
+               peers, stable_time, announcement_schedule, progress, catch_up, incoming_snapshot, snapshot_sessions,
+               uncommitted, tasks, scan_cursors, requests, scrub)
 };
 
 }  // namespace vordb::vnode

@@ -19,10 +19,10 @@
 
 namespace vordb::vnode {
 
-void TaskRunner::run_started() {
-  while (vnode.tasks.any_started()) {
+void TaskRunner::run_queued_tasks() {
+  while (vnode.tasks.has_runnable_tasks()) {
     while (Box<KeyTask> task = vnode.tasks.next_key_task()) run(*task, nullptr);
-    while (Box<CollectTask> task = vnode.tasks.next_collection()) run(*task, nullptr);
+    while (Box<CollectTask> task = vnode.tasks.next_collect_task()) run(*task, nullptr);
   }
 }
 
@@ -32,9 +32,9 @@ void TaskRunner::resume(Task task, ReadResult result) {
     if constexpr (std::is_same_v<Kind, KeyTask> || std::is_same_v<Kind, CollectTask>) {
       run(parked, &result);
     } else if constexpr (std::is_same_v<Kind, ReadTask>) {
-      Reads(*this).resume(std::move(parked), &result);
+      ReadHandler(*this).resume(std::move(parked), &result);
     } else if constexpr (std::is_same_v<Kind, ListTask>) {
-      Reads(*this).resume_listing(std::move(parked), &result);
+      ReadHandler(*this).resume_listing(std::move(parked), &result);
     } else if constexpr (std::is_same_v<Kind, ScanTask>) {
       GarbageCollector(*this).process_page(parked, result);
     } else if constexpr (std::is_same_v<Kind, SnapshotSendTask>) {
@@ -50,71 +50,71 @@ void TaskRunner::resume(Task task, ReadResult result) {
 }
 
 // When the task ends, the tasks queued for its key run until one has to wait.
-void TaskRunner::run(KeyTask& task, ReadResult* completed) {
-  if (!completed) plan(task);
-  while (run_steps(task, completed)) {
+void TaskRunner::run(KeyTask& task, ReadResult* read_result) {
+  if (!read_result) plan(task);
+  while (run_steps(task, read_result)) {
     std::optional<KeyTask> next = vnode.tasks.end(task);
     if (!next) return;
     // Sweeps and strips do not keep their loaded state up to date.
     const bool current = std::holds_alternative<MutateTask>(task.action) ||
                          std::holds_alternative<MergeTask>(task.action);
-    Load previous = current ? std::move(task.load) : Load{};
+    KeyLoad previous = current ? std::move(task.load) : KeyLoad{};
     task = *std::move(next);
     plan(task);
-    Loads(*this).inherit(task, std::move(previous));
-    completed = nullptr;
+    KeyLoader(*this).reuse_previous_load(task, std::move(previous));
+    read_result = nullptr;
   }
 }
 
 // A multi-step task processes one page of entries per turn and batch. This bounds the work of a
 // turn and the size of a batch, however large the key is.
-bool TaskRunner::run_steps(KeyTask& task, ReadResult* completed) {
-  for (;; completed = nullptr) {
-    if (Loads(*this).load(task, completed) == LoadProgress::kWaiting) return false;
+bool TaskRunner::run_steps(KeyTask& task, ReadResult* read_result) {
+  for (;; read_result = nullptr) {
+    if (KeyLoader(*this).load(task, read_result) == LoadProgress::kWaiting) return false;
     if (apply(task)) return true;
-    if (!task.load.more) {
+    if (!task.load.has_more) {
       plan(task);
       continue;
     }
     vnode.tasks.latch(task);
-    open_group().suspended.push_back(std::move(task));
+    open_group().suspended_tasks.push_back(std::move(task));
     return false;
   }
 }
 
 void TaskRunner::plan(KeyTask& task) {
-  task.load = Load{};
+  task.load = KeyLoad{};
   if (std::holds_alternative<MutateTask>(task.action)) {
-    Mutations(*this).plan(task);
+    MutationHandler(*this).plan(task);
   } else if (const auto* merge = std::get_if<MergeTask>(&task.action)) {
-    for (const KeyEntry& entry : merge->entries) task.load.points.push_back(entry.subkey);
+    for (const KeyEntry& entry : merge->entries) task.load.point_subkeys.push_back(entry.subkey);
   } else if (std::holds_alternative<SweepTask>(task.action)) {
     GarbageCollector(*this).plan(task);
   } else {
-    task.load.points.push_back(std::get<StripTask>(task.action).subkey);
+    task.load.point_subkeys.push_back(std::get<StripTask>(task.action).subkey);
   }
 }
 
 bool TaskRunner::apply(KeyTask& task) {
-  if (std::holds_alternative<MutateTask>(task.action)) return Mutations(*this).apply(task);
+  if (std::holds_alternative<MutateTask>(task.action)) return MutationHandler(*this).apply(task);
   if (std::holds_alternative<SweepTask>(task.action)) return GarbageCollector(*this).sweep(task);
   if (std::holds_alternative<MergeTask>(task.action)) {
-    Merges(*this).apply(task);
+    UpdateMerger(*this).apply(task);
   } else {
     GarbageCollector(*this).strip(task);
   }
   return true;
 }
 
-void TaskRunner::run(CollectTask& task, ReadResult* completed) {
-  const std::optional<absl::Status> status = CausalDeltaReader(*this).read(task, completed);
+void TaskRunner::run(CollectTask& task, ReadResult* read_result) {
+  const std::optional<absl::Status> status = CausalDeltaReader(*this).read(task, read_result);
   if (!status) return;
   if (const auto* round = std::get_if<GossipRound>(&task.purpose)) {
     Gossip(*this).finish(*round, task.causal_delta, status->ok());
   } else if (const auto* delta = std::get_if<ClosedDelta>(&task.purpose)) {
-    if (status->ok()) Deltas(*this).finish_closed_delta(*delta, task.causal_delta);
+    if (status->ok()) DeltaSender(*this).finish_closed_delta(*delta, task.causal_delta);
   } else {
-    Deltas(*this).finish_push(std::get<KeyPush>(task.purpose), task.causal_delta, status->ok());
+    DeltaSender(*this).finish_push(std::get<KeyPush>(task.purpose), task.causal_delta, status->ok());
   }
 }
 

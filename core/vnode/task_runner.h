@@ -13,7 +13,7 @@ class TaskRunner : Component {
   explicit TaskRunner(const Component& component) : Component(component) {}
 
   // Runs the tasks started in this step, including those that they start.
-  void run_started();
+  void run_queued_tasks();
   // Resumes a parked task with the result of its read.
   void resume(Task task, ReadResult result);
   // Resumes a multi-step task once the batch of its previous step is durable.
@@ -21,10 +21,10 @@ class TaskRunner : Component {
 
  private:
   // `read_result` is the read result that the task was parked for, or null.
-  void run(KeyTask& task, ReadResult* completed);
-  void run(CollectTask& task, ReadResult* completed);
+  void run(KeyTask& task, ReadResult* read_result);
+  void run(CollectTask& task, ReadResult* read_result);
   // Returns true if the task has ended, or false if it is waiting with its key latched.
-  bool run_steps(KeyTask& task, ReadResult* completed);
+  bool run_steps(KeyTask& task, ReadResult* read_result);
   void plan(KeyTask& task);
   // Applies one step. Returns false if more must be loaded first.
   bool apply(KeyTask& task);

@@ -26,18 +26,18 @@ struct Turn {
   KeyCache& cache;
   uint16_t shard = 0;
   std::vector<Envelope>& outbox;        // messages to other actors
-  std::vector<PlacementId>& unflushed;  // flushed at the end of the turn
+  std::vector<PlacementId>& vnodes_to_flush;  // flushed at the end of the turn
   HlcUpperBound& hlc_upper_bound;
-  uint32_t& fetches;  // number in progress on this shard
+  uint32_t& incoming_snapshots;  // number in progress on this shard
   VnodeMetrics& metrics;
-  BackgroundLimits& background;
-  bool clock_ahead = false;   // the local clock is too far ahead; mutations are rejected
-  bool disk_stalled = false;  // requests are rejected
+  BackgroundLimits& background_limits;
+  bool is_clock_ahead = false;   // the local clock is too far ahead; mutations are rejected
+  bool is_disk_stalled = false;  // requests are rejected
   std::span<const NodeNumber> blocked_peers = {};    // running, but unable to store data
   std::span<const NodeNumber> suspected_peers = {};  // peers not expected to respond
 };
 
 // The interval between calls of Vnode::poll().
-inline constexpr uint64_t kPulseUs = kTickMs * 1000;
+inline constexpr uint64_t kPollIntervalUs = kTickMs * 1000;
 
 }  // namespace vordb::vnode

@@ -38,26 +38,26 @@ template <typename Step>
 void Vnode::run_step(Turn& turn, Step&& step) {
   const Component component(state_, turn);
   step(component);
-  TaskRunner(component).run_started();
-  state_.check();
+  TaskRunner(component).run_queued_tasks();
+  state_.check_invariants();
 }
 
 void Vnode::step(KeyMutation&& mutation, Turn& turn) {
   run_step(turn,
-           [&](const Component& component) { Mutations(component).begin(std::move(mutation)); });
+           [&](const Component& component) { MutationHandler(component).begin(std::move(mutation)); });
 }
 
-void Vnode::step(KeyRead&& read, Turn& turn) { Reads({state_, turn}).begin(std::move(read)); }
+void Vnode::step(KeyRead&& read, Turn& turn) { ReadHandler({state_, turn}).begin(std::move(read)); }
 
 std::optional<CachedKey> Vnode::find_cached(const CachedRead& read, Turn& turn) {
-  return Reads({state_, turn}).find_cached(read);
+  return ReadHandler({state_, turn}).find_cached(read);
 }
 
-void Vnode::step(KeyList list, Turn& turn) { Reads({state_, turn}).begin_listing(std::move(list)); }
+void Vnode::step(KeyList list, Turn& turn) { ReadHandler({state_, turn}).begin_listing(std::move(list)); }
 
 void Vnode::step(KeyPush push, Turn& turn) {
   run_step(turn,
-           [&](const Component& component) { Deltas(component).begin_push(std::move(push)); });
+           [&](const Component& component) { DeltaSender(component).begin_push(std::move(push)); });
 }
 
 void Vnode::step(const pb::PeerMessage& message, Turn& turn) {
@@ -67,7 +67,7 @@ void Vnode::step(const pb::PeerMessage& message, Turn& turn) {
 
 void Vnode::receive(const pb::PeerMessage& message, const Component& component) {
   Turn& turn = component.turn;
-  if (state_.corrupt()) {
+  if (state_.is_corrupt()) {
     if (message.has_snapshot_pull())
       SnapshotSender(component).reject(message.snapshot_pull(), message.from_node());
     return;
@@ -75,23 +75,23 @@ void Vnode::receive(const pb::PeerMessage& message, const Component& component) 
   const crdt::ReplicaId from = from_pb(message.from_replica());
   if (from.node != message.from_node()) return;
   if (has_unissued_dots(state_.self, state_.clock.highest_of(state_.self), message)) {
-    turn.env.telemetry.violated("PeerMessage: dots that the receiver has not issued");
+    turn.env.telemetry.record_violation("PeerMessage: dots that the receiver has not issued");
     turn.env.telemetry.log(LogLevel::kWarning,
                            "rejected a peer message with mutation IDs that this vnode has not issued; "
                            "the sender's state is corrupt");
     return;
   }
-  if (!Agreement(component).admit(from)) return;
+  if (!StabilityTracker(component).admit_sender(from)) return;
   if (message.has_announcement()) {
-    Announcements(component).receive(message, from);
+    AnnouncementHandler(component).receive(message, from);
   } else if (message.has_snapshot_pull()) {
-    SnapshotSender(component).serve(message.snapshot_pull(), from.node);
+    SnapshotSender(component).handle_request(message.snapshot_pull(), from.node);
   } else if (message.has_scrub_request()) {
     Scrubber(component).receive(message.scrub_request(), from.node, message.epoch());
   } else if (message.has_scrub_response()) {
     Scrubber(component).receive(message.scrub_response(), from.node);
-  } else if (!state_.status.fenced ||
-             !(state_.roles.serves() || (fetching() && message.has_snapshot_part())) ||
+  } else if (!state_.status.has_fence ||
+             !(state_.roles.is_serving() || (is_fetching_snapshot() && message.has_snapshot_part())) ||
              turn.env.disk.free_space() == FreeSpace::kCritical) {
     // An empty vnode accepts no data before it has the fence (D8), and a draining one accepts only
     // the snapshot that it needs for its handoff. Gossip resends dropped data where needed.
@@ -99,16 +99,16 @@ void Vnode::receive(const pb::PeerMessage& message, const Component& component) 
     // stall, and no owner could delete data to free space.
     return;
   } else if (message.has_delta()) {
-    Merges(component).receive(message.delta(), from, message.pv());
+    UpdateMerger(component).receive(message.delta(), from, message.pv());
   } else if (message.has_push()) {
-    Merges(component).receive(message.push(), from, message.pv());
+    UpdateMerger(component).receive(message.push(), from, message.pv());
   } else if (message.has_gossip()) {
     const pb::Updates& updates = message.gossip();
     CatchUp(component).record_batch(from.node, updates);
-    Merges(component).receive(updates, from, message.pv(), true);
+    UpdateMerger(component).receive(updates, from, message.pv(), true);
     if (!updates.unlogged()) return;
     TaskRunner(component)
-        .run_started();  // merge first, so that these dots do not trigger a snapshot
+        .run_queued_tasks();  // merge first, so that these dots do not trigger a snapshot
     SnapshotReceiver(component).maybe_fetch(from.node);
   } else if (message.has_snapshot_part()) {
     SnapshotReceiver(component).receive(message.snapshot_part(), from);
@@ -117,21 +117,21 @@ void Vnode::receive(const pb::PeerMessage& message, const Component& component) 
 
 ReceiverState Vnode::state_for(const pb::PeerMessage& message,
                                const Configuration& configuration) const {
-  if (state_.lifecycle.dropped()) return ReceiverState::kDropped;
-  if (state_.lifecycle.dropping()) return ReceiverState::kDropping;
-  if (state_.corrupt()) return ReceiverState::kCorrupt;
+  if (state_.lifecycle.is_dropped()) return ReceiverState::kDropped;
+  if (state_.lifecycle.is_dropping()) return ReceiverState::kDropping;
+  if (state_.is_corrupt()) return ReceiverState::kCorrupt;
   if (is_between_vnodes(message)) {
     const crdt::ReplicaId from = from_pb(message.from_replica());
     if (from.node != message.from_node()) return ReceiverState::kIllFormed;
-    if (!contains(roles().others, from.node)) return ReceiverState::kUnrelatedSender;
+    if (!contains(roles().peers, from.node)) return ReceiverState::kUnrelatedSender;
     if (is_retired(from, state_.status.fence, configuration)) return ReceiverState::kRetiredSender;
   }
-  if (state_.superseded()) return ReceiverState::kSuperseded;
-  if (!state_.status.fenced) return ReceiverState::kUnfenced;
-  if (!roles().serves())
-    return roles().draining ? ReceiverState::kDraining : ReceiverState::kFormerOwner;
-  if (!roles().owner) return is_caught_up() ? ReceiverState::kCaughtUp : ReceiverState::kReceiving;
-  return state_.status.complete ? ReceiverState::kOwner : ReceiverState::kIncomplete;
+  if (state_.is_superseded()) return ReceiverState::kSuperseded;
+  if (!state_.status.has_fence) return ReceiverState::kUnfenced;
+  if (!roles().is_serving())
+    return roles().is_draining ? ReceiverState::kDraining : ReceiverState::kFormerOwner;
+  if (!roles().is_owner) return is_caught_up() ? ReceiverState::kCaughtUp : ReceiverState::kReceiving;
+  return state_.status.is_complete ? ReceiverState::kOwner : ReceiverState::kIncomplete;
 }
 
 void Vnode::step(DiskEvent event, Turn& turn) {
@@ -140,30 +140,30 @@ void Vnode::step(DiskEvent event, Turn& turn) {
     if (event.kind == DiskEvent::Kind::kRead)
       return TaskRunner(component).resume(state_.tasks.unpark(event.op), std::move(event.result));
     Box<CommitGroup> group = state_.uncommitted.take_durable(event.op);
-    for (KeyTask& task : Commits(component).on_durable(std::move(*group))) {
+    for (KeyTask& task : GroupCommitter(component).on_durable(std::move(*group))) {
       TaskRunner(component).continue_steps(std::move(task));
     }
   });
 }
 
-void Vnode::configuration_changed(Turn& turn) {
+void Vnode::on_configuration_change(Turn& turn) {
   const Component component(state_, turn);
   state_.update_roles(turn.configuration);
   if (state_.is_erased()) return;
-  for (AckWaiter& waiter : state_.requests.take_delayed()) {
-    Acknowledgements(component).acknowledge_durable(waiter);
+  for (AckWaiter& waiter : state_.requests.take_delayed_acks()) {
+    AckSender(component).acknowledge_durable(waiter);
   }
-  Commits(component).end_sole_ownership();
-  Commits(component).erase_dropped_buckets();
+  GroupCommitter(component).end_sole_ownership();
+  GroupCommitter(component).erase_dropped_buckets();
 }
 
 void Vnode::tick(Turn& turn) {
-  if (state_.is_erased() || turn.env.buggify(VnodeSite::kTicksLater)) return;
+  if (state_.is_erased() || turn.env.buggify(VnodeSite::kSkipTick)) return;
   run_step(turn, [&](const Component& component) {
     GarbageCollector(component).continue_scans();
-    if (state_.sole_owner() || state_.is_erased()) return;
-    Commits(component).renew_upper_bound();
-    Announcements(component).tick();
+    if (state_.is_sole_owner() || state_.is_erased()) return;
+    GroupCommitter(component).renew_upper_bound();
+    AnnouncementHandler(component).tick();
     Handoff(component).advance();
     GarbageCollector(component).begin_log_trim();
     Scrubber(component).tick();
@@ -174,67 +174,67 @@ void Vnode::scrub(Turn& turn) {
   if (!state_.is_erased()) Scrubber({state_, turn}).begin(true);
 }
 
-void Vnode::announce_to_all(Turn& turn) { Announcements({state_, turn}).announce_to_all(); }
+void Vnode::announce_to_all(Turn& turn) { AnnouncementHandler({state_, turn}).announce_to_all(); }
 
 std::optional<IdleDigest> Vnode::idle_digest(Turn& turn) const {
-  if (state_.announced.never_broadcast() || state_.is_erased() || !state_.durable.has_batch)
+  if (state_.announcement_schedule.is_first_broadcast_pending() || state_.is_erased() || !state_.durable.has_batch)
     return std::nullopt;
   if (state_.has_pending_results()) return std::nullopt;
   IdleDigest digest;
   digest.content_hash = state_.own_view(turn.configuration).content_hash;
-  if (!state_.announced.is_last_broadcast(digest.content_hash)) return std::nullopt;
+  if (!state_.announcement_schedule.is_last_broadcast(digest.content_hash)) return std::nullopt;
   digest.hlc =
-      state_.time.announceable(state_.uncommitted.lowest_hlc(),
+      state_.time.max_announceable(state_.uncommitted.lowest_hlc(),
                                state_.hlc_upper_bound(turn.hlc_upper_bound), turn.env.clock.now());
-  digest.stable = state_.stable.stable;
-  digest.requested_stable_time = state_.stable.pending_request();
+  digest.stable_time = state_.stable_time.local;
+  digest.requested_stable_time = state_.stable_time.pending_request();
   return digest;
 }
 
 void Vnode::on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch, Turn& turn) {
   run_step(turn, [&](const Component& component) {
-    Announcements(component).on_idle_digest(from, digest, epoch);
+    AnnouncementHandler(component).on_idle_digest(from, digest, epoch);
   });
 }
 
 void Vnode::sweep(Turn& turn) {
-  if (state_.is_erased() || turn.env.buggify(VnodeSite::kSweepsLater)) return;
+  if (state_.is_erased() || turn.env.buggify(VnodeSite::kDelaySweep)) return;
   run_step(turn, [&](const Component& component) {
-    Agreement(component).update_stable();
+    StabilityTracker(component).update_stable_time();
     GarbageCollector(component).begin_scan(ScanTask::Kind::kDue);
     GarbageCollector(component).begin_scan(ScanTask::Kind::kResults);
   });
 }
 
-void Vnode::pulse(Turn& turn) {
+void Vnode::poll(Turn& turn) {
   run_step(turn, [&](const Component& component) {
     SnapshotSender(component).end_idle_sessions();
-    Announcements(component).announce_if_urgent();
+    AnnouncementHandler(component).announce_if_urgent();
     GarbageCollector(component).begin_strips();
-    SnapshotReceiver(component).pulse();
+    SnapshotReceiver(component).poll();
   });
   if (has_backlog()) resume_backlog(turn);
 }
 
 void Vnode::resume_backlog(Turn& turn) {
   run_step(turn, [&](const Component& component) {
-    Announcements(component).continue_catch_up();
+    AnnouncementHandler(component).continue_catch_up();
     GarbageCollector(component).continue_fast_scans();
   });
 }
 
-bool Vnode::has_pulse() const {
+bool Vnode::needs_poll() const {
   const bool announces =
-      state_.announced.is_urgent() && !state_.is_erased() && !state_.sole_owner();
-  return announces || !state_.unstripped.empty() || state_.incoming_snapshot.queued_source() != 0 ||
-         fetching() || !state_.snapshot_sessions.empty() || has_backlog();
+      state_.announcement_schedule.is_urgent() && !state_.is_erased() && !state_.is_sole_owner();
+  return announces || !state_.unstripped_entries.empty() || state_.incoming_snapshot.queued_source() != 0 ||
+         is_fetching_snapshot() || !state_.snapshot_sessions.empty() || has_backlog();
 }
 
 uint64_t Vnode::dot_log_records() const {
-  if (state_.sole_owner()) return 0;
-  return state_.durable.clock_without_voids().count_missing(crdt::VnodeClock(state_.log.trimmed()));
+  if (state_.is_sole_owner()) return 0;
+  return state_.durable.clock_without_voids().count_missing(crdt::VnodeClock(state_.log.trimmed_through()));
 }
 
-void Vnode::flush(Turn& turn) { Commits({state_, turn}).flush(); }
+void Vnode::flush(Turn& turn) { GroupCommitter({state_, turn}).flush(); }
 
 }  // namespace vordb::vnode

@@ -73,7 +73,7 @@ class Vnode {
   ReceiverState state_for(const pb::PeerMessage& message, const Configuration& configuration) const;
   void step(DiskEvent event, Turn& turn);
   // Adopts the roles in the new configuration and erases the data of dropped buckets.
-  void configuration_changed(Turn& turn);
+  void on_configuration_change(Turn& turn);
   // Called every sync interval to announce changes, collect garbage and scrub.
   void tick(Turn& turn);
   // Announces to all peers and requests their announcements.
@@ -91,49 +91,49 @@ class Vnode {
   // Called every sweep interval to begin collecting due entries and old stored results.
   void sweep(Turn& turn);
   // Called every shard tick while needs_poll(), for work that cannot wait for the sync interval.
-  void pulse(Turn& turn);
-  bool has_pulse() const;
+  void poll(Turn& turn);
+  bool needs_poll() const;
   // Continues a catch-up or a garbage collection that may be waiting for the shard's limits.
   void resume_backlog(Turn& turn);
-  bool has_backlog() const { return catching_up() || state_.scans.any_behind(); }
+  bool has_backlog() const { return is_catching_up() || state_.scan_cursors.has_backlog(); }
   void flush(Turn& turn);
 
   PlacementId id() const { return state_.id; }
   const crdt::ReplicaId& self() const { return state_.self; }
   const Roles& roles() const { return state_.roles; }
   // Whether the vnode has enough data for the placement's move to complete (C19).
-  bool is_caught_up() const { return state_.lifecycle.is_caught_up(roles().move); }
+  bool is_caught_up() const { return state_.lifecycle.is_caught_up(roles().move_epoch); }
   // Whether all data was handed off and durably erased. The vnode may then be replaced.
-  bool dropped() const { return state_.lifecycle.dropped(); }
+  bool is_dropped() const { return state_.lifecycle.is_dropped(); }
   // Whether the vnode has neither data nor a role in the configuration.
   bool is_unused() const {
-    return !roles().serves() && !roles().draining && !has_data() && !dropped() && idle() &&
+    return !roles().is_serving() && !roles().is_draining && !has_data() && !is_dropped() && is_idle() &&
            !state_.durable.has_batch;
   }
   bool has_data() const { return !state_.durable.clock.empty(); }
   const crdt::VnodeClock& durable_clock() const { return state_.durable.clock; }
   Hlc highest_hlc() const { return state_.time.last(); }
-  Hlc stable_time() const { return state_.stable.stable; }  // all mutations up to it are merged
-  bool corrupt() const { return state_.corrupt(); }
-  bool fenced() const { return state_.status.fenced; }  // knows the retired replica IDs (D8)
-  bool synced() const { return state_.status.synced; }  // may serve reads alone
-  size_t unstripped_entries() const { return state_.unstripped.size(); }
+  Hlc stable_time() const { return state_.stable_time.local; }  // all mutations up to it are merged
+  bool is_corrupt() const { return state_.is_corrupt(); }
+  bool has_fence() const { return state_.status.has_fence; }  // knows the retired replica IDs (D8)
+  bool is_synced() const { return state_.status.is_synced; }  // may serve reads alone
+  size_t unstripped_entries() const { return state_.unstripped_entries.size(); }
   size_t pending_count() const { return state_.pending_count(); }
   // Whether all owners have announced the same data and none is waiting for a later timestamp.
   bool is_converged(const Configuration& configuration) const {
     return state_.is_converged(configuration);
   }
-  bool fetching() const { return state_.incoming_snapshot.in_progress(); }
-  bool catching_up() const { return state_.catch_up.active(); }
+  bool is_fetching_snapshot() const { return state_.incoming_snapshot.in_progress(); }
+  bool is_catching_up() const { return state_.catch_up.is_active(); }
   // An upper bound on the size of the replication log, which overcounts after a restart.
   uint64_t dot_log_records() const;
-  bool scrubbing() const { return state_.scrub.in_progress(); }
+  bool is_scrubbing() const { return state_.scrub.in_progress(); }
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const {
     return state_.unacknowledged_dots();
   }
   // The number of entries that were due for garbage collection in the last complete scan.
-  uint64_t due_entries() const { return state_.scans.due_entries(); }
-  bool idle() const { return state_.idle(); }
+  uint64_t due_entries() const { return state_.scan_cursors.due_entries(); }
+  bool is_idle() const { return state_.is_idle(); }
   const State& state() const { return state_; }
 
  private:

@@ -12,30 +12,30 @@
 
 namespace vordb::vnode {
 
-class Writes : Component {
+class ChangeWriter : Component {
  public:
-  explicit Writes(const Component& component) : Component(component) {}
+  explicit ChangeWriter(const Component& component) : Component(component) {}
 
   // Replaces `old_entry`, which is null if absent, and returns the new entry.
-  SharedEntry write_entry(const KeyTask& task, std::string_view subkey, const crdt::Entry* before,
-                          crdt::Entry after);
+  SharedEntry write_entry(const KeyTask& task, std::string_view subkey, const crdt::Entry* old_entry,
+                          crdt::Entry new_entry);
   // Assigns this vnode's next dot to a mutation with timestamp `hlc`.
-  crdt::Dot mint(KeyTask& task, Hlc hlc);
+  crdt::Dot assign_dot(KeyTask& task, Hlc hlc);
   // Logs one of this vnode's dots and queues its delta for the other owners. `is_purge` is stored
   // as LoggedDot::is_purge.
-  void log_dot(const KeyTask& task, const crdt::Dot& dot, std::vector<std::string> touched,
-               bool purge);
-  void settle(const crdt::Dot& dot);
+  void log_dot(const KeyTask& task, const crdt::Dot& dot, std::vector<std::string> affected_subkeys,
+               bool is_purge);
+  void add_remote_dot(const crdt::Dot& dot);
   // Adds and logs a void dot, for which no owner has entries.
-  void settle_void(const crdt::Dot& dot);
+  void add_void_dot(const crdt::Dot& dot);
   // Writes the log record of a local or remote dot.
-  void write_log(const KeyTask& task, const LoggedDot& logged);
+  void write_log(const KeyTask& task, const LoggedDot& logged_dot);
   // Whether an uncommitted group has a log record for the task's key with `flag` set.
   bool has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const;
 
  private:
   void register_bucket(BucketId bucket);
-  void index_unstripped(const std::string& name, const crdt::Entry& after);
+  void index_unstripped(const std::string& name, const crdt::Entry& new_entry);
 };
 
 }  // namespace vordb::vnode

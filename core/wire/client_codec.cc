@@ -35,20 +35,20 @@ bool encode_small(uint32_t request_id, std::string_view key, const ClientReply& 
   if (size_bound > bytes_max) return false;
   MessageWriter message(size_bound);
   if (is_value) {
-    message.message(pb::Response::kValueFieldNumber, [&] {
-      message.bytes(pb::ValueResponse::kContextFieldNumber, reply.context);
-      message.bytes(pb::ValueResponse::kValueFieldNumber, reply.value);
-      message.bytes(pb::ValueResponse::kKeyFieldNumber, key);
+    message.write_message(pb::Response::kValueFieldNumber, [&] {
+      message.write_bytes(pb::ValueResponse::kContextFieldNumber, reply.context);
+      message.write_bytes(pb::ValueResponse::kValueFieldNumber, reply.value);
+      message.write_bytes(pb::ValueResponse::kKeyFieldNumber, key);
     });
   } else {
-    message.message(pb::Response::kOkFieldNumber, [&] {
-      message.bytes(pb::OkResponse::kContextFieldNumber, reply.context);
-      message.number(pb::OkResponse::kTimestampFieldNumber, reply.timestamp_ms);
+    message.write_message(pb::Response::kOkFieldNumber, [&] {
+      message.write_bytes(pb::OkResponse::kContextFieldNumber, reply.context);
+      message.write_uint64(pb::OkResponse::kTimestampFieldNumber, reply.timestamp_ms);
     });
   }
-  message.number(pb::Response::kRequestIdFieldNumber, request_id);
-  append_big_endian(*out, uint32_t(message.written().size()));
-  out->append(message.written());
+  message.write_uint64(pb::Response::kRequestIdFieldNumber, request_id);
+  append_big_endian(*out, uint32_t(message.output().size()));
+  out->append(message.output());
   return true;
 }
 
@@ -60,7 +60,7 @@ struct ClientCodec::Impl {
 
   uint32_t max_frame_bytes;
   MessageArena arena;
-  Constraints constraints;
+  ConstraintChecker constraints;
   Observer observer;
 };
 
@@ -124,7 +124,7 @@ void ClientCodec::encode(uint32_t request_id, std::string_view key, ClientReply&
     message = impl_->arena.make<pb::Response>();
     message->set_request_id(request_id);
     to_pb(key,
-          ClientReply::failed({.code = ErrorCode::kTooLarge,
+          ClientReply::from_error({.code = ErrorCode::kTooLarge,
                                .outcome = Outcome::kRejected,
                                .message = "the response exceeds the maximum frame size",
                                .hint = "set limit to read it in pages"}),

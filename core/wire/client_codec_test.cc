@@ -76,7 +76,7 @@ TEST_CASE("client codec: decodes all fields of a put") {
   REQUIRE(!decoded.error);
   CHECK(decoded.request_id == std::numeric_limits<uint32_t>::max());
   CHECK(decoded.request.operation == Operation::kPut);
-  CHECK(!decoded.request.by_bucket_type);
+  CHECK(!decoded.request.is_generic_get);
   CHECK(decoded.request.bucket == "b");
   CHECK(decoded.request.key == std::string("k\0y", 3));
   CHECK(decoded.request.value == put->value());
@@ -90,12 +90,12 @@ TEST_CASE("client codec: a get dispatches on the bucket type, and a typed read d
   message.mutable_get()->set_key("k");
   message.mutable_get()->set_limit(7);
   message.mutable_get()->set_after("a");
-  CHECK(decode(message).request.by_bucket_type);
+  CHECK(decode(message).request.is_generic_get);
   CHECK(decode(message).request.limit == 7);
   CHECK(decode(message).request.after == "a");
   message.mutable_set_members()->set_key("k");
   CHECK(decode(message).request.operation == Operation::kSetMembers);
-  CHECK(!decode(message).request.by_bucket_type);
+  CHECK(!decode(message).request.is_generic_get);
 }
 
 TEST_CASE("client codec: accepts element or elements, but not both") {
@@ -309,17 +309,17 @@ TEST_CASE("client codec: encodes every kind of response") {
 }
 
 TEST_CASE("client codec: errors carry a code, an outcome and a hint") {
-  const pb::Response response = encode(ClientReply::failed({.code = ErrorCode::kTypeMismatch,
+  const pb::Response response = encode(ClientReply::from_error({.code = ErrorCode::kTypeMismatch,
                                                             .outcome = Outcome::kRejected,
                                                             .message = "wrong type",
                                                             .hint = "use add",
-                                                            .expected = "orswot"}));
+                                                            .expected_type = "orswot"}));
   CHECK(response.error().code() == "BAD_REQUEST");
   CHECK(response.error().message() == "wrong type (the bucket's type is orswot)");
   CHECK(response.error().outcome() == pb::REJECTED);
   CHECK(response.error().hint() == "use add");
   for (int code = 0; code <= int(ErrorCode::kUnauthenticated); ++code) {
-    const pb::Response encoded = encode(ClientReply::failed(
+    const pb::Response encoded = encode(ClientReply::from_error(
         {.code = ErrorCode(code), .outcome = Outcome::kUnknown, .message = {}, .hint = {}}));
     CHECK(!encoded.error().code().empty());
     CHECK(!encoded.error().message().empty());

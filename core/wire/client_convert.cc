@@ -140,7 +140,7 @@ absl::Status decode_body(pb::CreateBucketRequest* body, ClientRequest* request) 
 
 absl::Status from_pb(pb::Request* message, ClientRequest* request) {
   request->operation = operation_of(*message);
-  request->by_bucket_type = request->operation == Operation::kGet;
+  request->is_generic_get = request->operation == Operation::kGet;
   if (message->has_auth()) return absl::OkStatus();
   return with_body(request->operation, message,
                    [request](auto* body) { return decode_body(body, request); });
@@ -164,8 +164,8 @@ void set_error_body(ClientError error, pb::ErrorResponse* message) {
   message->set_code(tcp_code(error.code));
   message->set_outcome(outcome_of(error.outcome));
   if (error.message.empty()) error.message = http_error_code(error.code);
-  if (!error.expected.empty())
-    absl::StrAppend(&error.message, " (the bucket's type is ", error.expected, ")");
+  if (!error.expected_type.empty())
+    absl::StrAppend(&error.message, " (the bucket's type is ", error.expected_type, ")");
   message->set_message(std::move(error.message));
   message->set_hint(std::move(error.hint));
 }

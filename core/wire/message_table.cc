@@ -22,19 +22,19 @@ struct Cells {
 };
 
 constexpr MessageRow with_cells(MessageRow row, const Cells& cells) {
-  const auto set = [&row](States states, Effect effect) {
-    for (const ReceiverState state : states) row.effects[size_t(state)] = effect;
+  const auto set = [&row](States states, Handling handling) {
+    for (const ReceiverState state : states) row.handling_by_state[size_t(state)] = handling;
   };
-  set(cells.handled, Effect::kHandled);
-  set(cells.rejected, Effect::kRejected);
-  set(cells.ignored, Effect::kIgnored);
+  set(cells.handled, Handling::kHandled);
+  set(cells.rejected, Handling::kRejected);
+  set(cells.ignored, Handling::kIgnored);
   return row;
 }
 
 constexpr MessageRow with_dispatch_checks(MessageRow row) {
   return with_cells(row, {{},
                           {},
-                          {S::kHeld, S::kNoCluster, S::kForeign, S::kMisaddressed, S::kNonMember,
+                          {S::kStarting, S::kNoCluster, S::kWrongCluster, S::kWrongMember, S::kNonMember,
                            S::kUnacceptedSender}});
 }
 
@@ -73,7 +73,7 @@ constexpr MessageRow between_members(Inner body, const Cells& cells) {
   const Cells defaults = {
       {S::kSwitchingCluster, S::kJoining, S::kUp, S::kLeaving, S::kDown, S::kRemoved},
       {},
-      {S::kFromSelf, S::kNoCluster, S::kForeign, S::kMisaddressed, S::kUnknownSender,
+      {S::kFromSelf, S::kNoCluster, S::kWrongCluster, S::kWrongMember, S::kUnknownSender,
        S::kUnacceptedSender}};
   return with_cells(with_cells(row, defaults), cells);
 }
@@ -172,7 +172,7 @@ constexpr std::array<MessageRow, kMessageRows> kTable = {
     // A chosen configuration is valid for any receiver, and may be the one that admits a sender
     // that is still unknown.
     between_members(Inner::kConfigUpdate, {{S::kStoring, S::kRejoining, S::kUnknownSender,
-                                            S::kMisaddressed, S::kUnacceptedSender},
+                                            S::kWrongMember, S::kUnacceptedSender},
                                            {},
                                            {}}),
     between_members(Inner::kMoves, {{S::kStoring, S::kRejoining}, {}, {}}),
@@ -180,7 +180,7 @@ constexpr std::array<MessageRow, kMessageRows> kTable = {
     any_node_message(Inner::kHandshake, {{S::kStoring, S::kSwitchingCluster, S::kRejoining,
                                           S::kJoining, S::kUp, S::kLeaving, S::kDown, S::kRemoved},
                                          {},
-                                         {S::kNoCluster, S::kForeign}}),
+                                         {S::kNoCluster, S::kWrongCluster}}),
     any_node_message(Inner::kJoin, {{S::kUp, S::kLeaving, S::kDown},
                                     {S::kRequestingJoin, S::kBootstrapping, S::kStoring,
                                      S::kSwitchingCluster, S::kRejoining, S::kJoining, S::kRemoved},

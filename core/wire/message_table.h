@@ -19,7 +19,7 @@ namespace pb {
 class PeerMessage;
 }
 
-enum class Effect : uint8_t {
+enum class Handling : uint8_t {
   kImpossible,  // never occurs between correct nodes, even with network and disk faults
   kIgnored,     // dropped; the sender retransmits if necessary
   kRejected,    // the sender gets a negative response
@@ -31,11 +31,11 @@ struct MessageRow {
   int body = 0;             // field number in the oneof
   ActorKind from = ActorKind::kVnode;
   ActorKind to = ActorKind::kVnode;
-  std::array<Effect, kReceiverStates> effects{};
+  std::array<Handling, kReceiverStates> handling_by_state{};
 
-  constexpr Effect effect(ReceiverState state) const { return effects[size_t(state)]; }
-  constexpr bool possible(ReceiverState state) const {
-    return effect(state) != Effect::kImpossible;
+  constexpr Handling handling(ReceiverState state) const { return handling_by_state[size_t(state)]; }
+  constexpr bool is_possible(ReceiverState state) const {
+    return handling(state) != Handling::kImpossible;
   }
   // Returns the body's field name in the schema.
   const std::string& name() const;

@@ -17,7 +17,7 @@ namespace message_table_test {
 using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 using vordb::ActorKind;
-using vordb::Effect;
+using vordb::Handling;
 using vordb::kMessageRows;
 using vordb::kReceiverStates;
 using vordb::MessageRow;
@@ -97,17 +97,17 @@ TEST_CASE("message table: a row lists only states of its receiving actor") {
     bool handled = false;
     for (size_t s = 0; s < kReceiverStates; ++s) {
       const ReceiverState state{uint8_t(s)};
-      handled = handled || row.effect(state) == Effect::kHandled;
+      handled = handled || row.handling(state) == Handling::kHandled;
       if (state < ReceiverState::kAbsent || kind_of(state) == row.to) continue;
-      CHECK_MESSAGE(!row.possible(state), row.name() << " in " << to_string(state));
+      CHECK_MESSAGE(!row.is_possible(state), row.name() << " in " << to_string(state));
     }
     CHECK_MESSAGE(handled, row.name() << " is never handled");
-    for (const ReceiverState never : {ReceiverState::kIllFormed, ReceiverState::kMisplaced}) {
-      CHECK_MESSAGE(!row.possible(never), row.name() << " in " << to_string(never));
+    for (const ReceiverState never : {ReceiverState::kIllFormed, ReceiverState::kInvalidTarget}) {
+      CHECK_MESSAGE(!row.is_possible(never), row.name() << " in " << to_string(never));
     }
     // A process running on a clone of this node's disk sends messages under this member's number.
-    const bool between_members = row.is_cluster && row.possible(ReceiverState::kMisaddressed);
-    CHECK(row.possible(ReceiverState::kFromSelf) ==
+    const bool between_members = row.is_cluster && row.is_possible(ReceiverState::kWrongMember);
+    CHECK(row.is_possible(ReceiverState::kFromSelf) ==
           (row.from == ActorKind::kCoordinator || between_members));
   }
 }
@@ -115,7 +115,7 @@ TEST_CASE("message table: a row lists only states of its receiving actor") {
 TEST_CASE("message table: only requests can be rejected") {
   for (const MessageRow& row : vordb::message_table()) {
     bool rejected = false;
-    for (const Effect effect : row.effects) rejected = rejected || effect == Effect::kRejected;
+    for (const Handling effect : row.handling_by_state) rejected = rejected || effect == Handling::kRejected;
     const pb::PeerMessage message = with_body(row);
     const pb::ClusterMessage& inner = message.cluster_message();
     const bool is_request = row.from == ActorKind::kCoordinator || message.has_scrub_request() ||
@@ -136,7 +136,7 @@ TEST_CASE("message table: a non-member can send only join, bootstrap and discove
       message.set_from_node(harness.shard().node() + 1);
       const ReceiverState state =
           harness.shard().receiver_state({harness.shard().node(), 0}, message);
-      const bool dropped = state < ReceiverState::kAbsent && row.effect(state) == Effect::kIgnored;
+      const bool dropped = state < ReceiverState::kAbsent && row.handling(state) == Handling::kIgnored;
       if (!dropped) names.insert(row.name());
     }
     return names;

@@ -13,8 +13,8 @@ namespace vordb {
 
 namespace {
 
-const Constraints& constraints() {
-  static const Constraints instance({pb::PeerMessage::descriptor()}, Constraints::Unknown::kReject);
+const ConstraintChecker& constraints() {
+  static const ConstraintChecker instance({pb::PeerMessage::descriptor()}, ConstraintChecker::UnknownFieldPolicy::kReject);
   return instance;
 }
 

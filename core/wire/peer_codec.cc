@@ -63,7 +63,7 @@ void encode_error(const std::optional<ClientError>& from, Reply* to) {
   error->set_outcome(uint32_t(from->outcome));
   error->set_message(from->message);
   error->set_hint(from->hint);
-  error->set_expected(from->expected);
+  error->set_expected(from->expected_type);
 }
 
 template <typename Reply>
@@ -81,7 +81,7 @@ absl::Status decode_entries(const google::protobuf::RepeatedPtrField<pb::KeyEntr
   for (const pb::KeyEntry& e : from) {
     auto entry = std::make_shared<crdt::Entry>();
     if (absl::Status status = from_pb(e.entry(), entry.get()); !status.ok()) return status;
-    if (entry->vacant()) return malformed("KeyEntry.entry: must not be empty");
+    if (entry->is_empty()) return malformed("KeyEntry.entry: must not be empty");
     state->entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
   }
   *to = std::move(state);
@@ -99,7 +99,7 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   for (const std::string& element : from.elements) to->add_elements(element);
   to->set_amount(from.amount);
   to->set_now_ms(from.now_ms);
-  encode_context(from.seen.get(), to->mutable_context());
+  encode_context(from.causal_context.get(), to->mutable_context());
   to->set_request_token(from.request_token);
   to->set_wants_acks(from.wants_acks);
   to->set_timeout_ms(from.timeout_ms);
@@ -112,7 +112,7 @@ void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
   to->set_timestamp_ms(from.timestamp_ms);
   to->set_context(from.context);
   if (from.dot.counter != 0) to_pb(from.dot, to->mutable_dot());
-  to->set_moved(from.moved);
+  to->set_moved(from.has_version_changed);
 }
 
 void encode_body(const KeyRead& from, pb::PeerMessage* out) {
@@ -126,7 +126,7 @@ void encode_body(const KeyRead& from, pb::PeerMessage* out) {
   to->set_limit(from.limit);
   to->set_now_ms(from.now_ms);
   to->set_single_replica(from.single_replica);
-  encode_context(from.seen.get(), to->mutable_context());
+  encode_context(from.causal_context.get(), to->mutable_context());
 }
 
 void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
@@ -141,11 +141,11 @@ void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
     }
   }
   to_pb(from.base, to->mutable_base());
-  to->set_stale(from.stale);
+  to->set_stale(from.is_stale);
   to->set_more(from.more);
   to->set_context(from.context);
   to->set_now_ms(from.now_ms);
-  to->set_moved(from.moved);
+  to->set_moved(from.has_version_changed);
 }
 
 void encode_body(const KeyList& from, pb::PeerMessage* out) {
@@ -180,7 +180,7 @@ void encode_body(const KeyAck& from, pb::PeerMessage* out) {
   pb::Ack* to = out->mutable_ack();
   to->set_op(from.op);
   to->set_source(from.source);
-  to->set_rejected(from.rejected);
+  to->set_rejected(from.is_rejected);
 }
 
 PlacementId placement_of(const pb::PeerMessage& message) {
@@ -206,7 +206,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   to->request_token = from.request_token();
   to->wants_acks = from.wants_acks();
   to->timeout_ms = from.timeout_ms();
-  return decode_context(from.context(), &to->seen);
+  return decode_context(from.context(), &to->causal_context);
 }
 
 absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
@@ -218,7 +218,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
   to->node = message.from_node();
   to->dot = from_pb(from.dot());
   if (to->dot.counter == 0) to->dot = {};
-  to->moved = from.moved();
+  to->has_version_changed = from.moved();
   return absl::OkStatus();
 }
 
@@ -235,7 +235,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyRead* to) {
   to->now_ms = from.now_ms();
   to->single_replica = from.single_replica();
   to->subkeys.assign(from.subkeys().begin(), from.subkeys().end());
-  return decode_context(from.context(), &to->seen);
+  return decode_context(from.context(), &to->causal_context);
 }
 
 absl::Status decode_body(const pb::PeerMessage& message, KeyReadReply* to) {
@@ -247,8 +247,8 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyReadReply* to) {
   to->now_ms = from.now_ms();
   to->node = message.from_node();
   to->base = vector_from_pb(from.base());
-  to->stale = from.stale();
-  to->moved = from.moved();
+  to->is_stale = from.stale();
+  to->has_version_changed = from.moved();
   return decode_entries(from.entries(), &to->state);
 }
 
@@ -291,7 +291,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyAck* to) {
   to->op = from.op();
   to->node = message.from_node();
   to->source = or_sender(from.source(), message);
-  to->rejected = from.rejected();
+  to->is_rejected = from.rejected();
   return absl::OkStatus();
 }
 

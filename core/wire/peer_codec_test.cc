@@ -46,7 +46,7 @@ KeyMutation sample_mutation() {
   m.elements = {"b", "", "a"};
   m.amount = INT64_MAX;
   m.now_ms = 12;
-  m.seen = sample_token();
+  m.causal_context = sample_token();
   m.request_token = "token";
   return m;
 }
@@ -84,7 +84,7 @@ KeyReadReply sample_read_reply() {
   r.context = "opaque";
   r.now_ms = 8;
   r.base.raise(kDot.replica, 4);
-  r.moved = true;
+  r.has_version_changed = true;
   return r;
 }
 
@@ -98,7 +98,7 @@ std::vector<std::pair<Message, ActorId>> all_messages() {
   done.timestamp_ms = 5;
   done.context = "c";
   done.dot = kDot;
-  done.moved = true;
+  done.has_version_changed = true;
   KeyReadReply failed;
   failed.error = error;
   KeyList list;
@@ -125,7 +125,7 @@ std::vector<std::pair<Message, ActorId>> all_messages() {
   KeyAck ack;
   ack.op = 4;
   ack.source = 3;
-  ack.rejected = true;
+  ack.is_rejected = true;
   return {{sample_mutation(), kVnodeActor},
           {rejected, kCoordinatorActor},
           {done, kCoordinatorActor},
@@ -170,7 +170,7 @@ void check_same(const std::optional<ClientError>& a, const std::optional<ClientE
   CHECK(a->outcome == b->outcome);
   CHECK(a->message == b->message);
   CHECK(a->hint == b->hint);
-  CHECK(a->expected == b->expected);
+  CHECK(a->expected_type == b->expected_type);
 }
 
 }  // namespace
@@ -214,10 +214,10 @@ TEST_CASE("peer codec: a mutation and its reply round-trip") {
   CHECK(decoded.amount == m.amount);
   CHECK(decoded.now_ms == m.now_ms);
   CHECK(decoded.request_token == m.request_token);
-  REQUIRE(decoded.seen);
-  CHECK(decoded.seen->placement == m.seen->placement);
-  CHECK(decoded.seen->hlc == m.seen->hlc);
-  CHECK(decoded.seen->past == m.seen->past);
+  REQUIRE(decoded.causal_context);
+  CHECK(decoded.causal_context->placement == m.causal_context->placement);
+  CHECK(decoded.causal_context->hlc == m.causal_context->hlc);
+  CHECK(decoded.causal_context->past == m.causal_context->past);
   for (const auto& [message, to] : all_messages()) {
     const auto* reply = std::get_if<KeyMutationReply>(&message);
     if (!reply) continue;
@@ -227,7 +227,7 @@ TEST_CASE("peer codec: a mutation and its reply round-trip") {
     CHECK(got.timestamp_ms == reply->timestamp_ms);
     CHECK(got.context == reply->context);
     CHECK(got.dot == reply->dot);
-    CHECK(got.moved == reply->moved);
+    CHECK(got.has_version_changed == reply->has_version_changed);
     check_same(got.error, reply->error);
   }
 }
@@ -244,7 +244,7 @@ TEST_CASE("peer codec: a read reply round-trips with its entries and clock base"
   }
   CHECK(decoded.base == reply.base);
   CHECK(decoded.more);
-  CHECK(decoded.moved);
+  CHECK(decoded.has_version_changed);
   CHECK(decoded.now_ms == 8);
   CHECK(decoded.context == "opaque");
 }
@@ -271,7 +271,7 @@ TEST_CASE("peer codec: node 0 becomes the sender, and other sources and targets 
 TEST_CASE("peer codec: node-local messages are not encoded") {
   pb::PeerMessage out;
   CHECK_FALSE(to_peer(BucketChange{}, ActorId{}, &out));
-  CHECK_FALSE(to_peer(PeersSuspected{}, ActorId{}, &out));
+  CHECK_FALSE(to_peer(PeerHealth{}, ActorId{}, &out));
   CHECK(out.body_case() == pb::PeerMessage::BODY_NOT_SET);
 }
 

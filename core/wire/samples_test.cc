@@ -231,9 +231,9 @@ Configuration sample_configuration() {
   config.ttl_seconds = 60;
   Configuration next = *create_bucket(result, config);
   next.members[2].status = MemberStatus::kLeaving;
-  next.partitions[0].move = next.partitions[0].pv = next.epoch;
-  next.partitions[0].next = {1, 2};
-  next.partitions[1].draining = {3};
+  next.partitions[0].move_epoch = next.partitions[0].pv = next.epoch;
+  next.partitions[0].next_owners = {1, 2};
+  next.partitions[1].draining_owners = {3};
   next.removed_epoch = 16;
   next.recent_operations = {7, 0x0102030405060708};
   return next;
@@ -308,10 +308,10 @@ std::unique_ptr<AnyMessage> record_in(Table table, std::string* name) {
     case Table::kResults:
       *name = "stored_result";
       return std::make_unique<pb::StoredResult>(filled<pb::StoredResult>());
-    case Table::kTouched:
+    case Table::kEntryDots:
     case Table::kPurges:
     case Table::kUnstripped:
-    case Table::kDue:
+    case Table::kGcQueue:
       return nullptr;
   }
   return nullptr;

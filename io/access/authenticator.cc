@@ -35,16 +35,16 @@ bool Authenticator::set_configuration(std::shared_ptr<const Configuration> confi
   if (configuration == configuration_) return false;
   const bool changed = configuration->users != configuration_->users;
   configuration_ = std::move(configuration);
-  const User* const anonymous = configuration_->user(kAnonymousName);
-  anonymous_ = anonymous ? anonymous->id : kNoUser;
+  const User* const anonymous_user = configuration_->user(kAnonymousName);
+  anonymous_user_ = anonymous_user ? anonymous_user->id : kNoUser;
   anonymous_has_data_access_ =
-      anonymous &&
-      std::any_of(anonymous->grants.begin(), anonymous->grants.end(),
+      anonymous_user &&
+      std::any_of(anonymous_user->grants.begin(), anonymous_user->grants.end(),
                   [](const Grant& grant) { return grant.rights != bit_of(Right::kMonitor); });
   return changed;
 }
 
-UserId Authenticator::find(const std::string& name, const std::string& secret_hash) const {
+UserId Authenticator::find_user(const std::string& name, const std::string& secret_hash) const {
   if (!is_enabled()) return kAdminUser;
   const User* const user = configuration_->user(name);
   if (!user && name != kAdminName) return kNoUser;
@@ -57,15 +57,15 @@ UserId Authenticator::find(const std::string& name, const std::string& secret_ha
 std::optional<ClientError> Login::log_in(const Credentials& credentials) {
   const std::string& name = credentials.user;
   secret_hash_ = sha256(credentials.secret);
-  user_ = users_.find(name, secret_hash_);
+  user_ = authenticator_.find_user(name, secret_hash_);
   if (user_ != kNoUser) {
     name_ = name;
     has_logged_in_ = true;
     return std::nullopt;
   }
-  ++failures_;
-  const bool known = name == kAdminName || users_.configuration().user(name);
-  if (!known && users_.configuration().epoch == 0) return no_users_yet();
+  ++failed_logins_;
+  const bool known = name == kAdminName || authenticator_.configuration().user(name);
+  if (!known && authenticator_.configuration().epoch == 0) return no_users_yet();
   // Unknown names are not logged: they may be a secret entered in the wrong field.
   audit_.record_rejection(
       {known ? name : "", address_, "login", "", known ? "wrong secret" : "unknown user"});
@@ -73,19 +73,19 @@ std::optional<ClientError> Login::log_in(const Credentials& credentials) {
 }
 
 bool Login::invalidate_if_revoked() {
-  if (!user_ || user_ == kNoUser || user_ == users_.find(name_, secret_hash_)) return false;
+  if (!user_ || user_ == kNoUser || user_ == authenticator_.find_user(name_, secret_hash_)) return false;
   audit_.record_rejection({name_, address_, "login", "", "secret revoked"});
   user_ = kNoUser;
   return true;
 }
 
 ClientError Login::reject_unauthenticated(const std::string& action) {
-  if (users_.configuration().epoch == 0) return no_users_yet();
+  if (authenticator_.configuration().epoch == 0) return no_users_yet();
   return reject(kNoUser, action, "", unauthenticated("authentication required"));
 }
 
 std::optional<ClientError> Login::authorize(Right right, const std::string& action) {
-  if (has_right(users_.configuration(), user(), right)) return std::nullopt;
+  if (has_permission(authenticator_.configuration(), user(), right)) return std::nullopt;
   return user() == kNoUser ? reject_unauthenticated(action)
                            : reject(user(), action, "", forbidden_error(right));
 }
@@ -99,7 +99,7 @@ void Login::audit_reply_impl(UserId user, Operation operation, const std::string
     reply->error =
         reject(user, row.name, uses_default_bucket ? row_of(row.type).default_bucket : bucket,
                std::move(reply->error));
-  } else if (row.mutates && !row.is_key_op && user != kNoUser) {
+  } else if (row.is_mutation && !row.is_key_op && user != kNoUser) {
     AuditEntry change = audit_entry(user, row.name, bucket);
     change.outcome = failed ? audit_outcome(reply->error) : "ok";
     audit_.record(change);
@@ -110,7 +110,7 @@ ClientError Login::reject(UserId user, const std::string& action, const std::str
                           ClientError error) {
   record_rejection(user, action, object, audit_outcome(error));
   // Browsers and many libraries send credentials only after a 401 challenge.
-  if (user != kNoUser && user == users_.anonymous())
+  if (user != kNoUser && user == authenticator_.anonymous_user())
     return unauthenticated("anonymous: " + error.message);
   return error;
 }
@@ -126,7 +126,7 @@ AuditEntry Login::audit_entry(UserId user, std::string action, std::string objec
   std::string name;
   if (user == kAdminUser) {
     name = kAdminName;
-  } else if (const User* const known = users_.configuration().user(user)) {
+  } else if (const User* const known = authenticator_.configuration().user(user)) {
     name = known->name;
   } else if (user != kNoUser) {
     name = absl::StrCat("deleted user ", user);

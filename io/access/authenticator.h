@@ -29,17 +29,17 @@ class Authenticator {
   bool is_enabled() const { return !admin_hashes_.empty(); }
   const Configuration& configuration() const { return *configuration_; }
   // The user for clients without credentials; kNoUser if anonymous access is not configured.
-  UserId anonymous() const { return is_enabled() ? anonymous_ : kAdminUser; }
+  UserId anonymous_user() const { return is_enabled() ? anonymous_user_ : kAdminUser; }
   // Whether clients without credentials have a permission other than `monitor`.
   bool anonymous_has_data_access() const { return !is_enabled() || anonymous_has_data_access_; }
   // Returns the user with this name and secret hash, or kNoUser. Returns kAdminUser if
   // authentication is disabled.
-  UserId find(const std::string& name, const std::string& secret_hash) const;
+  UserId find_user(const std::string& name, const std::string& secret_hash) const;
 
  private:
   std::vector<std::string> admin_hashes_;
   std::shared_ptr<const Configuration> configuration_ = std::make_shared<Configuration>();
-  UserId anonymous_ = kNoUser;
+  UserId anonymous_user_ = kNoUser;
   bool anonymous_has_data_access_ = false;
 };
 
@@ -47,15 +47,15 @@ class Authenticator {
 class Login {
  public:
   // `authenticator` and `audit` must outlive this object.
-  Login(const Authenticator& users, AuditLog& audit, std::string address)
-      : users_(users), audit_(audit), address_(std::move(address)) {}
+  Login(const Authenticator& authenticator, AuditLog& audit, std::string address)
+      : authenticator_(authenticator), audit_(audit), address_(std::move(address)) {}
 
-  UserId user() const { return user_ ? *user_ : users_.anonymous(); }
+  UserId user() const { return user_ ? *user_ : authenticator_.anonymous_user(); }
   const std::string& address() const { return address_; }
   // Whether the connection is subject to the memory limits and eviction of UnauthenticatedPool. One
   // successful login lifts them permanently, since a proxy may mix requests with and without
   // credentials on one connection.
-  bool is_restricted() const { return !has_logged_in_ && !users_.anonymous_has_data_access(); }
+  bool is_restricted() const { return !has_logged_in_ && !authenticator_.anonymous_has_data_access(); }
   // Whether a request may exceed kUnauthenticatedBytesMax.
   bool allows_large_requests() const { return user() != kNoUser && !is_restricted(); }
 
@@ -66,7 +66,7 @@ class Login {
   // Reverts to the anonymous user.
   void log_out() { user_.reset(); }
   // Whether the connection should be closed because of failed logins.
-  bool has_failed_too_often() const { return failures_ >= kFailuresMax; }
+  bool has_failed_too_often() const { return failed_logins_ >= kFailuresMax; }
   // Call after users or secrets change. Returns true if the credentials used to log in are no
   // longer valid; the connection then has no user.
   bool invalidate_if_revoked();
@@ -81,7 +81,7 @@ class Login {
   // changes. For the anonymous user, replaces kForbidden with kUnauthenticated.
   void audit_reply(UserId user, Operation operation, const std::string& bucket,
                    ClientReply* reply) {
-    if (users_.is_enabled()) audit_reply_impl(user, operation, bucket, reply);
+    if (authenticator_.is_enabled()) audit_reply_impl(user, operation, bucket, reply);
   }
 
   void record_rejection(UserId user, std::string action, std::string object, std::string reason);
@@ -96,13 +96,13 @@ class Login {
   ClientError reject(UserId user, const std::string& action, const std::string& object,
                      ClientError error);
 
-  const Authenticator& users_;
+  const Authenticator& authenticator_;
   AuditLog& audit_;
   const std::string address_;
   std::optional<UserId> user_;  // nullopt: no credentials were presented
   std::string name_;
   std::string secret_hash_;
-  uint32_t failures_ = 0;
+  uint32_t failed_logins_ = 0;
   bool has_logged_in_ = false;
 };
 

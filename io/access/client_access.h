@@ -14,7 +14,7 @@ struct ClientAccess {
 
   AuditLog& audit;
   TlsAcceptor tls;
-  Authenticator users;
+  Authenticator authenticator;
 };
 
 }  // namespace vordb::io

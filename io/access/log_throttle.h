@@ -16,9 +16,9 @@ class LogThrottle {
     const std::lock_guard<std::mutex> lock(mutex_);
     if (now_us >= window_end_us_) {
       window_end_us_ = now_us + 1'000'000;
-      logged_.clear();
+      logged_addresses_.clear();
     }
-    return logged_.size() < kAddressesMax && logged_.insert(address).second;
+    return logged_addresses_.size() < kAddressesMax && logged_addresses_.insert(address).second;
   }
 
  private:
@@ -26,7 +26,7 @@ class LogThrottle {
 
   std::mutex mutex_;
   uint64_t window_end_us_ = 0;
-  std::set<std::string> logged_;
+  std::set<std::string> logged_addresses_;
 };
 
 }  // namespace vordb::io

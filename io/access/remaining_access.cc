@@ -15,7 +15,7 @@ bool grants_overlap(const Grant& held, const Grant& revoked) {
 
 }  // namespace
 
-std::vector<std::string> remaining_access(const UserChange& change, const std::vector<User>& users,
+std::vector<std::string> remaining_access_warnings(const UserChange& change, const std::vector<User>& users,
                                           bool authentication_enabled) {
   const bool deleted = change.kind == UserChange::Kind::kDelete;
   if (!deleted && change.kind != UserChange::Kind::kRevoke) return {};

@@ -6,19 +6,19 @@
 namespace vordb::io {
 
 struct TlsAcceptor::Client {
-  Client(Socket accepted, Done on_done)
+  Client(Socket accepted, DoneCallback on_done)
       : socket(std::move(accepted)), deadline(socket.get_executor()), done(std::move(on_done)) {}
 
   Socket socket;
   boost::asio::steady_timer deadline;
-  Done done;            // empty after it has been called
+  DoneCallback done;            // empty after it has been called
   std::string address;  // empty until the first byte, so that port probes are not logged
   std::chrono::steady_clock::time_point started_at;  // start of the handshake
   UnauthenticatedPool* pool = nullptr;
   UnauthenticatedPool::Id pool_id = 0;
 };
 
-void TlsAcceptor::accept(Socket socket, UnauthenticatedPool& pool, Done done) {
+void TlsAcceptor::accept(Socket socket, UnauthenticatedPool& pool, DoneCallback done) {
   if (!is_enabled()) return done(std::move(socket));
   const auto client = std::make_shared<Client>(std::move(socket), std::move(done));
   client->pool = &pool;
@@ -31,9 +31,9 @@ void TlsAcceptor::accept(Socket socket, UnauthenticatedPool& pool, Done done) {
     if (!client->done) return;
     if (error) return drop(client, error.message());
     client->address = client->socket.remote_address();
-    if (!is_tls) return hand_off(client);
+    if (!is_tls) return pass_to_server(client);
     set_deadline(client, options_.handshake_timeout);
-    waiting_.push_back(client);
+    queued_clients_.push_back(client);
     begin_handshakes();
   });
 }
@@ -48,8 +48,8 @@ void TlsAcceptor::set_deadline(const ClientPointer& client, std::chrono::millise
 }
 
 void TlsAcceptor::begin_handshakes() {
-  while (!waiting_.empty() && make_room()) {
-    const ClientPointer client = running_.emplace_back(take_next_waiting());
+  while (!queued_clients_.empty() && free_handshake_slot()) {
+    const ClientPointer client = handshaking_clients_.emplace_back(dequeue_next());
     client->started_at = std::chrono::steady_clock::now();
     client->socket.encrypt(context_, TlsRole::kServer);
     client->socket.async_handshake([this, client](Socket::Error error, size_t) {
@@ -57,40 +57,40 @@ void TlsAcceptor::begin_handshakes() {
       if (error) {
         drop(client, client->socket.error_text(error));
       } else {
-        hand_off(client);
+        pass_to_server(client);
       }
       begin_handshakes();
     });
   }
 }
 
-TlsAcceptor::ClientPointer TlsAcceptor::take_next_waiting() {
+TlsAcceptor::ClientPointer TlsAcceptor::dequeue_next() {
   const auto next =
-      std::min_element(waiting_.rbegin(), waiting_.rend(), [](const auto& a, const auto& b) {
+      std::min_element(queued_clients_.rbegin(), queued_clients_.rend(), [](const auto& a, const auto& b) {
         return a->pool->connections_from(a->address) < b->pool->connections_from(b->address);
       });
   ClientPointer client = std::move(*next);
-  waiting_.erase(std::next(next).base());
+  queued_clients_.erase(std::next(next).base());
   return client;
 }
 
 // Returns true if another handshake can start, aborting a slow one if necessary. Otherwise
 // schedules a retry of begin_handshakes().
-bool TlsAcceptor::make_room() {
-  if (running_.size() < options_.handshakes_max) return true;
-  const auto slow_at = running_.front()->started_at + options_.slow_threshold;
+bool TlsAcceptor::free_handshake_slot() {
+  if (handshaking_clients_.size() < options_.handshakes_max) return true;
+  const auto slow_at = handshaking_clients_.front()->started_at + options_.slow_threshold;
   if (slow_at <= std::chrono::steady_clock::now()) {
-    drop(running_.front(), "slow TLS handshake aborted in favor of a queued client");
+    drop(handshaking_clients_.front(), "slow TLS handshake aborted in favor of a queued client");
     return true;
   }
-  retry_.expires_at(slow_at);
-  retry_.async_wait([this](Socket::Error cancelled) {
+  retry_timer_.expires_at(slow_at);
+  retry_timer_.async_wait([this](Socket::Error cancelled) {
     if (!cancelled) begin_handshakes();
   });
   return false;
 }
 
-void TlsAcceptor::hand_off(const ClientPointer& client) {
+void TlsAcceptor::pass_to_server(const ClientPointer& client) {
   if (should_reject(client->socket))
     audit_.record_rejection({"", client->address, "handshake", "", "client did not use TLS"});
   detach(client)(std::move(client->socket));
@@ -105,10 +105,10 @@ void TlsAcceptor::drop(ClientPointer client, const std::string& reason) {
   detach(client)(std::nullopt);
 }
 
-TlsAcceptor::Done TlsAcceptor::detach(const ClientPointer& client) {
+TlsAcceptor::DoneCallback TlsAcceptor::detach(const ClientPointer& client) {
   client->deadline.cancel();
   client->pool->remove(client->pool_id);
-  if (std::erase(running_, client) == 0) std::erase(waiting_, client);
+  if (std::erase(handshaking_clients_, client) == 0) std::erase(queued_clients_, client);
   return std::exchange(client->done, nullptr);
 }
 

@@ -33,7 +33,7 @@ class TlsAcceptor {
  public:
   // Must be destroyed after `loop` has stopped.
   TlsAcceptor(boost::asio::io_context& loop, TlsAcceptorOptions options, AuditLog& audit)
-      : options_(options), audit_(audit), retry_(loop) {}
+      : options_(options), audit_(audit), retry_timer_(loop) {}
 
   // Sets the certificate for subsequent handshakes. TLS is disabled until the first call.
   void set_context(TlsContext context) { context_ = std::move(context); }
@@ -42,8 +42,8 @@ class TlsAcceptor {
   // Calls `done` once, possibly before returning, with the socket or with nullopt if the connection
   // was dropped. Plaintext connections are passed on too; see should_reject(). Until then the
   // connection is tracked in `pool`, which must live as long as `done`.
-  using Done = std::function<void(std::optional<Socket>)>;
-  void accept(Socket socket, UnauthenticatedPool& pool, Done done);
+  using DoneCallback = std::function<void(std::optional<Socket>)>;
+  void accept(Socket socket, UnauthenticatedPool& pool, DoneCallback done);
   // Whether `socket` is a plaintext connection although TLS is required.
   bool should_reject(const Socket& socket) const {
     return is_enabled() && !socket.is_encrypted() && !options_.accept_plaintext;
@@ -55,18 +55,18 @@ class TlsAcceptor {
 
   void set_deadline(const ClientPointer& client, std::chrono::milliseconds timeout);
   void begin_handshakes();
-  bool make_room();
-  ClientPointer take_next_waiting();
-  void hand_off(const ClientPointer& client);
+  bool free_handshake_slot();
+  ClientPointer dequeue_next();
+  void pass_to_server(const ClientPointer& client);
   void drop(ClientPointer client, const std::string& reason);
-  Done detach(const ClientPointer& client);
+  DoneCallback detach(const ClientPointer& client);
 
   const TlsAcceptorOptions options_;
   AuditLog& audit_;
   TlsContext context_;
-  std::vector<ClientPointer> waiting_;  // both lists are ordered oldest first
-  std::vector<ClientPointer> running_;
-  boost::asio::steady_timer retry_;
+  std::vector<ClientPointer> queued_clients_;  // both lists are ordered oldest first
+  std::vector<ClientPointer> handshaking_clients_;
+  boost::asio::steady_timer retry_timer_;
 };
 
 }  // namespace vordb::io

@@ -33,11 +33,11 @@ void UnauthenticatedPool::set_memory(Id id, size_t bytes) {
 
 bool UnauthenticatedPool::evict_one() { return evict(0, 0); }
 
-bool UnauthenticatedPool::evict(size_t min_charged_bytes, Id spared) {
+bool UnauthenticatedPool::evict(size_t min_charged_bytes, Id excluded_id) {
   Id victim = 0;
   size_t max_count = 0;
   for (const auto& [id, entry] : entries_) {
-    if (id == spared || entry.charged_bytes < min_charged_bytes ||
+    if (id == excluded_id || entry.charged_bytes < min_charged_bytes ||
         entry.address->second <= max_count)
       continue;
     victim = id;

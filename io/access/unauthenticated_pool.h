@@ -42,7 +42,7 @@ class UnauthenticatedPool {
     size_t charged_bytes = 0;
   };
 
-  bool evict(size_t min_charged_bytes, Id spared);
+  bool evict(size_t min_charged_bytes, Id excluded_id);
 
   AddressCounts addresses_;
   std::map<Id, Entry> entries_;  // oldest first

@@ -7,43 +7,43 @@
 
 namespace vordb::io {
 
-ProtocolServer::ProtocolServer(std::shared_ptr<ServerShared> shared)
-    : shared_(std::move(shared)), sweep_(shared_->loop) {
-  sweep_later();
+ProtocolServer::ProtocolServer(std::shared_ptr<SharedServerState> shared)
+    : shared_(std::move(shared)), timeout_timer_(shared_->loop) {
+  schedule_timeout_check();
 }
 
 ProtocolServer::~ProtocolServer() {
-  shared_->stopped = true;
-  shared_->ready.drop_all();
+  shared_->is_stopped = true;
+  shared_->resume_queue.drop_all();
   shared_->table.for_each([](ServerConnection& connection) { connection.close(); });
   shared_->table.drop_all();
 }
 
 // Checks four times per timeout, and at least once per second.
-void ProtocolServer::sweep_later() {
+void ProtocolServer::schedule_timeout_check() {
   const ConnectionLimits& limits = shared_->limits;
   uint64_t interval_ms = 1000;
   for (const uint64_t timeout_ms : {limits.idle_timeout_ms, limits.request_timeout_ms}) {
     if (timeout_ms != 0) interval_ms = std::min(interval_ms, timeout_ms / 4 + 1);
   }
-  sweep_.expires_after(std::chrono::milliseconds(interval_ms));
-  sweep_.async_wait([this, alive = shared_](boost::system::error_code error) {
-    if (error || alive->stopped) return;
+  timeout_timer_.expires_after(std::chrono::milliseconds(interval_ms));
+  timeout_timer_.async_wait([this, alive = shared_](boost::system::error_code error) {
+    if (error || alive->is_stopped) return;
     const uint64_t now_us = steady_us();
-    alive->table.for_each([&](ServerConnection& connection) { connection.check_time(now_us); });
-    sweep_later();
+    alive->table.for_each([&](ServerConnection& connection) { connection.check_timeouts(now_us); });
+    schedule_timeout_check();
   });
 }
 
 void ProtocolServer::adopt(boost::asio::ip::tcp::socket socket) {
-  if (connections() + accepting_ >= shared_->limits.max_connections &&
-      !shared_->unauthenticated.evict_one())
+  if (connection_count() + pending_accepts_ >= shared_->limits.max_connections &&
+      !shared_->unauthenticated_pool.evict_one())
     return reject(Socket(std::move(socket)), Rejection::kTooManyConnections);
-  ++accepting_;
-  shared_->access.tls.accept(Socket(std::move(socket)), shared_->unauthenticated,
+  ++pending_accepts_;
+  shared_->access.tls.accept(Socket(std::move(socket)), shared_->unauthenticated_pool,
                              [this, alive = shared_](std::optional<Socket> ready) {
-                               if (alive->stopped) return;
-                               --accepting_;
+                               if (alive->is_stopped) return;
+                               --pending_accepts_;
                                if (ready) serve(*std::move(ready));
                              });
 }
@@ -51,17 +51,17 @@ void ProtocolServer::adopt(boost::asio::ip::tcp::socket socket) {
 void ProtocolServer::serve(Socket socket) {
   if (shared_->access.tls.should_reject(socket))
     return reject(std::move(socket), Rejection::kTlsRequired);
-  ConnectionPlace place;
-  if (finishing_ || !shared_->table.reserve(&place))
+  ConnectionSlotId slot_id;
+  if (is_stopping_ || !shared_->table.reserve(&slot_id))
     return reject(std::move(socket), Rejection::kTooManyConnections);
-  const std::shared_ptr<ServerConnection> connection = make_connection(std::move(socket), place);
-  shared_->table.put(place, connection);
+  const std::shared_ptr<ServerConnection> connection = make_connection(std::move(socket), slot_id);
+  shared_->table.insert(slot_id, connection);
   connection->start();
 }
 
 void ProtocolServer::reject(Socket socket, Rejection reason) {
   if (reason == Rejection::kTooManyConnections) {
-    shared_->metrics.connection_rejected(shared_->protocol);
+    shared_->metrics.on_connection_rejected(shared_->protocol);
     // Sending an error to a TLS client would require a handshake.
     if (shared_->access.tls.is_enabled()) return;
   }
@@ -76,12 +76,12 @@ bool ProtocolServer::deliver(ClientId client, ClientReply&& reply) {
 }
 
 void ProtocolServer::stop() {
-  finishing_ = true;
+  is_stopping_ = true;
   shared_->table.for_each([](ServerConnection& connection) { connection.finish(); });
 }
 
-void ProtocolServer::end_revoked() {
-  shared_->table.for_each([](ServerConnection& connection) { connection.end_if_revoked(); });
+void ProtocolServer::finish_revoked_connections() {
+  shared_->table.for_each([](ServerConnection& connection) { connection.finish_if_revoked(); });
 }
 
 }  // namespace vordb::io

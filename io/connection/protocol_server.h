@@ -31,30 +31,30 @@ class ProtocolServer {
   void stop();
 
   // Like stop(), but only for connections that logged in with a secret that has been revoked.
-  void end_revoked();
+  void finish_revoked_connections();
 
-  size_t connections() const { return shared_->table.count(); }
+  size_t connection_count() const { return shared_->table.count(); }
 
  protected:
   enum class Rejection : uint8_t { kTooManyConnections, kTlsRequired };
 
-  explicit ProtocolServer(std::shared_ptr<ServerShared> shared);
+  explicit ProtocolServer(std::shared_ptr<SharedServerState> shared);
 
   virtual std::shared_ptr<ServerConnection> make_connection(Socket socket,
-                                                            ConnectionPlace place) = 0;
+                                                            ConnectionSlotId slot_id) = 0;
   // Returns the bytes to send to a rejected client before its socket is closed.
   virtual std::string encode_rejection(Rejection reason) = 0;
 
-  const std::shared_ptr<ServerShared> shared_;
+  const std::shared_ptr<SharedServerState> shared_;
 
  private:
   void serve(Socket socket);
   void reject(Socket socket, Rejection reason);
-  void sweep_later();
+  void schedule_timeout_check();
 
-  boost::asio::steady_timer sweep_;
-  size_t accepting_ = 0;  // clients in the TlsAcceptor
-  bool finishing_ = false;
+  boost::asio::steady_timer timeout_timer_;
+  size_t pending_accepts_ = 0;  // clients in the TlsAcceptor
+  bool is_stopping_ = false;
 };
 
 }  // namespace vordb::io

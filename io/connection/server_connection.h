@@ -21,14 +21,14 @@
 namespace vordb::io {
 
 class ServerConnection;
-using ConnectionPlace = ConnectionTable<ServerConnection>::Place;
+using ConnectionSlotId = ConnectionTable<ServerConnection>::SlotId;
 
 struct ConnectionLimits {
   uint32_t max_connections = 0;
   uint32_t max_frame_bytes = 16u << 20;  // passed to ClientCodec
   uint64_t idle_timeout_ms = 0;          // 0 disables the timeout
   uint64_t request_timeout_ms = 0;  // see check_request_timeout(); 0 disables it
-  size_t kept_buffer_bytes = 0;          // larger output buffers are freed after use
+  size_t max_retained_buffer_bytes = 0;          // larger output buffers are freed after use
   // A connection stops reading at any of these limits.
   uint32_t max_in_flight = 0;       // requests in flight
   uint64_t max_request_bytes = 0;   // their total size
@@ -37,10 +37,10 @@ struct ConnectionLimits {
 };
 
 // State shared by a server and its connections, which can outlive the server.
-struct ServerShared {
-  ServerShared(boost::asio::io_context& io, Backend& to, ShardMetrics& counts, ClientAccess& checks,
-               Protocol served, const ConnectionLimits& with)
-      : loop(io), backend(to), metrics(counts), access(checks), protocol(served), limits(with) {
+struct SharedServerState {
+  SharedServerState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics, ClientAccess& client_access,
+               Protocol server_protocol, const ConnectionLimits& connection_limits)
+      : loop(io), backend(node_backend), metrics(shard_metrics), access(client_access), protocol(server_protocol), limits(connection_limits) {
     codec.set_observer(
         [this](std::string_view constraint) { backend.on_schema_violation(constraint); });
   }
@@ -53,10 +53,10 @@ struct ServerShared {
   const ConnectionLimits limits;
   ClientCodec codec{limits.max_frame_bytes};
   LingeringCloser closer{lingering_max(limits.max_connections)};
-  UnauthenticatedPool unauthenticated;
+  UnauthenticatedPool unauthenticated_pool;
   ConnectionTable<ServerConnection> table;
-  ResumeQueue<ServerConnection> ready{loop};
-  bool stopped = false;  // the server is destroyed: pending handlers do nothing
+  ResumeQueue<ServerConnection> resume_queue{loop};
+  bool is_stopped = false;  // the server is destroyed: pending handlers do nothing
 };
 
 // Lives until it is closed, its socket operations have completed, and its requests have responses.
@@ -72,35 +72,35 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   // Stops reading, and closes once the requests in flight have their responses written.
   virtual void finish() = 0;
   // Calls finish() if the credentials of the connection have been revoked.
-  void end_if_revoked();
+  void finish_if_revoked();
   void close();
   // Closes the connection if a timeout has expired.
-  void check_time(uint64_t now_us);
+  void check_timeouts(uint64_t now_us);
 
  protected:
-  ServerConnection(Socket socket, std::shared_ptr<ServerShared> shared, ConnectionPlace place);
+  ServerConnection(Socket socket, std::shared_ptr<SharedServerState> shared, ConnectionSlotId slot_id);
 
   // Parses and submits requests from in_ until it needs more input or is_paused() is true.
   virtual void handle_input() = 0;
   // Called before each read; must call reserve_input(), or return false to skip the read.
   virtual bool prepare_read() = 0;
   // Enforces a deadline on a partly received request. Returns false if the idle timeout applies.
-  virtual bool check_request_time(uint64_t /*now_us*/) { return false; }
+  virtual bool check_request_timeout(uint64_t /*now_us*/) { return false; }
   // Memory that the parser holds in addition to in_. It counts towards the limits before login.
   virtual size_t parser_bytes() const { return 0; }
   virtual void on_sent(size_t /*bytes*/) {}
   virtual void on_closed() {}
   // Implemented by PipelinedConnection.
-  virtual bool paused() const = 0;
+  virtual bool is_paused() const = 0;
   virtual bool has_in_flight() const = 0;
 
   // Handles buffered input, writes pending output, then reads more or closes.
   void make_progress();
   // `request_bytes` is the size of the incomplete request, or 0 if unknown.
-  void reserve_input(size_t wanted);
+  void reserve_input(size_t request_bytes);
   // Sets the ids by which the reply to request `number` is routed back, and submits the request.
   void submit(uint32_t number, ClientRequest&& request) {
-    request.client = to_client_id({shared_->protocol, place_.slot, place_.generation, number});
+    request.client = to_client_id({shared_->protocol, slot_id_.slot, slot_id_.generation, number});
     request.connection = connection_of(request.client);
     shared_->backend.submit(std::move(request));
   }
@@ -109,23 +109,23 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void flush();
   // Completes a pending read as if the client had shut down its sending side.
   void cancel_read() {
-    if (reading_) socket_.shutdown_receive();
+    if (is_reading_) socket_.shutdown_receive();
   }
-  size_t unsent_bytes() const { return out_.size() + writing_.size(); }
+  size_t unsent_bytes() const { return out_.size() + write_buffer_.size(); }
   static bool has_expired(uint64_t since_us, uint64_t timeout_ms, uint64_t now_us) {
     return timeout_ms != 0 && now_us > since_us + timeout_ms * 1000;
   }
 
   Socket socket_;
-  const std::shared_ptr<ServerShared> shared_;
-  Login login_{shared_->access.users, shared_->access.audit, socket_.remote_address()};
+  const std::shared_ptr<SharedServerState> shared_;
+  Login login_{shared_->access.authenticator, shared_->access.audit, socket_.remote_address()};
   FrameBuffer in_;
   std::string out_;              // responses to write
-  uint64_t requests_bytes_ = 0;  // of requests in flight
+  uint64_t in_flight_bytes_ = 0;  // of requests in flight
   uint64_t last_active_us_;
   bool no_more_input_ = false;  // the receiving side has ended; buffered input is still handled
-  bool close_after_ = false;  // no more requests; lingering close unless no_more_input_
-  bool closed_ = false;
+  bool close_when_done_ = false;  // no more requests; lingering close unless no_more_input_
+  bool is_closed_ = false;
 
  private:
   void read();
@@ -134,14 +134,14 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void update_pool_entry();
   void release_if_unused();
 
-  const ConnectionPlace place_;
-  const bool plain_ = !socket_.is_encrypted();
+  const ConnectionSlotId slot_id_;
+  const bool is_plaintext_ = !socket_.is_encrypted();
   UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the pool
-  std::string writing_;                  // responses being written
-  bool reading_ = false;
-  bool write_active_ = false;
-  bool handling_ = false;  // inside handle_input(); responses are written when it returns
-  bool released_ = false;
+  std::string write_buffer_;                  // responses being written
+  bool is_reading_ = false;
+  bool is_writing_ = false;
+  bool is_handling_input_ = false;  // inside handle_input(); responses are written when it returns
+  bool is_released_ = false;
 };
 
 // Adds the requests in flight and the backpressure policy. Request is the protocol's state for one
@@ -151,15 +151,15 @@ class PipelinedConnection : public ServerConnection {
  protected:
   using ServerConnection::ServerConnection;
 
-  bool paused() const final {
+  bool is_paused() const final {
     if (login_.is_restricted())
       return !ring_.empty() || unsent_bytes() > UnauthenticatedPool::kUnsentBytesMax;
-    if (!ring_.empty() && shared_->backend.saturated()) return true;
+    if (!ring_.empty() && shared_->backend.is_saturated()) return true;
     const ConnectionLimits& limits = shared_->limits;
     const uint64_t window =
         std::min<uint64_t>(ring_.window(limits.max_response_bytes), limits.max_in_flight);
     return ring_.size() >= window || unsent_bytes() > limits.max_unsent_bytes ||
-           requests_bytes_ > limits.max_request_bytes;
+           in_flight_bytes_ > limits.max_request_bytes;
   }
   bool has_in_flight() const final { return !ring_.empty(); }
 

@@ -56,9 +56,9 @@ struct HttpConnection::Parser {
   bool head_accepted = false;
 };
 
-HttpConnection::HttpConnection(Socket socket, const std::shared_ptr<HttpShared>& shared,
-                               ConnectionPlace place)
-    : PipelinedConnection(std::move(socket), shared, place),
+HttpConnection::HttpConnection(Socket socket, const std::shared_ptr<SharedHttpState>& shared,
+                               ConnectionSlotId slot_id)
+    : PipelinedConnection(std::move(socket), shared, slot_id),
       http_(*shared),
       is_loopback_(is_loopback(socket_.transport())) {}
 
@@ -77,11 +77,11 @@ bool HttpConnection::prepare_read() {
 }
 
 void HttpConnection::handle_input() {
-  while (!closed_) {
+  while (!is_closed_) {
     if (admin_route_) {
       if (admin_call_started_ || ring_.size() > 1) return;
       start_admin_call();
-    } else if (close_after_ || paused() || !parse_some()) {
+    } else if (close_when_done_ || is_paused() || !parse_some()) {
       break;
     }
   }
@@ -112,7 +112,7 @@ bool HttpConnection::parse_some() {
     if (login_.is_restricted())
       parser_->head_lines += size_t(std::count(bytes.begin(), bytes.begin() + used, '\n'));
   }
-  if (!error && parser_->request.is_header_done() && !parser_->head_accepted && !accept_head())
+  if (!error && parser_->request.is_header_done() && !parser_->head_accepted && !validate_head())
     return false;
   if (error == http::error::need_more) {
     if (in_.unread().size() >= http_.options.max_head_bytes) {
@@ -129,12 +129,12 @@ bool HttpConnection::parse_some() {
   return true;
 }
 
-bool HttpConnection::accept_head() {
+bool HttpConnection::validate_head() {
   Parser& parser = *parser_;
   const HttpHead& head = parser.request.get();
   head_only_ = head.method() == http::verb::head;
-  std::optional<HeadProblem> problem = check_framing(head);
-  if (!problem) problem = check_web_page(head, is_loopback_, http_.options.names);
+  std::optional<HeadError> problem = check_framing(head);
+  if (!problem) problem = check_browser_request(head, is_loopback_, http_.options.host_names);
   if (!problem) problem = check_supported(head);
   std::optional<std::string> context, key;
   if (!problem) problem = read_single_header(head, "X-Vordb-Context", &context);
@@ -142,18 +142,18 @@ bool HttpConnection::accept_head() {
   context_.clear();
   if (!problem && context &&
       (context->size() > 4096 || !absl::WebSafeBase64Unescape(*context, &context_))) {
-    problem = HeadProblem{
+    problem = HeadError{
         400, "invalid X-Vordb-Context; send the value from an earlier response unchanged"};
   }
   if (!problem && key && (key->empty() || key->size() > 64)) {
-    problem = HeadProblem{400, "Idempotency-Key must be 1 to 64 bytes long"};
+    problem = HeadError{400, "Idempotency-Key must be 1 to 64 bytes long"};
   }
   if (problem) {
     if (problem->status == 403) login_.record_rejection(kNoUser, "request", "", problem->code);
     reject_and_close(http_error(problem->status, problem->code, problem->message));
     return false;
   }
-  if (shared_->access.users.is_enabled() && !authenticate()) return false;
+  if (shared_->access.authenticator.is_enabled() && !authenticate()) return false;
   const uint64_t max_body_bytes = http_.options.max_body_bytes;
   if (parser.request.content_length().value_or(0) > max_body_bytes) {
     on_parse_error(http::error::body_limit);
@@ -183,7 +183,7 @@ bool HttpConnection::authenticate() {
   } else if (!equal_in_constant_time(authorization, authorization_)) {
     login_error_ = login_.log_in(basic_credentials(authorization));
     authorization_ = login_error_ ? "" : authorization;
-    if (login_error_) shared_->metrics.login_failed(Protocol::kHttp);
+    if (login_error_) shared_->metrics.on_login_failed(Protocol::kHttp);
   }
   const bool is_large = parser_->request.chunked() ||
                         parser_->request.content_length().value_or(0) > kUnauthenticatedBytesMax;
@@ -215,14 +215,14 @@ void HttpConnection::handle_request() {
   auto message = parser_->request.release();
   parser_.reset();
   continue_pending_ = false;
-  if (!keep_alive_) close_after_ = true;
+  if (!keep_alive_) close_when_done_ = true;
   const uint32_t number = ring_.push();
   PendingHttpRequest& pending = ring_.at(number);
   pending.head_only = head_only_;
   pending.keep_alive = keep_alive_;
   pending.bytes = uint32_t(message.body().size());
   pending.start_us = start_us_;
-  requests_bytes_ += pending.bytes;
+  in_flight_bytes_ += pending.bytes;
   if (login_error_) return respond(number, to_http(*login_error_));
   pending.user = login_.user();
   HttpRequest request;
@@ -242,12 +242,12 @@ void HttpConnection::handle_request() {
 
   HttpRoute routed = route(std::move(request), shared_->codec);
   pending.echo = std::move(routed.echo);
-  pending.counted = routed.counted;
-  if (pending.user == kNoUser && (routed.data || routed.counted))
+  pending.count_in_metrics = routed.count_in_metrics;
+  if (pending.user == kNoUser && (routed.data || routed.count_in_metrics))
     routed.response = to_http(login_.reject_unauthenticated(to_string(pending.echo.operation)));
   if (routed.response) {
-    if (pending.counted) {
-      shared_->metrics.count(pending.echo.operation, Protocol::kHttp, RequestStatus::kError,
+    if (pending.count_in_metrics) {
+      shared_->metrics.record_request(pending.echo.operation, Protocol::kHttp, RequestStatus::kError,
                              steady_us() - start_us_);
     }
     return respond(number, *routed.response);
@@ -264,13 +264,13 @@ bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
   if (!ring_.is_pending(number)) return false;
   const PendingHttpRequest& pending = ring_.at(number);
   login_.audit_reply(pending.user, pending.echo.operation, pending.echo.bucket, &reply);
-  if (pending.counted) {
+  if (pending.count_in_metrics) {
     const HttpEcho& echo = pending.echo;
-    shared_->metrics.count(counted_operation(echo.operation, echo.by_bucket_type, reply),
+    shared_->metrics.record_request(operation_for_metrics(echo.operation, echo.by_bucket_type, reply),
                            Protocol::kHttp, status_of(reply), steady_us() - pending.start_us);
   }
   last_active_us_ = steady_us();
-  respond(number, closed_ ? HttpResponse{} : to_http(pending.echo, std::move(reply)));
+  respond(number, is_closed_ ? HttpResponse{} : to_http(pending.echo, std::move(reply)));
   after_complete();
   return true;
 }
@@ -279,15 +279,15 @@ bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
 
 void HttpConnection::respond(uint32_t number, const HttpResponse& response) {
   ring_.respond(number, &out_, [&](const PendingHttpRequest& pending, std::string* out) {
-    requests_bytes_ -= pending.bytes;
-    if (!closed_) append_response(response, pending.head_only, pending.keep_alive, out);
+    in_flight_bytes_ -= pending.bytes;
+    if (!is_closed_) append_response(response, pending.head_only, pending.keep_alive, out);
   });
 }
 
 // Responds and closes the connection, because the end of the rejected request cannot be located in
 // the input.
 void HttpConnection::reject_and_close(const HttpResponse& response) {
-  close_after_ = true;
+  close_when_done_ = true;
   continue_pending_ = false;
   const uint32_t number = ring_.push();
   PendingHttpRequest& pending = ring_.at(number);
@@ -300,8 +300,8 @@ void HttpConnection::reject_and_close(const HttpResponse& response) {
 // ---- shutdown ----
 
 void HttpConnection::finish() {
-  close_after_ = true;
-  if (!ring_.empty()) ring_.at(ring_.newest()).keep_alive = false;
+  close_when_done_ = true;
+  if (!ring_.empty()) ring_.at(ring_.newest_number()).keep_alive = false;
   cancel_read();
   make_progress();
 }
@@ -310,10 +310,10 @@ void HttpConnection::on_closed() {
   if (!admin_route_) return;
   // The admin call may never complete.
   admin_route_.reset();
-  respond(ring_.newest(), {});
+  respond(ring_.newest_number(), {});
 }
 
-bool HttpConnection::check_request_time(uint64_t now_us) {
+bool HttpConnection::check_request_timeout(uint64_t now_us) {
   if (parser_ == nullptr) return false;
   if (has_expired(start_us_, shared_->limits.request_timeout_ms, now_us)) {
     reject_and_close(http_error(408, "timeout", "the request took too long to arrive"));
@@ -372,11 +372,11 @@ std::function<void(T)> HttpConnection::response_callback(
 AdminCallback<AdminOutcome> HttpConnection::audited_callback(const char* action) {
   AdminCallback<AdminOutcome> callback = response_callback<AdminOutcome>(
       [action, change = admin_route_->change.user,
-       enabled = shared_->access.users.is_enabled()](AdminOutcome result) {
-        result.warnings = remaining_access(change, result.users, enabled);
+       enabled = shared_->access.authenticator.is_enabled()](AdminOutcome result) {
+        result.warnings = remaining_access_warnings(change, result.users, enabled);
         return to_http(result, action);
       });
-  if (!shared_->access.users.is_enabled()) return callback;
+  if (!shared_->access.authenticator.is_enabled()) return callback;
   AuditEntry entry =
       login_.audit_entry(login_.user(), admin_route_->action, changed_object(admin_route_->change));
   return [callback, entry, name = admin_route_->change.user.name,
@@ -401,29 +401,29 @@ void HttpConnection::start_admin_call() {
       return admin.status(response_callback<NodeStatus>(as_http));
     case AdminCall::kReadiness:
       return admin.status(response_callback<NodeStatus>(readiness_response));
-    case AdminCall::kProbe:
+    case AdminCall::kHealthProbe:
       return admin.status(response_callback<NodeStatus>([](const NodeStatus& status) {
         HttpResponse response = readiness_response(status);
         response.body.clear();
         response.allow = "GET";
         return response;
       }));
-    case AdminCall::kMembers:
+    case AdminCall::kListMembers:
       return admin.members(response_callback<MembersInfo>(as_http));
-    case AdminCall::kRing:
+    case AdminCall::kRingStatus:
       return admin.ring(response_callback<RingInfo>(as_http));
-    case AdminCall::kHandoff:
-      return admin.handoff(response_callback<HandoffInfo>(as_http));
-    case AdminCall::kRepair:
-      return admin.repair(response_callback<RepairInfo>(as_http));
-    case AdminCall::kUsers:
-      return on_admin_response(to_http(shared_->access.users.configuration().users));
-    case AdminCall::kPlan:
-      return admin.plan(std::move(routed.plan), response_callback<PlanInfo>(as_http));
-    case AdminCall::kChange:
-      return admin.change(routed.change, audited_callback(""));
-    case AdminCall::kFullSync:
-      return admin.full_sync(audited_callback("full_sync_triggered"));
+    case AdminCall::kHandoffStatus:
+      return admin.handoff_status(response_callback<HandoffInfo>(as_http));
+    case AdminCall::kRepairStatus:
+      return admin.repair_status(response_callback<RepairInfo>(as_http));
+    case AdminCall::kListUsers:
+      return on_admin_response(to_http(shared_->access.authenticator.configuration().users));
+    case AdminCall::kPlanChange:
+      return admin.preview_change(std::move(routed.plan), response_callback<PlanInfo>(as_http));
+    case AdminCall::kChangeCluster:
+      return admin.change_cluster(routed.change, audited_callback(""));
+    case AdminCall::kStartScrub:
+      return admin.start_scrub(audited_callback("full_sync_triggered"));
     case AdminCall::kMetrics:
       break;
   }
@@ -443,7 +443,7 @@ void HttpConnection::on_admin_response(const HttpResponse& response) {
   admin_route_.reset();
   admin_call_started_ = false;
   last_active_us_ = steady_us();
-  respond(ring_.newest(), response);
+  respond(ring_.newest_number(), response);
   resume();
 }
 

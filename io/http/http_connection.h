@@ -17,11 +17,11 @@
 
 namespace vordb::io {
 
-struct HttpShared : ServerShared {
-  HttpShared(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
+struct SharedHttpState : SharedServerState {
+  SharedHttpState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
              ClientAccess& client_access, const ConnectionLimits& connection_limits,
              NodeAdmin& node_admin, const HttpServerOptions& server_options)
-      : ServerShared(io, node_backend, shard_metrics, client_access, Protocol::kHttp,
+      : SharedServerState(io, node_backend, shard_metrics, client_access, Protocol::kHttp,
                      connection_limits),
         admin(node_admin),
         options(server_options) {}
@@ -38,14 +38,14 @@ void append_response(const HttpResponse& response, bool head_only, bool keep_ali
 struct PendingHttpRequest : PendingRequest {
   HttpEcho echo;
   UserId user = kNoUser;
-  bool counted = false;
+  bool count_in_metrics = false;
   bool head_only = false;
   bool keep_alive = true;
   uint32_t bytes = 0;     // body size
   uint64_t start_us = 0;  // arrival of the first byte
 
   void reset() {
-    completed = counted = false;
+    completed = count_in_metrics = false;
     bytes = 0;
     clear_for_reuse(echo.key);
     clear_for_reuse(echo.bucket);
@@ -55,7 +55,7 @@ struct PendingHttpRequest : PendingRequest {
 
 class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
  public:
-  HttpConnection(Socket socket, const std::shared_ptr<HttpShared>& shared, ConnectionPlace place);
+  HttpConnection(Socket socket, const std::shared_ptr<SharedHttpState>& shared, ConnectionSlotId slot_id);
   ~HttpConnection() override;
 
   bool complete(uint32_t number, ClientReply&& reply) override;
@@ -66,12 +66,12 @@ class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
 
   void handle_input() override;
   bool prepare_read() override;
-  bool check_request_time(uint64_t now_us) override;
+  bool check_request_timeout(uint64_t now_us) override;
   size_t parser_bytes() const override;
   void on_closed() override;
 
   bool parse_some();
-  bool accept_head();
+  bool validate_head();
   bool authenticate();
   void on_parse_error(boost::system::error_code error);
   void handle_request();
@@ -84,7 +84,7 @@ class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
   std::function<void(T)> response_callback(std::function<HttpResponse(const T&)> make_response);
   AdminCallback<AdminOutcome> audited_callback(const char* action);
 
-  const HttpShared& http_;  // *shared_, as its derived type
+  const SharedHttpState& http_;  // *shared_, as its derived type
   std::string authorization_;       // the last Authorization header that login_ accepted
   const bool is_loopback_;          // the client connected to a loopback address
   std::unique_ptr<Parser> parser_;  // null between requests

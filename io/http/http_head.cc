@@ -13,15 +13,15 @@ namespace http = boost::beast::http;
 using boost::beast::iequals;
 using boost::beast::string_view;
 
-std::optional<HeadProblem> check_length(string_view text) {
+std::optional<HeadError> check_length(string_view text) {
   const bool digits =
       !text.empty() && text.size() <= 19 &&
       std::all_of(text.begin(), text.end(), [](char c) { return c >= '0' && c <= '9'; });
-  if (!digits) return HeadProblem{400, "Content-Length must be a single decimal number"};
+  if (!digits) return HeadError{400, "Content-Length must be a single decimal number"};
   uint64_t length = 0;
   for (const char c : text) length = length * 10 + uint64_t(c - '0');
   if (length > uint64_t(std::numeric_limits<int64_t>::max())) {
-    return HeadProblem{400, "Content-Length is out of range"};
+    return HeadError{400, "Content-Length is out of range"};
   }
   return std::nullopt;
 }
@@ -52,37 +52,37 @@ const char* unsupported_reason(const HttpHead::value_type& header, bool is_read)
 
 }  // namespace
 
-std::optional<HeadProblem> check_supported(const HttpHead& head) {
+std::optional<HeadError> check_supported(const HttpHead& head) {
   const bool is_read = head.method() == http::verb::get || head.method() == http::verb::head;
   for (const auto& header : head) {
     if (const char* const reason = unsupported_reason(header, is_read)) {
       const std::string name(header.name_string().substr(0, 64));
-      return HeadProblem{400, "unsupported header " + name + ": " + reason};
+      return HeadError{400, "unsupported header " + name + ": " + reason};
     }
   }
   return std::nullopt;
 }
 
-std::optional<HeadProblem> check_framing(const HttpHead& head) {
+std::optional<HeadError> check_framing(const HttpHead& head) {
   const auto lengths = head.count(http::field::content_length);
   const auto codings = head.count(http::field::transfer_encoding);
-  if (lengths > 1) return HeadProblem{400, "duplicate Content-Length header"};
-  if (codings > 1) return HeadProblem{400, "duplicate Transfer-Encoding header"};
+  if (lengths > 1) return HeadError{400, "duplicate Content-Length header"};
+  if (codings > 1) return HeadError{400, "duplicate Transfer-Encoding header"};
   if (lengths == 1 && codings == 1)
-    return HeadProblem{400, "Content-Length and Transfer-Encoding are mutually exclusive"};
+    return HeadError{400, "Content-Length and Transfer-Encoding are mutually exclusive"};
   if (lengths == 1) return check_length(head[http::field::content_length]);
   if (codings == 0) return std::nullopt;
-  if (head.version() < 11) return HeadProblem{400, "Transfer-Encoding is not allowed in HTTP/1.0"};
+  if (head.version() < 11) return HeadError{400, "Transfer-Encoding is not allowed in HTTP/1.0"};
   if (!iequals(head[http::field::transfer_encoding], "chunked")) {
-    return HeadProblem{400, "unsupported Transfer-Encoding; use chunked"};
+    return HeadError{400, "unsupported Transfer-Encoding; use chunked"};
   }
   return std::nullopt;
 }
 
-std::optional<HeadProblem> read_single_header(const HttpHead& head, const char* name,
+std::optional<HeadError> read_single_header(const HttpHead& head, const char* name,
                                               std::optional<std::string>* value) {
   const auto count = head.count(name);
-  if (count > 1) return HeadProblem{400, "duplicate " + std::string(name) + " header"};
+  if (count > 1) return HeadError{400, "duplicate " + std::string(name) + " header"};
   if (count == 1) *value = std::string(head[name]);
   return std::nullopt;
 }

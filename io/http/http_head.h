@@ -14,7 +14,7 @@
 
 namespace vordb::io {
 
-struct HeadProblem {
+struct HeadError {
   int status = 400;
   std::string message;
   std::string code = "bad_request";  // the "error" field of the response
@@ -24,15 +24,15 @@ using HttpHead = boost::beast::http::header<true, boost::beast::http::fields>;
 
 // Checks the headers that delimit the body. Allows either one Content-Length (digits only) or one
 // Transfer-Encoding (exactly "chunked", and not in HTTP/1.0).
-std::optional<HeadProblem> check_framing(const HttpHead& head);
+std::optional<HeadError> check_framing(const HttpHead& head);
 
 // Rejects headers that change the meaning of a request but are not implemented: preconditions,
 // partial or encoded bodies, method overrides, and unknown X-Vordb-* headers.
-std::optional<HeadProblem> check_supported(const HttpHead& head);
+std::optional<HeadError> check_supported(const HttpHead& head);
 
 // Stores the value of header `name`, if present, in `value`. Returns an error if the header is
 // repeated.
-std::optional<HeadProblem> read_single_header(const HttpHead& head, const char* name,
+std::optional<HeadError> read_single_header(const HttpHead& head, const char* name,
                                               std::optional<std::string>* value);
 
 // Parses a Basic Authorization header (RFC 7617). Returns empty credentials, which match no user,

@@ -24,7 +24,7 @@ int status_before_close(HttpFixture& fixture, const std::string& head,
   client.try_send(head + body + kSmuggled);
   client.shutdown_write();
   const std::string all = client.read_to_end();
-  CHECK(fixture.requests() == 0);
+  CHECK(fixture.request_count() == 0);
   CHECK(all.find("HTTP/1.1 ", 1) == std::string::npos);
   return all.empty() ? 0 : std::stoi(all.substr(9, 3));
 }
@@ -143,7 +143,7 @@ TEST_CASE("http limits: unused bodies are consumed, not parsed as requests") {
   CHECK(read_http_response(client).has_header("Allow: GET, PUT, DELETE"));
   CHECK(read_http_response(client).body == R"({"status":"alive"})");
   fixture.thread.run([&] {
-    for (const ClientRequest& seen : fixture.backend.seen) CHECK(seen.key == "k");
+    for (const ClientRequest& seen : fixture.backend.requests) CHECK(seen.key == "k");
   });
 }
 
@@ -158,7 +158,7 @@ TEST_CASE("http limits: clients stuck in mid-request do not delay others") {
   RawClient client(fixture.port);
   client.send(put);
   CHECK(read_http_response(client).status == 200);
-  CHECK(fixture.requests() == 1);
+  CHECK(fixture.request_count() == 1);
 }
 
 TEST_CASE("http limits: a pipelining client that does not read gets backpressure") {
@@ -174,14 +174,14 @@ TEST_CASE("http limits: a pipelining client that does not read gets backpressure
     other.send(request("GET", "/kv/absent"));
     CHECK(read_http_response(other).status == 404);
   }
-  CHECK(fixture.requests() < 200);
+  CHECK(fixture.request_count() < 200);
   for (int i = 0; i < 300; ++i) CHECK(read_http_response(non_reader).body.size() > 500000);
 }
 
 TEST_CASE(
     "http limits: slow and idle clients time out, but a client awaiting a response does not") {
   HttpFixture fixture({.idle_timeout_ms = 40, .request_timeout_ms = 40});
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient waiting(fixture.port);
   waiting.send(request("PUT", "/kv/k", kBody));
   fixture.wait_for_requests(1);
@@ -208,13 +208,13 @@ TEST_CASE("http limits: connections over the limit get a 503") {
 
 TEST_CASE("http limits: a saturated node accepts one pipelined request at a time") {
   HttpFixture fixture;
-  fixture.thread.run([&] { fixture.backend.hold = fixture.backend.is_saturated = true; });
+  fixture.thread.run([&] { fixture.backend.hold_requests = fixture.backend.simulate_saturation = true; });
   RawClient client(fixture.port);
   client.send(request("GET", "/kv/a") + request("GET", "/kv/b"));
   for (size_t completed = 0; completed < 2; ++completed) {
     fixture.wait_for_requests(completed + 1);
     fixture.thread.run([&] {
-      CHECK(fixture.backend.seen.size() == completed + 1);
+      CHECK(fixture.backend.requests.size() == completed + 1);
       fixture.backend.respond_to_held(completed);
     });
     CHECK(read_http_response(client).status == 404);

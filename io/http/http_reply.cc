@@ -34,7 +34,7 @@ int status_of(ErrorCode code, Operation operation) {
     case ErrorCode::kCorrupt:
     case ErrorCode::kPurging:
     case ErrorCode::kNotReady:
-    case ErrorCode::kLeft:
+    case ErrorCode::kLeftCluster:
       return 503;
   }
   return 500;
@@ -43,7 +43,7 @@ int status_of(ErrorCode code, Operation operation) {
 HttpResponse error_response(const HttpEcho& echo, const ClientError& error) {
   OrderedJson json = {{"error", http_error_code(error.code)}};
   if (error.code == ErrorCode::kTypeMismatch) {
-    json["expected"] = error.expected.empty() ? error.hint : error.expected;
+    json["expected"] = error.expected_type.empty() ? error.hint : error.expected_type;
     json["got"] = to_string(echo.operation);
   }
   if (!error.message.empty()) json["message"] = error.message;

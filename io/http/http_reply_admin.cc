@@ -14,7 +14,7 @@ void append_stats(OrderedJson& json, const std::vector<std::pair<std::string, ui
 }  // namespace
 
 HttpResponse to_http(const ClientError& error) {
-  return to_http(HttpEcho{}, ClientReply::failed(error));
+  return to_http(HttpEcho{}, ClientReply::from_error(error));
 }
 
 HttpResponse to_http(const std::vector<User>& users) {
@@ -35,15 +35,15 @@ HttpResponse to_http(const NodeStatus& status) {
                       {"num_vnodes", status.num_vnodes},
                       {"node_id", status.node_id},
                       {"ring_version", status.ring_version},
-                      {"alone", status.alone}};
-  if (!status.insecure.empty()) body["insecure"] = status.insecure;
+                      {"alone", status.is_isolated}};
+  if (!status.missing_protections.empty()) body["insecure"] = status.missing_protections;
   return json_response(200, body);
 }
 
 HttpResponse readiness_response(const NodeStatus& status) {
-  OrderedJson body = {{"ready", status.serving}, {"status", status.state}, {"alone", status.alone}};
-  if (!status.serving) body["reason"] = status.reason;
-  return json_response(status.serving ? 200 : 503, body);
+  OrderedJson body = {{"ready", status.is_serving}, {"status", status.state}, {"alone", status.is_isolated}};
+  if (!status.is_serving) body["reason"] = status.reason;
+  return json_response(status.is_serving ? 200 : 503, body);
 }
 
 HttpResponse to_http(const MembersInfo& info) {
@@ -53,16 +53,16 @@ HttpResponse to_http(const MembersInfo& info) {
                     {"address", member.address},
                     {"status", member.status},
                     {"zone", member.zone},
-                    {"partitions", member.partitions},
-                    {"connected", member.connected},
-                    {"encrypted", member.encrypted},
+                    {"partitions", member.partitions_owned},
+                    {"connected", member.is_connected},
+                    {"encrypted", member.is_encrypted},
                     {"node", member.node},
                     {"incarnation", member.incarnation},
                     {"features", member.features}});
   }
   return json_response(200, {{"members", std::move(list)},
-                             {"plain_links", info.plain_links},
-                             {"plain_clients", info.plain_clients}});
+                             {"plain_links", info.plaintext_peer_connections},
+                             {"plain_clients", info.plaintext_client_connections}});
 }
 
 HttpResponse to_http(const RingInfo& ring) {
@@ -72,7 +72,7 @@ HttpResponse to_http(const RingInfo& ring) {
     const RingInfo::Partition& partition = ring.partitions[p];
     owners.push_back(partition.owners);
     versions.push_back(partition.version);
-    if (!partition.next.empty()) moves.push_back({{"partition", p}, {"next", partition.next}});
+    if (!partition.pending_owners.empty()) moves.push_back({{"partition", p}, {"next", partition.pending_owners}});
   }
   return json_response(200, {{"version", ring.version},
                              {"ring_size", ring.partitions.size()},
@@ -87,13 +87,13 @@ HttpResponse to_http(const HandoffInfo& handoff) {
   OrderedJson moves = OrderedJson::array();
   for (const HandoffInfo::Move& move : handoff.moves) {
     moves.push_back({{"partition", move.partition},
-                     {"begun", move.begun},
-                     {"from", move.from},
-                     {"to", move.to}});
+                     {"begun", move.start_epoch},
+                     {"from", move.old_owners},
+                     {"to", move.new_owners}});
   }
   OrderedJson json = {{"version", handoff.version},   {"moving", handoff.moves.size()},
-                      {"draining", handoff.draining}, {"draining_here", handoff.draining_here},
-                      {"joining", handoff.joining},   {"waits_for", handoff.waits_for}};
+                      {"draining", handoff.draining_partitions}, {"draining_here", handoff.local_draining_partitions},
+                      {"joining", handoff.joining_nodes},   {"waits_for", handoff.unresponsive_members}};
   append_stats(json, handoff.stats);
   json["moves"] = std::move(moves);
   return json_response(200, json);
@@ -109,7 +109,7 @@ HttpResponse to_http(const PlanInfo& plan) {
   if (plan.error) return to_http(*plan.error);
   OrderedJson loads = OrderedJson::array();
   for (const PlanInfo::Load& load : plan.loads) {
-    loads.push_back({{"node_id", load.node_id}, {"before", load.before}, {"after", load.after}});
+    loads.push_back({{"node_id", load.node_id}, {"before", load.partitions_before}, {"after", load.partitions_after}});
   }
   return json_response(200, {{"change", plan.change},
                              {"node_id", plan.node_id},
@@ -122,7 +122,7 @@ HttpResponse to_http(const AdminOutcome& outcome, const std::string& action) {
   if (outcome.error) return to_http(*outcome.error);
   OrderedJson json = {{"ok", true}};
   if (!action.empty()) json["action"] = action;
-  if (outcome.unconfirmed) json["unconfirmed"] = *outcome.unconfirmed;
+  if (outcome.unconfirmed_members) json["unconfirmed"] = *outcome.unconfirmed_members;
   if (!outcome.warnings.empty()) json["warnings"] = outcome.warnings;
   return json_response(200, json);
 }

@@ -13,8 +13,8 @@ HttpEcho echo_of(Operation operation) { return {operation, false, "k\"\x01", "b"
 HttpResponse reply_with(ErrorCode code, Operation operation, Outcome outcome = Outcome::kRejected) {
   return to_http(
       echo_of(operation),
-      ClientReply::failed(
-          {.code = code, .outcome = outcome, .message = "m", .hint = "h", .expected = "lww"}));
+      ClientReply::from_error(
+          {.code = code, .outcome = outcome, .message = "m", .hint = "h", .expected_type = "lww"}));
 }
 
 nlohmann::json body_of(const HttpResponse& response) {
@@ -96,7 +96,7 @@ TEST_CASE("http reply: each error maps to its HTTP status and error code") {
            {ErrorCode::kCorrupt, Operation::kGet, 503, "corrupt"},
            {ErrorCode::kPurging, Operation::kSetAdd, 503, "purging"},
            {ErrorCode::kNotReady, Operation::kGet, 503, "not_ready"},
-           {ErrorCode::kLeft, Operation::kPut, 503, "left"},
+           {ErrorCode::kLeftCluster, Operation::kPut, 503, "left"},
            {ErrorCode::kConflict, Operation::kPut, 409, "conflict"}}) {
     CAPTURE(row.name);
     const HttpResponse response = reply_with(row.code, row.operation);
@@ -126,11 +126,11 @@ TEST_CASE("http reply: bucket, readiness and admin responses") {
   CHECK(to_http(echo_of(Operation::kGetBucket), reply).body == bucket);
   CHECK(to_http(echo_of(Operation::kListBuckets), reply).body == "[" + bucket + "]");
   const HttpResponse not_ready =
-      readiness_response({.state = "starting", .serving = false, .reason = "waiting for n2"});
+      readiness_response({.state = "starting", .is_serving = false, .reason = "waiting for n2"});
   CHECK(not_ready.status == 503);
   CHECK(not_ready.body ==
         R"({"ready":false,"status":"starting","alone":false,"reason":"waiting for n2"})");
-  CHECK(readiness_response({.serving = true}).status == 200);
+  CHECK(readiness_response({.is_serving = true}).status == 200);
   const HttpResponse rejected =
       to_http(AdminOutcome{ClientError{ErrorCode::kNotEmpty, Outcome::kRejected, "", ""}}, "");
   CHECK(rejected.status == 409);

@@ -30,12 +30,12 @@ HttpRoute route_verb(std::optional<BucketType> type, DataTarget target, HttpRequ
   for (const OperationRow& row : kOperationTable) {
     if (row.verb == nullptr || row.verb != request.target.segments.back()) continue;
     if (type && row.type != *type) continue;
-    const char* const method = row.mutates ? "POST" : "GET";
-    if (request.method != method) return wrong_method(method);
+    const char* const method = row.is_mutation ? "POST" : "GET";
+    if (request.method != method) return method_not_allowed(method);
     target.operation = row.operation;
     return route_data(std::move(target), request, codec);
   }
-  return no_such_route();
+  return route_not_found();
 }
 
 // Routes a key in a default bucket, and its subpaths.
@@ -45,7 +45,7 @@ HttpRoute route_default(BucketType type, HttpRequest& request, ClientCodec& code
   DataTarget target;
   target.key = path[1];
   if (path.size() == 3) return route_verb(type, std::move(target), request, codec);
-  if (path.size() != 2) return no_such_route();
+  if (path.size() != 2) return route_not_found();
   if (request.method == "GET") {
     target.operation = row_of(type).read;
   } else if (request.method == "DELETE") {
@@ -54,7 +54,7 @@ HttpRoute route_default(BucketType type, HttpRequest& request, ClientCodec& code
   } else if (request.method == "PUT" && is_register) {
     target.operation = Operation::kPut;
   } else {
-    return wrong_method(is_register ? "GET, PUT, DELETE" : "GET, DELETE");
+    return method_not_allowed(is_register ? "GET, PUT, DELETE" : "GET, DELETE");
   }
   return route_data(std::move(target), request, codec);
 }
@@ -64,15 +64,15 @@ HttpRoute route_bucket(HttpRequest& request, ClientCodec& codec) {
   const std::vector<std::string>& path = request.target.segments;
   DataTarget target;
   target.bucket = path[1];
-  if (target.bucket.empty()) return no_such_route();
+  if (target.bucket.empty()) return route_not_found();
   if (path.size() == 2) {
-    if (request.method != "GET") return wrong_method("GET");
+    if (request.method != "GET") return method_not_allowed("GET");
     target.operation = Operation::kListKeys;
     return route_data(std::move(target), request, codec);
   }
   target.key = path[2];
   if (path.size() == 4) return route_verb(std::nullopt, std::move(target), request, codec);
-  if (path.size() != 3) return no_such_route();
+  if (path.size() != 3) return route_not_found();
   if (request.method == "GET") {
     target.operation = Operation::kGet;
     target.by_bucket_type = true;
@@ -81,7 +81,7 @@ HttpRoute route_bucket(HttpRequest& request, ClientCodec& codec) {
   } else if (request.method == "DELETE") {
     target.operation = Operation::kDelete;
   } else {
-    return wrong_method("GET, PUT, DELETE");
+    return method_not_allowed("GET, PUT, DELETE");
   }
   return route_data(std::move(target), request, codec);
 }
@@ -92,12 +92,12 @@ HttpRoute route_buckets(HttpRequest& request, ClientCodec& codec) {
   DataTarget target;
   if (path.size() == 1) {
     if (request.method == "POST") return route_create_bucket(request, codec);
-    if (request.method != "GET") return wrong_method("GET, POST");
+    if (request.method != "GET") return method_not_allowed("GET, POST");
     target.operation = Operation::kListBuckets;
     return route_data(std::move(target), request, codec);
   }
-  if (path.size() != 2 || path[1].empty()) return no_such_route();
-  if (request.method != "GET" && request.method != "DELETE") return wrong_method("GET, DELETE");
+  if (path.size() != 2 || path[1].empty()) return route_not_found();
+  if (request.method != "GET" && request.method != "DELETE") return method_not_allowed("GET, DELETE");
   target.operation = request.method == "GET" ? Operation::kGetBucket : Operation::kDeleteBucket;
   target.bucket = path[1];
   return route_data(std::move(target), request, codec);
@@ -116,9 +116,9 @@ HttpRoute route_method(HttpRequest& request, ClientCodec& codec) {
   // Probes and scrapers add their own query parameters, so parameters are checked only for
   // commands.
   std::string problem = is_command ? check_parameters(request.target, {}) : "";
-  if (problem.empty() && is_command && routed.admin != AdminCall::kPlan)
+  if (problem.empty() && is_command && routed.admin != AdminCall::kPlanChange)
     problem = check_no_idempotency_key(request);
-  if (problem.empty() && (!is_command || routed.admin == AdminCall::kFullSync))
+  if (problem.empty() && (!is_command || routed.admin == AdminCall::kStartScrub))
     problem = check_no_fields(request.body);
   if (!problem.empty()) return immediate_response(http_error(400, "bad_request", problem));
   if (routed.admin) routed.action = absl::StrJoin(path, "/");
@@ -130,7 +130,7 @@ HttpRoute route_options(HttpRequest& request, ClientCodec& codec) {
   const std::vector<std::string>& path = request.target.segments;
   if (path.size() == 1 && (path[0].empty() || path[0] == "readyz")) {
     HttpRoute routed;
-    routed.admin = AdminCall::kProbe;
+    routed.admin = AdminCall::kHealthProbe;
     return routed;
   }
   HttpRoute routed = route_method(request, codec);

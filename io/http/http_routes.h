@@ -15,16 +15,16 @@ namespace vordb::io {
 enum class AdminCall : uint8_t {
   kStatus,
   kReadiness,
-  kProbe,  // like kReadiness, but without a body
+  kHealthProbe,  // like kReadiness, but without a body
   kMetrics,
-  kMembers,
-  kRing,
-  kHandoff,
-  kRepair,
-  kUsers,
-  kFullSync,
-  kPlan,
-  kChange
+  kListMembers,
+  kRingStatus,
+  kHandoffStatus,
+  kRepairStatus,
+  kListUsers,
+  kStartScrub,
+  kPlanChange,
+  kChangeCluster
 };
 
 // Returns the permission required for `call`.
@@ -40,7 +40,7 @@ struct HttpRoute {
   ClusterChange change;  // for kChangeCluster
   PlanRequest plan;  // for kPlanChange
   HttpEcho echo;         // for data requests
-  bool counted = false;  // under echo.operation, even if the request was rejected
+  bool count_in_metrics = false;  // under echo.operation, even if the request was rejected
 };
 
 // Selects the route for `request` and validates its arguments; never throws. OPTIONS returns the

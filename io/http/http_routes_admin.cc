@@ -23,20 +23,20 @@ HttpRoute make_admin_route(AdminCall call) {
 }
 
 HttpRoute make_change_route(Kind kind, std::string node) {
-  HttpRoute routed = make_admin_route(AdminCall::kChange);
+  HttpRoute routed = make_admin_route(AdminCall::kChangeCluster);
   routed.change.kind = kind;
   routed.change.node = std::move(node);
   return routed;
 }
 
 // Returns the value of a string field, or null if it is absent or has another type.
-const std::string* string_field(JsonFields& fields, std::string_view name) {
-  const JsonFields::Field* field = fields.find(name);
-  return field && field->kind == JsonFields::Kind::kString ? &field->text : nullptr;
+const std::string* string_field(JsonFieldParser& fields, std::string_view name) {
+  const JsonFieldParser::Field* field = fields.find(name);
+  return field && field->kind == JsonFieldParser::Kind::kString ? &field->text : nullptr;
 }
 
 HttpRoute route_join(HttpRequest& request) {
-  JsonFields fields({"seed_node"});
+  JsonFieldParser fields({"seed_node"});
   if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   const std::string* seed = string_field(fields, "seed_node");
   if (!seed) return bad_request("seed_node must be a string");
@@ -50,7 +50,7 @@ HttpRoute route_join(HttpRequest& request) {
 // Routes a membership change. node_id is required, except that leave and force default to this
 // node.
 HttpRoute route_change(Kind kind, HttpRequest& request) {
-  JsonFields fields({"node_id", "accept_loss"});
+  JsonFieldParser fields({"node_id", "accept_loss"});
   const bool defaults_to_self = kind == Kind::kLeave || kind == Kind::kForce;
   if (!defaults_to_self || !request.body.empty()) {
     if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
@@ -60,8 +60,8 @@ HttpRoute route_change(Kind kind, HttpRequest& request) {
   if (!optional && (!node || node->empty()))
     return bad_request("node_id must be the name of a member");
   HttpRoute routed = make_change_route(kind, node ? *node : "");
-  if (const JsonFields::Field* accept = fields.find("accept_loss")) {
-    if (accept->kind != JsonFields::Kind::kBool)
+  if (const JsonFieldParser::Field* accept = fields.find("accept_loss")) {
+    if (accept->kind != JsonFieldParser::Kind::kBool)
       return bad_request("accept_loss must be true or false");
     routed.change.accept_loss = accept->integer != 0;
   }
@@ -80,7 +80,7 @@ constexpr ChangeName kChangeNames[] = {
 
 // A dry run of a membership change: {"change": "join", "node_id": name, "zone": name}.
 HttpRoute route_plan(HttpRequest& request) {
-  JsonFields fields({"change", "node_id", "zone"});
+  JsonFieldParser fields({"change", "node_id", "zone"});
   if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   const std::string* name = string_field(fields, "change");
   const std::string* node = string_field(fields, "node_id");
@@ -89,7 +89,7 @@ HttpRoute route_plan(HttpRequest& request) {
   for (const ChangeName& each : kChangeNames) {
     if (!name || *name != each.name || !each.moves_partitions) continue;
     if (!node || node->empty()) return bad_request("node_id must be the name of a node");
-    HttpRoute routed = make_admin_route(AdminCall::kPlan);
+    HttpRoute routed = make_admin_route(AdminCall::kPlanChange);
     routed.plan = {each.kind, *node, zone ? *zone : ""};
     return routed;
   }
@@ -104,7 +104,7 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
   if (kind == Change::kCreate || kind == Change::kGrant || kind == Change::kRevoke)
     names.emplace_back("grants");
   if (kind == Change::kCreate || kind == Change::kRotate) names.emplace_back("secret_sha256");
-  JsonFields fields(std::move(names));
+  JsonFieldParser fields(std::move(names));
   if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   const std::string* name = string_field(fields, "name");
   if (!name) return bad_request("name must be a string");
@@ -117,9 +117,9 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
       return bad_request("secret_sha256 must be 64 hex digits");
     change.secret_hash = boost::algorithm::unhex(*hex);
   }
-  const JsonFields::Field* grants = fields.find("grants");
+  const JsonFieldParser::Field* grants = fields.find("grants");
   if (!grants) return routed;
-  if (grants->kind != JsonFields::Kind::kStrings)
+  if (grants->kind != JsonFieldParser::Kind::kStrings)
     return bad_request("grants must be a list of strings");
   for (const std::string& text : grants->strings) {
     const absl::StatusOr<Grant> grant = parse_grant(text);
@@ -140,9 +140,9 @@ HttpRoute route_users(HttpRequest& request) {
                                                        {"delete", Change::kDelete}};
   for (const auto& [verb, kind] : kVerbs) {
     if (request.target.segments.back() != verb) continue;
-    return request.method == "POST" ? route_user_change(kind, request) : wrong_method("POST");
+    return request.method == "POST" ? route_user_change(kind, request) : method_not_allowed("POST");
   }
-  return no_such_route();
+  return route_not_found();
 }
 
 struct AdminPath {
@@ -154,12 +154,12 @@ struct AdminPath {
 constexpr AdminPath kAdminPaths[] = {{"status", nullptr, "GET", AdminCall::kStatus},
                                      {"readyz", nullptr, "GET", AdminCall::kReadiness},
                                      {"metrics", nullptr, "GET", AdminCall::kMetrics},
-                                     {"admin", "members", "GET", AdminCall::kMembers},
-                                     {"admin", "ring", "GET", AdminCall::kRing},
-                                     {"admin", "handoff", "GET", AdminCall::kHandoff},
-                                     {"admin", "repair", "GET", AdminCall::kRepair},
-                                     {"admin", "users", "GET", AdminCall::kUsers},
-                                     {"admin", "full-sync", "POST", AdminCall::kFullSync}};
+                                     {"admin", "members", "GET", AdminCall::kListMembers},
+                                     {"admin", "ring", "GET", AdminCall::kRingStatus},
+                                     {"admin", "handoff", "GET", AdminCall::kHandoffStatus},
+                                     {"admin", "repair", "GET", AdminCall::kRepairStatus},
+                                     {"admin", "users", "GET", AdminCall::kListUsers},
+                                     {"admin", "full-sync", "POST", AdminCall::kStartScrub}};
 
 }  // namespace
 
@@ -167,29 +167,29 @@ constexpr AdminPath kAdminPaths[] = {{"status", nullptr, "GET", AdminCall::kStat
 Right required_right(AdminCall call) {
   switch (call) {
     case AdminCall::kReadiness:
-    case AdminCall::kProbe:
+    case AdminCall::kHealthProbe:
       return Right::kNone;
     case AdminCall::kStatus:
     case AdminCall::kMetrics:
-    case AdminCall::kMembers:
-    case AdminCall::kRing:
-    case AdminCall::kHandoff:
-    case AdminCall::kRepair:
-    case AdminCall::kPlan:
+    case AdminCall::kListMembers:
+    case AdminCall::kRingStatus:
+    case AdminCall::kHandoffStatus:
+    case AdminCall::kRepairStatus:
+    case AdminCall::kPlanChange:
       return Right::kMonitor;
-    case AdminCall::kUsers:
-    case AdminCall::kFullSync:
-    case AdminCall::kChange:
+    case AdminCall::kListUsers:
+    case AdminCall::kStartScrub:
+    case AdminCall::kChangeCluster:
       break;
   }
   return Right::kAdmin;
 }
 
-HttpRoute no_such_route() {
+HttpRoute route_not_found() {
   return immediate_response(http_error(404, "not_found", "no such route"));
 }
 
-HttpRoute wrong_method(const std::string& allow) {
+HttpRoute method_not_allowed(const std::string& allow) {
   HttpResponse response = http_error(405, "method_not_allowed", "method not allowed; use " + allow);
   response.allow = allow;
   return immediate_response(std::move(response));
@@ -198,7 +198,7 @@ HttpRoute wrong_method(const std::string& allow) {
 HttpRoute route_admin(HttpRequest& request) {
   const std::vector<std::string>& path = request.target.segments;
   if (path.size() == 1 && path[0] == "healthz") {
-    if (request.method != "GET") return wrong_method("GET");
+    if (request.method != "GET") return method_not_allowed("GET");
     HttpResponse alive;
     alive.body = R"({"status":"alive"})";
     return immediate_response(std::move(alive));
@@ -206,18 +206,18 @@ HttpRoute route_admin(HttpRequest& request) {
   for (const AdminPath& each : kAdminPaths) {
     if (path.size() != (each.second == nullptr ? 1u : 2u) || path[0] != each.first) continue;
     if (each.second != nullptr && path[1] != each.second) continue;
-    return request.method == each.method ? make_admin_route(each.call) : wrong_method(each.method);
+    return request.method == each.method ? make_admin_route(each.call) : method_not_allowed(each.method);
   }
   if (path.size() == 3 && path[0] == "admin" && path[1] == "users") return route_users(request);
-  if (path.size() != 2 || path[0] != "admin") return no_such_route();
+  if (path.size() != 2 || path[0] != "admin") return route_not_found();
   if (path[1] == "plan")
-    return request.method == "POST" ? route_plan(request) : wrong_method("POST");
+    return request.method == "POST" ? route_plan(request) : method_not_allowed("POST");
   for (const ChangeName& each : kChangeNames) {
     if (path[1] != each.name) continue;
-    if (request.method != "POST") return wrong_method("POST");
+    if (request.method != "POST") return method_not_allowed("POST");
     return each.kind == Kind::kJoin ? route_join(request) : route_change(each.kind, request);
   }
-  return no_such_route();
+  return route_not_found();
 }
 
 }  // namespace vordb::io

@@ -9,7 +9,7 @@ namespace vordb::io {
 HttpRoute route_admin(HttpRequest& request);
 
 // Immediate 404 and 405 responses. `allow` lists the methods that the route accepts.
-HttpRoute no_such_route();
-HttpRoute wrong_method(const std::string& allow);
+HttpRoute route_not_found();
+HttpRoute method_not_allowed(const std::string& allow);
 
 }  // namespace vordb::io

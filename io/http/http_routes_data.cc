@@ -52,8 +52,8 @@ struct Parameters {
 
 // Accepts either alphabet, with or without padding. Abseil also accepts white space and nonzero
 // trailing bits, so the result is encoded again and compared.
-bool decode_base64(const JsonFields::Field& field, std::string* out) {
-  if (field.kind != JsonFields::Kind::kString) return false;
+bool decode_base64(const JsonFieldParser::Field& field, std::string* out) {
+  if (field.kind != JsonFieldParser::Kind::kString) return false;
   const auto unpadded = [](std::string_view text) {
     return text.substr(0, text.find_last_not_of('=') + 1);
   };
@@ -65,16 +65,16 @@ bool decode_base64(const JsonFields::Field& field, std::string* out) {
 
 // Accepts the response to a GET, and the output of `vordb-cli --json get`.
 Problem read_value(const HttpRequest& request, pb::PutRequest* put) {
-  JsonFields fields({"value", "value_base64", "key", "context"});
+  JsonFieldParser fields({"value", "value_base64", "key", "context"});
   if (auto problem = fields.parse_strict(request.body)) return *problem;
-  if (const JsonFields::Field* context = fields.find("context")) {
+  if (const JsonFieldParser::Field* context = fields.find("context")) {
     if (!put->context().empty()) return "send either context or X-Vordb-Context, not both";
     if (!decode_base64(*context, put->mutable_context()))
       return "invalid context; send the value from an earlier response unchanged";
   }
-  JsonFields::Field* value = fields.find("value");
-  const JsonFields::Field* encoded = fields.find("value_base64");
-  if (value != nullptr ? value->kind != JsonFields::Kind::kString : encoded == nullptr)
+  JsonFieldParser::Field* value = fields.find("value");
+  const JsonFieldParser::Field* encoded = fields.find("value_base64");
+  if (value != nullptr ? value->kind != JsonFieldParser::Kind::kString : encoded == nullptr)
     return "value must be a string";
   if (encoded == nullptr) {
     put->set_value(std::move(value->text));
@@ -91,18 +91,18 @@ Problem read_value(const HttpRequest& request, pb::PutRequest* put) {
 
 template <typename Body>
 Problem read_elements(const HttpRequest& request, Body* body) {
-  JsonFields fields({"element", "elements", "key"});
+  JsonFieldParser fields({"element", "elements", "key"});
   if (auto problem = fields.parse_strict(request.body)) return *problem;
-  JsonFields::Field* one = fields.find("element");
-  JsonFields::Field* many = fields.find("elements");
+  JsonFieldParser::Field* one = fields.find("element");
+  JsonFieldParser::Field* many = fields.find("elements");
   if ((one == nullptr) == (many == nullptr))
     return "exactly one of the fields 'element' and 'elements' is required";
   if (one != nullptr) {
-    if (one->kind != JsonFields::Kind::kString) return "element must be a string";
+    if (one->kind != JsonFieldParser::Kind::kString) return "element must be a string";
     body->set_element(std::move(one->text));
     return {};
   }
-  if (many->kind != JsonFields::Kind::kStrings || many->strings.empty()) {
+  if (many->kind != JsonFieldParser::Kind::kStrings || many->strings.empty()) {
     return "elements must be a nonempty list of strings";
   }
   for (std::string& element : many->strings) body->add_elements(std::move(element));
@@ -113,11 +113,11 @@ template <typename Body>
 Problem read_amount(const HttpRequest& request, Body* body) {
   body->set_amount(1);
   if (request.body.empty()) return {};
-  JsonFields fields({"amount", "key"});
+  JsonFieldParser fields({"amount", "key"});
   if (auto problem = fields.parse_strict(request.body)) return *problem;
-  JsonFields::Field* amount = fields.find("amount");
+  JsonFieldParser::Field* amount = fields.find("amount");
   if (amount == nullptr) return {};
-  if (amount->kind != JsonFields::Kind::kInteger || amount->integer < 1) {
+  if (amount->kind != JsonFieldParser::Kind::kInteger || amount->integer < 1) {
     return "amount must be an integer from 1 to 9223372036854775807";
   }
   body->set_amount(amount->integer);
@@ -151,7 +151,7 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
   if constexpr (requires { body->set_request_token(""); }) {
     if (!request.idempotency_key.empty())
       body->set_request_token(std::move(request.idempotency_key));
-  } else if (row_of(target.operation).mutates) {
+  } else if (row_of(target.operation).is_mutation) {
     if (Problem problem = check_no_idempotency_key(request); !problem.empty()) return problem;
   }
   if constexpr (requires { body->set_w(0); }) body->set_w(parameters.w);
@@ -183,7 +183,7 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
 HttpRoute finish_data_route(HttpEcho echo, const Problem& problem, pb::Request* message,
                             ClientCodec& codec) {
   HttpRoute routed;
-  routed.counted = true;
+  routed.count_in_metrics = true;
   routed.echo = std::move(echo);
   if (!problem.empty()) {
     routed.response = http_error(400, http_error_code(ErrorCode::kBadRequest), problem);
@@ -191,36 +191,36 @@ HttpRoute finish_data_route(HttpEcho echo, const Problem& problem, pb::Request* 
   }
   ClientRequest request;
   if (auto error = codec.convert(message, &request)) {
-    routed.response = to_http(routed.echo, ClientReply::failed(std::move(*error)));
+    routed.response = to_http(routed.echo, ClientReply::from_error(std::move(*error)));
     return routed;
   }
-  request.by_bucket_type = routed.echo.by_bucket_type;
+  request.is_generic_get = routed.echo.by_bucket_type;
   routed.data = std::move(request);
   return routed;
 }
 
 // Passes the integer field `name` to `set`. Does nothing if the field is absent.
 template <typename Setter>
-Problem set_integer(JsonFields& fields, const char* name, Setter set) {
-  JsonFields::Field* field = fields.find(name);
+Problem set_integer(JsonFieldParser& fields, const char* name, Setter set) {
+  JsonFieldParser::Field* field = fields.find(name);
   if (field == nullptr) return {};
-  if (field->kind != JsonFields::Kind::kInteger)
+  if (field->kind != JsonFieldParser::Kind::kInteger)
     return std::string(name) + " must be a 64-bit integer";
   set(field->integer);
   return {};
 }
 
 template <typename Setter>
-Problem set_text(JsonFields& fields, const char* name, Setter set) {
-  JsonFields::Field* field = fields.find(name);
+Problem set_text(JsonFieldParser& fields, const char* name, Setter set) {
+  JsonFieldParser::Field* field = fields.find(name);
   if (field == nullptr) return {};
-  if (field->kind != JsonFields::Kind::kString) return std::string(name) + " must be a string";
+  if (field->kind != JsonFieldParser::Kind::kString) return std::string(name) + " must be a string";
   set(std::move(field->text));
   return {};
 }
 
 Problem read_bucket(const HttpRequest& request, pb::BucketConfig* config) {
-  JsonFields fields({"name", "type", "ttl_seconds", "replication_n", "consistency", "write_quorum",
+  JsonFieldParser fields({"name", "type", "ttl_seconds", "replication_n", "consistency", "write_quorum",
                      "read_quorum"});
   if (auto problem = fields.parse_strict(request.body)) return *problem;
   if (fields.find("name") == nullptr) return "name is required";
@@ -256,8 +256,8 @@ std::string check_parameters(const HttpTarget& target,
   for (const auto& [name, value] : target.parameters) {
     if (name == "_") continue;
     if (std::find(accepted.begin(), accepted.end(), name) == accepted.end())
-      return unsupported_name("query parameter", name, accepted);
-    if (target.parameter(name) != &value) return repeated_name("query parameter", name);
+      return unsupported_name_error("query parameter", name, accepted);
+    if (target.parameter(name) != &value) return repeated_name_error("query parameter", name);
   }
   return {};
 }
@@ -270,7 +270,7 @@ std::string check_no_idempotency_key(const HttpRequest& request) {
 
 std::string check_no_fields(const std::string& body) {
   if (body.empty()) return {};
-  const auto problem = JsonFields(std::vector<std::string_view>{}).parse_strict(body);
+  const auto problem = JsonFieldParser(std::vector<std::string_view>{}).parse_strict(body);
   return problem ? *problem + "; send this request without a body" : "";
 }
 
@@ -285,11 +285,11 @@ HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec
   if (target.bucket.size() > kMaxBucketNameBytes) {
     // No bucket can have such a name.
     HttpRoute routed = immediate_response(to_http(
-        echo, ClientReply::failed({.code = ErrorCode::kBucketNotFound,
+        echo, ClientReply::from_error({.code = ErrorCode::kBucketNotFound,
                                    .outcome = Outcome::kRejected,
                                    .message = "bucket not found: the name is longer than 64 bytes",
                                    .hint = {}})));
-    routed.counted = true;
+    routed.count_in_metrics = true;
     routed.echo = std::move(echo);
     return routed;
   }

@@ -68,9 +68,9 @@ TEST_CASE("http routes: data operations") {
     CHECK(request.operation == row.operation);
     CHECK(request.bucket == row.bucket);
     CHECK(request.key == "k");
-    CHECK(request.by_bucket_type == row.by_type);
+    CHECK(request.is_generic_get == row.by_type);
     CHECK(request.context == "ctx");
-    CHECK(routed.counted);
+    CHECK(routed.count_in_metrics);
   }
 }
 
@@ -210,7 +210,7 @@ TEST_CASE("http routes: OPTIONS lists the allowed methods or runs the health pro
     CHECK(routed.response->status == 200);
     CHECK(routed.response->allow == allow);
     CHECK(routed.response->body.empty());
-    CHECK_FALSE(routed.counted);
+    CHECK_FALSE(routed.count_in_metrics);
   }
   CHECK(immediate_status("OPTIONS", "/nothing") == 404);
   const HttpRoute alive = route_request("OPTIONS", "/healthz");
@@ -219,19 +219,19 @@ TEST_CASE("http routes: OPTIONS lists the allowed methods or runs the health pro
   // HAProxy's default health check is "OPTIONS /".
   for (const char* target : {"/readyz", "/"}) {
     CAPTURE(target);
-    CHECK(route_request("OPTIONS", target).admin == AdminCall::kProbe);
+    CHECK(route_request("OPTIONS", target).admin == AdminCall::kHealthProbe);
   }
 }
 
 TEST_CASE("http routes: administration") {
   CHECK(route_request("GET", "/status").admin == AdminCall::kStatus);
   CHECK(route_request("GET", "/readyz").admin == AdminCall::kReadiness);
-  CHECK(route_request("GET", "/admin/members").admin == AdminCall::kMembers);
-  CHECK(route_request("POST", "/admin/full-sync", "{}").admin == AdminCall::kFullSync);
+  CHECK(route_request("GET", "/admin/members").admin == AdminCall::kListMembers);
+  CHECK(route_request("POST", "/admin/full-sync", "{}").admin == AdminCall::kStartScrub);
   CHECK(immediate_status("GET", "/healthz") == 200);
   CHECK_FALSE(route_request("POST", "/admin/join", R"({"seed_node":"[::1]:7001"})").response);
   const HttpRoute join = route_request("POST", "/admin/join", R"({"seed_node":"n@h:5"})");
-  CHECK(join.admin == AdminCall::kChange);
+  CHECK(join.admin == AdminCall::kChangeCluster);
   CHECK(join.change.kind == ClusterChange::Kind::kJoin);
   CHECK(join.change.node == "n@h:5");
   for (const char* body :
@@ -245,7 +245,7 @@ TEST_CASE("http routes: administration") {
 TEST_CASE("http routes: membership changes") {
   const HttpRoute remove =
       route_request("POST", "/admin/remove", R"({"node_id":"node2","accept_loss":true})");
-  CHECK(remove.admin == AdminCall::kChange);
+  CHECK(remove.admin == AdminCall::kChangeCluster);
   CHECK(remove.change.kind == ClusterChange::Kind::kRemove);
   CHECK(remove.change.node == "node2");
   CHECK(remove.change.accept_loss);
@@ -257,7 +257,7 @@ TEST_CASE("http routes: membership changes") {
   CHECK(route_request("POST", "/admin/leave", R"({"node_id":"n"})").change.node == "n");
   const HttpRoute plan =
       route_request("POST", "/admin/plan", R"({"change":"leave","node_id":"n","zone":"z"})");
-  CHECK(plan.admin == AdminCall::kPlan);
+  CHECK(plan.admin == AdminCall::kPlanChange);
   CHECK(plan.plan.change == ClusterChange::Kind::kLeave);
   CHECK(plan.plan.node_id == "n");
   CHECK(plan.plan.zone == "z");

@@ -12,7 +12,7 @@ ConnectionLimits http_limits(const HttpServerOptions& options) {
   return {.max_connections = options.max_connections,
           .idle_timeout_ms = options.idle_timeout_ms,
           .request_timeout_ms = options.request_timeout_ms,
-          .kept_buffer_bytes = 64u << 10,
+          .max_retained_buffer_bytes = 64u << 10,
           .max_in_flight = 100,
           .max_request_bytes = 1u << 20,
           .max_response_bytes = 1u << 20,
@@ -24,13 +24,13 @@ ConnectionLimits http_limits(const HttpServerOptions& options) {
 HttpServer::HttpServer(boost::asio::io_context& loop, Backend& backend, NodeAdmin& admin,
                        const HttpServerOptions& options, ShardMetrics& metrics,
                        ClientAccess& access)
-    : ProtocolServer(std::make_shared<HttpShared>(loop, backend, metrics, access,
+    : ProtocolServer(std::make_shared<SharedHttpState>(loop, backend, metrics, access,
                                                   http_limits(options), admin, options)) {}
 
 std::shared_ptr<ServerConnection> HttpServer::make_connection(Socket socket,
-                                                              ConnectionPlace place) {
+                                                              ConnectionSlotId slot_id) {
   return std::make_shared<HttpConnection>(std::move(socket),
-                                          std::static_pointer_cast<HttpShared>(shared_), place);
+                                          std::static_pointer_cast<SharedHttpState>(shared_), slot_id);
 }
 
 std::string HttpServer::encode_rejection(Rejection reason) {

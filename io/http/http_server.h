@@ -23,7 +23,7 @@ struct HttpServerOptions {
   uint64_t idle_timeout_ms = 60000;     // between requests; 0 = never
   uint64_t request_timeout_ms = 60000;  // from a request's first byte to its last; 0 = never
   bool metrics_enabled = true;
-  HostNames names;
+  HostNames host_names;
 };
 
 class HttpServer final : public ProtocolServer {
@@ -33,7 +33,7 @@ class HttpServer final : public ProtocolServer {
              const HttpServerOptions& options, ShardMetrics& metrics, ClientAccess& access);
 
  private:
-  std::shared_ptr<ServerConnection> make_connection(Socket socket, ConnectionPlace place) override;
+  std::shared_ptr<ServerConnection> make_connection(Socket socket, ConnectionSlotId slot_id) override;
   std::string encode_rejection(Rejection reason) override;
 };
 

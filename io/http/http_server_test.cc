@@ -30,7 +30,7 @@ TEST_CASE("http: sequential requests on one connection") {
   CHECK(read_http_response(client).body == R"({"key":"key","value":"v"})");
   client.send(request("GET", "/kv/absent"));
   CHECK(read_http_response(client).status == 404);
-  CHECK(fixture.thread.get<uint64_t>([&] {
+  CHECK(fixture.thread.evaluate<uint64_t>([&] {
     return fixture.metrics.requests(Operation::kGet, Protocol::kHttp, RequestStatus::kNotFound);
   }) == 1);
 }
@@ -54,12 +54,12 @@ TEST_CASE("http: pipelined requests take effect and receive responses in order")
 
 TEST_CASE("http: requests run concurrently, and responses are sent in request order") {
   HttpFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient client(fixture.port);
   client.send(kPut + kGet);
   fixture.wait_for_requests(2);
   fixture.thread.run([&] {
-    const std::vector<ClientRequest>& seen = fixture.backend.seen;
+    const std::vector<ClientRequest>& seen = fixture.backend.requests;
     CHECK(seen[0].connection != 0);
     CHECK(seen[0].connection == seen[1].connection);
     CHECK(fixture.backend.respond_to_held(1));
@@ -72,7 +72,7 @@ TEST_CASE("http: requests run concurrently, and responses are sent in request or
 
 TEST_CASE("http: an admin request waits for earlier requests and blocks later ones") {
   HttpFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient client(fixture.port);
   client.send(kPut + kPut + request("POST", "/admin/join", R"({"seed_node":"node2@localhost"})") +
               kGet);
@@ -81,7 +81,7 @@ TEST_CASE("http: an admin request waits for earlier requests and blocks later on
   CHECK(read_http_response(client).status == 200);
   fixture.thread.run([&] {
     CHECK(fixture.node.last_change.node == "");
-    CHECK(fixture.backend.seen.size() == 2);
+    CHECK(fixture.backend.requests.size() == 2);
     CHECK(fixture.backend.respond_to_held(1));
   });
   CHECK(read_http_response(client).status == 200);
@@ -127,7 +127,7 @@ TEST_CASE("http: trailers are ignored") {
       kGet);
   CHECK(!read_http_response(client).has_header("Connection: close"));
   CHECK(read_http_response(client).status == 200);
-  CHECK(fixture.thread.get<std::string>([&] { return fixture.backend.seen[0].request_token; }) ==
+  CHECK(fixture.thread.evaluate<std::string>([&] { return fixture.backend.requests[0].request_token; }) ==
         "");
 }
 
@@ -143,7 +143,7 @@ TEST_CASE("http: connection close and HTTP/1.0") {
   CHECK(response.status == 200);
   CHECK(!response.has_header("Transfer-Encoding"));
   CHECK(old.read_to_end() == "");
-  CHECK(fixture.requests() == 1);
+  CHECK(fixture.request_count() == 1);
 }
 
 TEST_CASE("http: expect 100-continue") {
@@ -154,11 +154,11 @@ TEST_CASE("http: expect 100-continue") {
   client.send(R"({"value":"v"})");
   CHECK(read_http_response(client).status == 200);
   // "100 Continue" must not precede the response to an earlier request.
-  fixture.thread.run([&] { fixture.backend.hold = true; });
+  fixture.thread.run([&] { fixture.backend.hold_requests = true; });
   client.send(kGet + "PUT /kv/key HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 13\r\n\r\n");
   fixture.wait_for_requests(2);
   fixture.thread.run([&] {
-    fixture.backend.hold = false;
+    fixture.backend.hold_requests = false;
     fixture.backend.respond_to_held(1);
   });
   CHECK(read_http_response(client).body == R"({"key":"key","value":"v"})");
@@ -184,16 +184,16 @@ TEST_CASE("http: HEAD returns the headers of GET without a body") {
 TEST_CASE("http: context and idempotency headers") {
   HttpFixture fixture;
   RawClient client(fixture.port);
-  fixture.thread.run([&] { fixture.backend.hold = true; });
+  fixture.thread.run([&] { fixture.backend.hold_requests = true; });
   client.send(request("PUT", "/kv/key", R"({"value":"v"})",
                       "X-Vordb-Context: _w\r\nidempotency-key: tok\r\n"));
   fixture.wait_for_requests(1);
   fixture.thread.run([&] {
-    CHECK(fixture.backend.seen[0].context == "\xff");
-    CHECK(fixture.backend.seen[0].request_token == "tok");
+    CHECK(fixture.backend.requests[0].context == "\xff");
+    CHECK(fixture.backend.requests[0].request_token == "tok");
     ClientReply reply;
     reply.context = "\xfe";
-    fixture.server->deliver(fixture.backend.seen[0].client, std::move(reply));
+    fixture.server->deliver(fixture.backend.requests[0].client, std::move(reply));
   });
   CHECK(read_http_response(client).has_header("X-Vordb-Context: _g"));
   for (const std::string& header :
@@ -205,12 +205,12 @@ TEST_CASE("http: context and idempotency headers") {
     rejected.send(request("PUT", "/kv/key", R"({"value":"v"})", header));
     CHECK(read_http_response(rejected).status == 400);
   }
-  CHECK(fixture.requests() == 1);
+  CHECK(fixture.request_count() == 1);
 }
 
 TEST_CASE("http: a half-closed client receives its responses, and a partial request is ignored") {
   HttpFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient client(fixture.port);
   client.send(kPut + kPut.substr(0, kPut.size() - 1));
   client.shutdown_write();
@@ -218,19 +218,19 @@ TEST_CASE("http: a half-closed client receives its responses, and a partial requ
   fixture.thread.run([&] { fixture.backend.respond_to_held(0); });
   CHECK(read_http_response(client).status == 200);
   CHECK(client.read_to_end() == "");
-  CHECK(fixture.requests() == 1);
+  CHECK(fixture.request_count() == 1);
 }
 
 TEST_CASE("http: the reply for a disconnected client is discarded") {
   HttpFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   {
     RawClient client(fixture.port);
     client.send(kPut);
     fixture.wait_for_requests(1);
   }
   fixture.thread.run([&] { CHECK(fixture.backend.respond_to_held(0)); });
-  fixture.wait_for([&] { return fixture.server->connections() == 0; });
+  fixture.wait_for([&] { return fixture.server->connection_count() == 0; });
   fixture.thread.run([&] { CHECK(!fixture.backend.respond_to_held(0)); });
 }
 
@@ -254,7 +254,7 @@ TEST_CASE("http: status, administration, health and metrics") {
   client.send(request("POST", "/admin/join", R"({"seed_node":"node2@localhost"})"));
   CHECK(read_http_response(client).status == 503);
   CHECK(fixture.node.last_change.node == "node2@localhost");
-  fixture.node.state.serving = false;
+  fixture.node.state.is_serving = false;
   client.send(request("GET", "/readyz") + request("GET", "/healthz") + request("GET", "/metrics"));
   CHECK(read_http_response(client).status == 503);
   CHECK(read_http_response(client).status == 200);
@@ -266,7 +266,7 @@ TEST_CASE("http: status, administration, health and metrics") {
 TEST_CASE("http: OPTIONS on a probe returns the status of GET without a body, as HAProxy expects") {
   HttpFixture fixture;
   for (const bool serving : {true, false}) {
-    fixture.node.state.serving = serving;
+    fixture.node.state.is_serving = serving;
     RawClient client(fixture.port);
     client.send(request("OPTIONS", "/readyz") + request("OPTIONS", "/healthz") +
                 request("OPTIONS", "/kv/k"));
@@ -288,16 +288,16 @@ TEST_CASE("http: OPTIONS on a probe returns the status of GET without a body, as
   browser.send(request("OPTIONS", "/kv/k", "",
                        "Origin: http://evil.example\r\nAccess-Control-Request-Method: PUT\r\n"));
   CHECK(read_http_response(browser).status == 403);
-  CHECK(fixture.requests() == 0);
+  CHECK(fixture.request_count() == 0);
 }
 
 TEST_CASE("http: stop completes the requests in flight and then closes") {
   HttpFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient busy(fixture.port), idle(fixture.port);
   busy.send(kPut + kPut + kPut.substr(0, 20));
   fixture.wait_for_requests(2);
-  fixture.wait_for([&] { return fixture.server->connections() == 2; });
+  fixture.wait_for([&] { return fixture.server->connection_count() == 2; });
   fixture.thread.run([&] { fixture.server->stop(); });
   CHECK(idle.read_to_end() == "");
   fixture.thread.run([&] {
@@ -320,7 +320,7 @@ TEST_CASE("http: a header that requests unsupported behavior is rejected by name
     CHECK(response.status == 400);
     CHECK(response.body.find(name) != std::string::npos);
   }
-  CHECK(f.requests() == 0);
+  CHECK(f.request_count() == 0);
   RawClient cache(f.port);
   cache.send(request("GET", "/kv/absent", "", "If-None-Match: \"a\"\r\nX-Request-Id: 1\r\n"));
   CHECK(read_http_response(cache).status == 404);
@@ -334,7 +334,7 @@ TEST_CASE("http: the response to a GET can be PUT without loss") {
   const auto put = [&](const std::string& body) {
     client.send(request("PUT", "/kv/copy", body));
     if (read_http_response(client).status == 400) return std::string("rejected");
-    return f.thread.get<std::string>([&] { return f.backend.values["copy"]; });
+    return f.thread.evaluate<std::string>([&] { return f.backend.values["copy"]; });
   };
   client.send(request("GET", "/kv/k"));
   CHECK(put(read_http_response(client).body) == binary);

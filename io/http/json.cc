@@ -13,13 +13,13 @@ using Json = nlohmann::json;
 
 // The SAX handler for nlohmann::json. Returning false stops the parse.
 struct FieldReader {
-  explicit FieldReader(JsonFields* fields) : out(fields) {}
+  explicit FieldReader(JsonFieldParser* fields) : out(fields) {}
 
   bool null() { return value(); }
   bool boolean(bool flag) {
     if (!value()) return false;
     if (depth == 1 && current != nullptr) {
-      current->kind = JsonFields::Kind::kBool;
+      current->kind = JsonFieldParser::Kind::kBool;
       current->integer = flag;
     }
     return true;
@@ -39,7 +39,7 @@ struct FieldReader {
     }
     if (!value()) return false;
     if (depth == 1 && current != nullptr) {
-      current->kind = JsonFields::Kind::kString;
+      current->kind = JsonFieldParser::Kind::kString;
       current->text = std::move(text);
     }
     return true;
@@ -62,7 +62,7 @@ struct FieldReader {
   bool integer(int64_t number) {
     if (!value()) return false;
     if (depth == 1 && current != nullptr) {
-      current->kind = JsonFields::Kind::kInteger;
+      current->kind = JsonFieldParser::Kind::kInteger;
       current->integer = number;
     }
     return true;
@@ -72,21 +72,21 @@ struct FieldReader {
   // kOther.
   bool value() {
     if (depth == 0) return not_an_object();
-    if (depth == 2 && in_list && current != nullptr) current->kind = JsonFields::Kind::kOther;
+    if (depth == 2 && in_list && current != nullptr) current->kind = JsonFieldParser::Kind::kOther;
     return true;
   }
 
   bool open(bool array) {
     if (depth == 0 && array) return not_an_object();
-    if (depth >= JsonFields::kMaxDepth) {
+    if (depth >= JsonFieldParser::kMaxDepth) {
       problem = "the body is nested too deeply";
       return false;
     }
     if (depth == 1) {
       in_list = array;
-      if (array && current != nullptr) current->kind = JsonFields::Kind::kStrings;
+      if (array && current != nullptr) current->kind = JsonFieldParser::Kind::kStrings;
     } else if (depth == 2 && in_list && current != nullptr) {
-      current->kind = JsonFields::Kind::kOther;
+      current->kind = JsonFieldParser::Kind::kOther;
     }
     ++depth;
     return true;
@@ -106,11 +106,11 @@ struct FieldReader {
   bool begin_field(const std::string& name) {
     current = nullptr;
     if (std::find(out->names_.begin(), out->names_.end(), name) == out->names_.end()) {
-      if (!out->first_unknown_) out->first_unknown_ = name;
+      if (!out->first_unknown_field_) out->first_unknown_field_ = name;
       return true;
     }
     if (out->find(name) != nullptr) {
-      problem = repeated_name("field", name);
+      problem = repeated_name_error("field", name);
       return false;
     }
     current = &out->fields_.emplace_back();
@@ -118,8 +118,8 @@ struct FieldReader {
     return true;
   }
 
-  JsonFields* out;
-  JsonFields::Field* current = nullptr;  // null: the field is not kept
+  JsonFieldParser* out;
+  JsonFieldParser::Field* current = nullptr;  // null: the field is not kept
   int depth = 0;
   bool in_list = false;
   bool number_overflow = false;
@@ -157,7 +157,7 @@ std::string with_short_numbers(std::string_view text) {
 
 }  // namespace
 
-std::optional<std::string> JsonFields::parse(std::string_view text) {
+std::optional<std::string> JsonFieldParser::parse(std::string_view text) {
   fields_.clear();
   // The library treats a NUL byte as the end of the input and ignores the rest.
   if (text.find('\0') != std::string_view::npos) return "the body is not valid JSON";
@@ -174,24 +174,24 @@ std::optional<std::string> JsonFields::parse(std::string_view text) {
   return reader.problem.empty() ? std::string("the body is not valid JSON") : reader.problem;
 }
 
-std::optional<std::string> JsonFields::parse_strict(std::string_view text) {
-  first_unknown_.reset();
+std::optional<std::string> JsonFieldParser::parse_strict(std::string_view text) {
+  first_unknown_field_.reset();
   if (auto problem = parse(text)) return problem;
-  if (first_unknown_) return unsupported_name("field", *first_unknown_, names_);
+  if (first_unknown_field_) return unsupported_name_error("field", *first_unknown_field_, names_);
   return std::nullopt;
 }
 
-std::string unsupported_name(const char* kind, std::string_view name,
-                             const std::vector<std::string_view>& accepted) {
+std::string unsupported_name_error(const char* kind, std::string_view name,
+                             const std::vector<std::string_view>& accepted_names) {
   return fmt::format("unsupported {} '{}'; this request accepts {}{}", kind, name.substr(0, 64),
-                     accepted.empty() ? "none" : "", fmt::join(accepted, ", "));
+                     accepted_names.empty() ? "none" : "", fmt::join(accepted_names, ", "));
 }
 
-std::string repeated_name(const char* kind, std::string_view name) {
+std::string repeated_name_error(const char* kind, std::string_view name) {
   return fmt::format("duplicate {} '{}'; send it only once", kind, name);
 }
 
-JsonFields::Field* JsonFields::find(std::string_view name) {
+JsonFieldParser::Field* JsonFieldParser::find(std::string_view name) {
   for (Field& field : fields_) {
     if (field.name == name) return &field;
   }

@@ -11,7 +11,7 @@
 
 namespace vordb::io {
 
-class JsonFields {
+class JsonFieldParser {
  public:
   // Deeper nesting is rejected.
   static constexpr int kMaxDepth = 128;
@@ -27,7 +27,7 @@ class JsonFields {
   };
 
   // Keeps the fields with these names. Each may occur only once.
-  explicit JsonFields(std::vector<std::string_view> names) : names_(std::move(names)) {}
+  explicit JsonFieldParser(std::vector<std::string_view> names) : names_(std::move(names)) {}
 
   // Returns nullopt if `text` is a valid JSON object, or else an error message that quotes no
   // values.
@@ -43,14 +43,14 @@ class JsonFields {
   friend struct FieldReader;
   std::vector<std::string_view> names_;
   std::vector<Field> fields_;
-  std::optional<std::string> first_unknown_;
+  std::optional<std::string> first_unknown_field_;
 };
 
 // Returns the error message for a name that is not among `accepted_names`. `kind` is "field" or
 // "query parameter".
-std::string unsupported_name(const char* kind, std::string_view name,
-                             const std::vector<std::string_view>& accepted);
+std::string unsupported_name_error(const char* kind, std::string_view name,
+                             const std::vector<std::string_view>& accepted_names);
 // Returns the error message for a repeated field or query parameter.
-std::string repeated_name(const char* kind, std::string_view name);
+std::string repeated_name_error(const char* kind, std::string_view name);
 
 }  // namespace vordb::io

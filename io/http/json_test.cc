@@ -8,20 +8,20 @@
 namespace vordb::io::json_test {
 namespace {
 
-using Kind = JsonFields::Kind;
+using Kind = JsonFieldParser::Kind;
 
 // Returns the kind of field "a", or nullopt if the text is rejected or has no such field.
 std::optional<Kind> kind_of_a(const std::string& text) {
-  JsonFields fields({"a", "b"});
+  JsonFieldParser fields({"a", "b"});
   if (fields.parse(text)) return std::nullopt;
   const auto* field = fields.find("a");
   return field == nullptr ? std::nullopt : std::optional<Kind>(field->kind);
 }
 
-bool is_rejected(const std::string& text) { return JsonFields({"a"}).parse(text).has_value(); }
+bool is_rejected(const std::string& text) { return JsonFieldParser({"a"}).parse(text).has_value(); }
 
 std::string text_of_a(const std::string& text) {
-  JsonFields fields({"a"});
+  JsonFieldParser fields({"a"});
   REQUIRE(!fields.parse(text));
   REQUIRE(fields.find("a") != nullptr);
   return fields.find("a")->text;
@@ -46,7 +46,7 @@ TEST_CASE("json: field kinds") {
 }
 
 TEST_CASE("json: values") {
-  JsonFields fields({"a", "b"});
+  JsonFieldParser fields({"a", "b"});
   REQUIRE(!fields.parse(R"( {"b":["x","y"], "u":[["a"]], "a":-7} )"));
   CHECK(fields.find("a")->integer == -7);
   CHECK(fields.find("b")->strings == std::vector<std::string>{"x", "y"});
@@ -100,7 +100,7 @@ TEST_CASE("json: numbers outside the range of a double are valid, but are not in
        {std::string("1e400"), std::string("-1E+999999"), std::string("1e-400"), digits,
         "-" + digits, "1." + digits, digits + "." + digits + "e-" + digits, "1e" + digits}) {
     CAPTURE(number);
-    JsonFields fields({"a", "b"});
+    JsonFieldParser fields({"a", "b"});
     CHECK(!fields.parse("{\"a\":\"1e400 \\\" \",\"n\":[" + number + "],\"b\":" + number + "}"));
     CHECK(text_of_a("{\"n\":" + number + ",\"a\":\"" + digits + "\\\"" + digits + "\"}") ==
           digits + "\"" + digits);
@@ -121,7 +121,7 @@ TEST_CASE("json: nesting depth is limited") {
   for (const std::string& open : {std::string("["), std::string("{\"a\":")}) {
     std::string deep = "{\"a\":";
     for (int i = 0; i < 200000; ++i) deep += open;
-    JsonFields fields({"a"});
+    JsonFieldParser fields({"a"});
     CHECK(fields.parse(deep) == "the body is nested too deeply");
   }
   std::string within_limit = "{\"a\":" + std::string(100, '[') + std::string(100, ']') + "}";
@@ -131,7 +131,7 @@ TEST_CASE("json: nesting depth is limited") {
 TEST_CASE("json: unrequested fields are not kept") {
   std::string text = "{";
   for (int i = 0; i < 100000; ++i) text += "\"f" + std::to_string(i) + "\":1,";
-  JsonFields fields({"a"});
+  JsonFieldParser fields({"a"});
   REQUIRE(!fields.parse(text + "\"a\":2}"));
   CHECK(fields.find("a")->integer == 2);
   CHECK(fields.find("f5") == nullptr);

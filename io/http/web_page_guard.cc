@@ -55,26 +55,26 @@ bool is_trusted_origin(const HttpHead& head, const HostNames& names) {
   const string_view scheme = origin.substr(0, scheme_end);
   const string_view host = without_default_port(origin.substr(scheme_end + 3), scheme);
   const bool same = iequals(host, without_default_port(head[http::field::host], scheme));
-  return (site.empty() && same) || is_one_of(names.allowed, host);
+  return (site.empty() && same) || is_one_of(names.allowed_hosts, host);
 }
 
 }  // namespace
 
-std::optional<HeadProblem> check_web_page(const HttpHead& head, bool local,
+std::optional<HeadError> check_browser_request(const HttpHead& head, bool is_loopback,
                                           const HostNames& names) {
   if (head.count(http::field::host) > 1)
-    return HeadProblem{400, "duplicate Host header", "bad_request"};
+    return HeadError{400, "duplicate Host header", "bad_request"};
   if (!is_navigation(head) && !is_trusted_origin(head, names)) {
     const std::string origin(head[http::field::origin]);
-    return HeadProblem{403, "cross-site request rejected" + (origin.empty() ? "" : ": " + origin),
+    return HeadError{403, "cross-site request rejected" + (origin.empty() ? "" : ": " + origin),
                        "cross_site"};
   }
   const string_view host = head[http::field::host];
   const string_view name = without_port(host);
-  if (!local || host.empty() || is_private_name(name) || is_one_of(names.own, name) ||
-      is_one_of(names.allowed, name) || is_one_of(names.allowed, host))
+  if (!is_loopback || host.empty() || is_private_name(name) || is_one_of(names.own_names, name) ||
+      is_one_of(names.allowed_hosts, name) || is_one_of(names.allowed_hosts, host))
     return std::nullopt;
-  return HeadProblem{403,
+  return HeadError{403,
                      "unrecognized host name " + std::string(name) +
                          "; if it refers to this node, add it to the allowed_hosts setting",
                      "wrong_host"};

@@ -17,14 +17,14 @@ namespace vordb::io {
 struct HostNames {
   // This node's own names, accepted in Host. They are not trusted as origins, because other
   // programs on the same machine serve pages under the same names.
-  std::vector<std::string> own;
+  std::vector<std::string> own_names;
   // The allowed_hosts setting, as name or name:port. Accepted in Host and trusted as origins.
-  std::vector<std::string> allowed;
+  std::vector<std::string> allowed_hosts;
 };
 
 // Returns 403 `cross_site` or `wrong_host` if the request must be rejected, and 400 for a repeated
 // Host header. The host name is checked only if the request arrived on a loopback address
 // (`is_loopback`), which is the target of DNS rebinding.
-std::optional<HeadProblem> check_web_page(const HttpHead& head, bool local, const HostNames& names);
+std::optional<HeadError> check_browser_request(const HttpHead& head, bool is_loopback, const HostNames& names);
 
 }  // namespace vordb::io

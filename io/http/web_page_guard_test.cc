@@ -18,7 +18,7 @@ std::string rejection_code(const Headers& headers, bool local = true,
   HttpHead head;
   head.method(method);
   for (const auto& [name, value] : headers) head.insert(name, value);
-  const auto problem = check_web_page(
+  const auto problem = check_browser_request(
       head, local,
       {{"node.example.com", "127.0.0.1"}, {"db.example.com", "proxy.example.com:8443"}});
   return problem ? problem->code : "";
@@ -84,7 +84,7 @@ TEST_CASE("web pages: an unknown public host name is rejected on loopback") {
 
 TEST_CASE("web pages: a rejected request has no effect, and the response names the cause") {
   HttpServerOptions options;
-  options.names.allowed = {"db.example.com"};
+  options.host_names.allowed_hosts = {"db.example.com"};
   testing::HttpFixture fixture(options);
   const auto send_request = [&](const std::string& head) {
     testing::RawClient client(fixture.port);
@@ -102,13 +102,13 @@ TEST_CASE("web pages: a rejected request has no effect, and the response names t
   CHECK(rebound.body.find("\"wrong_host\"") != std::string::npos);
   CHECK(rebound.body.find("allowed_hosts") != std::string::npos);
   const auto forced = [&] { return fixture.node.last_change.kind == ClusterChange::Kind::kForce; };
-  CHECK_FALSE(fixture.thread.get<bool>(forced));
+  CHECK_FALSE(fixture.thread.evaluate<bool>(forced));
   CHECK(send_request("Host: db.example.com").status == 200);
   testing::RawClient head(fixture.port);
   head.send("HEAD /healthz HTTP/1.1\r\nHost: evil.example\r\n\r\n");
   CHECK(testing::read_http_response(head, false).status == 403);
   CHECK(head.read_to_end() == "");
-  CHECK(fixture.thread.get<bool>(forced));
+  CHECK(fixture.thread.evaluate<bool>(forced));
 }
 
 }  // namespace vordb::io::web_page_guard_test

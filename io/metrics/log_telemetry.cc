@@ -24,8 +24,8 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
 LogTelemetry::LogTelemetry(uint16_t shard, std::shared_ptr<spdlog::logger> logger)
     : shard_(shard), logger_(std::move(logger)) {}
 
-void LogTelemetry::violated(std::string_view constraint) {
-  ++counts_.violated;
+void LogTelemetry::record_violation(std::string_view constraint) {
+  ++counts_.constraint_violations;
   logger_->debug("shard {}: a request violated constraint {}", shard_, constraint);
 }
 

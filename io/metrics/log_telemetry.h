@@ -21,20 +21,20 @@ namespace vordb::io {
 struct TelemetryCounts {
   static constexpr int kTags = 32;
 
-  std::array<std::array<uint64_t, kTags>, kActorKinds> received{};
-  std::array<std::array<uint64_t, kTags>, kActorKinds> sent{};
-  uint64_t violated = 0;
+  std::array<std::array<uint64_t, kTags>, kActorKinds> events_received{};
+  std::array<std::array<uint64_t, kTags>, kActorKinds> messages_sent{};
+  uint64_t constraint_violations = 0;
 };
 
 class LogTelemetry final : public Telemetry {
  public:
   LogTelemetry(uint16_t shard, std::shared_ptr<spdlog::logger> logger);
 
-  void received(ActorKind actor, uint8_t tag) override { count(counts_.received, actor, tag); }
-  void sent(ActorKind actor, uint8_t tag) override { count(counts_.sent, actor, tag); }
+  void record_received(ActorKind actor, uint8_t tag) override { count(counts_.events_received, actor, tag); }
+  void record_sent(ActorKind actor, uint8_t tag) override { count(counts_.messages_sent, actor, tag); }
   // State transitions are recorded only in tests.
-  void transition(ActorKind, uint8_t) override {}
-  void violated(std::string_view constraint) override;
+  void record_transition(ActorKind, uint8_t) override {}
+  void record_violation(std::string_view constraint) override;
   void log(LogLevel level, std::string_view text) override;
 
   const TelemetryCounts& counts() const { return counts_; }

@@ -12,36 +12,36 @@ RequestStatus status_of(const ClientReply& reply) {
   return reply.kind == ClientReply::Kind::kError ? RequestStatus::kError : RequestStatus::kOk;
 }
 
-Operation counted_operation(Operation requested, bool by_bucket_type, const ClientReply& reply) {
-  if (!by_bucket_type) return requested;
+Operation operation_for_metrics(Operation requested_operation, bool by_bucket_type, const ClientReply& reply) {
+  if (!by_bucket_type) return requested_operation;
   const bool is_read =
       reply.operation == Operation::kSetMembers || reply.operation == Operation::kCounterValue;
   if (reply.kind == ClientReply::Kind::kMembers) return Operation::kSetMembers;
   if (reply.kind == ClientReply::Kind::kCounter) return Operation::kCounterValue;
-  return is_read ? reply.operation : requested;
+  return is_read ? reply.operation : requested_operation;
 }
 
-void ShardMetrics::count(Operation operation, Protocol protocol, RequestStatus status,
+void ShardMetrics::record_request(Operation operation, Protocol protocol, RequestStatus status,
                          uint64_t duration_us) {
   ++requests_[int(operation)][int(protocol)][int(status)];
-  Durations& durations = durations_[int(operation)][int(protocol)];
+  LatencyHistogram& durations = durations_[int(operation)][int(protocol)];
   size_t bucket = 0;
   while (bucket < kDurationBoundsUs.size() && duration_us > kDurationBoundsUs[bucket]) ++bucket;
   ++durations.buckets[bucket];
   durations.sum_us += duration_us;
 }
 
-void ShardMetrics::connection_opened(Protocol protocol, bool plain) {
-  Connections& connections = connections_[int(protocol)];
+void ShardMetrics::on_connection_opened(Protocol protocol, bool is_plaintext) {
+  ConnectionCounts& connections = connections_[int(protocol)];
   ++connections.open;
-  connections.plain_open += plain;
-  connections.plain_total += plain;
+  connections.plaintext_open += is_plaintext;
+  connections.plaintext_total += is_plaintext;
 }
 
-void ShardMetrics::connection_closed(Protocol protocol, bool plain) {
-  Connections& connections = connections_[int(protocol)];
+void ShardMetrics::on_connection_closed(Protocol protocol, bool is_plaintext) {
+  ConnectionCounts& connections = connections_[int(protocol)];
   --connections.open;
-  connections.plain_open -= plain;
+  connections.plaintext_open -= is_plaintext;
 }
 
 void ShardMetrics::add(const ShardMetrics& other) {
@@ -50,24 +50,24 @@ void ShardMetrics::add(const ShardMetrics& other) {
       for (int status = 0; status < kRequestStatuses; ++status) {
         requests_[operation][protocol][status] += other.requests_[operation][protocol][status];
       }
-      Durations& into = durations_[operation][protocol];
-      const Durations& from = other.durations_[operation][protocol];
+      LatencyHistogram& into = durations_[operation][protocol];
+      const LatencyHistogram& from = other.durations_[operation][protocol];
       for (size_t i = 0; i < into.buckets.size(); ++i) into.buckets[i] += from.buckets[i];
       into.sum_us += from.sum_us;
     }
   }
   for (int protocol = 0; protocol < kProtocols; ++protocol) {
-    Connections& into = connections_[protocol];
-    const Connections& from = other.connections_[protocol];
+    ConnectionCounts& into = connections_[protocol];
+    const ConnectionCounts& from = other.connections_[protocol];
     into.open += from.open;
     into.rejected += from.rejected;
-    into.plain_open += from.plain_open;
-    into.plain_total += from.plain_total;
+    into.plaintext_open += from.plaintext_open;
+    into.plaintext_total += from.plaintext_total;
     into.failed_logins += from.failed_logins;
   }
 }
 
-struct MetricsCollector::Visit {
+struct MetricsCollector::ScrapeState {
   size_t next = 0;
   std::vector<ShardSample> samples;
   std::function<void(std::vector<ShardSample>)> done;
@@ -79,16 +79,16 @@ MetricsCollector::MetricsCollector(std::vector<Source> sources, std::function<No
 }
 
 void MetricsCollector::gather(std::function<void(std::vector<ShardSample>)> done) const {
-  auto visit = std::make_shared<Visit>();
+  auto visit = std::make_shared<ScrapeState>();
   visit->done = std::move(done);
-  visit_next(std::move(visit));
+  sample_next_shard(std::move(visit));
 }
 
-void MetricsCollector::visit_next(std::shared_ptr<Visit> visit) const {
+void MetricsCollector::sample_next_shard(std::shared_ptr<ScrapeState> visit) const {
   const Source& source = sources_[visit->next];
   source.post([this, &source, visit = std::move(visit)]() mutable {
     visit->samples.push_back({*source.metrics, source.stats(), *source.telemetry});
-    if (++visit->next < sources_.size()) return visit_next(std::move(visit));
+    if (++visit->next < sources_.size()) return sample_next_shard(std::move(visit));
     visit->done(std::move(visit->samples));
   });
 }

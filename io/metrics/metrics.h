@@ -28,7 +28,7 @@ RequestStatus status_of(const ClientReply& reply);
 
 // Returns the operation label for a request's metrics. If the bucket's data type selects the read
 // operation (`by_bucket_type`), it is the selected operation.
-Operation counted_operation(Operation requested, bool by_bucket_type, const ClientReply& reply);
+Operation operation_for_metrics(Operation requested_operation, bool by_bucket_type, const ClientReply& reply);
 
 // The client request and connection counters of one shard. Only the shard's thread updates them,
 // and a scrape copies them on that thread.
@@ -39,61 +39,61 @@ class ShardMetrics {
       10,    25,    50,    100,    250,    500,    1000,    2500,    5000,
       10000, 25000, 50000, 100000, 250000, 500000, 1000000, 5000000, 10000000};
 
-  struct Durations {
+  struct LatencyHistogram {
     std::array<uint64_t, kDurationBoundsUs.size() + 1> buckets{};  // not cumulative
     uint64_t sum_us = 0;
   };
 
-  struct Connections {
+  struct ConnectionCounts {
     uint64_t open = 0;
     uint64_t rejected = 0;
-    uint64_t plain_open = 0;
-    uint64_t plain_total = 0;
+    uint64_t plaintext_open = 0;
+    uint64_t plaintext_total = 0;
     uint64_t failed_logins = 0;
   };
 
   // Records a completed request. `operation` should be the result of operation_for_metrics().
-  void count(Operation operation, Protocol protocol, RequestStatus status, uint64_t duration_us);
+  void record_request(Operation operation, Protocol protocol, RequestStatus status, uint64_t duration_us);
 
-  void connection_opened(Protocol protocol, bool plain);
-  void connection_closed(Protocol protocol, bool plain);
-  void login_failed(Protocol protocol) { ++connections_[int(protocol)].failed_logins; }
-  void connection_rejected(Protocol protocol) { ++connections_[int(protocol)].rejected; }
+  void on_connection_opened(Protocol protocol, bool is_plaintext);
+  void on_connection_closed(Protocol protocol, bool is_plaintext);
+  void on_login_failed(Protocol protocol) { ++connections_[int(protocol)].failed_logins; }
+  void on_connection_rejected(Protocol protocol) { ++connections_[int(protocol)].rejected; }
 
   uint64_t requests(Operation operation, Protocol protocol, RequestStatus status) const {
     return requests_[int(operation)][int(protocol)][int(status)];
   }
-  const Durations& durations(Operation operation, Protocol protocol) const {
+  const LatencyHistogram& durations(Operation operation, Protocol protocol) const {
     return durations_[int(operation)][int(protocol)];
   }
-  const Connections& connections(Protocol protocol) const { return connections_[int(protocol)]; }
+  const ConnectionCounts& connections(Protocol protocol) const { return connections_[int(protocol)]; }
 
   // Adds another shard's counts.
   void add(const ShardMetrics& other);
 
  private:
   uint64_t requests_[kOperations][kProtocols][kRequestStatuses] = {};
-  Durations durations_[kOperations][kProtocols] = {};
-  Connections connections_[kProtocols] = {};
+  LatencyHistogram durations_[kOperations][kProtocols] = {};
+  ConnectionCounts connections_[kProtocols] = {};
 };
 
 // Another cluster member, and the state of the link to it.
 struct PeerSample {
   NodeNumber node = 0;
   std::string node_id;
-  bool connected = false;
+  bool is_connected = false;
   uint64_t queued_bytes = 0;
-  uint64_t shed = 0;  // because the send queue was full
+  uint64_t dropped_messages = 0;  // because the send queue was full
 };
 
 // Statistics that belong to the node as a whole, not to a shard.
 struct NodeStats {
   uint64_t ring_version = 0;  // epoch of the cluster configuration
   uint64_t partitions_owned = 0;
-  std::vector<PeerSample> others;
+  std::vector<PeerSample> other_members;
   uint64_t moving_partitions = 0;
   uint64_t draining_partitions = 0;  // still being handed off by former owners
-  bool insecure = false;  // exposed to the network without full security
+  bool is_insecure = false;  // exposed to the network without full security
   std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null if there is no peer transport
   StoreStats store;
@@ -105,7 +105,7 @@ struct ShardSample {
   TelemetryCounts telemetry;
 };
 
-ShardStats sum_of(const std::vector<ShardSample>& samples);
+ShardStats sum_stats(const std::vector<ShardSample>& samples);
 
 // Renders the metrics in the Prometheus text format, version 0.0.4.
 std::string render_metrics(const std::vector<ShardSample>& samples, const NodeStats& node);
@@ -134,8 +134,8 @@ class MetricsCollector {
   void scrape(std::function<void(std::string)> done) const;
 
  private:
-  struct Visit;
-  void visit_next(std::shared_ptr<Visit> visit) const;
+  struct ScrapeState;
+  void sample_next_shard(std::shared_ptr<ScrapeState> visit) const;
 
   std::vector<Source> sources_;
   std::function<NodeStats()> node_;

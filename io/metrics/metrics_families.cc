@@ -30,7 +30,7 @@ constexpr StatMetric kStatMetrics[] = {
     {&ShardStats::cache_bytes, "vordb_cache_bytes", "Bytes in the in-memory key caches of all shards.", MetricType::Gauge},
     {&ShardStats::keys_purged, "vordb_keys_purged_total", "Expired keys, register tombstones and reset counter entries that were removed.",
      MetricType::Counter},
-    {&ShardStats::contexts_withheld, "vordb_contexts_withheld_total",
+    {&ShardStats::omitted_contexts, "vordb_contexts_withheld_total",
      "Responses that omitted the causal context because it exceeded 4 KiB.", MetricType::Counter},
     {&ShardStats::commits, "vordb_commits_total", "Write batches committed to disk.",
      MetricType::Counter},
@@ -58,10 +58,10 @@ constexpr StatMetric kStatMetrics[] = {
      "Keys sent by anti-entropy to replicas that were missing updates.", MetricType::Counter},
     {&ShardStats::gossip_bytes, "vordb_gossip_repair_bytes_total",
      "Bytes sent by anti-entropy to replicas that were missing updates.", MetricType::Counter},
-    {&ShardStats::repairs, "vordb_read_repairs_total",
+    {&ShardStats::read_repairs, "vordb_read_repairs_total",
      "Read repairs: reads that found a stale replica and triggered its update.",
      MetricType::Counter},
-    {&ShardStats::due_entries, "vordb_due_entries",
+    {&ShardStats::uncollected_entries, "vordb_due_entries",
      "Tombstones, counter resets and expiry records that are due for garbage collection but cannot be deleted yet, as of the last scan.",
      MetricType::Gauge},
     {&ShardStats::scrubbing_vnodes, "vordb_scrubbing_vnodes",
@@ -119,7 +119,7 @@ void add(MetricFamily& result, std::vector<ClientMetric::Label> labels, double v
 // Event counts by actor and kind, from the `received` or `sent` table. Zero counts are omitted.
 MetricFamily event_counts(const char* name, const char* help,
                           const std::vector<ShardSample>& samples,
-                          decltype(TelemetryCounts::received) TelemetryCounts::*table) {
+                          decltype(TelemetryCounts::events_received) TelemetryCounts::*table) {
   MetricFamily result = family(name, help, MetricType::Counter);
   for (size_t actor = 0; actor < size_t(kActorKinds); ++actor) {
     for (size_t tag = 0; tag < kTagNames.size(); ++tag) {
@@ -148,7 +148,7 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
   append("vordb_peer_batches_sent_total", "Message batches written to other nodes.",
          peers.batches_sent);
   append("vordb_peer_connections_made_total", "Outbound connections established to other nodes.",
-         peers.connections_made);
+         peers.connections_opened);
   append("vordb_peer_connections_lost_total", "Outbound connections to other nodes that were lost.",
          peers.connections_lost);
   append("vordb_peer_connections_refused_total",
@@ -157,12 +157,12 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
          peers.protocol_errors);
   families->push_back(single_value_family(
       "vordb_plain_links", "Open connections to and from other nodes that are not encrypted.",
-      MetricType::Gauge, double(peers.plain_links)));
+      MetricType::Gauge, double(peers.plaintext_connections)));
   MetricFamily dropped =
       family("vordb_peer_messages_dropped_total",
              "Messages between nodes that were dropped, by reason: unreachable (no connection), queue_full (send queue full) or not_taken (received, but unroutable or over the load limit). They are retransmitted as needed.", kCounter);
   add(dropped, {{"reason", "unreachable"}}, double(peers.dropped_unreachable));
-  add(dropped, {{"reason", "queue_full"}}, double(peers.dropped_full));
+  add(dropped, {{"reason", "queue_full"}}, double(peers.dropped_queue_full));
   add(dropped, {{"reason", "not_taken"}}, double(peers.dropped_inbound));
   families->push_back(std::move(dropped));
 }
@@ -185,11 +185,11 @@ void append_other_members(const ShardStats& stats, const std::vector<PeerSample>
     const auto label = [&] { return std::vector<ClientMetric::Label>{{"peer", other.node_id}}; };
     const auto found = stats.peers.find(other.node);
     const PeerStats peer = found == stats.peers.end() ? PeerStats{} : found->second;
-    add(up, label(), other.connected);
+    add(up, label(), other.is_connected);
     add(dots, label(), double(peer.unacknowledged_dots));
     if (peer.clock_ahead_ms) add(ahead, label(), double(*peer.clock_ahead_ms) / 1000);
     add(queued, label(), double(other.queued_bytes));
-    add(shed, label(), double(other.shed));
+    add(shed, label(), double(other.dropped_messages));
   }
   for (MetricFamily* result : {&up, &dots, &ahead, &queued, &shed})
     families->push_back(std::move(*result));
@@ -215,7 +215,7 @@ MetricFamily family(std::string name, std::string help, MetricType type) {
   return result;
 }
 
-ShardStats sum_of(const std::vector<ShardSample>& samples) {
+ShardStats sum_stats(const std::vector<ShardSample>& samples) {
   ShardStats sum;
   for (const ShardSample& sample : samples) {
     sum.vnodes += sample.stats.vnodes;
@@ -251,8 +251,8 @@ std::vector<std::pair<std::string, uint64_t>> repair_stats(const ShardStats& sta
           {"delta_bytes_sent", stats.delta_bytes},
           {"repair_keys_sent", stats.gossip_keys},
           {"repair_bytes_sent", stats.gossip_bytes},
-          {"read_repairs", stats.repairs},
-          {"due_entries", stats.due_entries},
+          {"read_repairs", stats.read_repairs},
+          {"due_entries", stats.uncollected_entries},
           {"scrubs_under_way", stats.scrubbing_vnodes},
           {"scrub_ranges_equal", stats.scrub_ranges},
           {"scrub_entries_equal", stats.scrub_entries},
@@ -266,7 +266,7 @@ std::vector<std::pair<std::string, uint64_t>> repair_stats(const ShardStats& sta
 void append_node_families(const std::vector<ShardSample>& samples, const NodeStats& node,
                           std::vector<MetricFamily>* families) {
   constexpr MetricType kGauge = MetricType::Gauge;
-  const ShardStats stats = sum_of(samples);
+  const ShardStats stats = sum_stats(samples);
   for (const StatMetric& row : kStatMetrics)
     families->push_back(single_value_family(row.name, row.help, row.type,
                                             double(stats.*row.member) / row.per_unit));
@@ -278,13 +278,13 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
          node.ring_version);
   append("vordb_partitions_owned", "Partitions that this node owns.", node.partitions_owned);
   append("vordb_cluster_other_members", "Cluster members other than this node.",
-         node.others.size());
+         node.other_members.size());
   append("vordb_cluster_connected", "Other cluster members to which this node is connected.",
-         uint64_t(std::count_if(node.others.begin(), node.others.end(),
-                                [](const PeerSample& other) { return other.connected; })));
+         uint64_t(std::count_if(node.other_members.begin(), node.other_members.end(),
+                                [](const PeerSample& other) { return other.is_connected; })));
   append("vordb_cluster_alone",
          "1 if the cluster has other members and this node suspects all of them to be down.",
-         !samples.empty() && samples.front().stats.isolated);
+         !samples.empty() && samples.front().stats.is_isolated);
   const DiskBacklog disk = samples.empty() ? DiskBacklog{} : samples.front().stats.disk;
   families->push_back(
       single_value_family("vordb_disk_pending_seconds",
@@ -306,14 +306,14 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
          node.draining_partitions);
   append("vordb_insecure",
          "1 if this node is reachable from other machines and lacks encryption or authentication, otherwise 0; /status lists the missing protections.",
-         node.insecure);
+         node.is_insecure);
   if (node.certificate_seconds_left) {
     families->push_back(single_value_family(
         "vordb_certificate_expires_seconds",
         "Seconds until the TLS certificate served to clients expires; negative if expired.", kGauge,
         double(*node.certificate_seconds_left)));
   }
-  append_other_members(stats, node.others, families);
+  append_other_members(stats, node.other_members, families);
   MetricFamily rejected =
       family("vordb_peer_messages_turned_away_total",
              "Messages from other nodes that were rejected before processing, by reason, such as a sender that is not a member.", MetricType::Counter);
@@ -324,12 +324,12 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
   if (node.peers) append_peer_families(*node.peers, families);
   families->push_back(event_counts("vordb_events_received_total",
                                    "Events delivered to this node's internal state machines (actors), by actor and event kind.", samples,
-                                   &TelemetryCounts::received));
+                                   &TelemetryCounts::events_received));
   families->push_back(event_counts("vordb_events_sent_total",
                                    "Messages sent to the state machines (actors) of other shards and nodes, by actor and message kind.", samples,
-                                   &TelemetryCounts::sent));
+                                   &TelemetryCounts::messages_sent));
   uint64_t violated = 0;
-  for (const ShardSample& sample : samples) violated += sample.telemetry.violated;
+  for (const ShardSample& sample : samples) violated += sample.telemetry.constraint_violations;
   families->push_back(single_value_family("vordb_constraints_violated_total",
                                           "Client requests and peer messages rejected for violating a constraint of the protocol schema.",
                                           MetricType::Counter, double(violated)));

@@ -21,15 +21,15 @@ prometheus::MetricFamily family(std::string name, std::string help, prometheus::
 template <size_t kBounds>
 prometheus::ClientMetric::Histogram histogram(const std::array<uint64_t, kBounds + 1>& counts,
                                               const std::array<uint64_t, kBounds>& bounds,
-                                              uint64_t sum, uint64_t per_second) {
+                                              uint64_t sum, uint64_t units_per_second) {
   prometheus::ClientMetric::Histogram result;
   for (size_t i = 0; i < counts.size(); ++i) {
     result.sample_count += counts[i];
     result.bucket.push_back({result.sample_count, i == kBounds
                                                       ? std::numeric_limits<double>::infinity()
-                                                      : double(bounds[i]) / double(per_second)});
+                                                      : double(bounds[i]) / double(units_per_second)});
   }
-  result.sample_sum = double(sum) / double(per_second);
+  result.sample_sum = double(sum) / double(units_per_second);
   return result;
 }
 

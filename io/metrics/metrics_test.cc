@@ -13,9 +13,9 @@ namespace {
 
 ShardSample sample() {
   ShardSample result;
-  result.metrics.count(Operation::kPut, Protocol::kTcp, RequestStatus::kOk, 10);
-  result.metrics.count(Operation::kPut, Protocol::kTcp, RequestStatus::kOk, 11);
-  result.metrics.count(Operation::kPut, Protocol::kTcp, RequestStatus::kError, 99000000);
+  result.metrics.record_request(Operation::kPut, Protocol::kTcp, RequestStatus::kOk, 10);
+  result.metrics.record_request(Operation::kPut, Protocol::kTcp, RequestStatus::kOk, 11);
+  result.metrics.record_request(Operation::kPut, Protocol::kTcp, RequestStatus::kError, 99000000);
   result.stats.cache_hits = 5;
   return result;
 }
@@ -82,22 +82,22 @@ TEST_CASE(
 TEST_CASE("metrics: a read that uses the bucket's type is counted as the resolved operation") {
   ClientReply reply;
   reply.kind = ClientReply::Kind::kCounter;
-  CHECK(counted_operation(Operation::kGet, true, reply) == Operation::kCounterValue);
-  CHECK(counted_operation(Operation::kGet, false, reply) == Operation::kGet);
+  CHECK(operation_for_metrics(Operation::kGet, true, reply) == Operation::kCounterValue);
+  CHECK(operation_for_metrics(Operation::kGet, false, reply) == Operation::kGet);
   reply.kind = ClientReply::Kind::kNotFound;
-  CHECK(counted_operation(Operation::kGet, true, reply) == Operation::kGet);
+  CHECK(operation_for_metrics(Operation::kGet, true, reply) == Operation::kGet);
   reply.operation = Operation::kSetMembers;
-  CHECK(counted_operation(Operation::kGet, true, reply) == Operation::kSetMembers);
+  CHECK(operation_for_metrics(Operation::kGet, true, reply) == Operation::kSetMembers);
   CHECK(status_of(reply) == RequestStatus::kNotFound);
 }
 
 TEST_CASE("metrics: a scrape visits the shards one at a time through their task queues") {
   std::vector<std::function<void()>> queue;
   ShardMetrics metrics;
-  metrics.count(Operation::kGet, Protocol::kHttp, RequestStatus::kOk, 1);
+  metrics.record_request(Operation::kGet, Protocol::kHttp, RequestStatus::kOk, 1);
   TelemetryCounts telemetry;
-  telemetry.received[size_t(ActorKind::kVnode)][5] = 4;
-  telemetry.violated = 1;
+  telemetry.events_received[size_t(ActorKind::kVnode)][5] = 4;
+  telemetry.constraint_violations = 1;
   MetricsCollector::Source source{
       [&](std::function<void()> task) { queue.push_back(std::move(task)); }, &metrics,
       [] { return ShardStats{}; }, &telemetry};
@@ -137,20 +137,20 @@ TEST_CASE("metrics: process CPU time, memory and file descriptors") {
 TEST_CASE("metrics: peer traffic, replication lag and clock offsets") {
   PeerCounters peers;
   peers.bytes_sent = 7;
-  peers.dropped_full = 2;
+  peers.dropped_queue_full = 2;
   // Every shard reports its own unacknowledged dots, but only shard 0 reports clock offsets.
   ShardSample first = sample();
   ShardSample second = sample();
   first.stats.peers[2] = {5, -30};
   second.stats.peers[2] = {4, std::nullopt};
-  first.stats.rejected_messages[ReceiverState::kForeign] = 2;
-  second.stats.rejected_messages[ReceiverState::kForeign] = 1;
+  first.stats.rejected_messages[ReceiverState::kWrongCluster] = 2;
+  second.stats.rejected_messages[ReceiverState::kWrongCluster] = 1;
   first.stats.stable_lag_ms = 1500;
   first.stats.convergence.record(7);
   second.stats.convergence.record(8);
   const std::string text = render_metrics(
       {first, second},
-      {.others = {{2, "node2", true, 100, 3}, {4, "node4", false, 0, 0}}, .peers = &peers});
+      {.other_members = {{2, "node2", true, 100, 3}, {4, "node4", false, 0, 0}}, .peers = &peers});
   CHECK(has_line(text, R"(vordb_peer_up{peer="node2"} 1)"));
   CHECK(has_line(text, R"(vordb_peer_up{peer="node4"} 0)"));
   CHECK(has_line(text, R"(vordb_peer_unacknowledged_dots{peer="node2"} 9)"));

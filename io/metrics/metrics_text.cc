@@ -53,7 +53,7 @@ MetricFamily request_durations(const ShardMetrics& sum) {
       ClientMetric metric;
       metric.label = {{"operation", to_string(Operation(operation))},
                       {"protocol", kProtocolNames[protocol]}};
-      const ShardMetrics::Durations& durations =
+      const ShardMetrics::LatencyHistogram& durations =
           sum.durations(Operation(operation), Protocol(protocol));
       metric.histogram = histogram(durations.buckets, ShardMetrics::kDurationBoundsUs,
                                    durations.sum_us, 1'000'000);
@@ -64,7 +64,7 @@ MetricFamily request_durations(const ShardMetrics& sum) {
 }
 
 MetricFamily per_protocol(const char* name, const char* help, MetricType type,
-                          const ShardMetrics& sum, uint64_t ShardMetrics::Connections::*count) {
+                          const ShardMetrics& sum, uint64_t ShardMetrics::ConnectionCounts::*count) {
   MetricFamily result = family(name, help, type);
   for (int protocol = 0; protocol < kProtocols; ++protocol) {
     const double value = double(sum.connections(Protocol(protocol)).*count);
@@ -84,7 +84,7 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeSt
   for (const ShardSample& sample : samples) sum.add(sample.metrics);
   constexpr MetricType kCounter = MetricType::Counter;
   constexpr MetricType kGauge = MetricType::Gauge;
-  using Connections = ShardMetrics::Connections;
+  using Connections = ShardMetrics::ConnectionCounts;
   std::vector<MetricFamily> families = {
       request_counts("vordb_request_count_total", "Completed single-key reads and writes, by operation, protocol and status.", true, sum),
       request_counts("vordb_other_request_count_total",
@@ -93,10 +93,10 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeSt
       per_protocol("vordb_connections", "Open client connections.", kGauge, sum,
                    &Connections::open),
       per_protocol("vordb_plain_clients", "Open client connections that are not encrypted.", kGauge,
-                   sum, &Connections::plain_open),
+                   sum, &Connections::plaintext_open),
       per_protocol("vordb_plain_clients_accepted_total",
                    "Client connections that were served without encryption.", kCounter, sum,
-                   &Connections::plain_total),
+                   &Connections::plaintext_total),
       per_protocol("vordb_auth_failures_total", "Failed authentication attempts.", kCounter, sum,
                    &Connections::failed_logins),
       per_protocol("vordb_connections_refused_total",

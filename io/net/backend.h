@@ -22,7 +22,7 @@ class Backend {
   virtual void submit(ClientRequest&& request) = 0;
 
   // Backpressure: while true, connections with a request in flight should not submit another.
-  virtual bool saturated() const { return false; }
+  virtual bool is_saturated() const { return false; }
 
   // Reports the schema constraint for which a request was rejected before submission.
   virtual void on_schema_violation(std::string_view) {}

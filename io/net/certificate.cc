@@ -58,7 +58,7 @@ struct ParsedPair {
   KeyPointer key;
 };
 
-absl::StatusOr<ParsedPair> parse_pair(const CertifiedKey& pair) {
+absl::StatusOr<ParsedPair> parse_pair(const CertificateAndKey& pair) {
   absl::StatusOr<std::vector<X509Pointer>> chain = parse_chain(pair.certificate);
   if (!chain.ok()) return chain.status();
   KeyPointer key(PEM_read_bio_PrivateKey(memory_bio(pair.key).get(), nullptr, no_password, nullptr),
@@ -124,7 +124,7 @@ struct Extension {
 };
 
 // Creates a key and its certificate, which is self-signed if `authority` is null.
-absl::StatusOr<CertifiedKey> create_certificate(const char* title, int days,
+absl::StatusOr<CertificateAndKey> create_certificate(const char* title, int days,
                                                 std::vector<Extension> extensions,
                                                 const ParsedPair* authority) {
   const KeyPointer key(EVP_EC_gen("P-256"), EVP_PKEY_free);
@@ -160,7 +160,7 @@ absl::StatusOr<CertifiedKey> create_certificate(const char* title, int days,
   const auto write_key = [&](BIO* out) {
     PEM_write_bio_PrivateKey(out, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
   };
-  return CertifiedKey{bio_output([&](BIO* out) { PEM_write_bio_X509(out, raw); }),
+  return CertificateAndKey{bio_output([&](BIO* out) { PEM_write_bio_X509(out, raw); }),
                       bio_output(write_key)};
 }
 
@@ -174,8 +174,8 @@ std::string CertificateInfo::names_text() const {
   return names.empty() ? "no name" : absl::StrJoin(names, ", ");
 }
 
-CertifiedKey new_authority() {
-  absl::StatusOr<CertifiedKey> authority =
+CertificateAndKey new_certificate_authority() {
+  absl::StatusOr<CertificateAndKey> authority =
       create_certificate("VorDB authority", kAuthorityDays,
                          {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
                           {NID_key_usage, "critical,keyCertSign"}},
@@ -184,7 +184,7 @@ CertifiedKey new_authority() {
   return *std::move(authority);
 }
 
-absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
+absl::StatusOr<CertificateAndKey> issue_certificate(const CertificateAndKey& authority,
                                                const std::vector<std::string>& names, int days) {
   std::vector<std::string> entries;
   for (const std::string& name : names) {
@@ -247,7 +247,7 @@ absl::StatusOr<CertificateInfo> peer_certificate(const TlsSession& session) {
   return info;
 }
 
-absl::StatusOr<TlsContext> server_context(const CertifiedKey& pair) {
+absl::StatusOr<TlsContext> server_context(const CertificateAndKey& pair) {
   const absl::StatusOr<ParsedPair> parsed = parse_pair(pair);
   if (!parsed.ok()) return parsed.status();
   TlsContext context = new_tls_context();

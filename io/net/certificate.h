@@ -11,10 +11,10 @@
 
 namespace vordb::io {
 
-struct CertifiedKey {
+struct CertificateAndKey {
   std::string certificate;  // optionally followed by its chain
   std::string key;
-  bool operator==(const CertifiedKey&) const = default;
+  bool operator==(const CertificateAndKey&) const = default;
 };
 
 struct CertificateInfo {
@@ -32,11 +32,11 @@ struct CertificateInfo {
 };
 
 // Creates a self-signed certificate authority: ECDSA P-256, valid for ten years.
-CertifiedKey new_authority();
+CertificateAndKey new_certificate_authority();
 // Creates a key and a certificate for these host names and IP addresses. It expires after `days`,
 // or with the authority if that is earlier. Returns InvalidArgument for an invalid name or
 // authority, and Internal if OpenSSL fails.
-absl::StatusOr<CertifiedKey> issue_certificate(const CertifiedKey& authority,
+absl::StatusOr<CertificateAndKey> issue_certificate(const CertificateAndKey& authority,
                                                const std::vector<std::string>& names, int days);
 
 // Describes the first certificate in `text`. Returns InvalidArgument if it cannot be parsed.
@@ -51,7 +51,7 @@ absl::Status check_usable(const std::string& text);
 
 // Returns InvalidArgument if the pair cannot be loaded or the key does not match the certificate.
 // An expired certificate is accepted, so that expiry does not prevent a node from starting.
-absl::StatusOr<TlsContext> server_context(const CertifiedKey& pair);
+absl::StatusOr<TlsContext> server_context(const CertificateAndKey& pair);
 
 bool is_ip_address(const std::string& host);
 

@@ -5,7 +5,7 @@
 namespace vordb::io::certificate_test {
 
 TEST_CASE("certificate: it has the requested names and expires no later than its authority") {
-  const CertifiedKey authority = new_authority();
+  const CertificateAndKey authority = new_certificate_authority();
   const std::vector<std::string> names = {"node3", "*.db.example", "10.0.0.2", "::1"};
   const CertificateInfo info =
       parse_certificate(issue_certificate(authority, names, 30).value().certificate).value();
@@ -20,8 +20,8 @@ TEST_CASE("certificate: it has the requested names and expires no later than its
 
 TEST_CASE(
     "certificate: a complete matching pair loads even if expired, and other pairs are rejected") {
-  const CertifiedKey authority = new_authority();
-  const CertifiedKey pair = issue_certificate(authority, {"a"}, -1).value();
+  const CertificateAndKey authority = new_certificate_authority();
+  const CertificateAndKey pair = issue_certificate(authority, {"a"}, -1).value();
   const auto problem = [](const std::string& certificate, const std::string& key) {
     return std::string(server_context({certificate, key}).status().message());
   };

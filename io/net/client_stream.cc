@@ -70,17 +70,17 @@ bool is_interface_address(const boost::asio::ip::address& address) {
   return found;
 }
 
-bool is_within(Destination destination, boost::asio::ip::address address) {
+bool is_within(AllowedDestination destination, boost::asio::ip::address address) {
   if (address.is_v6() && address.to_v6().is_v4_mapped())
     address = boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, address.to_v6());
   // Linux connects the wildcard address to loopback.
-  if (destination == Destination::kAny || address.is_loopback() || address.is_unspecified())
+  if (destination == AllowedDestination::kAny || address.is_loopback() || address.is_unspecified())
     return true;
-  return destination == Destination::kThisMachine && is_interface_address(address);
+  return destination == AllowedDestination::kThisMachine && is_interface_address(address);
 }
 
 // Converts the result of send() or recv().
-TlsSession::Progress plain_progress(ssize_t result, TlsSession::Wait if_blocked) {
+TlsSession::IoResult plain_progress(ssize_t result, TlsSession::Wait if_blocked) {
   if (result > 0) return {.bytes = size_t(result)};
   if (result == 0) return {.error = boost::asio::error::eof};
   if (errno == EAGAIN || errno == EINTR) return {.wait = if_blocked};
@@ -88,10 +88,10 @@ TlsSession::Progress plain_progress(ssize_t result, TlsSession::Wait if_blocked)
 }
 
 short poll_events(TlsSession::Wait wait) {
-  return wait == TlsSession::Wait::kToWrite ? POLLOUT : POLLIN;
+  return wait == TlsSession::Wait::kWritable ? POLLOUT : POLLIN;
 }
 
-absl::StatusOr<TlsContext> client_context(const Trust& trust) {
+absl::StatusOr<TlsContext> client_context(const TrustOptions& trust) {
   TlsContext context = new_tls_context();
   if (!trust.fingerprint.empty()) return context;
   if (trust.ca_file.empty()) {
@@ -107,8 +107,8 @@ absl::StatusOr<TlsContext> client_context(const Trust& trust) {
 
 absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(const std::string& host,
                                                                     uint16_t port, int timeout_ms,
-                                                                    const std::optional<Trust>& tls,
-                                                                    Destination destination) {
+                                                                    const std::optional<TrustOptions>& tls,
+                                                                    AllowedDestination destination) {
   const std::string name(without_brackets(host));
   const auto found = HostLookup(name).wait_for(std::chrono::milliseconds(timeout_ms));
   if (!found) {
@@ -120,7 +120,7 @@ absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(const std::s
   for (const auto& address : addresses) {
     if (is_within(destination, address)) continue;
     return absl::PermissionDeniedError(absl::StrCat(address.to_string(), " is not ",
-                                                    destination == Destination::kLoopback
+                                                    destination == AllowedDestination::kLoopback
                                                         ? "a loopback address"
                                                         : "an address of this machine"));
   }
@@ -157,8 +157,8 @@ absl::Status ClientStream::handshake(const std::string& host, const TlsContext& 
     return absl::InvalidArgumentError(host + " is not a valid host name");
   if (!is_ip_address(host)) SSL_set_tlsext_host_name(ssl, host.c_str());
   for (;;) {
-    const TlsSession::Progress progress = tls_->handshake();
-    if (progress.error && !tls_->has_received())
+    const TlsSession::IoResult progress = tls_->handshake();
+    if (progress.error && !tls_->has_received_data())
       return absl::UnavailableError(
           endpoint_ + " closed the connection; it may be at its connection limit or shutting down");
     if (progress.error) {
@@ -172,7 +172,7 @@ absl::Status ClientStream::handshake(const std::string& host, const TlsContext& 
   }
 }
 
-absl::Status ClientStream::verify(const std::string& host, const Trust& trust) const {
+absl::Status ClientStream::verify(const std::string& host, const TrustOptions& trust) const {
   const absl::StatusOr<CertificateInfo> certificate = peer_certificate(*tls_);
   if (!certificate.ok()) return certificate.status();
   const auto reject = [&](const auto&... details) {
@@ -196,7 +196,7 @@ absl::Status ClientStream::verify(const std::string& host, const Trust& trust) c
 
 absl::Status ClientStream::send(std::string_view bytes, std::string* in) {
   while (!bytes.empty()) {
-    const TlsSession::Progress sent = write_some(bytes);
+    const TlsSession::IoResult sent = write_some(bytes);
     if (sent.error) return to_status(sent.error);
     bytes.remove_prefix(sent.bytes);
     if (sent.wait == TlsSession::Wait::kNone) continue;
@@ -209,7 +209,7 @@ absl::Status ClientStream::send(std::string_view bytes, std::string* in) {
 
 absl::Status ClientStream::receive(std::string* in) {
   for (;;) {
-    const TlsSession::Progress progress = read_some(in);
+    const TlsSession::IoResult progress = read_some(in);
     if (progress.error) return to_status(progress.error);
     if (progress.bytes > 0) return absl::OkStatus();
     if (absl::Status status = wait_for(fd_, poll_events(progress.wait), timeout_ms_); !status.ok())
@@ -217,19 +217,19 @@ absl::Status ClientStream::receive(std::string* in) {
   }
 }
 
-TlsSession::Progress ClientStream::read_some(std::string* in) {
+TlsSession::IoResult ClientStream::read_some(std::string* in) {
   char buffer[kReadBytes];
-  const TlsSession::Progress progress =
+  const TlsSession::IoResult progress =
       tls_ ? tls_->read(buffer, sizeof buffer)
-           : plain_progress(recv(fd_, buffer, sizeof buffer, 0), TlsSession::Wait::kToRead);
+           : plain_progress(recv(fd_, buffer, sizeof buffer, 0), TlsSession::Wait::kReadable);
   in->append(buffer, progress.bytes);
   return progress;
 }
 
-TlsSession::Progress ClientStream::write_some(std::string_view bytes) {
+TlsSession::IoResult ClientStream::write_some(std::string_view bytes) {
   if (tls_) return tls_->write(bytes);
   return plain_progress(::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL),
-                        TlsSession::Wait::kToWrite);
+                        TlsSession::Wait::kWritable);
 }
 
 absl::Status ClientStream::to_status(const boost::system::error_code& error) const {

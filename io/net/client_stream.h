@@ -16,18 +16,18 @@ namespace vordb::io {
 
 // Selects the server certificates that a client accepts. By default, the certificate must match the
 // host name and be issued by an authority in the system trust store.
-struct Trust {
+struct TrustOptions {
   std::string ca_file;      // trust these authorities instead of the system's
   std::string fingerprint;  // accept only this certificate, ignoring its names and dates
 };
 
 // Where a client may connect. Checked on the resolved addresses, since a name can point anywhere.
-enum class Destination : uint8_t { kAny, kThisMachine, kLoopback };
+enum class AllowedDestination : uint8_t { kAny, kThisMachine, kLoopback };
 
 struct ClientOptions {
-  std::optional<Trust> tls;                // nullopt: plaintext
+  std::optional<TrustOptions> tls;                // nullopt: plaintext
   std::optional<Credentials> credentials;  // nullopt: anonymous
-  Destination destination = Destination::kAny;
+  AllowedDestination destination = AllowedDestination::kAny;
 };
 
 class ClientStream {
@@ -39,8 +39,8 @@ class ClientStream {
   // - FailedPrecondition: the server does not support TLS or is not trusted.
   // - PermissionDenied: the host has an address outside `destination`; nothing was sent.
   static absl::StatusOr<std::unique_ptr<ClientStream>> connect(
-      const std::string& host, uint16_t port, int timeout_ms, const std::optional<Trust>& tls,
-      Destination destination = Destination::kAny);
+      const std::string& host, uint16_t port, int timeout_ms, const std::optional<TrustOptions>& tls,
+      AllowedDestination destination = AllowedDestination::kAny);
 
   // Returns the server's certificate without verifying it.
   static absl::StatusOr<CertificateInfo> fetch_certificate(const std::string& host, uint16_t port,
@@ -62,8 +62,8 @@ class ClientStream {
   // their errors to Unavailable.
   static constexpr size_t kReadBytes = 64 * 1024;
   int fd() const { return fd_; }
-  TlsSession::Progress read_some(std::string* in);
-  TlsSession::Progress write_some(std::string_view bytes);
+  TlsSession::IoResult read_some(std::string* in);
+  TlsSession::IoResult write_some(std::string_view bytes);
   absl::Status to_status(const boost::system::error_code& error) const;
 
  private:
@@ -71,7 +71,7 @@ class ClientStream {
       : fd_(fd), endpoint_(std::move(endpoint)), timeout_ms_(timeout_ms) {}
 
   absl::Status handshake(const std::string& host, const TlsContext& context);
-  absl::Status verify(const std::string& host, const Trust& trust) const;
+  absl::Status verify(const std::string& host, const TrustOptions& trust) const;
 
   const int fd_;
   const std::string endpoint_;  // host:port

@@ -16,68 +16,68 @@ namespace vordb::io {
 template <typename Connection>
 class ConnectionTable {
  public:
-  struct Place {
+  struct SlotId {
     uint32_t slot = 0;
     uint32_t generation = 0;
   };
 
   // Reserves a free slot. Returns false if all slots are in use.
-  bool reserve(Place* place) {
-    if (free_.empty()) {
-      if (rows_.size() >= kMaxConnectionSlots) return false;
-      free_.push_back(uint32_t(rows_.size()));
-      rows_.emplace_back();
+  bool reserve(SlotId* slot_id) {
+    if (free_slots_.empty()) {
+      if (slots_.size() >= kMaxConnectionSlots) return false;
+      free_slots_.push_back(uint32_t(slots_.size()));
+      slots_.emplace_back();
     }
-    place->slot = free_.front();
-    free_.pop_front();
-    place->generation = rows_[place->slot].generation;
+    slot_id->slot = free_slots_.front();
+    free_slots_.pop_front();
+    slot_id->generation = slots_[slot_id->slot].generation;
     return true;
   }
 
-  void put(const Place& place, std::shared_ptr<Connection> connection) {
-    rows_[place.slot].connection = std::move(connection);
+  void insert(const SlotId& slot_id, std::shared_ptr<Connection> connection) {
+    slots_[slot_id.slot].connection = std::move(connection);
     ++count_;
   }
 
   // Returns null if the slot is empty or has been reused.
   Connection* find(uint32_t slot, uint32_t generation) const {
-    if (slot >= rows_.size() || rows_[slot].generation != generation) return nullptr;
-    return rows_[slot].connection.get();
+    if (slot >= slots_.size() || slots_[slot].generation != generation) return nullptr;
+    return slots_[slot].connection.get();
   }
 
   // Frees the slot. The connection stays alive while a handler refers to it.
-  void release(const Place& place) {
-    Row& row = rows_[place.slot];
+  void release(const SlotId& slot_id) {
+    Slot& row = slots_[slot_id.slot];
     row.connection.reset();
     row.generation = (row.generation + 1) & kGenerationMask;
-    free_.push_back(place.slot);
+    free_slots_.push_back(slot_id.slot);
     --count_;
   }
 
   // Visits every connection. `visit` may release them.
   template <typename Visitor>
   void for_each(Visitor&& visit) {
-    for (size_t slot = 0; slot < rows_.size(); ++slot) {
-      if (const std::shared_ptr<Connection> connection = rows_[slot].connection) visit(*connection);
+    for (size_t slot = 0; slot < slots_.size(); ++slot) {
+      if (const std::shared_ptr<Connection> connection = slots_[slot].connection) visit(*connection);
     }
   }
 
   // Called when the server is destroyed, so that requests that never complete do not leak
   // connections.
   void drop_all() {
-    for (Row& row : rows_) row.connection.reset();
+    for (Slot& row : slots_) row.connection.reset();
   }
 
   size_t count() const { return count_; }
 
  private:
-  struct Row {
+  struct Slot {
     std::shared_ptr<Connection> connection;
     uint32_t generation = 0;
   };
 
-  std::vector<Row> rows_;
-  std::deque<uint32_t> free_;
+  std::vector<Slot> slots_;
+  std::deque<uint32_t> free_slots_;
   size_t count_ = 0;
 };
 

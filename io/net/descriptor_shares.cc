@@ -25,7 +25,7 @@ uint64_t with_lingering(uint64_t connections) { return connections + (connection
 
 }  // namespace
 
-absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorRequest& request) {
+absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& request) {
   const uint64_t reserved = reserved_descriptors(request.shards);
   const uint64_t min_limit = reserved + kStoreFilesMin + with_lingering(kConnectionsMin);
   const uint64_t clients = uint64_t{request.tcp_connections} + request.http_connections;
@@ -52,7 +52,7 @@ absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorRequest& requ
   shares.peer_connections = uint32_t(peers);
   shares.tcp_connections = uint32_t(tcp);
   shares.http_connections = uint32_t(http);
-  shares.reduced = (tcp < request.tcp_connections || http < request.http_connections);
+  shares.is_reduced = (tcp < request.tcp_connections || http < request.http_connections);
   return shares;
 }
 

@@ -22,11 +22,11 @@ struct DescriptorShares {
   uint32_t tcp_connections = 0;
   uint32_t http_connections = 0;
   uint64_t recommended_limit = 0;  // the lowest limit at which no share is reduced
-  bool reduced = false;            // a client protocol got fewer connections than requested
+  bool is_reduced = false;            // a client protocol got fewer connections than requested
 };
 
 // Returns FailedPrecondition, with the required limit in the message, if the limit is too low to
 // run a node.
-absl::StatusOr<DescriptorShares> share_descriptors(const DescriptorRequest& request);
+absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& request);
 
 }  // namespace vordb::io

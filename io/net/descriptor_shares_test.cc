@@ -15,14 +15,14 @@ DescriptorRequest make_request(uint64_t limit, uint16_t shards = 1) {
 TEST_CASE("descriptors: the recommended limit is the lowest that satisfies every request") {
   for (const uint16_t shards : {1, 3, 256}) {
     CAPTURE(shards);
-    const uint64_t enough = share_descriptors(make_request(1 << 20, shards))->recommended_limit;
-    const DescriptorShares all = *share_descriptors(make_request(enough, shards));
-    CHECK_FALSE(all.reduced);
+    const uint64_t enough = allocate_descriptors(make_request(1 << 20, shards))->recommended_limit;
+    const DescriptorShares all = *allocate_descriptors(make_request(enough, shards));
+    CHECK_FALSE(all.is_reduced);
     CHECK(all.store_files == 512);
     CHECK(all.peer_connections == 256);
     CHECK(all.tcp_connections == 1000);
     CHECK(all.http_connections == 4096);
-    CHECK(share_descriptors(make_request(enough - 1, shards))->reduced);
+    CHECK(allocate_descriptors(make_request(enough - 1, shards))->is_reduced);
   }
 }
 
@@ -31,7 +31,7 @@ TEST_CASE("descriptors: the shares and the reserve fit into every accepted limit
     for (uint64_t limit = 0; limit < 8000; ++limit) {
       CAPTURE(limit);
       const absl::StatusOr<DescriptorShares> shares =
-          share_descriptors(make_request(limit, shards));
+          allocate_descriptors(make_request(limit, shards));
       if (!shares.ok()) {
         CHECK(limit < 196u + 16 * shards);
         continue;
@@ -48,20 +48,20 @@ TEST_CASE("descriptors: the shares and the reserve fit into every accepted limit
 }
 
 TEST_CASE("descriptors: the store gets the surplus, up to a maximum") {
-  const uint64_t enough = share_descriptors(make_request(1 << 20))->recommended_limit;
-  CHECK(share_descriptors(make_request(enough + 1000))->store_files == 1512);
-  CHECK(share_descriptors(make_request(UINT64_MAX))->store_files == 65536);
+  const uint64_t enough = allocate_descriptors(make_request(1 << 20))->recommended_limit;
+  CHECK(allocate_descriptors(make_request(enough + 1000))->store_files == 1512);
+  CHECK(allocate_descriptors(make_request(UINT64_MAX))->store_files == 65536);
 }
 
 TEST_CASE("descriptors: one protocol's unused share goes to the other") {
-  const DescriptorShares shares = *share_descriptors({1024, 1, 10, 4096});
+  const DescriptorShares shares = *allocate_descriptors({1024, 1, 10, 4096});
   CHECK(shares.tcp_connections == 10);
   CHECK(shares.http_connections > 300);
-  CHECK(share_descriptors({1024, 1, 4096, 10})->tcp_connections > 300);
+  CHECK(allocate_descriptors({1024, 1, 4096, 10})->tcp_connections > 300);
 }
 
 TEST_CASE("descriptors: the error for a low limit states the required limit") {
-  const absl::StatusOr<DescriptorShares> shares = share_descriptors(make_request(64));
+  const absl::StatusOr<DescriptorShares> shares = allocate_descriptors(make_request(64));
   REQUIRE_FALSE(shares.ok());
   const std::string message(shares.status().message());
   CHECK(message.find("the open file limit is 64") != std::string::npos);

@@ -28,15 +28,15 @@ class FrameBuffer {
 
   // Ensures that at least one byte is writable. `frame_bytes` is the size of the incomplete frame,
   // or 0 if unknown. Beyond kSmallBytes, the buffer grows only when it is at least half full.
-  void prepare(size_t wanted) {
+  void prepare(size_t frame_bytes) {
     const size_t unread_bytes = end_ - begin_;
     if (unread_bytes == 0 && capacity_ > kSmallBytes) return resize(kSmallBytes);
     if (bytes_ == nullptr) return resize(kInitialBytes);
-    if (capacity_ < kSmallBytes && (end_ == capacity_ || wanted > capacity_))
+    if (capacity_ < kSmallBytes && (end_ == capacity_ || frame_bytes > capacity_))
       return resize(kSmallBytes);
-    const size_t needed = wanted > unread_bytes ? wanted : unread_bytes + 1;
-    if (needed > capacity_ && unread_bytes >= capacity_ / 2) {
-      return resize(wanted > capacity_ && wanted < capacity_ * 2 ? wanted : capacity_ * 2);
+    const size_t needed_bytes = frame_bytes > unread_bytes ? frame_bytes : unread_bytes + 1;
+    if (needed_bytes > capacity_ && unread_bytes >= capacity_ / 2) {
+      return resize(frame_bytes > capacity_ && frame_bytes < capacity_ * 2 ? frame_bytes : capacity_ * 2);
     }
     if (begin_ > 0 && capacity_ - begin_ < capacity_ / 2 + unread_bytes) compact();
   }

@@ -45,11 +45,11 @@ struct LingeringSocket : std::enable_shared_from_this<LingeringSocket> {
 
 void LingeringCloser::close(tcp::socket socket) {
   boost::system::error_code ignored;
-  if (*open_ >= max_lingering_) {
+  if (*lingering_count_ >= max_lingering_) {
     socket.close(ignored);
     return;
   }
-  std::make_shared<LingeringSocket>(std::move(socket), open_)->start(timeout_ms_);
+  std::make_shared<LingeringSocket>(std::move(socket), lingering_count_)->start(timeout_ms_);
 }
 
 void LingeringCloser::write_and_close(std::string_view response, tcp::socket socket) {

@@ -33,7 +33,7 @@ class LingeringCloser {
  private:
   size_t max_lingering_;
   uint64_t timeout_ms_;
-  std::shared_ptr<size_t> open_ =
+  std::shared_ptr<size_t> lingering_count_ =
       std::make_shared<size_t>(0);  // shared with the sockets, which can outlive the closer
 };
 

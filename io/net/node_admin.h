@@ -26,13 +26,13 @@ struct NodeStatus {
   // "quarantined" (its clock is too far ahead), "disk_stalled" or "copy" (the disk is a stale
   // clone).
   std::string state = "running";
-  bool serving = true;  // data requests are served; reported by /readyz
+  bool is_serving = true;  // data requests are served; reported by /readyz
   std::string reason;  // why requests are not served
-  bool alone = false;   // serving, but no other member is reachable
+  bool is_isolated = false;   // serving, but no other member is reachable
   std::string node_id;
   uint32_t num_vnodes = 0;
   uint64_t ring_version = 0;
-  std::vector<std::string> insecure;  // only on a non-loopback address
+  std::vector<std::string> missing_protections;  // only on a non-loopback address
 };
 
 struct MemberInfo {
@@ -42,24 +42,24 @@ struct MemberInfo {
   std::string status;  // "joining", "up", "leaving", "down"
   uint32_t node = 0;  // member number
   uint64_t incarnation = 0;  // identifies the member's disk
-  uint32_t partitions = 0;
-  bool connected = false;             // this node is connected to it, or is that member
-  bool encrypted = false;             // that connection uses TLS
+  uint32_t partitions_owned = 0;
+  bool is_connected = false;             // this node is connected to it, or is that member
+  bool is_encrypted = false;             // that connection uses TLS
   std::vector<std::string> features;  // features that its binary supports
 };
 
 struct MembersInfo {
   std::vector<MemberInfo> members;
   // This node's open plaintext connections, to peers and from clients.
-  uint64_t plain_links = 0;
-  uint64_t plain_clients = 0;
+  uint64_t plaintext_peer_connections = 0;
+  uint64_t plaintext_client_connections = 0;
 };
 
 struct RingInfo {
   struct Partition {
     uint64_t version = 0;
     std::vector<std::string> owners;  // node ids in ring order
-    std::vector<std::string> next;  // empty unless the partition is moving
+    std::vector<std::string> pending_owners;  // empty unless the partition is moving
   };
   uint64_t version = 0;
   uint32_t partitions_owned = 0;      // by this node
@@ -71,18 +71,18 @@ struct RingInfo {
 struct HandoffInfo {
   struct Move {
     uint32_t partition = 0;
-    uint64_t begun = 0;  // the configuration epoch at which the move started
-    std::vector<std::string> from;
-    std::vector<std::string> to;
+    uint64_t start_epoch = 0;  // the configuration epoch at which the move started
+    std::vector<std::string> old_owners;
+    std::vector<std::string> new_owners;
   };
   uint64_t version = 0;
   std::vector<Move> moves;
   // Partitions whose former owners are still handing off data: in total, and with this node as a
   // former owner.
-  uint32_t draining = 0;
-  uint32_t draining_here = 0;
-  std::vector<std::string> joining;  // their partitions are not assigned yet
-  std::vector<std::string> waits_for;  // may block moves
+  uint32_t draining_partitions = 0;
+  uint32_t local_draining_partitions = 0;
+  std::vector<std::string> joining_nodes;  // their partitions are not assigned yet
+  std::vector<std::string> unresponsive_members;  // may block moves
   // This node's handoff stats, as name and value.
   std::vector<std::pair<std::string, uint64_t>> stats;
 };
@@ -103,8 +103,8 @@ struct PlanInfo {
   uint32_t replicas_moved = 0;    // partition replicas that would be transferred
   struct Load {
     std::string node_id;
-    uint32_t before = 0;
-    uint32_t after = 0;
+    uint32_t partitions_before = 0;
+    uint32_t partitions_after = 0;
   };
   std::vector<Load> loads;
 };
@@ -118,7 +118,7 @@ struct RepairInfo {
 struct AdminOutcome {
   std::optional<ClientError> error;
   // For a user change: the members that have not confirmed the change yet.
-  std::optional<std::vector<std::string>> unconfirmed = {};
+  std::optional<std::vector<std::string>> unconfirmed_members = {};
   // For a successful user change: all users after the change.
   std::vector<User> users = {};
   std::vector<std::string> warnings = {};
@@ -131,13 +131,13 @@ class NodeAdmin {
   virtual void status(AdminCallback<NodeStatus> done) = 0;
   virtual void members(AdminCallback<MembersInfo> done) = 0;
   virtual void ring(AdminCallback<RingInfo> done) = 0;
-  virtual void handoff(AdminCallback<HandoffInfo> done) = 0;
-  virtual void repair(AdminCallback<RepairInfo> done) = 0;
-  virtual void plan(PlanRequest request, AdminCallback<PlanInfo> done) = 0;
+  virtual void handoff_status(AdminCallback<HandoffInfo> done) = 0;
+  virtual void repair_status(AdminCallback<RepairInfo> done) = 0;
+  virtual void preview_change(PlanRequest request, AdminCallback<PlanInfo> done) = 0;
   // Calls `done` when the change has completed or been rejected, which can take a long time.
-  virtual void change(ClusterChange change, AdminCallback<AdminOutcome> done) = 0;
+  virtual void change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) = 0;
   // Starts a scrub, which compares all of this node's data with the other replicas.
-  virtual void full_sync(AdminCallback<AdminOutcome> done) = 0;
+  virtual void start_scrub(AdminCallback<AdminOutcome> done) = 0;
 
   // Produces the body of /metrics (MetricsCollector::scrape).
   virtual void metrics(AdminCallback<std::string> done) = 0;

@@ -27,18 +27,18 @@ class ReplyRing {
  public:
   // Adds an empty request and returns its number.
   uint32_t push() {
-    if (size() == rows_.size()) grow();
+    if (size() == slots_.size()) grow();
     return tail_++;
   }
 
   bool is_pending(uint32_t number) const {
-    return number - head_ < size() && !rows_[number & mask()].completed;
+    return number - head_ < size() && !slots_[number & mask()].completed;
   }
-  Request& at(uint32_t number) { return rows_[number & mask()]; }
+  Request& at(uint32_t number) { return slots_[number & mask()]; }
 
   uint32_t size() const { return tail_ - head_; }
   bool empty() const { return head_ == tail_; }
-  uint32_t newest() const { return tail_ - 1; }
+  uint32_t newest_number() const { return tail_ - 1; }
 
   // Completes the pending request `number`. `write(Request&, std::string* to)` must append its
   // response to `to`. The response is appended to `out` once all earlier requests have completed.
@@ -72,17 +72,17 @@ class ReplyRing {
   }
 
  private:
-  uint32_t mask() const { return uint32_t(rows_.size()) - 1; }
+  uint32_t mask() const { return uint32_t(slots_.size()) - 1; }
 
   void grow() {
-    std::vector<Request> larger(std::max<size_t>(rows_.size() * 2, 1));
+    std::vector<Request> larger(std::max<size_t>(slots_.size() * 2, 1));
     for (uint32_t number = head_; number != tail_; ++number) {
       larger[number & (larger.size() - 1)] = std::move(at(number));
     }
-    rows_ = std::move(larger);
+    slots_ = std::move(larger);
   }
 
-  std::vector<Request> rows_;  // the size is a power of two
+  std::vector<Request> slots_;  // the size is a power of two
   uint32_t head_ = 0;
   uint32_t tail_ = 0;
   uint64_t held_bytes_ = 0;

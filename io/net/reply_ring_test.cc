@@ -46,7 +46,7 @@ TEST_CASE("reply ring: responses are emitted in request order, whatever the comp
     expected += std::to_string(i) + ";";
   }
   CHECK(ring.size() == count);
-  CHECK(ring.newest() == count - 1);
+  CHECK(ring.newest_number() == count - 1);
   CHECK(!ring.is_pending(count));
   for (uint32_t i = 0; i < count; ++i) {
     const uint32_t number = i * 7 % count;  // 7 and 1000 are coprime

@@ -46,8 +46,8 @@ class Socket {
   // other side does not read. 0 restores the system default.
   void limit_unsent_bytes(int bytes);
   // Estimates the memory that OpenSSL holds for partly received or partly sent records, in bytes.
-  size_t tls_buffer_bytes(bool writing) const {
-    return tls_ ? kRecordBytes * (size_t{!tls_->is_drained()} + size_t{writing}) : 0;
+  size_t tls_buffer_bytes(bool is_writing) const {
+    return tls_ ? kRecordBytes * (size_t{!tls_->is_drained()} + size_t{is_writing}) : 0;
   }
 
   executor_type get_executor() { return socket_.get_executor(); }
@@ -65,7 +65,7 @@ class Socket {
     const auto attempt = [buffer](TlsSession& tls) {
       return tls.read(static_cast<char*>(buffer.data()), buffer.size());
     };
-    if (tls_->is_drained()) return wait(Wait::kToRead, attempt, std::forward<Handler>(handler));
+    if (tls_->is_drained()) return wait(Wait::kReadable, attempt, std::forward<Handler>(handler));
     start(attempt, std::forward<Handler>(handler));
   }
 
@@ -87,7 +87,7 @@ class Socket {
 
  private:
   using Wait = TlsSession::Wait;
-  using Progress = TlsSession::Progress;
+  using IoResult = TlsSession::IoResult;
 
   // The first byte of a TLS connection, and the maximum record payload (RFC 8446, 5.1).
   static constexpr char kHandshakeRecord = 0x16;
@@ -95,7 +95,7 @@ class Socket {
 
   // OpenSSL writes a record from contiguous memory, so small buffers are gathered first.
   template <typename Buffers>
-  static Progress write_record(TlsSession& tls, const Buffers& buffers) {
+  static IoResult write_record(TlsSession& tls, const Buffers& buffers) {
     const boost::asio::const_buffer first = *boost::asio::buffer_sequence_begin(buffers);
     if (first.size() >= kRecordBytes || first.size() == boost::asio::buffer_size(buffers))
       return tls.write({static_cast<const char*>(first.data()), first.size()});
@@ -106,7 +106,7 @@ class Socket {
   // Retries `attempt` until it completes or fails. The handler is never called inline.
   template <typename Attempt, typename Handler>
   void start(Attempt attempt, Handler&& handler) {
-    const Progress progress = attempt(*tls_);
+    const IoResult progress = attempt(*tls_);
     if (progress.wait != Wait::kNone)
       return wait(progress.wait, std::move(attempt), std::forward<Handler>(handler));
     boost::asio::post(get_executor(),
@@ -118,13 +118,13 @@ class Socket {
   template <typename Attempt, typename Handler>
   void wait(Wait direction, Attempt attempt, Handler&& handler) {
     const auto ready =
-        direction == Wait::kToRead ? tcp::socket::wait_read : tcp::socket::wait_write;
+        direction == Wait::kReadable ? tcp::socket::wait_read : tcp::socket::wait_write;
     socket_.async_wait(ready, [this, closes = close_count_, attempt = std::move(attempt),
                                handler = std::forward<Handler>(handler)](Error error) mutable {
       // The socket may have been closed and reconnected in the meantime.
       if (closes != close_count_) error = boost::asio::error::operation_aborted;
       if (error) return handler(error, 0);
-      const Progress progress = attempt(*tls_);
+      const IoResult progress = attempt(*tls_);
       if (progress.wait == Wait::kNone) return handler(progress.error, progress.bytes);
       wait(progress.wait, std::move(attempt), std::move(handler));
     });

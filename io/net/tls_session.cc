@@ -102,7 +102,7 @@ TlsSession::TlsSession(const TlsContext& context, TlsRole role, int descriptor)
 
 TlsSession::~TlsSession() { SSL_free(ssl_); }
 
-TlsSession::Progress TlsSession::handshake() {
+TlsSession::IoResult TlsSession::handshake() {
   clear_tls_errors();
   const int result = SSL_do_handshake(ssl_);
   if (result != 1) return classify_failure(result);
@@ -111,7 +111,7 @@ TlsSession::Progress TlsSession::handshake() {
   return {};
 }
 
-TlsSession::Progress TlsSession::read(char* buffer, size_t size) {
+TlsSession::IoResult TlsSession::read(char* buffer, size_t size) {
   clear_tls_errors();
   drained_ = false;
   size_t bytes = 0;
@@ -126,7 +126,7 @@ TlsSession::Progress TlsSession::read(char* buffer, size_t size) {
   return {.bytes = bytes};
 }
 
-TlsSession::Progress TlsSession::write(std::string_view bytes) {
+TlsSession::IoResult TlsSession::write(std::string_view bytes) {
   clear_tls_errors();
   size_t sent = 0;
   const int result = SSL_write_ex(ssl_, bytes.data(), bytes.size(), &sent);
@@ -138,12 +138,12 @@ void TlsSession::send_close_notify() {
   if (failure_.empty() && SSL_is_init_finished(ssl_) == 1) SSL_shutdown(ssl_);
 }
 
-TlsSession::Progress TlsSession::classify_failure(int result) {
+TlsSession::IoResult TlsSession::classify_failure(int result) {
   switch (SSL_get_error(ssl_, result)) {
     case SSL_ERROR_WANT_READ:
-      return {.wait = Wait::kToRead};
+      return {.wait = Wait::kReadable};
     case SSL_ERROR_WANT_WRITE:
-      return {.wait = Wait::kToWrite};
+      return {.wait = Wait::kWritable};
     case SSL_ERROR_ZERO_RETURN:
       return {.error = boost::asio::error::eof};
     case SSL_ERROR_SYSCALL:
@@ -155,14 +155,14 @@ TlsSession::Progress TlsSession::classify_failure(int result) {
   }
 }
 
-bool TlsSession::has_received() const { return BIO_number_read(SSL_get_rbio(ssl_)) > 0; }
+bool TlsSession::has_received_data() const { return BIO_number_read(SSL_get_rbio(ssl_)) > 0; }
 
 std::string TlsSession::error_text(const boost::system::error_code& error) const {
   return failure_.empty() ? error.message() : failure_;
 }
 
-void TlsSession::set_key_name(SSL* ssl, std::string name) {
-  static_cast<TlsSession*>(SSL_get_app_data(ssl))->key_name_ = std::move(name);
+void TlsSession::set_psk_identity(SSL* ssl, std::string name) {
+  static_cast<TlsSession*>(SSL_get_app_data(ssl))->psk_identity_ = std::move(name);
 }
 
 }  // namespace vordb::io

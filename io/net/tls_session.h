@@ -28,8 +28,8 @@ enum class TlsRole : uint8_t { kClient, kServer };
 
 class TlsSession {
  public:
-  enum class Wait : uint8_t { kNone, kToRead, kToWrite };
-  struct Progress {
+  enum class Wait : uint8_t { kNone, kReadable, kWritable };
+  struct IoResult {
     size_t bytes = 0;
     Wait wait = Wait::kNone;
     boost::system::error_code error;  // boost::asio::error::eof if the peer has closed
@@ -42,32 +42,32 @@ class TlsSession {
   TlsSession& operator=(const TlsSession&) = delete;
 
   // Optional: read() and write() perform the handshake if necessary.
-  Progress handshake();
-  Progress read(char* buffer, size_t size);
-  Progress write(std::string_view bytes);
+  IoResult handshake();
+  IoResult read(char* buffer, size_t size);
+  IoResult write(std::string_view bytes);
   // Sends close_notify if that is possible without blocking.
   void send_close_notify();
 
   // Whether OpenSSL has no buffered input, so that read() needs the descriptor to be readable.
   bool is_drained() const { return drained_; }
-  bool has_received() const;
+  bool has_received_data() const;
   // Describes `error`, using OpenSSL's reason if there is one.
   std::string error_text(const boost::system::error_code& error) const;
 
   // The identity of the pre-shared key (PSK) that the client offered, or empty if none. The OpenSSL
   // callbacks that select the key call set_psk_identity().
-  const std::string& key_name() const { return key_name_; }
-  static void set_key_name(SSL* ssl, std::string name);
+  const std::string& psk_identity() const { return psk_identity_; }
+  static void set_psk_identity(SSL* ssl, std::string name);
 
   SSL* native_handle() const { return ssl_; }
 
  private:
-  Progress classify_failure(int result);
+  IoResult classify_failure(int result);
 
   SSL* const ssl_;
   int descriptor_;  // read by the BIO of ssl_
   bool drained_ = false;
-  std::string key_name_;
+  std::string psk_identity_;
   std::string failure_;
 };
 

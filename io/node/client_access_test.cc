@@ -27,8 +27,8 @@ void set_users(Fixture& f, std::vector<User> users, uint64_t epoch = 30) {
   configuration->epoch = epoch;
   configuration->users = std::move(users);
   f.thread.run([&] {
-    f.access.users.set_admin_secrets({"secret of admin"});
-    if (f.access.users.set_configuration(configuration)) f.server->end_revoked();
+    f.access.authenticator.set_admin_secrets({"secret of admin"});
+    if (f.access.authenticator.set_configuration(configuration)) f.server->finish_revoked_connections();
   });
 }
 
@@ -108,7 +108,7 @@ TEST_CASE("access: each HTTP request has its own user, as behind a proxy") {
   CHECK(get(client, "/kv/k", auth_as("shop") + "Origin: https://evil.example\r\n") == 403);
   std::vector<UserId> users;
   f.thread.run([&] {
-    for (const ClientRequest& seen : f.backend.seen) users.push_back(seen.user);
+    for (const ClientRequest& seen : f.backend.requests) users.push_back(seen.user);
   });
   CHECK(users == std::vector<UserId>{kAdminUser, kAdminUser, kShop.id, kShop.id});
 }
@@ -120,11 +120,11 @@ TEST_CASE("access: the anonymous user is prompted for credentials if it lacks a 
   CHECK(get(client, "/metrics", "") == 200);
   CHECK(get(client, "/metrics", basic("anonymous:")) == 401);
   CHECK(get(client, "/admin/users", "") == 401);
-  f.thread.run([&] { f.backend.hold = true; });
+  f.thread.run([&] { f.backend.hold_requests = true; });
   client.send(request("GET", "/kv/k"));
   f.wait_for_requests(1);
   f.thread.run([&] {
-    f.backend.deliver(f.backend.seen[0].client, ClientReply::failed(forbidden_error(Right::kRead)));
+    f.backend.deliver(f.backend.requests[0].client, ClientReply::from_error(forbidden_error(Right::kRead)));
   });
   CHECK(read_http_response(client).status == 401);
   set_users(f, {});
@@ -173,7 +173,7 @@ TEST_CASE(
     CHECK(error_code(client, auth_frame("shop", "secret of shop") +
                                  put_frame(2, "k", std::string(100000, 'v'))) == "");
     CHECK(read_response(client).has_ok());
-    f.thread.run([&] { CHECK(f.backend.seen.back().user == kShop.id); });
+    f.thread.run([&] { CHECK(f.backend.requests.back().user == kShop.id); });
     CHECK(error_code(client, auth_frame("admin", wrong)) != "");
     CHECK(error_code(client, get_frame(3, "k")) == "UNAUTHENTICATED");
   }

@@ -49,13 +49,13 @@ PlanInfo plan_change(const Configuration& configuration, const PlanRequest& requ
     if (member.status != MemberStatus::kRemoved) loads[member.node].node_id = member.node_id;
   }
   for (const Partition& partition : configuration.partitions) {
-    for (const NodeNumber node : partition.owners) ++loads[node].before;
+    for (const NodeNumber node : partition.owners) ++loads[node].partitions_before;
   }
-  for (auto& [node, load] : loads) load.after = load.before;
+  for (auto& [node, load] : loads) load.partitions_after = load.partitions_before;
   for (const cluster::PlannedMove& move : *moves) {
     plan.replicas_moved += count_new_owners(move);
-    for (const NodeNumber node : move.from) --loads[node].after;
-    for (const NodeNumber node : move.to) ++loads[node].after;
+    for (const NodeNumber node : move.from) --loads[node].partitions_after;
+    for (const NodeNumber node : move.to) ++loads[node].partitions_after;
   }
   plan.partitions_moved = uint32_t(moves->size());
   for (auto& [node, load] : loads) {

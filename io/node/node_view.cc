@@ -60,7 +60,7 @@ ClientError unreachable_error(const std::string& address, const std::string& rea
 
 }  // namespace
 
-void NodeView::attach(std::vector<ShardLoop*> shards, const RocksStore& store) {
+void AdminService::attach(std::vector<ShardLoop*> shards, const RocksStore& store) {
   shards_ = std::move(shards);
   store_ = &store;
   std::vector<MetricsCollector::Source> sources;
@@ -74,46 +74,46 @@ void NodeView::attach(std::vector<ShardLoop*> shards, const RocksStore& store) {
   collector_ = std::make_unique<MetricsCollector>(std::move(sources), [this] { return stats(); });
 }
 
-void NodeView::with_configuration(std::function<void(const Configuration&)> task) {
+void AdminService::with_configuration(std::function<void(const Configuration&)> task) {
   shards_.front()->post(
       [this, task = std::move(task)] { task(*shards_.front()->configuration()); });
 }
 
 // Returns null until this node has joined. Runs on shard 0's thread.
-const Member* NodeView::self(const Configuration& configuration) const {
+const Member* AdminService::local_member(const Configuration& configuration) const {
   return configuration.member(shards_.front()->node());
 }
 
-NodeStats NodeView::stats() {
+NodeStats AdminService::stats() {
   const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
   NodeStats stats;
   stats.ring_version = configuration->epoch;
-  const Member* own = self(*configuration);
+  const Member* own = local_member(*configuration);
   if (own) stats.partitions_owned = partitions_of(*configuration, own->node);
   for (const Member& member : configuration->members) {
     if (&member == own || member.status == MemberStatus::kRemoved) continue;
     const LinkStats link = peers_.stats(member.address);
-    stats.others.push_back(
-        {member.node, member.node_id, link.connected, link.queued_bytes, link.shed});
+    stats.other_members.push_back(
+        {member.node, member.node_id, link.is_connected, link.queued_bytes, link.queue_full_drops});
   }
   const HandoffInfo handoff = handoff_of(*configuration);
   stats.moving_partitions = handoff.moves.size();
-  stats.draining_partitions = handoff.draining;
+  stats.draining_partitions = handoff.draining_partitions;
   if (const auto& certificate = shards_.front()->certificate())
     stats.certificate_seconds_left = certificate->seconds_left();
-  stats.insecure = !insecure_.empty();
+  stats.is_insecure = !missing_protections_.empty();
   stats.peers = &peers_.shared().counters;
   stats.store = store_->stats();
   return stats;
 }
 
-NodeStatus NodeView::status_of(const Configuration& configuration) const {
+NodeStatus AdminService::status_of(const Configuration& configuration) const {
   NodeStatus status;
   status.node_id = options_.node_id;
-  status.insecure = insecure_;
+  status.missing_protections = missing_protections_;
   status.ring_version = configuration.epoch;
-  const Member* own = self(configuration);
-  status.serving = false;
+  const Member* own = local_member(configuration);
+  status.is_serving = false;
   if (configuration.epoch == 0 || !own || own->status == MemberStatus::kJoining) {
     const bool bootstrapping = configuration.epoch == 0 && !options_.initial_members.empty();
     status.state = bootstrapping ? "founding" : "joining";
@@ -121,7 +121,7 @@ NodeStatus NodeView::status_of(const Configuration& configuration) const {
     status.state = "left";
   } else {
     status.state = own->status == MemberStatus::kLeaving ? "leaving" : "running";
-    status.serving = true;
+    status.is_serving = true;
   }
   // Vnodes are created lazily with their first key, so count the owned partitions instead.
   if (own) status.num_vnodes = partitions_of(configuration, own->node);
@@ -129,7 +129,7 @@ NodeStatus NodeView::status_of(const Configuration& configuration) const {
 }
 
 // Explains to the operator why the node is not serving requests.
-std::string NodeView::not_serving_reason(const std::string& state,
+std::string AdminService::not_serving_reason(const std::string& state,
                                          const Configuration& configuration,
                                          const ShardStats& stats) const {
   if (state == "disk_stalled") {
@@ -158,40 +158,40 @@ std::string NodeView::not_serving_reason(const std::string& state,
                                      : "this node has not yet been admitted by any of the seed_nodes";
 }
 
-void NodeView::status(AdminCallback<NodeStatus> done) {
+void AdminService::status(AdminCallback<NodeStatus> done) {
   collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
     const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
     NodeStatus status = status_of(*configuration);
     uint32_t vnodes = 0;
     for (const ShardSample& sample : samples) {
       vnodes += sample.stats.vnodes;
-      const Service service = sample.stats.service;
-      if (is_held(service)) status.state = "starting";
-      if (service == Service::kQuarantined) status.state = "quarantined";
-      if (service == Service::kNoData) status.state = "joining";
-      if (service == Service::kClone) status.state = "copy";
-      if (is_held(service) || has_no_vnodes(service)) status.serving = false;
+      const ServiceLevel service = sample.stats.service;
+      if (is_waiting_to_serve(service)) status.state = "starting";
+      if (service == ServiceLevel::kQuarantined) status.state = "quarantined";
+      if (service == ServiceLevel::kNoData) status.state = "joining";
+      if (service == ServiceLevel::kClone) status.state = "copy";
+      if (is_waiting_to_serve(service) || has_no_vnodes(service)) status.is_serving = false;
     }
     const ShardStats& first = samples.front().stats;
-    if (first.disk.stalled()) {
+    if (first.disk.is_stalled()) {
       status.state = "disk_stalled";
-      status.serving = false;
+      status.is_serving = false;
     }
-    status.alone = status.serving && first.isolated;
-    if (!status.serving) status.reason = not_serving_reason(status.state, *configuration, first);
+    status.is_isolated = status.is_serving && first.is_isolated;
+    if (!status.is_serving) status.reason = not_serving_reason(status.state, *configuration, first);
     status.num_vnodes = std::max(status.num_vnodes, vnodes);
     done(std::move(status));
   });
 }
 
-void NodeView::members(AdminCallback<MembersInfo> done) {
+void AdminService::members(AdminCallback<MembersInfo> done) {
   collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
     const Configuration& configuration = *shards_.front()->configuration();
     MembersInfo all;
-    all.plain_links = peers_.shared().counters.plain_links;
+    all.plaintext_peer_connections = peers_.shared().counters.plaintext_connections;
     for (const ShardSample& sample : samples) {
       for (const Protocol protocol : {Protocol::kHttp, Protocol::kTcp})
-        all.plain_clients += sample.metrics.connections(protocol).plain_open;
+        all.plaintext_client_connections += sample.metrics.connections(protocol).plaintext_open;
     }
     for (const Member& member : configuration.members) {
       if (member.status == MemberStatus::kRemoved) continue;
@@ -201,12 +201,12 @@ void NodeView::members(AdminCallback<MembersInfo> done) {
       info.zone = member.zone;
       info.status = to_string(member.status);
       info.node = member.node;
-      info.incarnation = member.admitted;
-      info.partitions = partitions_of(configuration, member.node);
+      info.incarnation = member.admission_epoch;
+      info.partitions_owned = partitions_of(configuration, member.node);
       const bool is_self = member.node_id == options_.node_id;
       const LinkStats link = peers_.stats(member.address);
-      info.connected = is_self || link.connected;
-      info.encrypted = is_self ? peers_.shared().security.is_enabled() : link.encrypted;
+      info.is_connected = is_self || link.is_connected;
+      info.is_encrypted = is_self ? peers_.shared().security.is_enabled() : link.is_encrypted;
       info.features = member.features;
       all.members.push_back(std::move(info));
     }
@@ -214,60 +214,60 @@ void NodeView::members(AdminCallback<MembersInfo> done) {
   });
 }
 
-void NodeView::ring(AdminCallback<RingInfo> done) {
+void AdminService::ring(AdminCallback<RingInfo> done) {
   with_configuration([this, done = std::move(done)](const Configuration& configuration) {
     RingInfo ring;
     ring.version = configuration.epoch;
     ring.features = configuration.enabled_features;
-    const Member* own = self(configuration);
+    const Member* own = local_member(configuration);
     if (own) ring.partitions_owned = partitions_of(configuration, own->node);
     for (const Partition& partition : configuration.partitions) {
       ring.partitions.push_back({partition.pv, names_of(configuration, partition.owners),
-                                 names_of(configuration, partition.next)});
+                                 names_of(configuration, partition.next_owners)});
     }
     done(std::move(ring));
   });
 }
 
-HandoffInfo NodeView::handoff_of(const Configuration& configuration) const {
+HandoffInfo AdminService::handoff_of(const Configuration& configuration) const {
   HandoffInfo info;
   info.version = configuration.epoch;
-  const Member* own = self(configuration);
+  const Member* own = local_member(configuration);
   for (size_t p = 0; p < configuration.partitions.size(); ++p) {
     const Partition& partition = configuration.partitions[p];
-    info.draining += partition.draining.empty() ? 0 : 1;
-    info.draining_here += own && contains_node(partition.draining, own->node) ? 1 : 0;
-    if (partition.move == 0) continue;
-    info.moves.push_back({uint32_t(p), partition.move, names_of(configuration, partition.owners),
-                          names_of(configuration, partition.next)});
+    info.draining_partitions += partition.draining_owners.empty() ? 0 : 1;
+    info.local_draining_partitions += own && contains_node(partition.draining_owners, own->node) ? 1 : 0;
+    if (partition.move_epoch == 0) continue;
+    info.moves.push_back({uint32_t(p), partition.move_epoch, names_of(configuration, partition.owners),
+                          names_of(configuration, partition.next_owners)});
   }
   return info;
 }
 
-void NodeView::handoff(AdminCallback<HandoffInfo> done) {
+void AdminService::handoff_status(AdminCallback<HandoffInfo> done) {
   collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
     const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
     HandoffInfo info = handoff_of(*configuration);
-    info.waits_for = names_of(
-        *configuration, cluster::blocking_members(*configuration, samples.front().stats.suspected));
+    info.unresponsive_members = names_of(
+        *configuration, cluster::blocking_members(*configuration, samples.front().stats.suspected_members));
     for (const Member& member : configuration->members) {
-      if (member.status == MemberStatus::kJoining) info.joining.push_back(member.node_id);
+      if (member.status == MemberStatus::kJoining) info.joining_nodes.push_back(member.node_id);
     }
-    const Service service = samples.front().stats.service;
-    if (configuration->epoch == 0 || service == Service::kReadOnly || service == Service::kNoData)
-      info.joining.push_back(options_.node_id);
-    info.stats = handoff_stats(sum_of(samples));
+    const ServiceLevel service = samples.front().stats.service;
+    if (configuration->epoch == 0 || service == ServiceLevel::kReadOnly || service == ServiceLevel::kNoData)
+      info.joining_nodes.push_back(options_.node_id);
+    info.stats = handoff_stats(sum_stats(samples));
     done(std::move(info));
   });
 }
 
-void NodeView::repair(AdminCallback<RepairInfo> done) {
+void AdminService::repair_status(AdminCallback<RepairInfo> done) {
   collector_->gather([done = std::move(done)](const std::vector<ShardSample>& samples) {
-    done({repair_stats(sum_of(samples))});
+    done({repair_stats(sum_stats(samples))});
   });
 }
 
-void NodeView::plan(PlanRequest request, AdminCallback<PlanInfo> done) {
+void AdminService::preview_change(PlanRequest request, AdminCallback<PlanInfo> done) {
   with_configuration(
       [request = std::move(request), done = std::move(done)](const Configuration& configuration) {
         done(plan_change(configuration, request));
@@ -276,9 +276,9 @@ void NodeView::plan(PlanRequest request, AdminCallback<PlanInfo> done) {
 
 // ---- admin commands
 
-void NodeView::change(ClusterChange change, AdminCallback<AdminOutcome> done) {
+void AdminService::change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) {
   if (change.kind == ClusterChange::Kind::kJoin)
-    return join_through(std::move(change), std::move(done));
+    return join_via_seed(std::move(change), std::move(done));
   if (change.kind == ClusterChange::Kind::kUser) {
     done = [this, respond = std::move(done)](AdminOutcome outcome) {
       if (outcome.error) return respond(std::move(outcome));
@@ -297,7 +297,7 @@ void NodeView::change(ClusterChange change, AdminCallback<AdminOutcome> done) {
   });
 }
 
-void NodeView::await_members(uint64_t epoch, uint64_t until_us,
+void AdminService::await_members(uint64_t epoch, uint64_t deadline_us,
                              const AdminCallback<AdminOutcome>& done) {
   ShardLoop& first = *shards_.front();
   std::map<NodeNumber, PeerStats> peers = first.stats().peers;
@@ -306,14 +306,14 @@ void NodeView::await_members(uint64_t epoch, uint64_t until_us,
     if (member.node == first.node() || member.status == MemberStatus::kRemoved) continue;
     if (peers[member.node].epoch < epoch) unconfirmed.push_back(member.node_id);
   }
-  if (unconfirmed.empty() || steady_us() >= until_us) return done({.unconfirmed = unconfirmed});
+  if (unconfirmed.empty() || steady_us() >= deadline_us) return done({.unconfirmed_members = unconfirmed});
   const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kConfirmationPoll);
-  pause->async_wait([this, pause, epoch, until_us, done](boost::system::error_code) {
-    await_members(epoch, until_us, done);
+  pause->async_wait([this, pause, epoch, deadline_us, done](boost::system::error_code) {
+    await_members(epoch, deadline_us, done);
   });
 }
 
-void NodeView::join_through(ClusterChange change, AdminCallback<AdminOutcome> done) {
+void AdminService::join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done) {
   const std::optional<Seed> seed = parse_seed(change.node);
   if (!seed) return done({unreachable_error(change.node, "invalid address")});
   const std::string name = seed->name;
@@ -333,36 +333,36 @@ void NodeView::join_through(ClusterChange change, AdminCallback<AdminOutcome> do
   });
 }
 
-void NodeView::submit_change(ClusterChange change, AdminCallback<AdminOutcome> done) {
-  change.request = ++last_request_;
+void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcome> done) {
+  change.request = ++last_request_id_;
   PendingCommand pending;
   pending.done = std::move(done);
   if (change.kind != ClusterChange::Kind::kLeave) {
-    pending.deadline = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
-    pending.deadline->expires_after(kChangeTimeout);
-    pending.deadline->async_wait([this, request = change.request](boost::system::error_code error) {
+    pending.timeout_timer = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
+    pending.timeout_timer->expires_after(kChangeTimeout);
+    pending.timeout_timer->async_wait([this, request = change.request](boost::system::error_code error) {
       if (!error) complete_command({request, change_timeout_error()});
     });
   }
-  pending_.emplace(change.request, std::move(pending));
+  pending_commands_.emplace(change.request, std::move(pending));
   shards_.front()->change_cluster(change);
 }
 
-void NodeView::complete_command(ClusterChangeReply reply) {
-  const auto found = pending_.find(reply.request);
-  if (found == pending_.end()) return;  // already timed out
+void AdminService::complete_command(ClusterChangeReply reply) {
+  const auto found = pending_commands_.find(reply.request);
+  if (found == pending_commands_.end()) return;  // already timed out
   const AdminCallback<AdminOutcome> done = std::move(found->second.done);
-  pending_.erase(found);
+  pending_commands_.erase(found);
   done({std::move(reply.error)});
 }
 
-void NodeView::full_sync(AdminCallback<AdminOutcome> done) {
+void AdminService::start_scrub(AdminCallback<AdminOutcome> done) {
   for (ShardLoop* shard : shards_) {
-    shard->post([shard] { shard->full_sync(); });
+    shard->post([shard] { shard->start_scrub(); });
   }
   done({});
 }
 
-void NodeView::metrics(AdminCallback<std::string> done) { collector_->scrape(std::move(done)); }
+void AdminService::metrics(AdminCallback<std::string> done) { collector_->scrape(std::move(done)); }
 
 }  // namespace vordb::io

@@ -17,20 +17,20 @@
 
 namespace vordb::io {
 
-class PeerLinks;
+class PeerLinkPool;
 class RocksStore;
 class ShardLoop;
 
-class NodeView final : public NodeAdmin {
+class AdminService final : public NodeAdmin {
  public:
-  NodeView(NodeOptions options, std::vector<std::string> insecure, PeerLinks& peers)
-      : options_(std::move(options)), insecure_(std::move(insecure)), peers_(peers) {}
+  AdminService(NodeOptions options, std::vector<std::string> missing_protections, PeerLinkPool& peers)
+      : options_(std::move(options)), missing_protections_(std::move(missing_protections)), peers_(peers) {}
 
   // Must be called before any request. The shards and the store must outlive all requests.
   void attach(std::vector<ShardLoop*> shards, const RocksStore& store);
 
   // Drops pending commands without a response. Call it before the shards are destroyed.
-  void detach() { pending_.clear(); }
+  void detach() { pending_commands_.clear(); }
 
   // Completes a pending command with the reply from Network::reply_to_operator(). Runs on shard 0's
   // thread.
@@ -39,18 +39,18 @@ class NodeView final : public NodeAdmin {
   void status(AdminCallback<NodeStatus> done) override;
   void members(AdminCallback<MembersInfo> done) override;
   void ring(AdminCallback<RingInfo> done) override;
-  void handoff(AdminCallback<HandoffInfo> done) override;
-  void repair(AdminCallback<RepairInfo> done) override;
-  void plan(PlanRequest request, AdminCallback<PlanInfo> done) override;
-  void change(ClusterChange change, AdminCallback<AdminOutcome> done) override;
-  void full_sync(AdminCallback<AdminOutcome> done) override;
+  void handoff_status(AdminCallback<HandoffInfo> done) override;
+  void repair_status(AdminCallback<RepairInfo> done) override;
+  void preview_change(PlanRequest request, AdminCallback<PlanInfo> done) override;
+  void change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) override;
+  void start_scrub(AdminCallback<AdminOutcome> done) override;
   void metrics(AdminCallback<std::string> done) override;
 
  private:
   // A command that is waiting for the membership actor's reply.
   struct PendingCommand {
     AdminCallback<AdminOutcome> done;
-    std::unique_ptr<boost::asio::steady_timer> deadline;  // null if there is no timeout
+    std::unique_ptr<boost::asio::steady_timer> timeout_timer;  // null if there is no timeout
   };
   using NamedStats = std::vector<std::pair<std::string, uint64_t>>;
 
@@ -58,13 +58,13 @@ class NodeView final : public NodeAdmin {
   void submit_change(ClusterChange change, AdminCallback<AdminOutcome> done);
   // Calls `done` once every member is known to use configuration `epoch` or a later one, or at
   // `deadline_us` with the members that have not confirmed it.
-  void await_members(uint64_t epoch, uint64_t until_us, const AdminCallback<AdminOutcome>& done);
+  void await_members(uint64_t epoch, uint64_t deadline_us, const AdminCallback<AdminOutcome>& done);
   // Joins via a seed node. Fails early if the seed is unreachable or has an unexpected node ID.
-  void join_through(ClusterChange change, AdminCallback<AdminOutcome> done);
+  void join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done);
 
   // Calls `task` on shard 0's thread.
   void with_configuration(std::function<void(const Configuration&)> task);
-  const Member* self(const Configuration& configuration) const;
+  const Member* local_member(const Configuration& configuration) const;
   NodeStats stats();
   NodeStatus status_of(const Configuration& configuration) const;
   std::string not_serving_reason(const std::string& state, const Configuration& configuration,
@@ -72,14 +72,14 @@ class NodeView final : public NodeAdmin {
   HandoffInfo handoff_of(const Configuration& configuration) const;
 
   NodeOptions options_;
-  const std::vector<std::string> insecure_;
-  PeerLinks& peers_;
+  const std::vector<std::string> missing_protections_;
+  PeerLinkPool& peers_;
   std::vector<ShardLoop*> shards_;
   const RocksStore* store_ = nullptr;
   std::unique_ptr<MetricsCollector> collector_;
   // On shard 0's thread.
-  std::map<uint64_t, PendingCommand> pending_;
-  uint64_t last_request_ = 0;
+  std::map<uint64_t, PendingCommand> pending_commands_;
+  uint64_t last_request_id_ = 0;
 };
 
 }  // namespace vordb::io

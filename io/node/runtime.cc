@@ -27,7 +27,7 @@ PeerOptions peer_options(const RuntimeOptions& options) {
   // A delta or a snapshot page may hold several values of the maximum size.
   peers.max_message_bytes = 4 * uint64_t{options.max_frame_bytes};
   peers.max_connections = per_shard(options.descriptors.peer_connections, options.node.shards);
-  peers.queue_bytes = std::max(peers.queue_bytes, peers.max_message_bytes);
+  peers.max_queue_bytes = std::max(peers.max_queue_bytes, peers.max_message_bytes);
   peers.features = options.node.features;
   peers.accept_plaintext = options.accept_plaintext;
   return peers;
@@ -43,7 +43,7 @@ ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index) {
   loop.http.max_connections = per_shard(options.descriptors.http_connections, shards);
   loop.http.idle_timeout_ms = options.idle_timeout_ms;
   loop.http.metrics_enabled = options.metrics_enabled;
-  loop.http.names = options.names;
+  loop.http.host_names = options.host_names;
   loop.tls.accept_plaintext = options.accept_plaintext;
   // A plaintext client may connect long before it sends its first request.
   if (options.accept_plaintext)
@@ -58,11 +58,11 @@ struct Runtime::Impl {
       : options(std::move(runtime_options)),
         logger(std::move(log)),
         peer_shared(
-            std::make_shared<PeerShared>(peer_options(options), options.node.node_id, logger)),
+            std::make_shared<SharedPeerState>(peer_options(options), options.node.node_id, logger)),
         audit(*logger),
         files(options.security, *logger, audit),
         peers(peer_shared),
-        view(options.node, options.insecure, peers) {}
+        admin_service(options.node, options.missing_protections, peers) {}
 
   // The loops must stop before the shards are destroyed, and the shards must be destroyed before
   // the store.
@@ -72,7 +72,7 @@ struct Runtime::Impl {
     frame_listener.reset();
     peer_listener.reset();
     peers.stop();
-    view.detach();
+    admin_service.detach();
     shards.clear();
   }
 
@@ -83,11 +83,11 @@ struct Runtime::Impl {
 
   RuntimeOptions options;
   std::shared_ptr<spdlog::logger> logger;
-  std::shared_ptr<PeerShared> peer_shared;
+  std::shared_ptr<SharedPeerState> peer_shared;
   AuditLog audit;
-  SecurityFiles files;
-  PeerLinks peers;
-  NodeView view;
+  SecurityFileLoader files;
+  PeerLinkPool peers;
+  AdminService admin_service;
   std::unique_ptr<RocksStore> store;
   std::vector<std::unique_ptr<ShardLoop>> shards;
   std::unique_ptr<Listener> http_listener;
@@ -98,7 +98,7 @@ struct Runtime::Impl {
 void Runtime::Impl::use_cluster_secrets() {
   if (files.secrets().cluster.empty()) return;
   peer_shared->security.set_secrets(files.secrets().cluster);
-  logger->info("accepted cluster secrets: {}", peer_shared->security.known_keys());
+  logger->info("accepted cluster secrets: {}", peer_shared->security.accepted_key_names());
   peers.reconnect_revoked();
 }
 
@@ -131,21 +131,21 @@ void Runtime::Impl::make_shards() {
     shards[shard]->deliver(std::move(messages));
   };
   routes.peers_to_shard = [this](uint16_t shard, std::vector<ReceivedMessage> messages) {
-    shards[shard]->deliver_peers(std::move(messages));
+    shards[shard]->deliver_peer_messages(std::move(messages));
   };
   routes.to_operator = [this](ClusterChangeReply reply) {
-    view.complete_command(std::move(reply));
+    admin_service.complete_command(std::move(reply));
   };
   std::vector<ShardLoop*> loops;
   std::vector<boost::asio::io_context*> contexts;
   for (uint16_t index = 0; index < options.node.shards; ++index) {
-    shards.push_back(std::make_unique<ShardLoop>(loop_options(options, index), *store, view, peers,
+    shards.push_back(std::make_unique<ShardLoop>(loop_options(options, index), *store, admin_service, peers,
                                                  peer_shared, routes, logger, audit));
     shards.back()->set_secrets(files.secrets());
     loops.push_back(shards.back().get());
     contexts.push_back(&shards.back()->loop());
   }
-  view.attach(std::move(loops), *store);
+  admin_service.attach(std::move(loops), *store);
   peers.attach(std::move(contexts));
 }
 
@@ -155,9 +155,9 @@ absl::Status Runtime::Impl::listen() {
   for (const auto& shard : shards) {
     ShardLoop* const loop = shard.get();
     http_targets.push_back(
-        {&loop->loop(), [loop](Socket socket) { loop->http().adopt(std::move(socket)); }});
+        {&loop->loop(), [loop](Socket socket) { loop->http_server().adopt(std::move(socket)); }});
     frame_targets.push_back(
-        {&loop->loop(), [loop](Socket socket) { loop->frames().adopt(std::move(socket)); }});
+        {&loop->loop(), [loop](Socket socket) { loop->frame_server().adopt(std::move(socket)); }});
     peer_targets.push_back(
         {&loop->loop(), [loop](Socket socket) { loop->peers().adopt(std::move(socket)); }});
   }
@@ -177,7 +177,7 @@ Runtime::Runtime(RuntimeOptions options, std::shared_ptr<spdlog::logger> logger)
 Runtime::~Runtime() = default;
 
 absl::Status Runtime::start() {
-  if (absl::Status status = impl_->files.read(); !status.ok()) return status;
+  if (absl::Status status = impl_->files.load(); !status.ok()) return status;
   impl_->use_cluster_secrets();
   impl_->files.log_changes();
   if (absl::Status status = impl_->open_store(); !status.ok()) return status;
@@ -191,8 +191,8 @@ absl::Status Runtime::start() {
   return absl::OkStatus();
 }
 
-void Runtime::reread_secrets() {
-  if (!impl_->files.reread()) return;
+void Runtime::reload_secrets() {
+  if (!impl_->files.reload()) return;
   impl_->use_cluster_secrets();
   // Shared, since count_down() may still run when wait() has returned.
   const auto in_use = std::make_shared<std::latch>(impl_->shards.size());

@@ -42,11 +42,11 @@ struct RuntimeOptions {
   uint32_t max_frame_bytes = 16u << 20;
   uint64_t idle_timeout_ms = 60000;
   bool metrics_enabled = true;
-  HostNames names;
+  HostNames host_names;
 
   SecurityPaths security;
   bool accept_plaintext = false;
-  std::vector<std::string> insecure;  // see NodeStatus
+  std::vector<std::string> missing_protections;  // see NodeStatus
 };
 
 class Runtime {
@@ -65,7 +65,7 @@ class Runtime {
   // Reloads the secrets and the certificate, and closes connections that were authenticated with a
   // revoked secret. An invalid file is logged, and its previous content stays in use. Blocks until
   // the shards have applied the change, so call it while they run, from a single non-shard thread.
-  void reread_secrets();
+  void reload_secrets();
 
   // Stops accepting requests and completes those in flight. Returns true once all responses are
   // sent and all commits are done, or false if `timeout_ms` expires first.

@@ -28,18 +28,18 @@ struct NodeSecrets {
   std::optional<CertificateInfo> certificate;
 };
 
-class SecurityFiles {
+class SecurityFileLoader {
  public:
   // `log` and `audit` must outlive this object.
-  SecurityFiles(SecurityPaths paths, spdlog::logger& log, AuditLog& audit)
+  SecurityFileLoader(SecurityPaths paths, spdlog::logger& log, AuditLog& audit)
       : paths_(std::move(paths)), log_(log), audit_(audit) {}
 
   // Loads the files at startup. Returns InvalidArgument, naming the setting and the file, on
   // failure.
-  absl::Status read();
+  absl::Status load();
   // Reloads the files, and returns whether secrets() has changed. An invalid file is logged and its
   // previous content stays in use; the other files are still reloaded.
-  bool reread();
+  bool reload();
   // Logs the files that have changed. Call it only once the new contents are in effect, since
   // operators take the log line as confirmation that a revoked secret no longer works.
   void log_changes();
@@ -47,17 +47,17 @@ class SecurityFiles {
   const NodeSecrets& secrets() const { return secrets_; }
 
  private:
-  std::vector<std::string> read_all();
-  absl::Status read_secret_list(const std::string& path, std::vector<std::string>* in_use);
+  std::vector<std::string> load_all();
+  absl::Status read_secret_list(const std::string& path, std::vector<std::string>* current_secrets);
   absl::Status read_certificate();
 
   const SecurityPaths paths_;
   spdlog::logger& log_;
   AuditLog& audit_;
   NodeSecrets secrets_;
-  CertifiedKey pair_;                 // the source of secrets_.tls
-  std::vector<std::string> changed_;  // not yet reported by log_changes()
-  bool unusable_logged_ = false;
+  CertificateAndKey certificate_and_key_;                 // the source of secrets_.tls
+  std::vector<std::string> changed_paths_;  // not yet reported by log_changes()
+  bool has_logged_unusable_certificate_ = false;
 };
 
 }  // namespace vordb::io

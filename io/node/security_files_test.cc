@@ -11,7 +11,7 @@ namespace vordb::io::security_files_test {
 namespace {
 
 // Returns the certificate with another validity period, in days from now.
-std::string with_validity(const std::string& pem, const CertifiedKey& signer, int from, int to) {
+std::string with_validity(const std::string& pem, const CertificateAndKey& signer, int from, int to) {
   const std::unique_ptr<BIO, decltype(&BIO_free)> bio(BIO_new(BIO_s_mem()), BIO_free);
   BIO_puts(bio.get(), (pem + signer.key).c_str());
   X509* const certificate = PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr);
@@ -27,7 +27,7 @@ std::string with_validity(const std::string& pem, const CertifiedKey& signer, in
 }
 
 struct Fixture {
-  void install(const CertifiedKey& pair) const {
+  void install(const CertificateAndKey& pair) const {
     std::filesystem::remove(path);
     REQUIRE(create_file(path, pair.certificate + pair.key, 0600).ok());
   }
@@ -36,34 +36,34 @@ struct Fixture {
   const std::string path = dir.path() + "/node.pem";
   testing::MemoryLog log;
   AuditLog audit{log.logger};
-  SecurityFiles files{{.tls_cert = path, .tls_key = path}, log.logger, audit};
-  const CertifiedKey ca = new_authority();
-  CertifiedKey next = issue_certificate(ca, {"new"}, 365).value();
+  SecurityFileLoader files{{.tls_cert = path, .tls_key = path}, log.logger, audit};
+  const CertificateAndKey ca = new_certificate_authority();
+  CertificateAndKey next = issue_certificate(ca, {"new"}, 365).value();
 };
 
 }  // namespace
 
 TEST_CASE_FIXTURE(Fixture, "security files: an unusable certificate does not replace a valid one") {
   install(issue_certificate(ca, {"old"}, 30).value());
-  REQUIRE(files.read().ok());
+  REQUIRE(files.load().ok());
   files.log_changes();
   SUBCASE("expired") { next.certificate = with_validity(next.certificate, ca, -2, -1); }
   SUBCASE("not yet valid") { next.certificate = with_validity(next.certificate, ca, 1, 2); }
   SUBCASE("expired issuer") { next.certificate += with_validity(ca.certificate, ca, -2, -1); }
-  SUBCASE("unrelated chain") { next.certificate += new_authority().certificate; }
+  SUBCASE("unrelated chain") { next.certificate += new_certificate_authority().certificate; }
   SUBCASE("not for servers") { next = ca; }
   install(next);
-  CHECK_FALSE(files.reread());
+  CHECK_FALSE(files.reload());
   CHECK(files.secrets().certificate->names_text() == "old");
   CHECK(log.count("[error]") == 1);
 }
 
 TEST_CASE_FIXTURE(Fixture, "security files: the expiry is the earliest one in the chain") {
   install(next);
-  REQUIRE(files.read().ok());
+  REQUIRE(files.load().ok());
   next.certificate += with_validity(ca.certificate, ca, -1, 1);
   install(next);
-  files.reread();
+  files.reload();
   CHECK((files.secrets().certificate->seconds_left() + 3600) / 86400 == 1);
 }
 

@@ -12,13 +12,13 @@ constexpr uint64_t kPeerMessagesWaitingMax = 100000;
 
 }  // namespace
 
-ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerLinks& peers,
-                     std::shared_ptr<PeerShared> peer_shared, Routes routes,
+ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerLinkPool& peers,
+                     std::shared_ptr<SharedPeerState> peer_shared, Routes routes,
                      std::shared_ptr<spdlog::logger> logger, AuditLog& audit)
     : options_(std::move(options)),
       routes_(std::move(routes)),
-      work_(boost::asio::make_work_guard(loop_)),
-      ticker_(loop_),
+      work_guard_(boost::asio::make_work_guard(loop_)),
+      tick_timer_(loop_),
       telemetry_(options_.index, std::move(logger)),
       network_(options_.node.shards, {routes_.to_shard,
                                       [this](ClientId client, ClientReply&& reply) {
@@ -32,8 +32,8 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
       access_(loop_, options_.tls, audit),
       peer_outboxes_(options_.node.shards),
       peer_shared_(std::move(peer_shared)) {
-  frames_ = std::make_unique<FrameServer>(loop_, *this, options_.frames, metrics_, access_);
-  http_ = std::make_unique<HttpServer>(loop_, *this, admin, options_.http, metrics_, access_);
+  frame_server_ = std::make_unique<FrameServer>(loop_, *this, options_.frames, metrics_, access_);
+  http_server_ = std::make_unique<HttpServer>(loop_, *this, admin, options_.http, metrics_, access_);
   receiver_ = std::make_unique<PeerReceiver>(
       loop_, peer_shared_,
       PeerReceiver::Routes{
@@ -78,7 +78,7 @@ void ShardLoop::deliver(std::vector<Envelope> messages) {
   });
 }
 
-void ShardLoop::deliver_peers(std::vector<ReceivedMessage> messages) {
+void ShardLoop::deliver_peer_messages(std::vector<ReceivedMessage> messages) {
   // Shed load if the shard has fallen behind. Peers retransmit.
   if (peer_messages_waiting_ > kPeerMessagesWaitingMax) {
     peer_shared_->counters.dropped_inbound += messages.size();
@@ -89,14 +89,14 @@ void ShardLoop::deliver_peers(std::vector<ReceivedMessage> messages) {
     peer_messages_waiting_ -= messages.size();
     Env& env = refreshed_env();
     for (const ReceivedMessage& received : messages)
-      shard_.on_peer_message(received.delivery, *received.message, env);
+      shard_.on_peer_message(received.addressing, *received.message, env);
     open_turn();
   });
 }
 
 void ShardLoop::on_peer_message(uint16_t shard, ReceivedMessage& received) {
   if (shard == options_.index)
-    return shard_.on_peer_message(received.delivery, *received.message, refreshed_env());
+    return shard_.on_peer_message(received.addressing, *received.message, refreshed_env());
   peer_outboxes_[shard].push_back(std::move(received));
 }
 
@@ -111,14 +111,14 @@ void ShardLoop::end_peer_batch() {
 void ShardLoop::set_secrets(const NodeSecrets& secrets) {
   access_.tls.set_context(secrets.tls);
   certificate_ = secrets.certificate;
-  access_.users.set_admin_secrets(secrets.admin);
+  access_.authenticator.set_admin_secrets(secrets.admin);
   receiver_->close_revoked();
   close_revoked_clients();
 }
 
 void ShardLoop::close_revoked_clients() {
-  frames_->end_revoked();
-  http_->end_revoked();
+  frame_server_->finish_revoked_connections();
+  http_server_->finish_revoked_connections();
 }
 
 void ShardLoop::change_cluster(const ClusterChange& change) {
@@ -126,8 +126,8 @@ void ShardLoop::change_cluster(const ClusterChange& change) {
   open_turn();
 }
 
-void ShardLoop::full_sync() {
-  shard_.full_sync(refreshed_env());
+void ShardLoop::start_scrub() {
+  shard_.start_scrub(refreshed_env());
   open_turn();
 }
 
@@ -139,11 +139,11 @@ void ShardLoop::post_disk_events(std::vector<DiskEvent> events) {
   });
 }
 
-void ShardLoop::drain(std::function<void()> drained) {
-  boost::asio::post(loop_, [this, drained = std::move(drained)]() mutable {
-    drained_ = std::move(drained);
-    frames_->stop();
-    http_->stop();
+void ShardLoop::drain(std::function<void()> on_drained) {
+  boost::asio::post(loop_, [this, on_drained = std::move(on_drained)]() mutable {
+    on_drained_ = std::move(on_drained);
+    frame_server_->stop();
+    http_server_->stop();
     open_turn();
   });
 }
@@ -151,36 +151,36 @@ void ShardLoop::drain(std::function<void()> drained) {
 void ShardLoop::submit(ClientRequest&& request) {
   shard_.submit(std::move(request), refreshed_env());
   // A read that was served from memory does not need a turn.
-  if (shard_.turn_has_work() || network_.has_messages() || drained_) open_turn();
+  if (shard_.turn_has_work() || network_.has_messages() || on_drained_) open_turn();
 }
 
 void ShardLoop::on_reply(ClientId client, ClientReply&& reply) {
   // The reply is dropped if the client has disconnected.
   if (is_http(client)) {
-    http_->deliver(client, std::move(reply));
+    http_server_->deliver(client, std::move(reply));
   } else {
-    frames_->deliver(client, std::move(reply));
+    frame_server_->deliver(client, std::move(reply));
   }
 }
 
 void ShardLoop::open_turn() {
-  if (turn_open_) return;
-  turn_open_ = true;
+  if (is_turn_open_) return;
+  is_turn_open_ = true;
   boost::asio::post(loop_, [this] { end_turn(); });
 }
 
 void ShardLoop::end_turn() {
-  turn_open_ = false;
+  is_turn_open_ = false;
   shard_.end_turn(refreshed_env());
   // Must precede the flush, which notifies the other shards of a new configuration.
-  if (access_.users.set_configuration(shard_.configuration())) close_revoked_clients();
+  if (access_.authenticator.set_configuration(shard_.configuration())) close_revoked_clients();
   network_.flush();
-  if (drained_ && is_drained()) std::exchange(drained_, nullptr)();
+  if (on_drained_ && is_drained()) std::exchange(on_drained_, nullptr)();
 }
 
 void ShardLoop::schedule_tick() {
-  ticker_.expires_after(std::chrono::milliseconds(kTickMs));
-  ticker_.async_wait([this](boost::system::error_code error) {
+  tick_timer_.expires_after(std::chrono::milliseconds(kTickMs));
+  tick_timer_.async_wait([this](boost::system::error_code error) {
     if (error) return;
     shard_.tick(refreshed_env());
     open_turn();
@@ -189,7 +189,7 @@ void ShardLoop::schedule_tick() {
 }
 
 bool ShardLoop::is_drained() const {
-  return shard_.is_idle() && frames_->connections() == 0 && http_->connections() == 0;
+  return shard_.is_idle() && frame_server_->connection_count() == 0 && http_server_->connection_count() == 0;
 }
 
 }  // namespace vordb::io

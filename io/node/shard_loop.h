@@ -46,8 +46,8 @@ class ShardLoop final : public Backend {
   };
 
   // `store`, `admin`, `peers` and `audit` must outlive the loop.
-  ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerLinks& peers,
-            std::shared_ptr<PeerShared> peer_shared, Routes routes,
+  ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerLinkPool& peers,
+            std::shared_ptr<SharedPeerState> peer_shared, Routes routes,
             std::shared_ptr<spdlog::logger> logger, AuditLog& audit);
   ~ShardLoop() override;
   ShardLoop(const ShardLoop&) = delete;
@@ -64,29 +64,29 @@ class ShardLoop final : public Backend {
   // Thread-safe. These queue a task, or messages from other shards or nodes, for this shard.
   void post(std::function<void()> task);
   void deliver(std::vector<Envelope> messages);
-  void deliver_peers(std::vector<ReceivedMessage> messages);
+  void deliver_peer_messages(std::vector<ReceivedMessage> messages);
 
   // Stops accepting requests, and calls `on_drained` on the loop's thread once nothing is in
   // flight. Thread-safe.
-  void drain(std::function<void()> drained);
+  void drain(std::function<void()> on_drained);
 
   boost::asio::io_context& loop() { return loop_; }
 
   // On the loop's thread only.
   void submit(ClientRequest&& request) override;
-  bool saturated() const override { return shard_.is_saturated(); }
+  bool is_saturated() const override { return shard_.is_saturated(); }
   void on_schema_violation(std::string_view constraint) override {
-    telemetry_.violated(constraint);
+    telemetry_.record_violation(constraint);
   }
-  FrameServer& frames() { return *frames_; }
-  HttpServer& http() { return *http_; }
+  FrameServer& frame_server() { return *frame_server_; }
+  HttpServer& http_server() { return *http_server_; }
   PeerReceiver& peers() { return *receiver_; }
   // Also closes the connections that were authenticated with a secret that is now revoked.
   void set_secrets(const NodeSecrets& secrets);
   const std::optional<CertificateInfo>& certificate() const { return certificate_; }
   // Shard 0 only. The reply is delivered through Routes::to_operator.
   void change_cluster(const ClusterChange& change);
-  void full_sync();
+  void start_scrub();
   std::shared_ptr<const Configuration> configuration() const { return shard_.configuration(); }
   NodeNumber node() const { return shard_.node(); }
   const ShardMetrics& metrics() const { return metrics_; }
@@ -112,8 +112,8 @@ class ShardLoop final : public Backend {
   Options options_;
   Routes routes_;
   boost::asio::io_context loop_{1};
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_;
-  boost::asio::steady_timer ticker_;
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_guard_;
+  boost::asio::steady_timer tick_timer_;
   SystemClock clock_;
   SystemRandom random_;
   LogTelemetry telemetry_;
@@ -124,14 +124,14 @@ class ShardLoop final : public Backend {
   Shard shard_;
   ClientAccess access_;
   std::optional<CertificateInfo> certificate_;
-  std::unique_ptr<FrameServer> frames_;
-  std::unique_ptr<HttpServer> http_;
+  std::unique_ptr<FrameServer> frame_server_;
+  std::unique_ptr<HttpServer> http_server_;
   std::unique_ptr<PeerReceiver> receiver_;
   std::vector<std::vector<ReceivedMessage>> peer_outboxes_;  // by shard
   std::atomic<uint64_t> peer_messages_waiting_{0};           // posted by other shards
-  std::shared_ptr<PeerShared> peer_shared_;
-  std::function<void()> drained_;
-  bool turn_open_ = false;
+  std::shared_ptr<SharedPeerState> peer_shared_;
+  std::function<void()> on_drained_;
+  bool is_turn_open_ = false;
   std::thread thread_;
 };
 

@@ -49,25 +49,25 @@ void ShardNetwork::send_to(std::string_view address, const pb::PeerMessage& mess
 }
 
 void ShardNetwork::encode(const pb::PeerMessage& message) {
-  if (encoded_.capacity() > kPeerFlushBytes) std::string().swap(encoded_);
-  encoded_.clear();
-  append_message(message, &encoded_, routes_.peers->shared().options.max_message_bytes);
+  if (encoded_message_.capacity() > kPeerFlushBytes) std::string().swap(encoded_message_);
+  encoded_message_.clear();
+  append_message(message, &encoded_message_, routes_.peers->shared().options.max_message_bytes);
 }
 
 void ShardNetwork::append_encoded(Peer& peer) {
   if (!peer.link) peer.link = routes_.peers->link(peer.address);
   if (!peer.link) return;
-  if (encoded_.empty() || !peer.link->has_room(peer.payload.size() + encoded_.size())) {
-    ++routes_.peers->shared().counters.dropped_full;
-    peer.link->count_shed();
+  if (encoded_message_.empty() || !peer.link->has_capacity(peer.payload.size() + encoded_message_.size())) {
+    ++routes_.peers->shared().counters.dropped_queue_full;
+    peer.link->record_queue_full_drop();
     return;
   }
-  if (peer.messages == 0) unsent_.push_back(&peer);
-  peer.payload += encoded_;
+  if (peer.messages == 0) peers_to_flush_.push_back(&peer);
+  peer.payload += encoded_message_;
   ++peer.messages;
   if (peer.payload.size() >= kPeerFlushBytes) {
     flush_peer(peer);
-    std::erase(unsent_, &peer);
+    std::erase(peers_to_flush_, &peer);
   }
 }
 
@@ -75,7 +75,7 @@ void ShardNetwork::flush_peer(Peer& peer) {
   peer.link->send(peer.node, std::exchange(peer.payload, {}), std::exchange(peer.messages, 0));
 }
 
-void ShardNetwork::set_peers(const Peers& peers) {
+void ShardNetwork::set_peers(const PeerDirectory& peers) {
   if (!routes_.peers) return;
   flush();
   members_.clear();
@@ -106,8 +106,8 @@ void ShardNetwork::reply_to_operator(ClusterChangeReply&& reply) {
 }
 
 void ShardNetwork::flush() {
-  for (Peer* peer : unsent_) flush_peer(*peer);
-  unsent_.clear();
+  for (Peer* peer : peers_to_flush_) flush_peer(*peer);
+  peers_to_flush_.clear();
   if (!has_local_messages_) return;
   has_local_messages_ = false;
   for (size_t shard = 0; shard < outboxes_.size(); ++shard) {

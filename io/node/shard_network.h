@@ -17,7 +17,7 @@
 namespace vordb::io {
 
 class PeerLink;
-class PeerLinks;
+class PeerLinkPool;
 
 class ShardNetwork final : public Network {
  public:
@@ -29,7 +29,7 @@ class ShardNetwork final : public Network {
     // Delivers the reply to an admin command. Shard 0 only.
     std::function<void(ClusterChangeReply reply)> to_operator = {};
     // The connections to other nodes. If null, messages to other nodes are dropped.
-    PeerLinks* peers = nullptr;
+    PeerLinkPool* peers = nullptr;
   };
 
   ShardNetwork(uint16_t shards, Routes routes) : routes_(std::move(routes)), outboxes_(shards) {}
@@ -37,12 +37,12 @@ class ShardNetwork final : public Network {
   void send(NodeNumber to, const pb::PeerMessage& message) override;
   void send_all(std::span<const NodeNumber> to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
-  void set_peers(const Peers& peers) override;
+  void set_peers(const PeerDirectory& peers) override;
   void send_local(Envelope&& envelope) override;
   void reply(ClientId client, ClientReply&& reply) override;
   void reply_to_operator(ClusterChangeReply&& reply) override;
 
-  bool has_messages() const { return has_local_messages_ || !unsent_.empty(); }
+  bool has_messages() const { return has_local_messages_ || !peers_to_flush_.empty(); }
   // Sends the buffered messages to other shards and nodes. Called at the end of a turn.
   void flush();
 
@@ -65,8 +65,8 @@ class ShardNetwork final : public Network {
   bool has_local_messages_ = false;
   std::map<NodeNumber, Peer> members_;
   std::map<std::string, Peer, std::less<>> non_members_;  // keyed by address
-  std::vector<Peer*> unsent_;
-  std::string encoded_;  // length-prefixed; empty if it is too large
+  std::vector<Peer*> peers_to_flush_;
+  std::string encoded_message_;  // length-prefixed; empty if it is too large
 };
 
 }  // namespace vordb::io

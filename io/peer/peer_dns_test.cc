@@ -45,8 +45,8 @@ struct Fixture {
     sender->shared->resolver = [dns = dns](const std::string& host) { return dns->resolve(host); };
     sender->shared->logger->sinks().push_back(log.sink);
   }
-  bool delivers_to(ReceivingSide& side) {
-    return ReceivingSide::wait_until([&] {
+  bool delivers_to(TestReceiver& side) {
+    return TestReceiver::wait_until([&] {
       sender->send(address, 2, heartbeat(1));
       std::this_thread::sleep_for(std::chrono::milliseconds(2));
       return side.count() > 0;
@@ -62,11 +62,11 @@ struct Fixture {
 
   std::shared_ptr<FakeDns> dns = std::make_shared<FakeDns>();
   MemoryLog log;
-  std::unique_ptr<ReceivingSide> receiver = std::make_unique<ReceivingSide>();
+  std::unique_ptr<TestReceiver> receiver = std::make_unique<TestReceiver>();
   const uint16_t port = receiver->port;
   const std::string address = "peer:" + std::to_string(port);
-  std::unique_ptr<SendingSide> sender =
-      std::make_unique<SendingSide>(PeerOptions{.connect_timeout_ms = 1000,
+  std::unique_ptr<TestSender> sender =
+      std::make_unique<TestSender>(PeerOptions{.connect_timeout_ms = 1000,
                                                 .slow_lookup_ms = 5,
                                                 .lookup_timeout_ms = 20,
                                                 .ping_interval_ms = 20,
@@ -79,7 +79,7 @@ struct Fixture {
 TEST_CASE_FIXTURE(Fixture, "peer dns: a result that arrives after the timeout is used") {
   for (int i = 0; i < 3; ++i) CHECK(connect_error(address).starts_with("DNS lookup timed out"));
   dns->set("peer", {{"127.0.0.1"}});
-  CHECK(ReceivingSide::wait_until([&] { return sender->links->is_connected(address); }));
+  CHECK(TestReceiver::wait_until([&] { return sender->links->is_connected(address); }));
   CHECK(dns->lookups == 1);
 }
 
@@ -89,7 +89,7 @@ TEST_CASE_FIXTURE(Fixture, "peer dns: a hanging lookup delays neither other link
   CHECK(delivers_to(*receiver));
   sender.reset();
   dns->set("dead", {{"127.0.0.1"}});
-  CHECK(ReceivingSide::wait_until([&] { return dns.use_count() == 1; }));
+  CHECK(TestReceiver::wait_until([&] { return dns.use_count() == 1; }));
 }
 
 TEST_CASE_FIXTURE(Fixture, "peer dns: the last address is used until DNS returns another") {
@@ -98,7 +98,7 @@ TEST_CASE_FIXTURE(Fixture, "peer dns: the last address is used until DNS returns
   SUBCASE("lookups hang") { dns->set("peer", std::nullopt); }
   SUBCASE("lookups fail") { dns->set("peer", std::vector<const char*>{}); }
   receiver.reset();
-  ReceivingSide restarted({}, port), moved({}, port, "127.0.0.2");
+  TestReceiver restarted({}, port), moved({}, port, "127.0.0.2");
   CHECK(delivers_to(restarted));
   CHECK(log.count("using the last known address") > 0);
   dns->set("peer", {{"127.0.0.2"}});

@@ -61,29 +61,29 @@ std::string single_batch(NodeNumber to, const google::protobuf::MessageLite& mes
 
 std::string empty_batch() { return header(0, 0, XXH3_64bits_withSeed(nullptr, 0, 0)); }
 
-PeerParse read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
-                     size_t* batch_bytes, const char** problem) {
+BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
+                     size_t* batch_bytes, const char** error) {
   *batch_bytes = 0;
   // Check the magic number byte by byte, to reject other protocols as early as possible.
   for (size_t i = 0; i < bytes.size() && i < sizeof kMagic; ++i) {
     if (uint8_t(bytes[i]) == uint8_t(kMagic >> (24 - 8 * i))) continue;
-    *problem = "the received data is not the VorDB cluster protocol";
-    return PeerParse::kInvalid;
+    *error = "the received data is not the VorDB cluster protocol";
+    return BatchParseResult::kInvalid;
   }
-  if (bytes.size() < kPeerHeaderBytes) return PeerParse::kIncomplete;
+  if (bytes.size() < kPeerHeaderBytes) return BatchParseResult::kIncomplete;
   const uint32_t length = read_big_endian<uint32_t>(bytes.substr(4));
   if (length > max_payload_bytes) {
-    *problem = "batch exceeds the size limit";
-    return PeerParse::kInvalid;
+    *error = "batch exceeds the size limit";
+    return BatchParseResult::kInvalid;
   }
   *batch_bytes = kPeerHeaderBytes + length;
-  if (bytes.size() < *batch_bytes) return PeerParse::kIncomplete;
+  if (bytes.size() < *batch_bytes) return BatchParseResult::kIncomplete;
   batch->to = read_big_endian<uint32_t>(bytes.substr(8));
   batch->payload = bytes.substr(kPeerHeaderBytes, length);
   const uint64_t hash = XXH3_64bits_withSeed(batch->payload.data(), length, batch->to);
-  if (hash == read_big_endian<uint64_t>(bytes.substr(12))) return PeerParse::kBatch;
-  *problem = "batch checksum mismatch";
-  return PeerParse::kInvalid;
+  if (hash == read_big_endian<uint64_t>(bytes.substr(12))) return BatchParseResult::kBatch;
+  *error = "batch checksum mismatch";
+  return BatchParseResult::kInvalid;
 }
 
 bool next_message(std::string_view* payload, std::string_view* message) {

@@ -43,13 +43,13 @@ struct PeerBatch {
   std::string_view payload;
 };
 
-enum class PeerParse : uint8_t { kIncomplete, kBatch, kInvalid };
+enum class BatchParseResult : uint8_t { kIncomplete, kBatch, kInvalid };
 
 // Parses the batch at the start of `bytes`, and sets *batch_bytes to its total size (0 if not yet
 // known). Returns kIncomplete if more input is needed. Returns kInvalid and sets *error if the
 // magic number or checksum is wrong, or if the payload is longer than `max_payload_bytes`.
-PeerParse read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
-                     size_t* batch_bytes, const char** problem);
+BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
+                     size_t* batch_bytes, const char** error);
 
 // Removes the next message from the front of `payload`. Returns false if the payload is empty or
 // malformed.

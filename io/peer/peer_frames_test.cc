@@ -24,12 +24,12 @@ std::string batch_of(NodeNumber to, const std::vector<std::string>& chunks) {
   return bytes;
 }
 
-PeerParse parse(std::string_view bytes, PeerBatch* batch, size_t max = 1u << 20) {
+BatchParseResult parse(std::string_view bytes, PeerBatch* batch, size_t max = 1u << 20) {
   size_t batch_bytes = 0;
   const char* problem = nullptr;
-  const PeerParse parsed = read_batch(bytes, max, batch, &batch_bytes, &problem);
-  if (parsed == PeerParse::kBatch) CHECK(batch_bytes == kPeerHeaderBytes + batch->payload.size());
-  if (parsed == PeerParse::kInvalid) CHECK(problem != nullptr);
+  const BatchParseResult parsed = read_batch(bytes, max, batch, &batch_bytes, &problem);
+  if (parsed == BatchParseResult::kBatch) CHECK(batch_bytes == kPeerHeaderBytes + batch->payload.size());
+  if (parsed == BatchParseResult::kInvalid) CHECK(problem != nullptr);
   return parsed;
 }
 
@@ -38,7 +38,7 @@ TEST_CASE("peer frames: messages from several chunks round-trip through one batc
   for (uint32_t i = 0; i < 30; ++i) append_message(message(i, i * 20), &chunks[i / 10]);
   const std::string bytes = batch_of(7, chunks) + "next";
   PeerBatch batch;
-  REQUIRE(parse(bytes, &batch) == PeerParse::kBatch);
+  REQUIRE(parse(bytes, &batch) == BatchParseResult::kBatch);
   CHECK(batch.to == 7);
   std::string_view rest = batch.payload, one;
   for (uint32_t i = 0; i < 30; ++i) {
@@ -61,7 +61,7 @@ TEST_CASE("peer frames: stale stack contents do not affect a batch's checksum") 
   for (size_t phase = 0; phase < 4; ++phase) {
     poison_stack(7, phase);
     PeerBatch batch;
-    CHECK(parse(batch_of(7, {chunk}), &batch) == PeerParse::kBatch);
+    CHECK(parse(batch_of(7, {chunk}), &batch) == BatchParseResult::kBatch);
   }
 }
 
@@ -69,9 +69,9 @@ TEST_CASE("peer frames: every prefix of a batch is incomplete, not invalid") {
   const std::string bytes = single_batch(3, message(1, 300));
   PeerBatch batch;
   for (size_t length = 0; length < bytes.size(); ++length)
-    REQUIRE(parse(std::string_view(bytes).substr(0, length), &batch) == PeerParse::kIncomplete);
-  CHECK(parse(bytes, &batch) == PeerParse::kBatch);
-  CHECK(parse(empty_batch(), &batch) == PeerParse::kBatch);
+    REQUIRE(parse(std::string_view(bytes).substr(0, length), &batch) == BatchParseResult::kIncomplete);
+  CHECK(parse(bytes, &batch) == BatchParseResult::kBatch);
+  CHECK(parse(empty_batch(), &batch) == BatchParseResult::kBatch);
   CHECK(batch.payload.empty());
 }
 
@@ -82,17 +82,17 @@ TEST_CASE("peer frames: any bit flip is detected") {
     corrupt[bit / 8] = char(corrupt[bit / 8] ^ (1 << bit % 8));
     PeerBatch batch;
     // A flip that increases the length makes the batch incomplete instead of invalid.
-    CHECK(parse(corrupt, &batch) != PeerParse::kBatch);
+    CHECK(parse(corrupt, &batch) != BatchParseResult::kBatch);
   }
 }
 
 TEST_CASE("peer frames: other protocols and oversized lengths are rejected immediately") {
   PeerBatch batch;
-  CHECK(parse("G", &batch) == PeerParse::kInvalid);
-  CHECK(parse("GET / HTTP/1.1\r\n", &batch) == PeerParse::kInvalid);
-  CHECK(parse(std::string(kPeerHeaderBytes, '\0'), &batch) == PeerParse::kInvalid);
+  CHECK(parse("G", &batch) == BatchParseResult::kInvalid);
+  CHECK(parse("GET / HTTP/1.1\r\n", &batch) == BatchParseResult::kInvalid);
+  CHECK(parse(std::string(kPeerHeaderBytes, '\0'), &batch) == BatchParseResult::kInvalid);
   const std::string bytes = single_batch(3, message(1, 300));
-  CHECK(parse(bytes.substr(0, kPeerHeaderBytes), &batch, 100) == PeerParse::kInvalid);
+  CHECK(parse(bytes.substr(0, kPeerHeaderBytes), &batch, 100) == BatchParseResult::kInvalid);
 }
 
 TEST_CASE("peer frames: a truncated message or malformed length prefix is rejected") {

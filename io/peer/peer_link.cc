@@ -33,7 +33,7 @@ uint64_t jittered(uint64_t ms) {
 }  // namespace
 
 PeerLink::PeerLink(boost::asio::io_context& loop, std::string address,
-                   std::shared_ptr<PeerShared> shared)
+                   std::shared_ptr<SharedPeerState> shared)
     : loop_(loop),
       address_(std::move(address)),
       target_(parse_address(address_)),
@@ -44,16 +44,16 @@ PeerLink::PeerLink(boost::asio::io_context& loop, std::string address,
 
 PeerLink::~PeerLink() = default;
 
-bool PeerLink::has_room(size_t bytes) const {
+bool PeerLink::has_capacity(size_t bytes) const {
   const PeerOptions& options = shared_->options;
-  const uint64_t limit = connected() ? options.queue_bytes : options.unconnected_bytes;
+  const uint64_t limit = is_connected() ? options.max_queue_bytes : options.max_unconnected_queue_bytes;
   return queued_bytes_.load(std::memory_order_relaxed) + bytes <= limit;
 }
 
-void PeerLink::send(NodeNumber to, std::string payload, uint32_t messages) {
+void PeerLink::send(NodeNumber to, std::string payload, uint32_t message_count) {
   queued_bytes_ += payload.size();
   boost::asio::dispatch(loop_, [self = shared_from_this(),
-                                chunk = Chunk{to, messages, std::move(payload)}]() mutable {
+                                chunk = Chunk{to, message_count, std::move(payload)}]() mutable {
     self->enqueue(std::move(chunk));
   });
 }
@@ -70,7 +70,7 @@ void PeerLink::enqueue(Chunk chunk) {
 
 void PeerLink::ensure_connected(ConnectCallback done) {
   boost::asio::dispatch(loop_, [self = shared_from_this(), done = std::move(done)]() mutable {
-    if (self->state_ == State::kOpen) return done(&self->peer_, "");
+    if (self->state_ == State::kOpen) return done(&self->peer_hello_, "");
     if (self->state_ == State::kStopped) return done(nullptr, "stopping");
     self->waiters_.push_back(std::move(done));
     // Skip the backoff, since a caller is waiting for the result.
@@ -82,7 +82,7 @@ void PeerLink::reconnect_if_revoked() {
   boost::asio::dispatch(loop_, [self = shared_from_this()] {
     if (!self->shared_->security.is_revoked(self->socket_)) return;
     self->shared_->logger->info("peer at {}: reconnecting because cluster secret {} was revoked",
-                                self->address_, self->socket_.tls().key_name());
+                                self->address_, self->socket_.tls().psk_identity());
     self->close_socket();
     self->connect();
   });
@@ -138,7 +138,7 @@ void PeerLink::on_slow_lookup() {
 void PeerLink::on_lookup_done() {
   const absl::StatusOr<IpAddresses> found = *lookup_->wait_for({});
   lookup_.reset();
-  const bool failed_before = std::exchange(lookup_failed_, !found.ok());
+  const bool failed_before = std::exchange(last_lookup_failed_, !found.ok());
   if (!found.ok()) {
     const std::string cause(found.status().message());
     if (addresses_.empty()) return fail(cause);
@@ -203,9 +203,9 @@ void PeerLink::start_handshake() {
 
 void PeerLink::on_handshake_error(Error error) {
   if (!socket_.is_encrypted()) return fail("connection lost: " + error.message());
-  if (socket_.tls().has_received()) {
+  if (socket_.tls().has_received_data()) {
     return fail(absl::StrCat(
-        "the peer does not accept cluster secret ", socket_.tls().key_name(),
+        "the peer does not accept cluster secret ", socket_.tls().psk_identity(),
         ", which this node offered; the peer's log lists the secrets that it accepts (",
         socket_.error_text(error), ")"));
   }
@@ -235,10 +235,10 @@ void PeerLink::on_read(size_t bytes) {
     PeerBatch batch;
     size_t batch_bytes = 0;
     const char* problem = "";
-    const PeerParse parsed =
+    const BatchParseResult parsed =
         read_batch(in_.unread(), kPeerResponseBytesMax, &batch, &batch_bytes, &problem);
-    if (parsed == PeerParse::kIncomplete) break;
-    if (parsed == PeerParse::kInvalid || !handle_batch(batch.payload)) {
+    if (parsed == BatchParseResult::kIncomplete) break;
+    if (parsed == BatchParseResult::kInvalid || !handle_batch(batch.payload)) {
       ++shared_->counters.protocol_errors;
       return fail(*problem ? problem : "invalid response from the peer");
     }
@@ -273,19 +273,19 @@ bool PeerLink::handle_batch(std::string_view payload) {
   is_self_ = socket_.is_encrypted() && responder.node_id() == self.node_id &&
              responder.start_id() == self.start_id;
   state_ = State::kOpen;
-  connected_ = true;
-  encrypted_ = socket_.is_encrypted();
-  if (!encrypted()) ++shared_->counters.plain_links;
+  is_connected_ = true;
+  is_encrypted_ = socket_.is_encrypted();
+  if (!is_encrypted()) ++shared_->counters.plaintext_connections;
   retry_ms_ = shared_->options.retry_ms;
   last_failure_.clear();
   slow_lookup_logged_ = false;
   last_used_us_ = last_received_us_;
-  ++shared_->counters.connections_made;
-  peer_ = std::move(*welcome.mutable_responder());
-  shared_->logger->info("connected to peer {} at {}", peer_name(peer_), address_);
+  ++shared_->counters.connections_opened;
+  peer_hello_ = std::move(*welcome.mutable_responder());
+  shared_->logger->info("connected to peer {} at {}", peer_name(peer_hello_), address_);
   schedule_keepalive();
   write();
-  notify_waiters(&peer_, "");
+  notify_waiters(&peer_hello_, "");
   return true;
 }
 
@@ -303,29 +303,29 @@ void PeerLink::drop_member_messages() {
 
 void PeerLink::write() {
   if (is_self_) drop_member_messages();
-  if (write_active_ || (queue_.empty() && !ping_due_)) return;
+  if (is_writing_ || (queue_.empty() && !ping_due_)) return;
   std::vector<boost::asio::const_buffer> buffers;
-  writing_.clear();
+  write_buffers_.clear();
   writing_bytes_ = writing_messages_ = 0;
   if (!queue_.empty()) {
     const NodeNumber to = queue_.front().to;
-    while (!queue_.empty() && queue_.front().to == to && writing_.size() < kWriteChunks &&
-           (writing_.empty() || writing_bytes_ + queue_.front().payload.size() <= kWriteBytes)) {
+    while (!queue_.empty() && queue_.front().to == to && write_buffers_.size() < kWriteChunks &&
+           (write_buffers_.empty() || writing_bytes_ + queue_.front().payload.size() <= kWriteBytes)) {
       writing_bytes_ += queue_.front().payload.size();
-      writing_messages_ += queue_.front().messages;
-      writing_.push_back(std::move(queue_.front().payload));
+      writing_messages_ += queue_.front().message_count;
+      write_buffers_.push_back(std::move(queue_.front().payload));
       queue_.pop_front();
     }
-    header_ = batch_header(to, writing_);
+    header_ = batch_header(to, write_buffers_);
     buffers.emplace_back(boost::asio::buffer(header_));
-    for (const std::string& chunk : writing_) buffers.push_back(boost::asio::buffer(chunk));
+    for (const std::string& chunk : write_buffers_) buffers.push_back(boost::asio::buffer(chunk));
     last_used_us_ = steady_us();
   }
   if (std::exchange(ping_due_, false)) {
     ping_ = empty_batch();
     buffers.emplace_back(boost::asio::buffer(ping_));
   }
-  write_active_ = true;
+  is_writing_ = true;
   boost::asio::async_write(
       socket_, buffers, [self = shared_from_this(), attempt = attempt_](Error error, size_t sent) {
         self->shared_->counters.bytes_sent += sent;
@@ -334,7 +334,7 @@ void PeerLink::write() {
 }
 
 void PeerLink::on_written(Error error) {
-  write_active_ = false;
+  is_writing_ = false;
   queued_bytes_ -= writing_bytes_;
   if (error) {
     shared_->counters.dropped_unreachable += writing_messages_;
@@ -361,12 +361,12 @@ void PeerLink::on_keepalive_timer() {
   const PeerOptions& options = shared_->options;
   if (now_us > last_received_us_ + options.receive_timeout_ms * 1000)
     return fail("no response to pings; closing the connection");
-  if (queue_.empty() && !write_active_ && now_us > last_used_us_ + options.idle_timeout_ms * 1000) {
+  if (queue_.empty() && !is_writing_ && now_us > last_used_us_ + options.idle_timeout_ms * 1000) {
     close_socket();
     state_ = State::kIdle;
     return;
   }
-  if (lookup_failed_) start_lookup();
+  if (last_lookup_failed_) start_lookup();
   ping_due_ = true;
   write();
   schedule_keepalive();
@@ -376,7 +376,7 @@ void PeerLink::on_keepalive_timer() {
 
 // Queued messages are dropped. Their senders retry or use other replicas.
 void PeerLink::fail(const std::string& reason) {
-  if (connected()) ++shared_->counters.connections_lost;
+  if (is_connected()) ++shared_->counters.connections_lost;
   if (reason != last_failure_) {
     shared_->logger->warn("peer at {}: {}", address_, reason);
     last_failure_ = reason;
@@ -400,10 +400,10 @@ void PeerLink::close_socket() {
   Error ignored;
   timer_.cancel(ignored);
   socket_.close();
-  if (connected() && !encrypted()) --shared_->counters.plain_links;
-  connected_ = encrypted_ = false;
+  if (is_connected() && !is_encrypted()) --shared_->counters.plaintext_connections;
+  is_connected_ = is_encrypted_ = false;
   ping_due_ = false;
-  if (std::exchange(write_active_, false)) {
+  if (std::exchange(is_writing_, false)) {
     queued_bytes_ -= writing_bytes_;
     shared_->counters.dropped_unreachable += writing_messages_;
     writing_bytes_ = writing_messages_ = 0;
@@ -412,7 +412,7 @@ void PeerLink::close_socket() {
 
 void PeerLink::count_dropped(const Chunk& chunk) {
   queued_bytes_ -= chunk.payload.size();
-  shared_->counters.dropped_unreachable += chunk.messages;
+  shared_->counters.dropped_unreachable += chunk.message_count;
 }
 
 void PeerLink::drop_queue() {

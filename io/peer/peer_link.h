@@ -29,22 +29,22 @@ namespace vordb::io {
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
   // `address` is host:port. `loop` must outlive the link.
-  PeerLink(boost::asio::io_context& loop, std::string address, std::shared_ptr<PeerShared> shared);
+  PeerLink(boost::asio::io_context& loop, std::string address, std::shared_ptr<SharedPeerState> shared);
   ~PeerLink();
 
   // The methods below are thread-safe, except for stop().
   //
   // Whether the send queue can take `bytes` more. Callers must check this before send().
-  bool has_room(size_t bytes) const;
+  bool has_capacity(size_t bytes) const;
   // Queues `payload`, which holds `message_count` encoded messages (io/peer/peer_frames.h). `to` is
   // the destination member, or 0 for any node at this address.
-  void send(NodeNumber to, std::string payload, uint32_t messages);
-  bool connected() const { return connected_.load(std::memory_order_relaxed); }
-  bool encrypted() const { return encrypted_.load(std::memory_order_relaxed); }
+  void send(NodeNumber to, std::string payload, uint32_t message_count);
+  bool is_connected() const { return is_connected_.load(std::memory_order_relaxed); }
+  bool is_encrypted() const { return is_encrypted_.load(std::memory_order_relaxed); }
   uint64_t queued_bytes() const { return queued_bytes_.load(std::memory_order_relaxed); }
   // Counts a message dropped because the send queue was full.
-  void count_shed() { shed_.fetch_add(1, std::memory_order_relaxed); }
-  uint64_t shed() const { return shed_.load(std::memory_order_relaxed); }
+  void record_queue_full_drop() { queue_full_drops_.fetch_add(1, std::memory_order_relaxed); }
+  uint64_t queue_full_drops() const { return queue_full_drops_.load(std::memory_order_relaxed); }
   // Connects if necessary. Calls `done` once, on the loop's thread, with the peer's identity, or
   // with null and the reason why the connection failed or was rejected.
   using ConnectCallback = std::function<void(const pb::PeerHello* peer, const std::string& reason)>;
@@ -67,7 +67,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   };
   struct Chunk {
     NodeNumber to = 0;
-    uint32_t messages = 0;
+    uint32_t message_count = 0;
     std::string payload;
   };
   using Error = boost::system::error_code;
@@ -98,19 +98,19 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   boost::asio::io_context& loop_;
   const std::string address_;
   const std::optional<HostPort> target_;  // nullopt: address_ is malformed
-  const std::shared_ptr<PeerShared> shared_;
+  const std::shared_ptr<SharedPeerState> shared_;
 
   std::atomic<uint64_t> queued_bytes_{0};
-  std::atomic<uint64_t> shed_{0};
-  std::atomic<bool> connected_{false};
-  std::atomic<bool> encrypted_{false};
+  std::atomic<uint64_t> queue_full_drops_{0};
+  std::atomic<bool> is_connected_{false};
+  std::atomic<bool> is_encrypted_{false};
 
   // Used only on the loop's thread.
   State state_ = State::kIdle;
   std::optional<HostLookup> lookup_;  // in flight
   IpAddresses addresses_;             // from the last successful lookup
   size_t first_address_ = 0;          // advances when an address does not respond
-  bool lookup_failed_ = false;
+  bool last_lookup_failed_ = false;
   bool slow_lookup_logged_ = false;
   Socket socket_;
   boost::asio::steady_timer timer_;
@@ -118,16 +118,16 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   uint64_t retry_ms_ = 0;
   bool try_plaintext_ = false;  // the peer appears not to use TLS
   bool is_self_ = false;        // the peer is this node
-  pb::PeerHello peer_;
+  pb::PeerHello peer_hello_;
   std::vector<ConnectCallback> waiters_;
   std::string last_failure_;
   std::deque<Chunk> queue_;
-  std::vector<std::string> writing_;
+  std::vector<std::string> write_buffers_;
   std::string header_;
   std::string ping_;
   uint64_t writing_bytes_ = 0;
   uint32_t writing_messages_ = 0;
-  bool write_active_ = false;
+  bool is_writing_ = false;
   bool ping_due_ = false;
   FrameBuffer in_;
   uint64_t last_received_us_ = 0;

@@ -57,147 +57,147 @@ void write_welcome(boost::asio::ip::tcp::socket& socket, uint32_t version) {
 }  // namespace
 
 TEST_CASE("peer link: messages arrive intact and in order, and are batched") {
-  ReceivingSide receiving;
-  SendingSide sending;
+  TestReceiver receiving;
+  TestSender sending;
   constexpr uint32_t kMessages = 20000;
   for (uint32_t i = 0; i < kMessages; ++i)
-    sending.send(receiving.address(), 2, announcement(i, i % 300));
+    sending.send(receiving.address(), 2, delta_message(i, i % 300));
   REQUIRE(receiving.wait_for(kMessages));
   receiving.thread.run([&] {
     for (uint32_t i = 0; i < kMessages; ++i) {
-      REQUIRE(receiving.arrived[i].message.partition() == i);
-      REQUIRE(receiving.arrived[i].message.delta().keys(0).key().size() == i % 300);
+      REQUIRE(receiving.recorded_messages[i].message.partition() == i);
+      REQUIRE(receiving.recorded_messages[i].message.delta().keys(0).key().size() == i % 300);
     }
   });
-  CHECK(ReceivingSide::wait_until(
+  CHECK(TestReceiver::wait_until(
       [&] { return sending.shared->counters.messages_sent == kMessages; }));
   CHECK(sending.shared->counters.batches_sent < kMessages / 2);
   CHECK(sending.links->is_connected(receiving.address()));
-  CHECK(sending.shared->counters.connections_made == 1);
+  CHECK(sending.shared->counters.connections_opened == 1);
 }
 
 TEST_CASE("peer link: a large message is delivered between small ones") {
-  ReceivingSide receiving;
-  SendingSide sending;
-  sending.send(receiving.address(), 2, announcement(1));
+  TestReceiver receiving;
+  TestSender sending;
+  sending.send(receiving.address(), 2, delta_message(1));
   REQUIRE(receiving.wait_for(1));
-  sending.send(receiving.address(), 2, announcement(2, 20u << 20));
-  sending.send(receiving.address(), 2, announcement(3));
+  sending.send(receiving.address(), 2, delta_message(2, 20u << 20));
+  sending.send(receiving.address(), 2, delta_message(3));
   REQUIRE(receiving.wait_for(3));
   receiving.thread.run([&] {
-    CHECK(receiving.arrived[1].message.delta().keys(0).key().size() == 20u << 20);
-    CHECK(receiving.arrived[2].message.partition() == 3);
+    CHECK(receiving.recorded_messages[1].message.delta().keys(0).key().size() == 20u << 20);
+    CHECK(receiving.recorded_messages[2].message.partition() == 3);
   });
 }
 
 TEST_CASE("peer link: the link reconnects to a restarted peer and counts the lost messages") {
-  SendingSide sending(fast_options());
+  TestSender sending(fast_options());
   uint16_t port = 0;
   {
-    ReceivingSide receiving;
+    TestReceiver receiving;
     port = receiving.port;
-    sending.send(receiving.address(), 2, announcement(1));
+    sending.send(receiving.address(), 2, delta_message(1));
     REQUIRE(receiving.wait_for(1));
   }
   const std::string address = "127.0.0.1:" + std::to_string(port);
-  CHECK(ReceivingSide::wait_until([&] { return !sending.links->is_connected(address); }));
-  sending.send(address, 2, announcement(2));
+  CHECK(TestReceiver::wait_until([&] { return !sending.links->is_connected(address); }));
+  sending.send(address, 2, delta_message(2));
   CHECK(
-      ReceivingSide::wait_until([&] { return sending.shared->counters.dropped_unreachable >= 1; }));
-  ReceivingSide restarted({}, port);
-  CHECK(ReceivingSide::wait_until([&] {
-    sending.send(address, 2, announcement(3));
+      TestReceiver::wait_until([&] { return sending.shared->counters.dropped_unreachable >= 1; }));
+  TestReceiver restarted({}, port);
+  CHECK(TestReceiver::wait_until([&] {
+    sending.send(address, 2, delta_message(3));
     return restarted.count() > 0;
   }));
   CHECK(sending.shared->counters.connections_lost == 1);
-  CHECK(sending.shared->counters.connections_made == 2);
+  CHECK(sending.shared->counters.connections_opened == 2);
 }
 
 TEST_CASE("peer link: a hung peer fills a bounded queue without blocking, then is disconnected") {
   PeerOptions options = fast_options();
-  options.queue_bytes = 1u << 20;
-  SendingSide sending(options);
+  options.max_queue_bytes = 1u << 20;
+  TestSender sending(options);
   RawListener hanging;
   PeerLink* const link = sending.links->link(hanging.address());
-  sending.send(hanging.address(), 2, announcement(1));
+  sending.send(hanging.address(), 2, delta_message(1));
   boost::asio::ip::tcp::socket socket = hanging.accept();
   read_hello(socket);
   write_welcome(socket, 1);
-  REQUIRE(ReceivingSide::wait_until([&] { return link->connected(); }));
+  REQUIRE(TestReceiver::wait_until([&] { return link->is_connected(); }));
   // The kernel's socket buffers fill first. After that, the queue fills and stays full.
   size_t sent = 0;
   for (int full = 0; full < 50;) {
-    if (!link->has_room(100000)) {
+    if (!link->has_capacity(100000)) {
       ++full;
       std::this_thread::sleep_for(std::chrono::milliseconds(2));
       continue;
     }
     full = 0;
-    sending.send(hanging.address(), 2, announcement(1, 100000));
+    sending.send(hanging.address(), 2, delta_message(1, 100000));
     REQUIRE(++sent < 1000);
     if (sent % 8 == 0) sending.thread.run([] {});
   }
-  CHECK(ReceivingSide::wait_until([&] { return !link->connected(); }));
+  CHECK(TestReceiver::wait_until([&] { return !link->is_connected(); }));
   CHECK(sending.shared->counters.connections_lost == 1);
   CHECK(
-      ReceivingSide::wait_until([&] { return sending.shared->counters.dropped_unreachable > 0; }));
-  CHECK(ReceivingSide::wait_until([&] { return link->has_room(900000); }));
+      TestReceiver::wait_until([&] { return sending.shared->counters.dropped_unreachable > 0; }));
+  CHECK(TestReceiver::wait_until([&] { return link->has_capacity(900000); }));
 }
 
 TEST_CASE("peer link: a connection times out if the peer never completes the handshake") {
-  SendingSide sending(fast_options());
+  TestSender sending(fast_options());
   RawListener silent;
-  sending.send(silent.address(), 2, announcement(1));
+  sending.send(silent.address(), 2, delta_message(1));
   CHECK(
-      ReceivingSide::wait_until([&] { return sending.shared->counters.dropped_unreachable >= 1; }));
+      TestReceiver::wait_until([&] { return sending.shared->counters.dropped_unreachable >= 1; }));
   CHECK(!sending.links->is_connected(silent.address()));
 }
 
 TEST_CASE("peer link: a rejection or an invalid response fails the attempt, and the link retries") {
-  SendingSide sending(fast_options());
+  TestSender sending(fast_options());
   RawListener listener;
-  sending.send(listener.address(), 2, announcement(1));
+  sending.send(listener.address(), 2, delta_message(1));
   {
     boost::asio::ip::tcp::socket socket = listener.accept();
     read_hello(socket);
     write_welcome(socket, 0);
-    CHECK(ReceivingSide::wait_until(
+    CHECK(TestReceiver::wait_until(
         [&] { return sending.shared->counters.connections_rejected == 1; }));
   }
-  sending.send(listener.address(), 2, announcement(1));
+  sending.send(listener.address(), 2, delta_message(1));
   {
     boost::asio::ip::tcp::socket socket = listener.accept();
     read_hello(socket);
     boost::asio::write(socket, boost::asio::buffer(std::string("HTTP/1.1 400 Bad Request\r\n")));
-    CHECK(ReceivingSide::wait_until([&] { return sending.shared->counters.protocol_errors == 1; }));
+    CHECK(TestReceiver::wait_until([&] { return sending.shared->counters.protocol_errors == 1; }));
   }
-  sending.send(listener.address(), 2, announcement(1));
+  sending.send(listener.address(), 2, delta_message(1));
   boost::asio::ip::tcp::socket socket = listener.accept();
   read_hello(socket);
   write_welcome(socket, 1);
-  CHECK(ReceivingSide::wait_until([&] { return sending.links->is_connected(listener.address()); }));
+  CHECK(TestReceiver::wait_until([&] { return sending.links->is_connected(listener.address()); }));
 }
 
 TEST_CASE("peer link: pings keep an idle connection open until the idle timeout") {
   PeerOptions options = fast_options();
   options.idle_timeout_ms = 1000;
-  ReceivingSide receiving(options);
-  SendingSide sending(options);
-  sending.send(receiving.address(), 2, announcement(1));
+  TestReceiver receiving(options);
+  TestSender sending(options);
+  sending.send(receiving.address(), 2, delta_message(1));
   REQUIRE(receiving.wait_for(1));
   // Longer than the receive timeout of either side.
   std::this_thread::sleep_for(std::chrono::milliseconds(700));
   CHECK(sending.links->is_connected(receiving.address()));
   CHECK(
-      ReceivingSide::wait_until([&] { return !sending.links->is_connected(receiving.address()); }));
+      TestReceiver::wait_until([&] { return !sending.links->is_connected(receiving.address()); }));
   CHECK(sending.shared->counters.connections_lost == 0);
-  sending.send(receiving.address(), 2, announcement(2));
+  sending.send(receiving.address(), 2, delta_message(2));
   CHECK(receiving.wait_for(2));
 }
 
 TEST_CASE("peer link: ensure_connected reports the peer's identity or fails immediately") {
-  ReceivingSide receiving;
-  SendingSide sending;
+  TestReceiver receiving;
+  TestSender sending;
   const auto connect_to = [&](const std::string& address) {
     std::promise<std::string> result;
     sending.links->link(address)->ensure_connected(
@@ -213,14 +213,14 @@ TEST_CASE("peer link: ensure_connected reports the peer's identity or fails imme
 }
 
 TEST_CASE("peer link: host names are resolved, and messages to invalid addresses are dropped") {
-  ReceivingSide receiving;
-  SendingSide sending(fast_options());
-  sending.send("localhost:" + std::to_string(receiving.port), 2, announcement(1));
+  TestReceiver receiving;
+  TestSender sending(fast_options());
+  sending.send("localhost:" + std::to_string(receiving.port), 2, delta_message(1));
   CHECK(receiving.wait_for(1));
   for (const char* address : {"nowhere", ":", "no.such.host.invalid:1", "127.0.0.1:0"}) {
     const uint64_t before = sending.shared->counters.dropped_unreachable;
-    sending.send(address, 2, announcement(1));
-    CHECK(ReceivingSide::wait_until(
+    sending.send(address, 2, delta_message(1));
+    CHECK(TestReceiver::wait_until(
         [&] { return sending.shared->counters.dropped_unreachable > before; }));
   }
 }

@@ -2,7 +2,7 @@
 
 namespace vordb::io {
 
-PeerLink* PeerLinks::link(const std::string& address) {
+PeerLink* PeerLinkPool::link(const std::string& address) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (loops_.empty()) return nullptr;
   std::shared_ptr<PeerLink>& link = links_[address];
@@ -13,20 +13,20 @@ PeerLink* PeerLinks::link(const std::string& address) {
   return link.get();
 }
 
-LinkStats PeerLinks::stats(const std::string& address) const {
+LinkStats PeerLinkPool::stats(const std::string& address) const {
   const std::lock_guard<std::mutex> lock(mutex_);
   const auto found = links_.find(address);
   if (found == links_.end()) return {};
   const PeerLink& link = *found->second;
-  return {link.connected(), link.encrypted(), link.queued_bytes(), link.shed()};
+  return {link.is_connected(), link.is_encrypted(), link.queued_bytes(), link.queue_full_drops()};
 }
 
-void PeerLinks::reconnect_revoked() {
+void PeerLinkPool::reconnect_revoked() {
   const std::lock_guard<std::mutex> lock(mutex_);
   for (const auto& [address, link] : links_) link->reconnect_if_revoked();
 }
 
-void PeerLinks::stop() {
+void PeerLinkPool::stop() {
   const std::lock_guard<std::mutex> lock(mutex_);
   for (const auto& [address, link] : links_) link->stop();
   links_.clear();

@@ -52,14 +52,14 @@ std::optional<uint16_t> shard_of(const pb::PeerMessage& message, uint16_t shards
 struct PeerReceiver::Impl {
   class Connection;
 
-  Impl(boost::asio::io_context& io, std::shared_ptr<PeerShared> shared_state, Routes shard_routes)
+  Impl(boost::asio::io_context& io, std::shared_ptr<SharedPeerState> shared_state, Routes shard_routes)
       : loop(io), shared(std::move(shared_state)), routes(std::move(shard_routes)), sweep(io) {}
 
   void schedule_sweep(std::shared_ptr<Impl> self);
-  bool make_room();
+  bool free_connection_slot();
 
   boost::asio::io_context& loop;
-  std::shared_ptr<PeerShared> shared;
+  std::shared_ptr<SharedPeerState> shared;
   Routes routes;
   boost::asio::steady_timer sweep;
   std::set<std::shared_ptr<Connection>> connections;
@@ -109,7 +109,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     closed_ = true;
     socket_.close();
     receiver_->unauthenticated.remove(pool_id_);
-    if (counted_plain_) --receiver_->shared->counters.plain_links;
+    if (counted_plain_) --receiver_->shared->counters.plaintext_connections;
     receiver_->connections.erase(this->shared_from_this());
   }
 
@@ -120,13 +120,13 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
 
   void close_if_revoked() {
     if (!receiver_->shared->security.is_revoked(socket_)) return;
-    record_rejection("its cluster secret " + socket_.tls().key_name() + " was revoked");
+    record_rejection("its cluster secret " + socket_.tls().psk_identity() + " was revoked");
     close();
   }
 
  private:
   void on_first_byte(bool uses_tls) {
-    const PeerShared& shared = *receiver_->shared;
+    const SharedPeerState& shared = *receiver_->shared;
     if (uses_tls && !shared.security.is_enabled()) {
       record_rejection("it uses TLS, but cluster_secret_file is not set on this node");
       return close();
@@ -144,17 +144,17 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
 
   void on_error(error_code error) {
     if (!handshake_done_ && socket_.is_encrypted()) {
-      const std::string& offered = socket_.tls().key_name();
+      const std::string& offered = socket_.tls().psk_identity();
       record_rejection(absl::StrCat(
           offered.empty() ? "it offered no cluster secret" : "it offered cluster secret ", offered,
-          "; this node accepts ", receiver_->shared->security.known_keys(), " (",
+          "; this node accepts ", receiver_->shared->security.accepted_key_names(), " (",
           socket_.error_text(error), ")"));
     }
     close();
   }
 
   void record_rejection(const std::string& reason) {
-    PeerShared& shared = *receiver_->shared;
+    SharedPeerState& shared = *receiver_->shared;
     ++shared.counters.connections_rejected;
     if (shared.rejection_throttle.try_acquire(address_, steady_us()))
       shared.logger->warn("rejected a peer at {}: {}", address_, reason);
@@ -175,10 +175,10 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       const size_t limit =
           handshake_done_ ? options.max_message_bytes + kBatchSlackBytes : kHelloBytesMax;
       size_t bytes = 0;
-      const PeerParse parsed = read_batch(in_.unread(), limit, &batch, &bytes, &problem);
+      const BatchParseResult parsed = read_batch(in_.unread(), limit, &batch, &bytes, &problem);
       batch_bytes_ = bytes;
-      if (parsed == PeerParse::kIncomplete) break;
-      if (parsed == PeerParse::kInvalid) {
+      if (parsed == BatchParseResult::kIncomplete) break;
+      if (parsed == BatchParseResult::kInvalid) {
         close_on_invalid_input(problem);
         break;
       }
@@ -209,8 +209,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     if (!next_message(&payload, &message) ||
         !hello.ParseFromArray(message.data(), int(message.size())))
       return close_on_invalid_input("malformed handshake");
-    received_.delivery.start_id = hello.start_id();
-    PeerShared& shared = *receiver_->shared;
+    received_.addressing.start_id = hello.start_id();
+    SharedPeerState& shared = *receiver_->shared;
     pb::PeerWelcome welcome;
     shared.fill_hello(welcome.mutable_responder());
     welcome.set_version(common_version(hello));
@@ -226,7 +226,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     if (shared.security.is_revoked(socket_)) return close_if_revoked();
     receiver_->unauthenticated.remove(pool_id_);
     counted_plain_ = !socket_.is_encrypted();
-    if (counted_plain_) ++shared.counters.plain_links;
+    if (counted_plain_) ++shared.counters.plaintext_connections;
     const uint64_t own_cluster = shared.identity().cluster;
     if (hello.cluster() != own_cluster && hello.cluster() != 0 && own_cluster != 0) {
       // The peer may be trying to join. Membership decides that, and data messages are rejected
@@ -239,8 +239,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   }
 
   void deliver(const PeerBatch& batch) {
-    PeerShared& shared = *receiver_->shared;
-    received_.delivery.to = batch.to;
+    SharedPeerState& shared = *receiver_->shared;
+    received_.addressing.to = batch.to;
     std::string_view rest = batch.payload;
     std::string_view bytes;
     while (!rest.empty()) {
@@ -313,11 +313,11 @@ void PeerReceiver::Impl::schedule_sweep(std::shared_ptr<Impl> self) {
   });
 }
 
-bool PeerReceiver::Impl::make_room() {
+bool PeerReceiver::Impl::free_connection_slot() {
   return connections.size() < shared->options.max_connections || unauthenticated.evict_one();
 }
 
-PeerReceiver::PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<PeerShared> shared,
+PeerReceiver::PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<SharedPeerState> shared,
                            Routes routes)
     : impl_(std::make_shared<Impl>(loop, std::move(shared), std::move(routes))) {
   impl_->schedule_sweep(impl_);
@@ -332,7 +332,7 @@ PeerReceiver::~PeerReceiver() {
 }
 
 void PeerReceiver::adopt(tcp::socket socket) {
-  if (impl_->stopped || !impl_->make_room()) {
+  if (impl_->stopped || !impl_->free_connection_slot()) {
     error_code ignored;
     socket.close(ignored);
     return;
@@ -347,6 +347,6 @@ void PeerReceiver::close_revoked() {
   for (const auto& connection : all) connection->close_if_revoked();
 }
 
-size_t PeerReceiver::connections() const { return impl_->connections.size(); }
+size_t PeerReceiver::connection_count() const { return impl_->connections.size(); }
 
 }  // namespace vordb::io

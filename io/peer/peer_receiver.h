@@ -17,7 +17,7 @@
 namespace vordb::io {
 
 struct ReceivedMessage {
-  Addressing delivery;
+  Addressing addressing;
   std::unique_ptr<MessageArena> arena;  // owns `message`
   pb::PeerMessage* message = nullptr;
 };
@@ -34,7 +34,7 @@ class PeerReceiver {
 
   // `loop` must outlive the receiver. Destroy the receiver on the loop's thread, or after the loop
   // has stopped.
-  PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<PeerShared> shared, Routes routes);
+  PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<SharedPeerState> shared, Routes routes);
   ~PeerReceiver();
   PeerReceiver(const PeerReceiver&) = delete;
   PeerReceiver& operator=(const PeerReceiver&) = delete;
@@ -45,7 +45,7 @@ class PeerReceiver {
   // Closes the connections that were authenticated with a revoked secret.
   void close_revoked();
 
-  size_t connections() const;
+  size_t connection_count() const;
 
  private:
   struct Impl;

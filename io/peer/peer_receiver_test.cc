@@ -29,7 +29,7 @@ pb::PeerMessage for_coordinator(uint32_t shard) {
 TEST_CASE("peer receiver: a handshake and messages are accepted byte by byte") {
   PeerOptions options;
   options.features = {"short-replicas"};
-  ReceivingSide side(options);
+  TestReceiver side(options);
   RawClient client(side.port);
   for (const char byte : hello_batch()) client.send(std::string(1, byte));
   const auto welcome = read_single<pb::PeerWelcome>(client);
@@ -38,48 +38,48 @@ TEST_CASE("peer receiver: a handshake and messages are accepted byte by byte") {
   CHECK(welcome.responder().node() == 2);
   REQUIRE(welcome.responder().features_size() == 1);
   CHECK(welcome.responder().features(0) == "short-replicas");
-  for (const char byte : batch(2, announcement(5, 100))) client.send(std::string(1, byte));
+  for (const char byte : batch(2, delta_message(5, 100))) client.send(std::string(1, byte));
   REQUIRE(side.wait_for(1));
   side.thread.run([&] {
-    CHECK(side.arrived[0].message.SerializeAsString() == announcement(5, 100).SerializeAsString());
+    CHECK(side.recorded_messages[0].message.SerializeAsString() == delta_message(5, 100).SerializeAsString());
   });
   client.send(empty_batch());
   CHECK(client.read(kPeerHeaderBytes) == empty_batch());
 }
 
 TEST_CASE("peer receiver: each message is routed to its destination shard or dropped") {
-  ReceivingSide side;
+  TestReceiver side;
   RawClient client(side.port);
   client.send(hello_batch());
   read_single<pb::PeerWelcome>(client);
   pb::PeerMessage unknown_type;
   unknown_type.set_partition(1);
-  client.send(batch(2, heartbeat(1)) + batch(2, announcement(5)) + batch(2, for_coordinator(1)) +
+  client.send(batch(2, heartbeat(1)) + batch(2, delta_message(5)) + batch(2, for_coordinator(1)) +
               batch(2, for_coordinator(3)) + batch(2, unknown_type) +
               // Addressed to another member number. The shard checks that.
-              batch(9, heartbeat(2)) + batch(0, announcement(4)));
+              batch(9, heartbeat(2)) + batch(0, delta_message(4)));
   REQUIRE(side.wait_for(5));
   side.thread.run([&] {
-    REQUIRE(side.arrived.size() == 5);
-    CHECK(side.arrived[0].shard == 0);
-    CHECK(side.arrived[1].shard == 2);
-    CHECK(side.arrived[2].shard == 1);
-    CHECK(side.arrived[2].to == 2);
-    CHECK(side.arrived[3].to == 9);
-    CHECK(side.arrived[3].message.cluster_message().heartbeat().wall_ms() == 2);
-    CHECK(side.arrived[4].shard == 1);
-    CHECK(side.arrived[4].to == 0);
+    REQUIRE(side.recorded_messages.size() == 5);
+    CHECK(side.recorded_messages[0].shard == 0);
+    CHECK(side.recorded_messages[1].shard == 2);
+    CHECK(side.recorded_messages[2].shard == 1);
+    CHECK(side.recorded_messages[2].to == 2);
+    CHECK(side.recorded_messages[3].to == 9);
+    CHECK(side.recorded_messages[3].message.cluster_message().heartbeat().wall_ms() == 2);
+    CHECK(side.recorded_messages[4].shard == 1);
+    CHECK(side.recorded_messages[4].to == 0);
   });
   CHECK(side.shared->counters.dropped_inbound == 2);
   CHECK(side.shared->counters.messages_received == 7);
 }
 
 TEST_CASE("peer receiver: invalid input closes only its own connection") {
-  ReceivingSide side;
+  TestReceiver side;
   RawClient good(side.port);
   good.send(hello_batch());
   read_single<pb::PeerWelcome>(good);
-  std::string corrupt = batch(2, announcement(1, 50));
+  std::string corrupt = batch(2, delta_message(1, 50));
   corrupt[kPeerHeaderBytes + 10] ^= 1;
   pb::PeerHello hello;
   std::string truncated = batch_header(2, {"\x05"}) + "\x05";
@@ -93,7 +93,7 @@ TEST_CASE("peer receiver: invalid input closes only its own connection") {
     bad.read_to_end();  // returns once the connection is closed
   }
   CHECK(side.shared->counters.protocol_errors == 7);
-  good.send(batch(2, announcement(3)));
+  good.send(batch(2, delta_message(3)));
   CHECK(side.wait_for(1));
   CHECK(side.count() == 1);
 }
@@ -101,11 +101,11 @@ TEST_CASE("peer receiver: invalid input closes only its own connection") {
 TEST_CASE("peer receiver: an oversized batch is rejected from its header alone") {
   PeerOptions options;
   options.max_message_bytes = 100000;
-  ReceivingSide side(options);
+  TestReceiver side(options);
   RawClient client(side.port);
   client.send(hello_batch());
   read_single<pb::PeerWelcome>(client);
-  std::string header = batch(2, announcement(1));
+  std::string header = batch(2, delta_message(1));
   header.resize(kPeerHeaderBytes);
   header[4] = 0x10;  // 256 MiB
   client.send(header);
@@ -113,7 +113,7 @@ TEST_CASE("peer receiver: an oversized batch is rejected from its header alone")
 }
 
 TEST_CASE("peer receiver: an unsupported version is rejected with the supported range") {
-  ReceivingSide side;
+  TestReceiver side;
   RawClient client(side.port);
   client.send(hello_batch(7, 9));
   const auto welcome = read_single<pb::PeerWelcome>(client);
@@ -130,14 +130,14 @@ TEST_CASE("peer receiver: an unsupported version is rejected with the supported 
 TEST_CASE("peer receiver: a silent connection is closed") {
   PeerOptions options;
   options.receive_timeout_ms = 200;
-  ReceivingSide side(options);
+  TestReceiver side(options);
   RawClient silent(side.port);
   CHECK(silent.read_to_end() == "");
-  CHECK(side.thread.get<size_t>([&] { return side.receiver->connections(); }) == 0);
+  CHECK(side.thread.evaluate<size_t>([&] { return side.receiver->connection_count(); }) == 0);
 }
 
 TEST_CASE("peer receiver: replies to pings do not pile up") {
-  ReceivingSide side;
+  TestReceiver side;
   RawClient client(side.port);
   std::string pings = hello_batch();
   for (int i = 0; i < 10000; ++i) pings += empty_batch();
@@ -147,7 +147,7 @@ TEST_CASE("peer receiver: replies to pings do not pile up") {
 }
 
 TEST_CASE("peer receiver: a flood from one address does not evict a connecting member") {
-  ReceivingSide side({.max_connections = 3});
+  TestReceiver side({.max_connections = 3});
   RawClient member(side.port, "127.0.0.2");
   RawClient first(side.port), second(side.port), third(side.port), fourth(side.port);
   CHECK(first.read_to_end() == "");

@@ -56,7 +56,7 @@ SSL_SESSION* new_psk_session(SSL* ssl, const ClusterKey& key) {
 int offer_key(SSL* ssl, const EVP_MD*, const uint8_t** name, size_t* name_bytes,
               SSL_SESSION** session) {
   const ClusterKey& key = keys_of(SSL_get_SSL_CTX(ssl)).front();
-  TlsSession::set_key_name(ssl, key.name);
+  TlsSession::set_psk_identity(ssl, key.name);
   *name = reinterpret_cast<const uint8_t*>(key.name.data());
   *name_bytes = key.name.size();
   *session = new_psk_session(ssl, key);
@@ -68,7 +68,7 @@ int offer_key(SSL* ssl, const EVP_MD*, const uint8_t** name, size_t* name_bytes,
 int find_key(SSL* ssl, const uint8_t* name, size_t name_bytes, SSL_SESSION** session) {
   const std::string_view offered(reinterpret_cast<const char*>(name), name_bytes);
   // The name is untrusted input that will be logged, so truncate and escape it.
-  TlsSession::set_key_name(ssl, absl::CHexEscape(std::string(offered.substr(0, 64))));
+  TlsSession::set_psk_identity(ssl, absl::CHexEscape(std::string(offered.substr(0, 64))));
   *session = nullptr;
   for (const ClusterKey& key : keys_of(SSL_get_SSL_CTX(ssl))) {
     if (key.name == offered) *session = new_psk_session(ssl, key);
@@ -120,7 +120,7 @@ TlsContext PeerSecurity::context() const {
   return context_;
 }
 
-std::string PeerSecurity::known_keys() const {
+std::string PeerSecurity::accepted_key_names() const {
   const auto current = context();
   return absl::StrJoin(keys_of(current.get()), ", ",
                        [](std::string* out, const ClusterKey& key) { out->append(key.name); });
@@ -132,10 +132,10 @@ void PeerSecurity::encrypt(Socket& socket, TlsRole role) const {
 
 bool PeerSecurity::is_revoked(const Socket& socket) const {
   const auto current = context();
-  if (!current || !socket.is_encrypted() || socket.tls().key_name().empty()) return false;
+  if (!current || !socket.is_encrypted() || socket.tls().psk_identity().empty()) return false;
   const KeyList& keys = keys_of(current.get());
   return std::none_of(keys.begin(), keys.end(),
-                      [&](const ClusterKey& key) { return key.name == socket.tls().key_name(); });
+                      [&](const ClusterKey& key) { return key.name == socket.tls().psk_identity(); });
 }
 
 }  // namespace vordb::io

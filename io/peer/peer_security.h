@@ -29,7 +29,7 @@ class PeerSecurity {
 
   bool is_enabled() const { return context() != nullptr; }
   // Returns the names of the accepted keys, for logging. Requires is_enabled().
-  std::string known_keys() const;
+  std::string accepted_key_names() const;
 
   // Does nothing unless is_enabled().
   void encrypt(Socket& socket, TlsRole role) const;

@@ -21,7 +21,7 @@ PeerOptions fast_options(bool accept_plaintext = false) {
   return options;
 }
 
-std::string connect_to(SendingSide& sending, const std::string& address) {
+std::string connect_to(TestSender& sending, const std::string& address) {
   std::promise<std::string> result;
   sending.links->link(address)->ensure_connected(
       [&](const pb::PeerHello* peer, const std::string& reason) {
@@ -30,8 +30,8 @@ std::string connect_to(SendingSide& sending, const std::string& address) {
   return result.get_future().get();
 }
 
-bool is_encrypted(SendingSide& sending, const ReceivingSide& receiving) {
-  return sending.links->stats(receiving.address()).encrypted;
+bool is_encrypted(TestSender& sending, const TestReceiver& receiving) {
+  return sending.links->stats(receiving.address()).is_encrypted;
 }
 
 const std::string kOld = new_secret();
@@ -40,110 +40,110 @@ const std::string kNew = new_secret();
 }  // namespace
 
 TEST_CASE("peer security: with a shared secret, messages of any size arrive in order") {
-  ReceivingSide receiving(fast_options());
-  SendingSide sending(fast_options());
+  TestReceiver receiving(fast_options());
+  TestSender sending(fast_options());
   receiving.shared->security.set_secrets({kOld});
   sending.shared->security.set_secrets({kOld});
   constexpr uint32_t kMessages = 3000;
   for (uint32_t i = 0; i < kMessages; ++i)
-    sending.send(receiving.address(), 2, announcement(i, i % 100 == 0 ? 100000 + i : i % 300));
+    sending.send(receiving.address(), 2, delta_message(i, i % 100 == 0 ? 100000 + i : i % 300));
   REQUIRE(receiving.wait_for(kMessages));
   receiving.thread.run([&] {
-    for (uint32_t i = 0; i < kMessages; ++i) REQUIRE(receiving.arrived[i].message.partition() == i);
+    for (uint32_t i = 0; i < kMessages; ++i) REQUIRE(receiving.recorded_messages[i].message.partition() == i);
   });
   CHECK(is_encrypted(sending, receiving));
 }
 
 TEST_CASE("peer security: a wrong or missing secret is rejected with the reason") {
-  ReceivingSide receiving(fast_options());
+  TestReceiver receiving(fast_options());
   receiving.shared->security.set_secrets({kOld});
-  SendingSide other(fast_options(true));
+  TestSender other(fast_options(true));
   other.shared->security.set_secrets({kNew});
   for (int times = 0; times < 3; ++times) {
     const std::string reason = connect_to(other, receiving.address());
     CHECK_MESSAGE(reason.find(cluster_key(kNew).name) != std::string::npos, reason);
   }
-  SendingSide plain(fast_options());
+  TestSender plain(fast_options());
   CHECK(connect_to(plain, receiving.address()) ==
         "the peer rejected the connection: encryption is required; set cluster_secret_file");
   CHECK(receiving.shared->counters.messages_received == 0);
 
-  ReceivingSide open(fast_options());
-  SendingSide strict(fast_options());
+  TestReceiver open(fast_options());
+  TestSender strict(fast_options());
   strict.shared->security.set_secrets({kOld});
   CHECK(connect_to(strict, open.address()) ==
         "no response to the TLS handshake; check that cluster_secret_file is set on the peer");
 }
 
 TEST_CASE("peer security: during a migration, a link is encrypted once the peer has a secret") {
-  SendingSide sending(fast_options(true));
+  TestSender sending(fast_options(true));
   sending.shared->security.set_secrets({kOld});
   uint16_t port = 0;
   {
-    ReceivingSide before(fast_options());
+    TestReceiver before(fast_options());
     port = before.port;
-    sending.send(before.address(), 2, announcement(1));
-    CHECK(ReceivingSide::wait_until([&] {
-      sending.send(before.address(), 2, announcement(1));
+    sending.send(before.address(), 2, delta_message(1));
+    CHECK(TestReceiver::wait_until([&] {
+      sending.send(before.address(), 2, delta_message(1));
       return before.count() > 0;
     }));
     CHECK(!is_encrypted(sending, before));
   }
-  ReceivingSide after(fast_options(true), port);
+  TestReceiver after(fast_options(true), port);
   after.shared->security.set_secrets({kOld});
-  CHECK(ReceivingSide::wait_until([&] {
-    sending.send(after.address(), 2, announcement(1));
+  CHECK(TestReceiver::wait_until([&] {
+    sending.send(after.address(), 2, delta_message(1));
     return is_encrypted(sending, after);
   }));
-  SendingSide plain(fast_options());
-  plain.send(after.address(), 2, announcement(7));
-  CHECK(ReceivingSide::wait_until([&] { return after.shared->counters.plain_links == 1; }));
+  TestSender plain(fast_options());
+  plain.send(after.address(), 2, delta_message(7));
+  CHECK(TestReceiver::wait_until([&] { return after.shared->counters.plaintext_connections == 1; }));
 }
 
 TEST_CASE("peer security: revoking a secret on either side closes the connections that use it") {
-  ReceivingSide receiving(fast_options());
-  SendingSide sending(fast_options());
+  TestReceiver receiving(fast_options());
+  TestSender sending(fast_options());
   receiving.shared->security.set_secrets({kOld});
   sending.shared->security.set_secrets({kOld});
-  sending.send(receiving.address(), 2, announcement(1));
+  sending.send(receiving.address(), 2, delta_message(1));
   REQUIRE(receiving.wait_for(1));
 
   // Adding a second secret does not affect open connections.
   receiving.shared->security.set_secrets({kOld, kNew});
   receiving.thread.run([&] { receiving.receiver->close_revoked(); });
-  CHECK(receiving.thread.get<size_t>([&] { return receiving.receiver->connections(); }) == 1);
+  CHECK(receiving.thread.evaluate<size_t>([&] { return receiving.receiver->connection_count(); }) == 1);
 
   receiving.shared->security.set_secrets({kNew});
   receiving.thread.run([&] { receiving.receiver->close_revoked(); });
-  CHECK(receiving.thread.get<size_t>([&] { return receiving.receiver->connections(); }) == 0);
-  REQUIRE(ReceivingSide::wait_until([&] { return !is_encrypted(sending, receiving); }));
+  CHECK(receiving.thread.evaluate<size_t>([&] { return receiving.receiver->connection_count(); }) == 0);
+  REQUIRE(TestReceiver::wait_until([&] { return !is_encrypted(sending, receiving); }));
   CHECK(connect_to(sending, receiving.address()).find(cluster_key(kOld).name) != std::string::npos);
 
   receiving.shared->security.set_secrets({kNew, kOld});
   CHECK(connect_to(sending, receiving.address()) == "node2");
   sending.shared->security.set_secrets({kNew});
   sending.links->reconnect_revoked();
-  CHECK(ReceivingSide::wait_until([&] {
-    return sending.shared->counters.connections_made == 3 && is_encrypted(sending, receiving);
+  CHECK(TestReceiver::wait_until([&] {
+    return sending.shared->counters.connections_opened == 3 && is_encrypted(sending, receiving);
   }));
 }
 
 TEST_CASE("peer security: a link reflected to its own node carries no messages for members") {
-  SendingSide sending(fast_options());
+  TestSender sending(fast_options());
   sending.shared->security.set_secrets({kOld});
-  ReceivingSide mirror(fast_options());
+  TestReceiver mirror(fast_options());
   mirror.shared->security.set_secrets({kOld});
   mirror.shared->set_identity(sending.shared->identity());
-  sending.send(mirror.address(), 2, announcement(1));
-  sending.send(mirror.address(), 0, announcement(7));
+  sending.send(mirror.address(), 2, delta_message(1));
+  sending.send(mirror.address(), 0, delta_message(7));
   REQUIRE(mirror.wait_for(1));
-  mirror.thread.run([&] { CHECK(mirror.arrived[0].message.partition() == 7); });
+  mirror.thread.run([&] { CHECK(mirror.recorded_messages[0].message.partition() == 7); });
 }
 
 TEST_CASE(
     "peer security: a wrong secret does not fall back to plaintext, even if both sides allow it") {
-  ReceivingSide receiving(fast_options(true));
-  SendingSide sending(fast_options(true));
+  TestReceiver receiving(fast_options(true));
+  TestSender sending(fast_options(true));
   receiving.shared->security.set_secrets({kOld});
   sending.shared->security.set_secrets({kNew});
   for (int times = 0; times < 3; ++times)
@@ -154,9 +154,9 @@ TEST_CASE(
 TEST_CASE("peer security: idle unauthenticated connections do not lock out a member") {
   PeerOptions options = fast_options();
   options.max_connections = 2;
-  ReceivingSide receiving(options);
+  TestReceiver receiving(options);
   RawClient first(receiving.port), second(receiving.port);
-  SendingSide sending(fast_options());
+  TestSender sending(fast_options());
   CHECK(connect_to(sending, receiving.address()) == "node2");
 }
 

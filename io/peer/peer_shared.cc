@@ -13,7 +13,7 @@ constexpr size_t kNameBytesMax = 64;
 
 }  // namespace
 
-void PeerShared::fill_hello(pb::PeerHello* hello) const {
+void SharedPeerState::fill_hello(pb::PeerHello* hello) const {
   const PeerIdentity self = identity();
   hello->set_version_min(kPeerVersionMin);
   hello->set_version_max(kPeerVersionMax);

@@ -25,8 +25,8 @@ class PeerHello;
 namespace vordb::io {
 
 struct PeerOptions {
-  uint64_t queue_bytes = 64ull << 20;  // per connected peer
-  uint64_t unconnected_bytes = 1ull << 20;  // while not connected
+  uint64_t max_queue_bytes = 64ull << 20;  // per connected peer
+  uint64_t max_unconnected_queue_bytes = 1ull << 20;  // while not connected
   uint32_t max_connections = 256;            // inbound connections per shard
   uint64_t max_message_bytes = 64ull << 20;  // larger messages are not sent or accepted
   uint64_t connect_timeout_ms = 3000;        // includes the handshake, but not DNS
@@ -62,18 +62,18 @@ struct PeerCounters {
   std::atomic<uint64_t> messages_received{0};
   std::atomic<uint64_t> batches_sent{0};
   std::atomic<uint64_t> dropped_unreachable{0};  // no address, or no connection
-  std::atomic<uint64_t> dropped_full{0};
+  std::atomic<uint64_t> dropped_queue_full{0};
   std::atomic<uint64_t> dropped_inbound{0};  // received, but unroutable or over the load limit
-  std::atomic<uint64_t> connections_made{0};
+  std::atomic<uint64_t> connections_opened{0};
   std::atomic<uint64_t> connections_lost{0};
   std::atomic<uint64_t> connections_rejected{0};  // by either side
   std::atomic<uint64_t> protocol_errors{0};       // connections closed for invalid input
-  std::atomic<uint64_t> plain_links{0};           // currently open, in either direction
+  std::atomic<uint64_t> plaintext_connections{0};           // currently open, in either direction
 };
 
-class PeerShared {
+class SharedPeerState {
  public:
-  PeerShared(PeerOptions peer_options, std::string node_id, std::shared_ptr<spdlog::logger> log)
+  SharedPeerState(PeerOptions peer_options, std::string node_id, std::shared_ptr<spdlog::logger> log)
       : options(std::move(peer_options)), logger(std::move(log)) {
     identity_.node_id = std::move(node_id);
   }

@@ -7,7 +7,7 @@ namespace vordb::io {
 
 uint64_t CompactionMonitor::stalled_us() const {
   const std::lock_guard lock(mutex_);
-  return stalled_us_ + (stalled_families_.empty() ? 0 : steady_us() - changed_us_);
+  return stalled_us_ + (stalled_families_.empty() ? 0 : steady_us() - last_change_us_);
 }
 
 void CompactionMonitor::update_debt(rocksdb::DB& db) {
@@ -19,8 +19,8 @@ void CompactionMonitor::update_debt(rocksdb::DB& db) {
 void CompactionMonitor::OnStallConditionsChanged(const rocksdb::WriteStallInfo& info) {
   const std::lock_guard lock(mutex_);
   const uint64_t now_us = steady_us();
-  if (!stalled_families_.empty()) stalled_us_ += now_us - changed_us_;
-  changed_us_ = now_us;
+  if (!stalled_families_.empty()) stalled_us_ += now_us - last_change_us_;
+  last_change_us_ = now_us;
   if (info.condition.cur == rocksdb::WriteStallCondition::kNormal) {
     stalled_families_.erase(info.cf_name);
   } else {

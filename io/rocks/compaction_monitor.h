@@ -31,7 +31,7 @@ class CompactionMonitor : public rocksdb::EventListener {
  private:
   mutable std::mutex mutex_;
   std::set<std::string> stalled_families_;
-  uint64_t changed_us_ = 0;
+  uint64_t last_change_us_ = 0;
   uint64_t stalled_us_ = 0;  // up to last_change_us_
   std::atomic<uint64_t> debt_bytes_{0};
 };

@@ -13,7 +13,7 @@ namespace {
 
 TEST_CASE("rocks: the stats show compaction debt and the time of a write stall") {
   TempDir temp;
-  const auto store = open_store(small_store(temp.path(), 1));
+  const auto store = open_store(small_store_options(temp.path(), 1));
   rocksdb::DB& db = store->db();
   rocksdb::ColumnFamilyHandle* family = store->family(1);
   REQUIRE(db.SetOptions(family, {{"disable_auto_compactions", "true"}}).ok());

@@ -15,7 +15,7 @@ thread_local bool suppress_next_error = false;
 void CorruptionListener::OnCompactionCompleted(rocksdb::DB*,
                                                const rocksdb::CompactionJobInfo& job) {
   suppress_next_error = job.status.IsCorruption() && job.cf_name.starts_with(tolerated_prefix_);
-  if (suppress_next_error) detected_.store(true, std::memory_order_relaxed);
+  if (suppress_next_error) has_corruption_.store(true, std::memory_order_relaxed);
 }
 
 void CorruptionListener::OnBackgroundError(rocksdb::BackgroundErrorReason reason,

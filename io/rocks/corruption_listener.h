@@ -21,18 +21,18 @@ class CorruptionListener : public rocksdb::EventListener {
       : tolerated_prefix_(std::move(tolerated_prefix)) {}
 
   // Whether corruption was found since the last clear(). Thread-safe.
-  bool detected() const { return detected_.load(std::memory_order_relaxed); }
+  bool has_corruption() const { return has_corruption_.load(std::memory_order_relaxed); }
   // Records that the corruption is being handled. Returns true if it was already marked.
-  bool mark_handled() { return handled_.exchange(true, std::memory_order_relaxed); }
-  void clear() { detected_ = handled_ = false; }
+  bool mark_handled() { return is_handled_.exchange(true, std::memory_order_relaxed); }
+  void clear() { has_corruption_ = is_handled_ = false; }
 
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& job) override;
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override;
 
  private:
   const std::string tolerated_prefix_;
-  std::atomic<bool> detected_{false};
-  std::atomic<bool> handled_{false};
+  std::atomic<bool> has_corruption_{false};
+  std::atomic<bool> is_handled_{false};
 };
 
 }  // namespace vordb::io

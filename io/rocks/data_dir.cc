@@ -79,7 +79,7 @@ DataDir::~DataDir() {
   if (lock_fd_ >= 0) close(lock_fd_);
 }
 
-absl::StatusOr<bool> DataDir::clear() {
+absl::StatusOr<bool> DataDir::delete_store() {
   std::error_code error;
   const bool existed = std::filesystem::remove_all(store_path(), error) > 0;
   if (error) return absl::InternalError("cannot delete " + store_path() + ": " + error.message());

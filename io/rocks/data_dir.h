@@ -27,11 +27,11 @@ class DataDir {
   ~DataDir();
 
   // The path of the RocksDB store, which is the only persistent data in the directory.
-  std::string store_path() const { return store_in(path_); }
-  static std::string store_in(const std::string& path) { return path + "/store"; }
+  std::string store_path() const { return store_path_in(path_); }
+  static std::string store_path_in(const std::string& path) { return path + "/store"; }
 
   // Deletes the store. Returns false if there was none, and Internal if the deletion fails.
-  absl::StatusOr<bool> clear();
+  absl::StatusOr<bool> delete_store();
 
  private:
   DataDir(std::string path, int lock_fd) : path_(std::move(path)), lock_fd_(lock_fd) {}

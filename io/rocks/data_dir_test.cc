@@ -56,13 +56,13 @@ TEST_CASE("clearing a data directory deletes the store only") {
   TempDir temp;
   absl::StatusOr<DataDir> dir = DataDir::open(temp.path());
   REQUIRE(dir.ok());
-  const absl::StatusOr<bool> nothing = dir->clear();
+  const absl::StatusOr<bool> nothing = dir->delete_store();
   REQUIRE(nothing.ok());
   CHECK_FALSE(*nothing);
   std::filesystem::create_directories(dir->store_path() + "/sub");
   std::ofstream(dir->store_path() + "/sub/file") << "x";
   std::ofstream(temp.path() + "/precious") << "x";
-  const absl::StatusOr<bool> cleared = dir->clear();
+  const absl::StatusOr<bool> cleared = dir->delete_store();
   REQUIRE(cleared.ok());
   CHECK(*cleared);
   CHECK_FALSE(std::filesystem::exists(dir->store_path()));

@@ -125,7 +125,7 @@ class Device {
   }
 
   TempDir temp;
-  RocksStoreOptions options = small_store(temp.path(), 1);
+  RocksStoreOptions options = small_store_options(temp.path(), 1);
   std::atomic<uint64_t> capacity = 1000 * kMb, least_free = UINT64_MAX;
   std::unique_ptr<RocksStore> store;
 

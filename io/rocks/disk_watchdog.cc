@@ -46,7 +46,7 @@ class DiskWatchdog::ProgressListener : public rocksdb::EventListener {
   DiskWatchdog& watchdog_;
 };
 
-DiskWatchdog::DiskWatchdog(uint64_t timeout_ms, OnTimeout on_timeout)
+DiskWatchdog::DiskWatchdog(uint64_t timeout_ms, TimeoutCallback on_timeout)
     : on_timeout_(std::move(on_timeout)),
       timeout_us_(timeout_ms == 0 ? UINT64_MAX : timeout_ms * 1000),
       thread_([this] { run(); }) {
@@ -66,19 +66,19 @@ DiskWatchdog::Operation DiskWatchdog::track(Kind kind, uint64_t bytes) {
   Queue& queue = queues_[size_t(kind)];
   std::unique_lock lock(mutex_);
   const auto entry = queue.started_us.insert(queue.started_us.end(), now_us_);
-  bytes_ += bytes;
+  pending_bytes_ += bytes;
   lock.unlock();
   return {nullptr, [this, &queue, entry, bytes](void*) {
             const std::lock_guard completion_lock(mutex_);
             queue.started_us.erase(entry);
             queue.progress_us = now_us_;
-            bytes_ -= bytes;
+            pending_bytes_ -= bytes;
           }};
 }
 
 DiskBacklog DiskWatchdog::backlog() const {
   const std::lock_guard lock(mutex_);
-  DiskBacklog backlog{.bytes = bytes_};
+  DiskBacklog backlog{.bytes = pending_bytes_};
   for (const Queue& queue : queues_) {
     if (!queue.started_us.empty())
       backlog.age_us = std::max(backlog.age_us, now_us_ - queue.started_us.front());

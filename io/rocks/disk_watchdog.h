@@ -30,10 +30,10 @@ class DiskWatchdog {
   // before the watchdog is destroyed.
   using Operation = std::shared_ptr<void>;
   // Called at most once, on the watchdog's thread, with a message for the log.
-  using OnTimeout = std::function<void(std::string_view)>;
+  using TimeoutCallback = std::function<void(std::string_view)>;
 
   // Calls `on_timeout` if an operation makes no progress for `timeout_ms`; 0: never.
-  DiskWatchdog(uint64_t timeout_ms, OnTimeout on_timeout);
+  DiskWatchdog(uint64_t timeout_ms, TimeoutCallback on_timeout);
   ~DiskWatchdog();
 
   // Starts tracking an operation. `bytes` is added to the backlog until it completes.
@@ -57,13 +57,13 @@ class DiskWatchdog {
   void run();
   void record_progress();
 
-  const OnTimeout on_timeout_;
+  const TimeoutCallback on_timeout_;
   mutable std::mutex mutex_;
   std::condition_variable wake_;
   std::array<Queue, size_t(Kind::kOpenOrClose) + 1> queues_;
   uint64_t timeout_us_;
   uint64_t now_us_ = 0;  // time during which the process was running
-  uint64_t bytes_ = 0;
+  uint64_t pending_bytes_ = 0;
   bool stop_ = false;
   std::thread thread_;
 };

@@ -37,7 +37,7 @@ struct RangeDeletions {
   std::vector<Family> partial;
 };
 
-void append(const Batch& batch, const RocksFamilies& families, rocksdb::WriteBatch& to,
+void append(const Batch& batch, const RocksFamilySet& families, rocksdb::WriteBatch& to,
             RangeDeletions& erased) {
   const auto slice = [](std::string_view bytes) {
     return rocksdb::Slice(bytes.data(), bytes.size());
@@ -65,7 +65,7 @@ void append(const Batch& batch, const RocksFamilies& families, rocksdb::WriteBat
 
 }  // namespace
 
-DiskChannel::DiskChannel(Deliver deliver) : deliver_(std::move(deliver)) {}
+DiskChannel::DiskChannel(DeliverCallback deliver) : deliver_(std::move(deliver)) {}
 
 void DiskChannel::deliver(std::vector<DiskEvent> events) {
   const std::lock_guard lock(mutex_);
@@ -77,16 +77,16 @@ void DiskChannel::close() {
   deliver_ = nullptr;
 }
 
-GroupCommit::GroupCommit(rocksdb::DB& db, RocksFamilies& families, SpaceReclaimer& reclaimer,
-                         Options options, LogMarker& marker, Fatal fatal)
+GroupCommit::GroupCommit(rocksdb::DB& db, RocksFamilySet& families, SpaceReclaimer& reclaimer,
+                         Options options, LogMarkWriter& marker, FatalErrorHandler on_fatal_error)
     : db_(db),
       families_(families),
       reclaimer_(reclaimer),
       options_(options),
       marker_(marker),
-      fatal_(std::move(fatal)),
+      on_fatal_error_(std::move(on_fatal_error)),
       position_(db.GetLatestSequenceNumber()),  // opening syncs all recovered writes
-      write_(std::make_unique<rocksdb::WriteBatch>()),
+      write_batch_(std::make_unique<rocksdb::WriteBatch>()),
       thread_([this] { run(); }) {
   pthread_setname_np(thread_.native_handle(), "commit");
 }
@@ -100,16 +100,16 @@ GroupCommit::~GroupCommit() {
   thread_.join();
 }
 
-void GroupCommit::enqueue(std::vector<Commit>& turn) {
+void GroupCommit::enqueue(std::vector<Commit>& commits) {
   {
     const std::lock_guard lock(mutex_);
     if (queue_.empty()) {
-      queue_.swap(turn);
+      queue_.swap(commits);
     } else {
-      std::move(turn.begin(), turn.end(), std::back_inserter(queue_));
+      std::move(commits.begin(), commits.end(), std::back_inserter(queue_));
     }
   }
-  turn.clear();
+  commits.clear();
   wake_.notify_one();
 }
 
@@ -123,7 +123,7 @@ absl::Status GroupCommit::write_now(const Batch& batch) {
   const std::lock_guard lock(write_now_mutex_);
   const rocksdb::Status status = db_.Write(options, &write);
   if (!status.ok()) write_now_failed_ = true;
-  for (const Family family : erased.partial) reclaimer_.note_range_deletion(family);
+  for (const Family family : erased.partial) reclaimer_.record_range_deletion(family);
   return status.ok() ? absl::OkStatus() : absl::UnavailableError(status.ToString());
 }
 
@@ -136,7 +136,7 @@ void GroupCommit::run() {
   while (wait_for_group()) {
     if (!group_.empty()) write(group_);
     group_.clear();
-    if (unmarked_ && steady_us() - marked_us_ >= kMarkIntervalUs) update_mark();
+    if (has_writes_since_mark_ && steady_us() - last_mark_us_ >= kMarkIntervalUs) update_mark();
   }
   update_mark();
   syncer_.reset();
@@ -147,7 +147,7 @@ void GroupCommit::run() {
 bool GroupCommit::wait_for_group() {
   const auto ready = [this] { return stop_ || !queue_.empty(); };
   std::unique_lock lock(mutex_);
-  if (unmarked_) {
+  if (has_writes_since_mark_) {
     wake_.wait_for(lock, std::chrono::microseconds(kMarkIntervalUs), ready);
   } else {
     wake_.wait(lock, ready);
@@ -157,24 +157,24 @@ bool GroupCommit::wait_for_group() {
 }
 
 void GroupCommit::write(const std::vector<Commit>& group) {
-  write_->Clear();
+  write_batch_->Clear();
   RangeDeletions erased;
-  for (const Commit& commit : group) append(commit.batch, families_, *write_, erased);
+  for (const Commit& commit : group) append(commit.batch, families_, *write_batch_, erased);
   rocksdb::WriteOptions options;
   options.sync = !options_.buffered;
   if (syncer_) syncer_->wait_for_overdue_sync();
-  exit_on_error(db_.Write(options, write_.get()), "write");
+  exit_on_error(db_.Write(options, write_batch_.get()), "write");
   if (syncer_) {
     syncer_->schedule_sync();
   } else {
     position_.store(db_.GetLatestSequenceNumber(), std::memory_order_relaxed);
   }
-  unmarked_ = true;
+  has_writes_since_mark_ = true;
   // recreate() starts with a synced write, so this group is durable before a family is dropped.
   if (!erased.whole.empty())
     exit_on_error(families_.recreate(erased.whole), "recreate a column family");
-  for (const Family family : erased.partial) reclaimer_.note_range_deletion(family);
-  if (write_->GetDataSize() > kKeptBufferBytes) write_ = std::make_unique<rocksdb::WriteBatch>();
+  for (const Family family : erased.partial) reclaimer_.record_range_deletion(family);
+  if (write_batch_->GetDataSize() > kKeptBufferBytes) write_batch_ = std::make_unique<rocksdb::WriteBatch>();
 
   // Deliver once per shard. A node has few shards, so a linear search is enough.
   std::vector<std::pair<DiskChannel*, std::vector<DiskEvent>>> events;
@@ -208,8 +208,8 @@ void GroupCommit::update_mark() {
       marker_.publish(*end);
     }
   }
-  unmarked_ = false;
-  marked_us_ = steady_us();
+  has_writes_since_mark_ = false;
+  last_mark_us_ = steady_us();
 }
 
 // After a failed write or sync, the contents of the device are unknown. A retry could falsely
@@ -217,7 +217,7 @@ void GroupCommit::update_mark() {
 // rest to crash recovery.
 void GroupCommit::exit_on_error(const rocksdb::Status& status, std::string_view action) {
   if (status.ok()) return;
-  if (fatal_) fatal_("the disk failed to " + std::string(action) + ": " + status.ToString());
+  if (on_fatal_error_) on_fatal_error_("the disk failed to " + std::string(action) + ": " + status.ToString());
   std::_Exit(RocksStore::kExitCode);
 }
 

@@ -28,8 +28,8 @@ class WriteBatch;
 
 namespace vordb::io {
 
-class LogMarker;
-class RocksFamilies;
+class LogMarkWriter;
+class RocksFamilySet;
 class SpaceReclaimer;
 class WalSyncer;
 
@@ -38,16 +38,16 @@ class WalSyncer;
 class DiskChannel {
  public:
   // Called on the store's threads with at least one event, never concurrently.
-  using Deliver = std::function<void(std::vector<DiskEvent>)>;
+  using DeliverCallback = std::function<void(std::vector<DiskEvent>)>;
 
-  explicit DiskChannel(Deliver deliver);
+  explicit DiskChannel(DeliverCallback deliver);
   void deliver(std::vector<DiskEvent> events);
   // No events are delivered after this returns.
   void close();
 
  private:
   std::mutex mutex_;
-  Deliver deliver_;
+  DeliverCallback deliver_;
 };
 
 class GroupCommit {
@@ -63,17 +63,17 @@ class GroupCommit {
     Batch batch;
     DiskWatchdog::Operation watchdog_op = nullptr;  // set in the last commit of an enqueue()
   };
-  using Fatal = std::function<void(std::string_view)>;
+  using FatalErrorHandler = std::function<void(std::string_view)>;
 
   // `db`, `families`, `reclaimer` and `marker` must outlive this object. `on_fatal_error` receives
   // the error message before the process exits.
-  GroupCommit(rocksdb::DB& db, RocksFamilies& families, SpaceReclaimer& reclaimer, Options options,
-              LogMarker& marker, Fatal fatal);
+  GroupCommit(rocksdb::DB& db, RocksFamilySet& families, SpaceReclaimer& reclaimer, Options options,
+              LogMarkWriter& marker, FatalErrorHandler on_fatal_error);
   // Writes and syncs the queued commits, then joins the thread.
   ~GroupCommit();
 
   // Queues `commits` in order, and leaves the vector empty. Thread-safe.
-  void enqueue(std::vector<Commit>& turn);
+  void enqueue(std::vector<Commit>& commits);
 
   // Writes and syncs `batch` on the calling thread, bypassing the queue. For use during startup
   // only. Returns Unavailable on failure, in which case the batch may or may not be durable.
@@ -91,11 +91,11 @@ class GroupCommit {
   void exit_on_error(const rocksdb::Status& status, std::string_view action);
 
   rocksdb::DB& db_;
-  RocksFamilies& families_;
+  RocksFamilySet& families_;
   SpaceReclaimer& reclaimer_;
   const Options options_;
-  LogMarker& marker_;
-  const Fatal fatal_;
+  LogMarkWriter& marker_;
+  const FatalErrorHandler on_fatal_error_;
 
   std::mutex mutex_;
   std::condition_variable wake_;
@@ -111,10 +111,10 @@ class GroupCommit {
 
   // Used only by the commit thread.
   std::vector<Commit> group_;
-  std::unique_ptr<rocksdb::WriteBatch> write_;
+  std::unique_ptr<rocksdb::WriteBatch> write_batch_;
   std::unique_ptr<WalSyncer> syncer_;  // null unless `buffered`
-  bool unmarked_ = false;
-  uint64_t marked_us_ = 0;
+  bool has_writes_since_mark_ = false;
+  uint64_t last_mark_us_ = 0;
   std::thread thread_;
 };
 

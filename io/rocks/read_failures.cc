@@ -36,6 +36,6 @@ std::shared_ptr<rocksdb::Statistics> new_read_failure_statistics() {
 
 ReadFailureDetector::ReadFailureDetector() : initial_count_(unfinished_reads) {}
 
-bool ReadFailureDetector::failed() const { return unfinished_reads != initial_count_; }
+bool ReadFailureDetector::has_failed() const { return unfinished_reads != initial_count_; }
 
 }  // namespace vordb::io

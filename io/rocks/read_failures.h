@@ -23,7 +23,7 @@ std::shared_ptr<rocksdb::Statistics> new_read_failure_statistics();
 class ReadFailureDetector {
  public:
   ReadFailureDetector();
-  bool failed() const;
+  bool has_failed() const;
 
  private:
   const uint64_t initial_count_;

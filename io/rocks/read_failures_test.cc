@@ -168,7 +168,7 @@ class LayeredStore {
 
   TempDir temp_;
   std::unique_ptr<rocksdb::Env> env_;
-  RocksStoreOptions options_ = small_store(temp_.path(), 1);
+  RocksStoreOptions options_ = small_store_options(temp_.path(), 1);
   std::unique_ptr<RocksStore> store_;
   std::map<std::string, std::string> model_;
 };

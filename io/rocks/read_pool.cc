@@ -13,7 +13,7 @@ constexpr size_t kMaxOvertakes = 7;
 
 }  // namespace
 
-ReadPool::ReadPool(size_t threads) : max_background_(threads / 2) {
+ReadPool::ReadPool(size_t threads) : max_background_reads_(threads / 2) {
   VORDB_ASSERT(threads >= 2,
                "the read pool needs at least two threads, as one is reserved for clients");
   while (threads_.size() < threads)
@@ -29,16 +29,16 @@ ReadPool::~ReadPool() {
   for (std::thread& thread : threads_) thread.join();
 }
 
-void ReadPool::post(Read read, bool background) {
+void ReadPool::post(Read read, bool is_background) {
   {
     const std::lock_guard lock(mutex_);
-    (background ? background_queue_ : client_queue_).push_back(std::move(read));
+    (is_background ? background_queue_ : client_queue_).push_back(std::move(read));
   }
   wake_.notify_one();
 }
 
 bool ReadPool::can_start_background() const {
-  return !background_queue_.empty() && running_background_ < max_background_;
+  return !background_queue_.empty() && running_background_reads_ < max_background_reads_;
 }
 
 void ReadPool::run() {
@@ -49,17 +49,17 @@ void ReadPool::run() {
     // Any background reads that remain are left to the threads that are running one.
     if (!has_work()) return;
     const bool background =
-        can_start_background() && (client_queue_.empty() || ++overtakes_ > kMaxOvertakes);
-    if (background) overtakes_ = 0;
+        can_start_background() && (client_queue_.empty() || ++background_bypass_count_ > kMaxOvertakes);
+    if (background) background_bypass_count_ = 0;
     std::deque<Read>& queue = background ? background_queue_ : client_queue_;
     Read read = std::move(queue.front());
     queue.pop_front();
-    running_background_ += background;
+    running_background_reads_ += background;
     lock.unlock();
     read();
     read = nullptr;
     lock.lock();
-    running_background_ -= background;
+    running_background_reads_ -= background;
   }
 }
 

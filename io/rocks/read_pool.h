@@ -25,19 +25,19 @@ class ReadPool {
   ~ReadPool();
 
   // Runs `read`, which must not throw, on one of the threads. Any thread may post.
-  void post(Read read, bool background);
+  void post(Read read, bool is_background);
 
  private:
   bool can_start_background() const;
   void run();
 
-  const size_t max_background_;
+  const size_t max_background_reads_;
   std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<Read> client_queue_;
   std::deque<Read> background_queue_;
-  size_t running_background_ = 0;
-  size_t overtakes_ = 0;  // by client reads, while a background read could have started
+  size_t running_background_reads_ = 0;
+  size_t background_bypass_count_ = 0;  // by client reads, while a background read could have started
   bool stop_ = false;
   std::vector<std::thread> threads_;
 };

@@ -63,7 +63,7 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
     result.records.push_back({it->key().ToString(), it->value().ToString()});
     bytes += it->key().size() + it->value().size();
   }
-  if (it->status().ok() && detector.failed())
+  if (it->status().ok() && detector.has_failed())
     return find_dropped_error(db, options, family, request.begin);
   return it->status();
 }
@@ -90,14 +90,14 @@ ReadResult read_device(RocksStore& store, const ReadRequest& request,
   skipped = 0;
   std::optional<ReadResult> result =
       read_store(store, request, snapshot, rocksdb::ReadTier::kReadAllTier);
-  store.reclaimer().note_skipped_tombstones(request.family, skipped);
+  store.reclaimer().record_skipped_tombstones(request.family, skipped);
   VORDB_ASSERT(result.has_value(), "a blocking read returned an incomplete result");
   return std::move(*result);
 }
 
 }  // namespace
 
-RocksDisk::RocksDisk(RocksStore& store, DiskChannel::Deliver deliver)
+RocksDisk::RocksDisk(RocksStore& store, DiskChannel::DeliverCallback deliver)
     : store_(store), channel_(std::make_shared<DiskChannel>(std::move(deliver))) {}
 
 RocksDisk::~RocksDisk() {
@@ -106,16 +106,16 @@ RocksDisk::~RocksDisk() {
 }
 
 void RocksDisk::commit(ActorId actor, OpId op, Batch batch) {
-  store_.note_committed(batch.rep().size());
-  turn_.push_back({channel_, actor, op, std::move(batch)});
+  store_.record_committed_bytes(batch.rep().size());
+  pending_commits_.push_back({channel_, actor, op, std::move(batch)});
 }
 
 void RocksDisk::end_turn() {
-  if (turn_.empty()) return;
+  if (pending_commits_.empty()) return;
   uint64_t bytes = 0;
-  for (const GroupCommit::Commit& commit : turn_) bytes += commit.batch.bytes();
-  turn_.back().watchdog_op = store_.watchdog().track(DiskWatchdog::Kind::kCommit, bytes);
-  store_.group_commit().enqueue(turn_);
+  for (const GroupCommit::Commit& commit : pending_commits_) bytes += commit.batch.bytes();
+  pending_commits_.back().watchdog_op = store_.watchdog().track(DiskWatchdog::Kind::kCommit, bytes);
+  store_.group_commit().enqueue(pending_commits_);
 }
 
 std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequest& request) {
@@ -129,7 +129,7 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
   }
   // The time that a background read spends in the queue does not indicate a slow device.
   std::optional<DiskWatchdog::Operation> watchdog_op;
-  if (!request.background) watchdog_op = store_.watchdog().track(DiskWatchdog::Kind::kRead);
+  if (!request.is_background) watchdog_op = store_.watchdog().track(DiskWatchdog::Kind::kRead);
   ReadPool::Read run = [&store = store_, channel = channel_, actor, op, request,
                         view = std::move(view), watchdog_op = std::move(watchdog_op)]() mutable {
     if (!watchdog_op) watchdog_op = store.watchdog().track(DiskWatchdog::Kind::kRead);
@@ -137,7 +137,7 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
     events.push_back({DiskEvent::Kind::kRead, actor, op, read_device(store, request, view.get())});
     channel->deliver(std::move(events));
   };
-  store_.read_pool().post(std::move(run), request.background);
+  store_.read_pool().post(std::move(run), request.is_background);
   return std::nullopt;
 }
 

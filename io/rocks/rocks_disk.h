@@ -26,7 +26,7 @@ class RocksDisk : public Disk {
   // `store` must outlive the disk. `deliver` is called on the store's threads, once per commit
   // group and once per asynchronous read. It should only forward the events to the shard, and must
   // not destroy the disk.
-  RocksDisk(RocksStore& store, DiskChannel::Deliver deliver);
+  RocksDisk(RocksStore& store, DiskChannel::DeliverCallback deliver);
   // Pending commits are still written, but no further events are delivered.
   ~RocksDisk() override;
   RocksDisk(const RocksDisk&) = delete;
@@ -49,7 +49,7 @@ class RocksDisk : public Disk {
 
   RocksStore& store_;
   std::shared_ptr<DiskChannel> channel_;
-  std::vector<GroupCommit::Commit> turn_;  // since the last end_turn()
+  std::vector<GroupCommit::Commit> pending_commits_;  // since the last end_turn()
   // Shared with the asynchronous reads that use them.
   std::map<SnapshotId, std::shared_ptr<const rocksdb::Snapshot>> snapshots_;
   SnapshotId last_snapshot_ = 0;

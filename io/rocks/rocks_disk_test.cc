@@ -42,7 +42,7 @@ Batch put(Family family, std::string_view key, std::string_view value) {
 // Collects the delivered events, grouped by delivery.
 class Inbox {
  public:
-  DiskChannel::Deliver deliver() {
+  DiskChannel::DeliverCallback deliver() {
     return [this](std::vector<DiskEvent> events) {
       const std::lock_guard lock(mutex_);
       deliveries_.push_back(std::move(events));
@@ -66,14 +66,14 @@ TEST_CASE(
     "rocks: the number of families is fixed at the first open, and requesting fewer is allowed") {
   TempDir temp;
   const std::string directory = temp.path() + "/made/when/absent";
-  CHECK(open_store(small_store(directory, 3))->column_families() == 3);
-  CHECK(open_store(small_store(directory, 2))->column_families() == 3);
-  const auto more = RocksStore::open(small_store(directory, 4), nullptr);
+  CHECK(open_store(small_store_options(directory, 3))->column_families() == 3);
+  CHECK(open_store(small_store_options(directory, 2))->column_families() == 3);
+  const auto more = RocksStore::open(small_store_options(directory, 4), nullptr);
   CHECK(absl::IsFailedPrecondition(more.status()));
   const std::string text(more.status().message());
   CHECK(text.find(directory) != std::string::npos);
   CHECK(text.find("column_families = 3, not 4") != std::string::npos);
-  CHECK(open_store(small_store(directory, 3))->column_families() == 3);
+  CHECK(open_store(small_store_options(directory, 3))->column_families() == 3);
 }
 
 TEST_CASE("rocks: thread counts follow the CPUs and descriptors, with one flush at a time") {
@@ -87,7 +87,7 @@ TEST_CASE("rocks: thread counts follow the CPUs and descriptors, with one flush 
     RocksStoreOptions options;
     options.cpus = c.cpus;
     options.max_open_files = c.files;
-    CHECK(read_threads(options) == c.reads);
+    CHECK(read_thread_count(options) == c.reads);
     CHECK(database_options(options).max_background_compactions == c.compactions);
     CHECK(database_options(options).max_background_flushes == 1);
   }
@@ -107,7 +107,7 @@ TEST_CASE("rocks: a first open that was interrupted is finished by the next") {
     REQUIRE(db->CreateColumnFamily({}, "data1", &family).ok());
     db->DestroyColumnFamilyHandle(family);
   }
-  const auto store = open_store(small_store(temp.path(), 3));
+  const auto store = open_store(small_store_options(temp.path(), 3));
   RocksDisk disk(*store, [](const std::vector<DiskEvent>&) {});
   CHECK(disk.commit_at_start(put(3, "k", "v")).ok());
   CHECK(disk.read_at_start(point(3, "k")).records.size() == 1);
@@ -123,7 +123,7 @@ TEST_CASE("rocks: a database of another application is rejected and left unchang
   REQUIRE(raw->CreateColumnFamily({}, "theirs", &family).ok());
   raw->DestroyColumnFamilyHandle(family);
   delete raw;
-  const auto store = RocksStore::open(small_store(temp.path(), 3), nullptr);
+  const auto store = RocksStore::open(small_store_options(temp.path(), 3), nullptr);
   CHECK(absl::IsFailedPrecondition(store.status()));
   std::vector<std::string> names;
   CHECK(rocksdb::DB::ListColumnFamilies(options, temp.path(), &names).ok());
@@ -132,9 +132,9 @@ TEST_CASE("rocks: a database of another application is rejected and left unchang
 
 TEST_CASE("rocks: a store without its CURRENT file is reported, not recreated") {
   TempDir temp;
-  open_store(small_store(temp.path(), 1));
+  open_store(small_store_options(temp.path(), 1));
   std::filesystem::remove(temp.path() + "/CURRENT");
-  const auto store = RocksStore::open(small_store(temp.path(), 1), nullptr);
+  const auto store = RocksStore::open(small_store_options(temp.path(), 1), nullptr);
   CHECK(absl::IsDataLoss(store.status()));
   CHECK(store.status().message().find("--fresh-start") != absl::string_view::npos);
   CHECK(store.status().message().find(temp.path()) != absl::string_view::npos);
@@ -143,24 +143,24 @@ TEST_CASE("rocks: a store without its CURRENT file is reported, not recreated") 
 TEST_CASE("rocks: a directory that cannot be created gives a clear error") {
   TempDir temp;
   std::ofstream(temp.path() + "/file") << "not a directory";
-  const auto store = RocksStore::open(small_store(temp.path() + "/file/store", 1), nullptr);
+  const auto store = RocksStore::open(small_store_options(temp.path() + "/file/store", 1), nullptr);
   CHECK(absl::IsUnavailable(store.status()));
   CHECK(store.status().message().find(temp.path() + "/file/store") != absl::string_view::npos);
 }
 
 TEST_CASE("rocks: one process cannot open a directory twice") {
   TempDir temp;
-  const auto first = open_store(small_store(temp.path(), 1));
-  const auto second = RocksStore::open(small_store(temp.path(), 1), nullptr);
+  const auto first = open_store(small_store_options(temp.path(), 1));
+  const auto second = RocksStore::open(small_store_options(temp.path(), 1), nullptr);
   CHECK(absl::IsFailedPrecondition(second.status()));
   // Probing the lock must not have released it.
-  const auto third = RocksStore::open(small_store(temp.path(), 1), nullptr);
+  const auto third = RocksStore::open(small_store_options(temp.path(), 1), nullptr);
   CHECK(absl::IsFailedPrecondition(third.status()));
 }
 
 TEST_CASE("rocks: commits queued during a write form one group, with one delivery per shard") {
   TempDir temp;
-  const auto store = open_store(small_store(temp.path(), 1));
+  const auto store = open_store(small_store_options(temp.path(), 1));
   Inbox second;
   std::mutex mutex;
   std::condition_variable changed;
@@ -204,7 +204,7 @@ TEST_CASE("rocks: commits queued during a write form one group, with one deliver
 
 TEST_CASE("rocks: shards commit and read concurrently") {
   TempDir temp;
-  const auto store = open_store(small_store(temp.path(), 2));
+  const auto store = open_store(small_store_options(temp.path(), 2));
   constexpr OpId kCommits = 300;
   const auto shard = [&store](const std::string& name) {
     Inbox inbox;
@@ -250,7 +250,7 @@ void check_ranges_complete(uint64_t seed) {
     return std::to_string(1000 + range) + "/" + std::to_string(100'000 + record);
   };
   TempDir temp;
-  RocksStoreOptions options = small_store(temp.path() + "/db", 1);
+  RocksStoreOptions options = small_store_options(temp.path() + "/db", 1);
   options.block_cache_size_mb = 64;
   std::vector<std::set<std::string>> written(kRanges);
   for (uint64_t file = 0; file < kFiles; ++file) {
@@ -307,15 +307,15 @@ TEST_CASE("rocks: a range read is complete, regardless of the cache contents") {
 
 TEST_CASE("rocks: a waiting background read neither delays clients nor counts as disk backlog") {
   TempDir temp;
-  const auto store = open_store(small_store(temp.path(), 1));
+  const auto store = open_store(small_store_options(temp.path(), 1));
   std::latch release(1);
   store->read_pool().post([&] { release.wait(); }, true);
   Inbox inbox;
   RocksDisk disk(*store, inbox.deliver());
   ReadRequest scan{1, "a", "z"};
-  scan.background = true;
+  scan.is_background = true;
   disk.read({}, 1, scan);
-  scan.background = false;
+  scan.is_background = false;
   disk.read({}, 2, scan);
   CHECK(inbox.wait(1)[0][0].op == 2);
   std::this_thread::sleep_for(std::chrono::milliseconds(300));  // three ticks of the watchdog
@@ -327,7 +327,7 @@ TEST_CASE("rocks: a waiting background read neither delays clients nor counts as
 TEST_CASE("rocks: a destroyed disk receives no events, but its commits are written") {
   TempDir temp;
   {
-    const auto store = open_store(small_store(temp.path(), 1));
+    const auto store = open_store(small_store_options(temp.path(), 1));
     std::atomic<bool> destroyed = false;
     std::atomic<bool> late_delivery = false;
     auto disk = std::make_unique<RocksDisk>(*store, [&](const std::vector<DiskEvent>&) {
@@ -347,7 +347,7 @@ TEST_CASE("rocks: a destroyed disk receives no events, but its commits are writt
     inbox.wait(1);
     CHECK_FALSE(late_delivery);
   }
-  const auto store = open_store(small_store(temp.path(), 1));
+  const auto store = open_store(small_store_options(temp.path(), 1));
   RocksDisk disk(*store, [](const std::vector<DiskEvent>&) {});
   CHECK(disk.read_at_start(point(1, "50")).records.size() == 1);
 }
@@ -359,7 +359,7 @@ TEST_CASE("rocks: a failed write is reported once and terminates the process") {
   const int pid = ::fork();
   REQUIRE(pid >= 0);
   if (pid == 0) {
-    auto store = RocksStore::open(small_store(temp.path(), 1), [&](std::string_view text) {
+    auto store = RocksStore::open(small_store_options(temp.path(), 1), [&](std::string_view text) {
       if (::write(pipe_fds[1], text.data(), text.size()) < 0) ::_exit(1);
     });
     if (!store.ok()) ::_exit(2);

@@ -42,13 +42,13 @@ rocksdb::WriteOptions synced() {
 
 }  // namespace
 
-RocksFamilies::RocksFamilies(rocksdb::DB& db, const std::vector<Handle*>& handles,
+RocksFamilySet::RocksFamilySet(rocksdb::DB& db, const std::vector<Handle*>& handles,
                              uint16_t data_families, const rocksdb::ColumnFamilyOptions& options,
                              std::shared_ptr<CorruptionListener> listener)
     : db_(db),
       listener_(std::move(listener)),
       options_(std::make_unique<const rocksdb::ColumnFamilyOptions>(options)) {
-  expect(data_families);
+  raise_expected_count(data_families);
   for (Handle* handle : handles) {
     if (handle->GetName() == rocksdb::kDefaultColumnFamilyName) {
       default_family_ = handle;
@@ -57,33 +57,33 @@ RocksFamilies::RocksFamilies(rocksdb::DB& db, const std::vector<Handle*>& handle
     const std::optional<Family> family = family_of(handle->GetName());
     if (!family) {
       has_unknown_family_ = true;
-      replaced_.push_back(handle);
+      replaced_handles_.push_back(handle);
       continue;
     }
-    expect(*family);
+    raise_expected_count(*family);
     handles_[*family] = handle;
   }
 }
 
-RocksFamilies::~RocksFamilies() {
+RocksFamilySet::~RocksFamilySet() {
   const auto close = [this](Handle* handle) {
     if (handle) db_.DestroyColumnFamilyHandle(handle).PermitUncheckedError();
   };
   for (const std::atomic<Handle*>& handle : handles_) close(handle);
-  for (Handle* handle : replaced_) close(handle);
+  for (Handle* handle : replaced_handles_) close(handle);
   close(default_family_);
 }
 
-void RocksFamilies::expect(uint16_t data_families) {
+void RocksFamilySet::raise_expected_count(uint16_t data_families) {
   while (size() <= data_families) handles_.emplace_back(nullptr);
 }
 
-bool RocksFamilies::is_complete() const {
+bool RocksFamilySet::is_complete() const {
   return std::all_of(handles_.begin(), handles_.end(),
                      [](const std::atomic<Handle*>& handle) { return handle != nullptr; });
 }
 
-rocksdb::Status RocksFamilies::create_missing() {
+rocksdb::Status RocksFamilySet::create_missing() {
   for (size_t index = 0; index < size(); ++index) {
     const auto family = Family(index);
     if (handles_[family]) continue;
@@ -95,12 +95,12 @@ rocksdb::Status RocksFamilies::create_missing() {
   return db_.Delete(synced(), default_family_, kRecreatingKey);
 }
 
-RocksFamilies::Handle* RocksFamilies::at(Family family) const {
+RocksFamilySet::Handle* RocksFamilySet::at(Family family) const {
   VORDB_ASSERT(family < handles_.size(), "column family number out of range");
   return handles_[family].load(std::memory_order_acquire);
 }
 
-rocksdb::Status RocksFamilies::recreate(const std::vector<Family>& families) {
+rocksdb::Status RocksFamilySet::recreate(const std::vector<Family>& families) {
   rocksdb::Status status = db_.Put(synced(), default_family_, kRecreatingKey, "");
   for (const Family family : families) {
     Handle* const old = at(family);
@@ -109,19 +109,19 @@ rocksdb::Status RocksFamilies::recreate(const std::vector<Family>& families) {
     if (status.ok()) status = db_.CreateColumnFamily(*options_, family_name(family), &created);
     if (!status.ok()) return status;
     handles_[family].store(created, std::memory_order_release);
-    replaced_.push_back(old);
+    replaced_handles_.push_back(old);
   }
   listener_->clear();
   return db_.Delete(synced(), default_family_, kRecreatingKey);
 }
 
-bool RocksFamilies::was_recreating() const {
+bool RocksFamilySet::was_recreate_interrupted() const {
   std::string value;
   return db_.Get({}, default_family_, kRecreatingKey, &value).ok();
 }
 
-bool RocksFamilies::has_corruption() {
-  if (!listener_->detected()) return false;
+bool RocksFamilySet::has_corruption() {
+  if (!listener_->has_corruption()) return false;
   if (listener_->mark_handled()) return true;
   for (size_t index = kMetaFamily + 1; index < size(); ++index)
     db_.SetOptions(at(Family(index)), {{"disable_auto_compactions", "true"}})

@@ -27,19 +27,19 @@ class CorruptionListener;
 // The name prefix of the data families.
 inline constexpr char kDataFamilyPrefix[] = "data";
 
-class RocksFamilies {
+class RocksFamilySet {
  public:
   using Handle = rocksdb::ColumnFamilyHandle;
 
   // Takes ownership of the handles that `db` was opened with. The store is expected to have at
   // least `data_families` data families.
-  RocksFamilies(rocksdb::DB& db, const std::vector<Handle*>& handles, uint16_t data_families,
+  RocksFamilySet(rocksdb::DB& db, const std::vector<Handle*>& handles, uint16_t data_families,
                 const rocksdb::ColumnFamilyOptions& options,
                 std::shared_ptr<CorruptionListener> listener);
   // Must run before the database is closed.
-  ~RocksFamilies();
-  RocksFamilies(const RocksFamilies&) = delete;
-  RocksFamilies& operator=(const RocksFamilies&) = delete;
+  ~RocksFamilySet();
+  RocksFamilySet(const RocksFamilySet&) = delete;
+  RocksFamilySet& operator=(const RocksFamilySet&) = delete;
 
   // Whether the database has a column family that no VorDB store would have.
   bool has_unknown_family() const { return has_unknown_family_; }
@@ -47,7 +47,7 @@ class RocksFamilies {
   Handle* default_family() const { return default_family_; }
   size_t size() const { return handles_.size(); }
   // Raises the expected number of data families to at least `data_families`.
-  void expect(uint16_t data_families);
+  void raise_expected_count(uint16_t data_families);
   // Whether all expected families exist.
   bool is_complete() const;
   rocksdb::Status create_missing();
@@ -59,7 +59,7 @@ class RocksFamilies {
   // these families. A failure or crash can leave families missing, in which case
   // was_recreate_interrupted() returns true.
   rocksdb::Status recreate(const std::vector<Family>& families);
-  bool was_recreating() const;
+  bool was_recreate_interrupted() const;
 
   // Whether a compaction has found corruption in a data family since the last recreate(). The first
   // call that returns true disables automatic compactions of the data families. They would fail
@@ -74,7 +74,7 @@ class RocksFamilies {
   Handle* default_family_ = nullptr;
   bool has_unknown_family_ = false;
   std::deque<std::atomic<Handle*>> handles_;
-  std::vector<Handle*> replaced_;
+  std::vector<Handle*> replaced_handles_;
 };
 
 }  // namespace vordb::io

@@ -67,7 +67,7 @@ TEST_CASE(
     "rocks: corruption that a compaction finds in a data family is reported, and writes continue") {
   TempDir temp;
   {
-    const auto store = open_store(small_store(temp.path()));
+    const auto store = open_store(small_store_options(temp.path()));
     fill(*store, kCorrupt);
     fill(*store, kIntact);
     corrupt_tables(*store, kCorrupt);
@@ -86,14 +86,14 @@ TEST_CASE(
     CHECK(compact(*store, kCorrupt).ok());
     CHECK(records(*store, kCorrupt) == 1000);
   }
-  const auto store = open_store(small_store(temp.path()));
+  const auto store = open_store(small_store_options(temp.path()));
   CHECK(records(*store, kCorrupt) == 1000);
   CHECK(records(*store, kIntact) == 1000);
 }
 
 TEST_CASE("rocks: corruption in the meta family stops writes") {
   TempDir temp;
-  const auto store = open_store(small_store(temp.path()));
+  const auto store = open_store(small_store_options(temp.path()));
   fill(*store, kMetaFamily);
   corrupt_tables(*store, kMetaFamily);
   CHECK(compact(*store, kMetaFamily).IsCorruption());
@@ -106,7 +106,7 @@ TEST_CASE("rocks: a family whose recreation was interrupted by a crash is create
   for (const bool has_marker : {true, false}) {
     CAPTURE(has_marker);
     {
-      const auto store = open_store(small_store(temp.path()));
+      const auto store = open_store(small_store_options(temp.path()));
       fill(*store, kIntact);
       if (has_marker) {
         rocksdb::ColumnFamilyHandle* default_family = store->db().DefaultColumnFamily();
@@ -114,7 +114,7 @@ TEST_CASE("rocks: a family whose recreation was interrupted by a crash is create
       }
       REQUIRE(store->db().DropColumnFamily(store->family(kCorrupt)).ok());
     }
-    const auto reopened = RocksStore::open(small_store(temp.path()), nullptr);
+    const auto reopened = RocksStore::open(small_store_options(temp.path()), nullptr);
     CHECK(reopened.ok() == has_marker);
     if (reopened.ok()) CHECK(records(**reopened, kCorrupt) == 0);
     if (reopened.ok()) CHECK(records(**reopened, kIntact) == 1000);
@@ -123,7 +123,7 @@ TEST_CASE("rocks: a family whose recreation was interrupted by a crash is create
 
 TEST_CASE("rocks: indexes and filters use no memory outside the block cache") {
   TempDir temp;
-  const auto store = open_store(small_store(temp.path()));
+  const auto store = open_store(small_store_options(temp.path()));
   Batch batch;
   for (int key = 0; key < 50'000; ++key) batch.put(kIntact, std::to_string(key), "v");
   commit(*store, std::move(batch));
@@ -136,7 +136,7 @@ TEST_CASE("rocks: indexes and filters use no memory outside the block cache") {
 
 TEST_CASE("rocks: all families of a new store share one block cache") {
   TempDir temp;
-  const auto store = open_store(small_store(temp.path()));
+  const auto store = open_store(small_store_options(temp.path()));
   std::set<const rocksdb::Cache*> caches;
   for (Family family = kMetaFamily; family <= kIntact; ++family) {
     const auto& factory = store->db().GetOptions(store->family(family)).table_factory;

@@ -68,9 +68,9 @@ class WalChecker {
     }
     if (corruption_) {
       ++records_after_;
-      last_sequence_after_ = record.sequence + record.writes - 1;
+      last_sequence_after_ = record.sequence + record.write_count - 1;
     } else {
-      next_sequence_ = record.sequence + record.writes;
+      next_sequence_ = record.sequence + record.write_count;
     }
   }
   void corruption(uint64_t log, uint64_t offset, std::string reason) {
@@ -104,9 +104,9 @@ absl::Status check_log_file(uint64_t number, const std::filesystem::path& path,
     checker.corruption(number, offset, std::string(reason));
   };
   scan_log(log, number, visitor);
-  if (mark && mark->log == number && log.size() < mark->bytes)
+  if (mark && mark->log_number == number && log.size() < mark->synced_bytes)
     checker.corruption(number, log.size(),
-                       absl::StrCat("the file is truncated: ", mark->bytes, " bytes were synced"));
+                       absl::StrCat("the file is truncated: ", mark->synced_bytes, " bytes were synced"));
   return absl::OkStatus();
 }
 
@@ -152,18 +152,18 @@ absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options) {
   return oldest;
 }
 
-absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t oldest,
+absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t oldest_log,
                                        bool buffered) {
   const absl::StatusOr<LogMark> read = read_log_mark(directory);
   if (absl::IsDataLoss(read.status())) return read.status();
   std::optional<LogMark> mark;
   // A mark in an older WAL file is irrelevant, since that file has been flushed to tables.
-  if (read.ok() && read->log >= oldest) mark = *read;
-  const Logs logs = list_logs(directory, oldest);
-  if (mark && !logs.contains(mark->log)) {
+  if (read.ok() && read->log_number >= oldest_log) mark = *read;
+  const Logs logs = list_logs(directory, oldest_log);
+  if (mark && !logs.contains(mark->log_number)) {
     return absl::DataLossError(absl::StrFormat(
         "%s/%06u.log is missing: all writes in it are lost, including %u synced bytes", directory,
-        mark->log, mark->bytes));
+        mark->log_number, mark->synced_bytes));
   }
   WalChecker checker;
   for (const auto& [number, path] : logs) {
@@ -176,8 +176,8 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
   const std::string location =
       absl::StrCat(logs.at(corruption.log).string(), ": the record at byte ", corruption.offset,
                    " is corrupt (", corruption.reason, ")");
-  const bool was_synced = mark && (corruption.log < mark->log || (corruption.log == mark->log &&
-                                                                  corruption.offset < mark->bytes));
+  const bool was_synced = mark && (corruption.log < mark->log_number || (corruption.log == mark->log_number &&
+                                                                  corruption.offset < mark->synced_bytes));
   if (was_synced) {
     return absl::DataLossError(
         absl::StrCat(location, ": lost ", bytes, " bytes with ",

@@ -25,7 +25,7 @@ absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options);
 // description of the torn tail that RocksDB will discard, or an empty string if there is none. A
 // DataLoss error names the file, the offset and the lost writes. Returns Unavailable if a file
 // cannot be read. `buffered` is used only if the mode is not recorded with the synced position.
-absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t oldest,
+absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t oldest_log,
                                        bool buffered);
 
 }  // namespace vordb::io

@@ -32,7 +32,7 @@ std::string key(int n) { return absl::StrCat("key", n); }
 class CrashedStore {
  public:
   explicit CrashedStore(int puts, bool buffered = false) {
-    RocksStoreOptions options = small_store(temp_.path() + "/live");
+    RocksStoreOptions options = small_store_options(temp_.path() + "/live");
     options.buffered = buffered;
     const auto opened = RocksStore::open(options, nullptr);
     REQUIRE_MESSAGE(opened.ok(), opened.status());
@@ -66,14 +66,14 @@ class CrashedStore {
   absl::StatusOr<std::string> check() { return check_logs(directory(), number, false); }
   // Requires that opening the store fails with DataLoss, and returns the error message.
   std::string open_error() {
-    const auto opened = RocksStore::open(small_store(directory()), nullptr);
+    const auto opened = RocksStore::open(small_store_options(directory()), nullptr);
     REQUIRE(absl::IsDataLoss(opened.status()));
     return text_of(opened.status());
   }
   // Opens the store, checks that it has exactly the first `puts` writes, and returns its log
   // output.
   std::string open_with(int puts, bool accept = false) {
-    RocksStoreOptions options = small_store(directory());
+    RocksStoreOptions options = small_store_options(directory());
     std::string logged;
     options.accept_log_loss = accept;
     options.log = [&](std::string_view text) { logged += std::string(text) + "\n"; };
@@ -100,7 +100,7 @@ class CrashedStore {
 
 TEST_CASE("log check: after a crash, every write is present and nothing is logged") {
   CrashedStore store(3);
-  CHECK(oldest_needed_log(small_store(store.directory())).value() <= store.number);
+  CHECK(oldest_needed_log(small_store_options(store.directory())).value() <= store.number);
   CHECK(store.open_with(3).empty());
   CHECK(store.open_with(3).empty());
 }
@@ -230,7 +230,7 @@ TEST_CASE("log check: a store without a mark opens, but one with a corrupt mark 
 TEST_CASE("log check: after a clean shutdown, the mark covers the entire log") {
   TempDir temp;
   {
-    const auto store = RocksStore::open(small_store(temp.path()), nullptr);
+    const auto store = RocksStore::open(small_store_options(temp.path()), nullptr);
     REQUIRE(store.ok());
     RocksDisk disk(**store, [](const std::vector<DiskEvent>&) {});
     Batch batch;
@@ -242,23 +242,23 @@ TEST_CASE("log check: after a clean shutdown, the mark covers the entire log") {
   std::string log;
   for (const auto& entry : fs::directory_iterator(temp.path()))
     if (entry.path().extension() == ".log") log = std::max(log, entry.path().string());
-  CHECK(fs::file_size(log) == mark->bytes);
+  CHECK(fs::file_size(log) == mark->synced_bytes);
   CHECK(mark->boot_id == kernel_boot_id());
-  fs::resize_file(log, mark->bytes - 1);
-  const auto opened = RocksStore::open(small_store(temp.path()), nullptr);
+  fs::resize_file(log, mark->synced_bytes - 1);
+  const auto opened = RocksStore::open(small_store_options(temp.path()), nullptr);
   CHECK(absl::IsDataLoss(opened.status()));
 }
 
 TEST_CASE("log check: the mark follows the writes of a running store in both durability modes") {
   for (const bool buffered : {false, true}) {
     TempDir temp;
-    RocksStoreOptions options = small_store(temp.path());
+    RocksStoreOptions options = small_store_options(temp.path());
     options.buffered = buffered;
     const auto store = RocksStore::open(options, nullptr);
     REQUIRE(store.ok());
     RocksDisk disk(**store, [](const std::vector<DiskEvent>&) {});
     for (int round = 0; round < 2; ++round) {
-      const uint64_t before = read_log_mark(temp.path())->bytes;
+      const uint64_t before = read_log_mark(temp.path())->synced_bytes;
       Batch batch;
       batch.put(0, "k", "v");
       disk.commit(ActorId{}, 1, std::move(batch));
@@ -266,7 +266,7 @@ TEST_CASE("log check: the mark follows the writes of a running store in both dur
       uint64_t after = before;
       for (int wait = 0; wait < 500 && after == before; ++wait) {
         std::this_thread::sleep_for(std::chrono::milliseconds(10));
-        after = read_log_mark(temp.path())->bytes;
+        after = read_log_mark(temp.path())->synced_bytes;
       }
       CHECK(after > before);
       CHECK(read_log_mark(temp.path())->buffered == buffered);
@@ -277,7 +277,7 @@ TEST_CASE("log check: the mark follows the writes of a running store in both dur
 // A crashed store that needs two WAL files, each with two batches.
 struct TwoLogs {
   TwoLogs() {
-    const auto opened = RocksStore::open(small_store(temp.path() + "/live"), nullptr);
+    const auto opened = RocksStore::open(small_store_options(temp.path() + "/live"), nullptr);
     REQUIRE(opened.ok());
     RocksStore& store = **opened;
     RocksDisk disk(store, [](const std::vector<DiskEvent>&) {});
@@ -297,7 +297,7 @@ struct TwoLogs {
   }
   std::string directory() const { return temp.path() + "/store"; }
   absl::Status start(bool accept = false) const {
-    RocksStoreOptions options = small_store(directory());
+    RocksStoreOptions options = small_store_options(directory());
     options.accept_log_loss = accept;
     return RocksStore::open(options, nullptr).status();
   }
@@ -356,7 +356,7 @@ TEST_CASE("log check: an interrupted recovery from a torn tail is not mistaken f
   const std::string torn = store.directory() + "/../torn";
   fs::copy(store.log(), torn);
   {
-    const auto opened = RocksStore::open(small_store(store.directory()), nullptr);
+    const auto opened = RocksStore::open(small_store_options(store.directory()), nullptr);
     REQUIRE(opened.ok());
   }
   // The new log continues from the point where the torn one was truncated.

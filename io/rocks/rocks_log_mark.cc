@@ -31,7 +31,7 @@ constexpr char kNewName[] = "/SYNCED.new";
 
 std::string to_text(const LogMark& mark) {
   const std::string text = absl::StrCat(
-      "synced 1\nlog ", mark.log, "\nbytes ", mark.bytes, "\nsequence ", mark.sequence,
+      "synced 1\nlog ", mark.log_number, "\nbytes ", mark.synced_bytes, "\nsequence ", mark.sequence,
       "\ndurability ", mark.buffered ? "buffered" : "fsync", "\nboot ", mark.boot_id, "\n");
   return absl::StrCat(text, "crc32c ", absl::StrFormat("%08x", crc32c(text)), "\n");
 }
@@ -41,8 +41,8 @@ std::optional<LogMark> from_text(const std::string& text) {
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     const std::pair<absl::string_view, absl::string_view> field =
         absl::StrSplit(line, absl::MaxSplits(' ', 1));
-    if (field.first == "log" && !absl::SimpleAtoi(field.second, &mark.log)) return std::nullopt;
-    if (field.first == "bytes" && !absl::SimpleAtoi(field.second, &mark.bytes)) return std::nullopt;
+    if (field.first == "log" && !absl::SimpleAtoi(field.second, &mark.log_number)) return std::nullopt;
+    if (field.first == "bytes" && !absl::SimpleAtoi(field.second, &mark.synced_bytes)) return std::nullopt;
     if (field.first == "sequence" && !absl::SimpleAtoi(field.second, &mark.sequence))
       return std::nullopt;
     if (field.first == "durability") mark.buffered = field.second == "buffered";
@@ -93,8 +93,8 @@ absl::Status write_log_mark(const std::string& directory, const LogMark& mark) {
   return sync_path(directory, O_RDONLY | O_DIRECTORY);
 }
 
-LogMarker::LogMarker(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered,
-                     Log log)
+LogMarkWriter::LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered,
+                     LogCallback log)
     : db_(db),
       watchdog_(watchdog),
       directory_(std::move(directory)),
@@ -105,7 +105,7 @@ LogMarker::LogMarker(rocksdb::DB& db, DiskWatchdog& watchdog, std::string direct
   pthread_setname_np(thread_.native_handle(), "log mark");
 }
 
-LogMarker::~LogMarker() {
+LogMarkWriter::~LogMarkWriter() {
   {
     const std::lock_guard lock(mutex_);
     stop_ = true;
@@ -114,40 +114,40 @@ LogMarker::~LogMarker() {
   thread_.join();
 }
 
-void LogMarker::publish(LogMark mark) {
+void LogMarkWriter::publish(LogMark mark) {
   {
     const std::lock_guard lock(mutex_);
-    next_ = std::move(mark);
+    pending_mark_ = std::move(mark);
   }
   wake_.notify_one();
 }
 
-std::optional<LogMark> LogMarker::current_end() const {
+std::optional<LogMark> LogMarkWriter::current_end() const {
   std::unique_ptr<rocksdb::LogFile> log;
   if (!db_.GetCurrentWalFile(&log).ok() || !log) return std::nullopt;
   return LogMark{log->LogNumber(), log->SizeFileBytes(), db_.GetLatestSequenceNumber(), buffered_,
                  boot_id_};
 }
 
-void LogMarker::write(const LogMark& mark) {
+void LogMarkWriter::write(const LogMark& mark) {
   const DiskWatchdog::Operation probe = watchdog_.track(DiskWatchdog::Kind::kProbe);
-  last_ = mark;
+  last_mark_ = mark;
   const absl::Status status = write_log_mark(directory_, mark);
   // Log only the first failure in a row, since every attempt fails on a full disk.
-  if (!status.ok() && !failed_ && log_)
+  if (!status.ok() && !last_write_failed_ && log_)
     log_(absl::StrCat("cannot record the synced WAL position: ", status.message()));
-  failed_ = !status.ok();
+  last_write_failed_ = !status.ok();
 }
 
-void LogMarker::run() {
+void LogMarkWriter::run() {
   // An idle node rewrites its last mark, so that it detects a stalled disk before a request does.
   constexpr std::chrono::seconds kProbeInterval{3};
   std::unique_lock lock(mutex_);
   while (true) {
-    if (!wake_.wait_for(lock, kProbeInterval, [this] { return stop_ || next_; })) next_ = last_;
-    if (!next_ && stop_) return;
-    if (!next_) continue;
-    const LogMark mark = *std::exchange(next_, std::nullopt);
+    if (!wake_.wait_for(lock, kProbeInterval, [this] { return stop_ || pending_mark_; })) pending_mark_ = last_mark_;
+    if (!pending_mark_ && stop_) return;
+    if (!pending_mark_) continue;
+    const LogMark mark = *std::exchange(pending_mark_, std::nullopt);
     lock.unlock();
     write(mark);
     lock.lock();

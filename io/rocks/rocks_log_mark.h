@@ -25,8 +25,8 @@ class DB;
 namespace vordb::io {
 
 struct LogMark {
-  uint64_t log = 0;  // the active WAL file
-  uint64_t bytes = 0;  // of that file; older files are fully synced
+  uint64_t log_number = 0;  // the active WAL file
+  uint64_t synced_bytes = 0;  // of that file; older files are fully synced
   uint64_t sequence = 0;  // sequence number of the last synced write
   bool buffered = false;  // records may be written before earlier ones are synced
   std::string boot_id;    // kernel boot ID; empty if unknown
@@ -42,18 +42,18 @@ absl::StatusOr<LogMark> read_log_mark(const std::string& directory);
 // The mark is durable when this returns OK. Returns Unavailable after an I/O error.
 absl::Status write_log_mark(const std::string& directory, const LogMark& mark);
 
-class LogMarker {
+class LogMarkWriter {
  public:
-  using Log = std::function<void(std::string_view)>;
+  using LogCallback = std::function<void(std::string_view)>;
 
   // Writes the first mark before it returns. A failure to write a mark is only logged: the previous
   // mark is still a valid lower bound, and the node must keep running on a full disk. `db` and
   // `watchdog` must outlive the marker. `log` may be null.
-  LogMarker(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered, Log log);
+  LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered, LogCallback log);
   // Writes the pending mark, if any.
-  ~LogMarker();
-  LogMarker(const LogMarker&) = delete;
-  LogMarker& operator=(const LogMarker&) = delete;
+  ~LogMarkWriter();
+  LogMarkWriter(const LogMarkWriter&) = delete;
+  LogMarkWriter& operator=(const LogMarkWriter&) = delete;
 
   // Returns the current end of the log, or nullopt after an I/O error. No write may be in progress.
   std::optional<LogMark> current_end() const;
@@ -68,14 +68,14 @@ class LogMarker {
   DiskWatchdog& watchdog_;
   const std::string directory_;
   const bool buffered_;
-  const Log log_;
+  const LogCallback log_;
   const std::string boot_id_ = kernel_boot_id();
-  bool failed_ = false;          // marker thread only
-  std::optional<LogMark> last_;  // marker thread only
+  bool last_write_failed_ = false;          // marker thread only
+  std::optional<LogMark> last_mark_;  // marker thread only
 
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::optional<LogMark> next_;  // guarded by mutex_
+  std::optional<LogMark> pending_mark_;  // guarded by mutex_
   bool stop_ = false;            // guarded by mutex_
   std::thread thread_;
 };

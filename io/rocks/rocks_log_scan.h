@@ -16,7 +16,7 @@ namespace vordb::io {
 struct LogRecord {
   uint64_t offset = 0;
   uint64_t sequence = 0;  // sequence number of the first write
-  uint32_t writes = 0;
+  uint32_t write_count = 0;
 };
 
 struct LogVisitor {

@@ -59,7 +59,7 @@ Scan scan(const std::string& bytes, uint64_t number) {
   Scan scan;
   LogVisitor visitor;
   visitor.on_record = [&](const LogRecord& record) {
-    CHECK(record.writes == 1);
+    CHECK(record.write_count == 1);
     scan.sequences.push_back(record.sequence);
   };
   visitor.on_corruption = [&](uint64_t offset, std::string_view) {

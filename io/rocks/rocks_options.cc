@@ -52,7 +52,7 @@ uint64_t thread_count(uint64_t wanted, uint64_t affordable, uint64_t min, uint64
 }  // namespace
 
 // These threads mostly wait for the device.
-size_t read_threads(const RocksStoreOptions& options) {
+size_t read_thread_count(const RocksStoreOptions& options) {
   return thread_count(2 * options.cpus, options.max_open_files / 16, 2, 32);
 }
 

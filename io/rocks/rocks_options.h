@@ -20,7 +20,7 @@ constexpr bool rocksdb_older_than(int major, int minor) {
 // Records of at least this size are stored in blob files.
 inline constexpr size_t kMinBlobBytes = 32 << 10;
 
-size_t read_threads(const RocksStoreOptions& options);
+size_t read_thread_count(const RocksStoreOptions& options);
 rocksdb::DBOptions database_options(const RocksStoreOptions& options);
 rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options);
 

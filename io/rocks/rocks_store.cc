@@ -41,23 +41,23 @@ constexpr uint32_t kFormat = 1;
 // sync or flush in another thread would hit an assertion in RocksDB and abort without a message.
 class WalFailureListener : public rocksdb::EventListener {
  public:
-  WalFailureListener(const std::atomic<bool>& armed, const RocksStore::Fatal& fatal)
-      : armed_(armed), fatal_(fatal) {}
+  WalFailureListener(const std::atomic<bool>& armed, const RocksStore::FatalErrorHandler& on_fatal_error)
+      : armed_(armed), on_fatal_error_(on_fatal_error) {}
 
   bool ShouldBeNotifiedOnFileIO() override { return true; }
   void OnIOError(const rocksdb::IOErrorInfo& error) override {
     if (!armed_ || !error.file_path.ends_with(".log")) return;
     const bool writes = error.operation == rocksdb::FileOperationType::kAppend ||
                         error.operation == rocksdb::FileOperationType::kFlush;
-    if (fatal_)
-      fatal_(absl::StrCat("the disk failed to ",
+    if (on_fatal_error_)
+      on_fatal_error_(absl::StrCat("the disk failed to ",
                           writes ? "write: " : "sync: ", error.io_status.ToString()));
     std::_Exit(RocksStore::kExitCode);
   }
 
  private:
   const std::atomic<bool>& armed_;
-  const RocksStore::Fatal& fatal_;
+  const RocksStore::FatalErrorHandler& on_fatal_error_;
 };
 
 // Whether RocksDB's lock on `directory` is already held. This distinguishes a lock conflict from
@@ -80,30 +80,30 @@ absl::Status to_absl(const rocksdb::Status& status, Family family) {
 }
 
 absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOptions& options,
-                                                             Fatal fatal) {
-  std::unique_ptr<RocksStore> store(new RocksStore(options, std::move(fatal)));
+                                                             FatalErrorHandler on_fatal_error) {
+  std::unique_ptr<RocksStore> store(new RocksStore(options, std::move(on_fatal_error)));
   const DiskWatchdog::Operation opening = store->watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
   if (absl::Status status = store->open_database(); !status.ok()) return status;
   if (absl::Status status = store->create_missing_families(); !status.ok()) return status;
   store->reclaimer_ = std::make_unique<SpaceReclaimer>(
       *store->db_, *store->families_, *store->space_guard_,
       SpaceReclaimer::Options{options.reclaim_interval_ms, options.min_free_mb << 20});
-  store->read_pool_ = std::make_unique<ReadPool>(read_threads(options));
-  store->log_marker_ = std::make_unique<LogMarker>(*store->db_, store->watchdog_, options.directory,
+  store->read_pool_ = std::make_unique<ReadPool>(read_thread_count(options));
+  store->log_marker_ = std::make_unique<LogMarkWriter>(*store->db_, store->watchdog_, options.directory,
                                                    options.buffered, options.log);
   store->group_commit_ = std::make_unique<GroupCommit>(
       *store->db_, *store->families_, *store->reclaimer_,
       GroupCommit::Options{options.buffered, options.sync_interval_ms}, *store->log_marker_,
-      store->fatal_);
+      store->on_fatal_error_);
   return store;
 }
 
-RocksStore::RocksStore(RocksStoreOptions options, Fatal fatal)
+RocksStore::RocksStore(RocksStoreOptions options, FatalErrorHandler on_fatal_error)
     : options_(std::move(options)),
-      fatal_(std::move(fatal)),
+      on_fatal_error_(std::move(on_fatal_error)),
       watchdog_(options_.stall_timeout_ms,
                 [this](std::string_view reason) {
-                  if (fatal_) fatal_(reason);
+                  if (on_fatal_error_) on_fatal_error_(reason);
                   std::_Exit(kExitCode);
                 }),
       space_guard_(std::make_shared<SpaceGuard>(
@@ -206,14 +206,14 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   rocksdb::DBOptions database = database_options(options_);
   database.env = env_.get();
   database.listeners = {listener, watchdog_.new_progress_listener(), space_guard_->new_listener(),
-                        monitor_, std::make_shared<WalFailureListener>(has_committed_, fatal_)};
+                        monitor_, std::make_shared<WalFailureListener>(has_committed_, on_fatal_error_)};
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
   if (!opened.ok()) return open_error(opened);
   db_.reset(db);
   monitor_->update_debt(*db);
   families_ =
-      std::make_unique<RocksFamilies>(*db, handles, options_.column_families, family, listener);
+      std::make_unique<RocksFamilySet>(*db, handles, options_.column_families, family, listener);
   if (!families_->has_unknown_family()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat(options_.directory, " holds a RocksDB database that is not a VorDB store"));
@@ -229,7 +229,7 @@ absl::Status RocksStore::create_missing_families() {
   if (!is_new) {
     if (absl::Status checked = check_format(format); !checked.ok()) return checked;
     if (families_->is_complete()) return absl::OkStatus();
-    if (!families_->was_recreating())
+    if (!families_->was_recreate_interrupted())
       return absl::DataLossError(
           absl::StrCat(options_.directory, " is missing some of its column families"));
   }
@@ -264,7 +264,7 @@ absl::Status RocksStore::check_format(const std::string& format) {
         absl::StrCat(options_.directory, " was created with column_families = ", count, ", not ",
                      options_.column_families, "; the number is fixed when a node is created"));
   }
-  families_->expect(uint16_t(count));
+  families_->raise_expected_count(uint16_t(count));
   return absl::OkStatus();
 }
 
@@ -291,12 +291,12 @@ FreeSpace RocksStore::free_space() {
   const uint64_t reserve = options_.min_free_mb << 20;
   const uint64_t now_us = steady_us();
   const uint64_t checked_us = space_checked_us_.load(std::memory_order_relaxed);
-  const uint64_t committed = committed_since_check_.load(std::memory_order_relaxed);
+  const uint64_t committed = bytes_since_space_check_.load(std::memory_order_relaxed);
   if (checked_us != 0 && now_us - checked_us < kSpaceCheckUs && committed <= reserve / 16) {
     return free_space_.load(std::memory_order_relaxed);
   }
   space_checked_us_.store(now_us, std::memory_order_relaxed);
-  committed_since_check_.store(0, std::memory_order_relaxed);
+  bytes_since_space_check_.store(0, std::memory_order_relaxed);
   struct statvfs stats;
   // If statvfs() fails, the file system is treated as full.
   const bool has_stats = ::statvfs(options_.directory.c_str(), &stats) == 0;

@@ -33,9 +33,9 @@ namespace vordb::io {
 
 class CompactionMonitor;
 class GroupCommit;
-class LogMarker;
+class LogMarkWriter;
 class ReadPool;
-class RocksFamilies;
+class RocksFamilySet;
 class SpaceGuard;
 class SpaceReclaimer;
 
@@ -73,7 +73,7 @@ class RocksStore {
 
   // Receives the error message when a write or sync fails or the disk times out. The process exits
   // after it returns. Called on any thread.
-  using Fatal = std::function<void(std::string_view)>;
+  using FatalErrorHandler = std::function<void(std::string_view)>;
 
   // Opens or creates the store, replaying at most 64 MiB of WAL. Errors:
   // - FailedPrecondition: the directory is in use, is not a VorDB store of this format, or has
@@ -81,7 +81,7 @@ class RocksStore {
   // - DataLoss: files of the store, including the WAL, are corrupt or missing.
   // - Unavailable: any other I/O failure.
   static absl::StatusOr<std::unique_ptr<RocksStore>> open(const RocksStoreOptions& options,
-                                                          Fatal fatal);
+                                                          FatalErrorHandler on_fatal_error);
   // Writes and syncs pending commits, then closes the database. Every RocksDisk must be destroyed
   // first.
   ~RocksStore();
@@ -96,9 +96,9 @@ class RocksStore {
   // until a sixteenth of min_free_mb has been committed. Thread-safe.
   FreeSpace free_space();
   // Counts committed bytes towards the next free space check.
-  void note_committed(uint64_t bytes) {
+  void record_committed_bytes(uint64_t bytes) {
     has_committed_.store(true, std::memory_order_relaxed);
-    committed_since_check_.fetch_add(bytes, std::memory_order_relaxed);
+    bytes_since_space_check_.fetch_add(bytes, std::memory_order_relaxed);
   }
 
   // Never waits for the device. Any thread.
@@ -112,7 +112,7 @@ class RocksStore {
   DiskWatchdog& watchdog() { return watchdog_; }
 
  private:
-  RocksStore(RocksStoreOptions options, Fatal fatal);
+  RocksStore(RocksStoreOptions options, FatalErrorHandler on_fatal_error);
   absl::Status open_database();
   absl::StatusOr<std::string> check_wal() const;
   absl::Status check_database();
@@ -123,20 +123,20 @@ class RocksStore {
   absl::Status in_use_error() const;
 
   RocksStoreOptions options_;
-  Fatal fatal_;
+  FatalErrorHandler on_fatal_error_;
   std::atomic<bool> has_committed_{false};  // until then, a failed write is not fatal
   DiskWatchdog watchdog_;
   const std::shared_ptr<SpaceGuard> space_guard_;
   const std::unique_ptr<rocksdb::Env> env_;  // with space_guard_ as its file system
   const std::shared_ptr<CompactionMonitor> monitor_;
   std::unique_ptr<rocksdb::DB> db_;
-  std::unique_ptr<RocksFamilies> families_;
+  std::unique_ptr<RocksFamilySet> families_;
   std::atomic<uint64_t> space_checked_us_{0};
-  std::atomic<uint64_t> committed_since_check_{0};
+  std::atomic<uint64_t> bytes_since_space_check_{0};
   std::atomic<FreeSpace> free_space_{FreeSpace::kEnough};
   std::unique_ptr<SpaceReclaimer> reclaimer_;
   std::unique_ptr<ReadPool> read_pool_;
-  std::unique_ptr<LogMarker> log_marker_;
+  std::unique_ptr<LogMarkWriter> log_marker_;
   std::unique_ptr<GroupCommit> group_commit_;
 };
 

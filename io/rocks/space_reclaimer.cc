@@ -56,7 +56,7 @@ double blob_age_cutoff(const FamilyUsage& usage, uint64_t free_bytes) {
 
 }  // namespace
 
-SpaceReclaimer::SpaceReclaimer(rocksdb::DB& db, RocksFamilies& families, const SpaceGuard& guard,
+SpaceReclaimer::SpaceReclaimer(rocksdb::DB& db, RocksFamilySet& families, const SpaceGuard& guard,
                                Options options)
     : db_(db), families_(families), guard_(guard), options_(options), states_(families.size()) {
   if (options_.interval_ms == 0) return;
@@ -75,12 +75,12 @@ SpaceReclaimer::~SpaceReclaimer() {
   if (thread_.joinable()) thread_.join();
 }
 
-void SpaceReclaimer::note_range_deletion(Family family) { states_[family].range_deleted = true; }
+void SpaceReclaimer::record_range_deletion(Family family) { states_[family].has_range_deletion = true; }
 
-void SpaceReclaimer::note_skipped_tombstones(Family family, uint64_t count) {
+void SpaceReclaimer::record_skipped_tombstones(Family family, uint64_t count) {
   if (count == 0) return;
   FamilyState& state = states_[family];
-  const uint64_t before = state.skipped.fetch_add(count), limit = state.skip_limit;
+  const uint64_t before = state.skipped_tombstones.fetch_add(count), limit = state.skip_limit;
   // A missed notification delays the compaction by one interval.
   if (before < limit && before + count >= limit) wake_.notify_one();
 }
@@ -105,14 +105,14 @@ void SpaceReclaimer::run_round() {
     FamilyState& state = states_[family];
     const uint64_t start_us = steady_us();
     const bool paused = interval_us > 0 && start_us < state.paused_until_us;
-    if (!is_due(family, start_us) || (paused && !state.range_deleted)) continue;
-    const bool busy = start_us < state.changed_us + interval_us;
-    const Outcome outcome = reclaim(family, paused, busy);
+    if (!is_due(family, start_us) || (paused && !state.has_range_deletion)) continue;
+    const bool has_recent_writes = start_us < state.last_change_us + interval_us;
+    const Outcome outcome = reclaim(family, paused, has_recent_writes);
     const uint64_t end_us = steady_us();
     reclaimed |= outcome == Outcome::kReclaimed;
-    state.deadline_us = end_us;
+    state.next_check_us = end_us;
     if (outcome == Outcome::kNoGarbage && !paused)
-      state.deadline_us = busy ? end_us + kBusyIntervals * interval_us : UINT64_MAX;
+      state.next_check_us = has_recent_writes ? end_us + kBusyIntervals * interval_us : UINT64_MAX;
     if (outcome != Outcome::kReclaimed) {
       state.paused_until_us =
           std::max(state.paused_until_us, end_us + kPauseFactor * (end_us - start_us));
@@ -135,16 +135,16 @@ bool SpaceReclaimer::is_due(Family family, uint64_t now_us) {
   db_.GetIntProperty(families_.at(family), Properties::kNumEntriesActiveMemTable, &writes);
   const uint64_t version = (files << 32) + writes;
   const bool changed = std::exchange(state.version, version) != version;
-  if (changed) state.changed_us = now_us;
+  if (changed) state.last_change_us = now_us;
   // Garbage that was not worth a compaction may be worth it when space has become low.
-  if (changed || state.range_deleted || guard_.free_bytes() < options_.min_free_bytes)
-    state.deadline_us = std::min(state.deadline_us, now_us + kBusyIntervals * interval_us);
-  if (state.skipped >= state.skip_limit) return true;
-  return state.deadline_us != UINT64_MAX &&
-         now_us >= std::min(state.deadline_us, state.changed_us + interval_us);
+  if (changed || state.has_range_deletion || guard_.free_bytes() < options_.min_free_bytes)
+    state.next_check_us = std::min(state.next_check_us, now_us + kBusyIntervals * interval_us);
+  if (state.skipped_tombstones >= state.skip_limit) return true;
+  return state.next_check_us != UINT64_MAX &&
+         now_us >= std::min(state.next_check_us, state.last_change_us + interval_us);
 }
 
-SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only, bool busy) {
+SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only, bool has_recent_writes) {
   FamilyState& state = states_[family];
   rocksdb::ColumnFamilyHandle* const handle = families_.at(family);
   const uint64_t free_bytes = guard_.free_bytes();
@@ -152,12 +152,12 @@ SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only,
   // Waiting for a stall to pass could take indefinitely while compactions lack space.
   rocksdb::FlushOptions flush;
   flush.allow_write_stall = low_space;
-  if (state.range_deleted.exchange(false) && !db_.Flush(flush, handle).ok())
+  if (state.has_range_deletion.exchange(false) && !db_.Flush(flush, handle).ok())
     return Outcome::kNoGain;
   std::optional<FamilyUsage> usage = measure_family(db_, handle);
   if (!usage) return Outcome::kNoGain;
   // Further writes will flush the memtable anyway, and most of its tombstones are the dot log's.
-  if (busy && !low_space) usage->tombstones -= usage->unflushed_tombstones;
+  if (has_recent_writes && !low_space) usage->tombstones -= usage->unflushed_tombstones;
   // Skipping this many tombstones costs about as much CPU time as compacting the family.
   state.skip_limit = std::max({kMinSkipLimit, 8 * usage->records, usage->table_bytes / 16});
 
@@ -179,9 +179,9 @@ SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only,
     status = db_.CompactRange(options, handle, nullptr, nullptr);
     return status.ok() ? Outcome::kReclaimed : Outcome::kNoGain;
   } else if (is_worthwhile(hidden_bytes(*usage), usage->table_bytes, 50, low_space) ||
-             may_hide_blobs(*usage, low_space) || state.skipped >= state.skip_limit) {
+             may_hide_blobs(*usage, low_space) || state.skipped_tombstones >= state.skip_limit) {
     status = db_.CompactRange(options, handle, nullptr, nullptr);
-    state.skipped = 0;
+    state.skipped_tombstones = 0;
   } else {
     return Outcome::kNoGarbage;
   }

@@ -21,7 +21,7 @@ class DB;
 
 namespace vordb::io {
 
-class RocksFamilies;
+class RocksFamilySet;
 class SpaceGuard;
 
 class SpaceReclaimer {
@@ -32,15 +32,15 @@ class SpaceReclaimer {
   };
 
   // `db`, `families` and `guard` must outlive the reclaimer.
-  SpaceReclaimer(rocksdb::DB& db, RocksFamilies& families, const SpaceGuard& guard,
+  SpaceReclaimer(rocksdb::DB& db, RocksFamilySet& families, const SpaceGuard& guard,
                  Options options);
   // Cancels all flushes and compactions of the database permanently. No writes may follow.
   ~SpaceReclaimer();
 
   // Reports a range deletion after it was written. Any thread.
-  void note_range_deletion(Family family);
+  void record_range_deletion(Family family);
   // Reports that a scan has stepped over `count` tombstones. Any thread.
-  void note_skipped_tombstones(Family family, uint64_t count);
+  void record_skipped_tombstones(Family family, uint64_t count);
 
   // Examines the families that are due, and compacts those that need it. Blocks until done.
   void run_round();
@@ -50,22 +50,22 @@ class SpaceReclaimer {
   static constexpr uint64_t kMinSkipLimit = 1'000'000;
 
   struct FamilyState {
-    std::atomic<bool> range_deleted{false};
-    std::atomic<uint64_t> skipped{0};  // since the last full compaction
+    std::atomic<bool> has_range_deletion{false};
+    std::atomic<uint64_t> skipped_tombstones{0};  // since the last full compaction
     std::atomic<uint64_t> skip_limit{kMinSkipLimit};
 
     uint64_t version = 0;  // changes with every write, flush and compaction
-    uint64_t changed_us = 0;
-    uint64_t deadline_us = 0;  // UINT64_MAX: no check is needed
+    uint64_t last_change_us = 0;
+    uint64_t next_check_us = 0;  // UINT64_MAX: no check is needed
     uint64_t paused_until_us = 0;
   };
 
   bool is_due(Family family, uint64_t now_us);
-  Outcome reclaim(Family family, bool ranges_only, bool busy);
+  Outcome reclaim(Family family, bool ranges_only, bool has_recent_writes);
   void run();
 
   rocksdb::DB& db_;
-  RocksFamilies& families_;
+  RocksFamilySet& families_;
   const SpaceGuard& guard_;
   const Options options_;
   std::vector<FamilyState> states_;

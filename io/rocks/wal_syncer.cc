@@ -6,7 +6,7 @@
 
 namespace vordb::io {
 
-WalSyncer::WalSyncer(uint64_t interval_ms, std::function<void()> sync, LogMarker& marker)
+WalSyncer::WalSyncer(uint64_t interval_ms, std::function<void()> sync, LogMarkWriter& marker)
     : interval_(interval_ms), sync_(std::move(sync)), marker_(marker), thread_([this] { run(); }) {
   pthread_setname_np(thread_.native_handle(), "wal sync");
 }
@@ -16,13 +16,13 @@ WalSyncer::~WalSyncer() {
     const std::lock_guard lock(mutex_);
     stop_ = true;
   }
-  changed_.notify_all();
+  state_changed_.notify_all();
   thread_.join();
 }
 
 void WalSyncer::wait_for_overdue_sync() {
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] {
+  state_changed_.wait(lock, [this] {
     return !syncing_since_ || SteadyClock::now() - *syncing_since_ <= interval_;
   });
 }
@@ -31,21 +31,21 @@ void WalSyncer::schedule_sync() {
   const std::lock_guard lock(mutex_);
   if (next_sync_) return;
   next_sync_ = SteadyClock::now() + interval_ / 2;
-  changed_.notify_all();
+  state_changed_.notify_all();
 }
 
 void WalSyncer::publish_after_sync(LogMark mark) {
   const std::lock_guard lock(mutex_);
   mark_ = std::move(mark);
-  changed_.notify_all();
+  state_changed_.notify_all();
 }
 
 void WalSyncer::run() {
   std::unique_lock lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return stop_ || next_sync_ || mark_; });
+    state_changed_.wait(lock, [this] { return stop_ || next_sync_ || mark_; });
     if (!next_sync_ && !mark_) return;
-    if (next_sync_) changed_.wait_until(lock, *next_sync_, [this] { return stop_; });
+    if (next_sync_) state_changed_.wait_until(lock, *next_sync_, [this] { return stop_; });
     // A mark that arrives during the sync may include writes that the sync does not cover.
     std::optional<LogMark> mark = std::exchange(mark_, std::nullopt);
     if (std::exchange(next_sync_, std::nullopt)) {
@@ -54,7 +54,7 @@ void WalSyncer::run() {
       sync_();
       lock.lock();
       syncing_since_.reset();
-      changed_.notify_all();
+      state_changed_.notify_all();
     }
     if (mark) marker_.publish(*std::move(mark));
   }

@@ -21,7 +21,7 @@ class WalSyncer {
  public:
   // `sync` makes all earlier writes durable, or exits the process. `marker` must outlive the
   // syncer.
-  WalSyncer(uint64_t interval_ms, std::function<void()> sync, LogMarker& marker);
+  WalSyncer(uint64_t interval_ms, std::function<void()> sync, LogMarkWriter& marker);
   // Completes the pending sync and publishes the pending mark.
   ~WalSyncer();
   WalSyncer(const WalSyncer&) = delete;
@@ -42,10 +42,10 @@ class WalSyncer {
 
   const std::chrono::milliseconds interval_;
   const std::function<void()> sync_;
-  LogMarker& marker_;
+  LogMarkWriter& marker_;
 
   std::mutex mutex_;  // guards the state below
-  std::condition_variable changed_;
+  std::condition_variable state_changed_;
   std::optional<SteadyClock::time_point> next_sync_;
   std::optional<SteadyClock::time_point> syncing_since_;
   std::optional<LogMark> mark_;

@@ -28,7 +28,7 @@ struct BufferedStore {
       const int number = ++syncs_started;
       while (number > syncs_allowed) sleep_ms(1);
     }});
-    RocksStoreOptions options = small_store(temp.path());
+    RocksStoreOptions options = small_store_options(temp.path());
     options.env = env.get();
     options.buffered = true;
     options.sync_interval_ms = interval_ms;

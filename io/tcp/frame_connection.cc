@@ -42,14 +42,14 @@ bool FrameConnection::prepare_read() {
   const uint64_t excess_bytes = in_.capacity() - std::min(in_.capacity(), FrameBuffer::kSmallBytes);
   adjust_held_bytes(int64_t(excess_bytes) - int64_t(buffer_held_bytes_));
   buffer_held_bytes_ = excess_bytes;
-  if (buffer_held_bytes_ == 0 || frames_.held_bytes <= frames_.options.max_held_bytes) return true;
+  if (buffer_held_bytes_ == 0 || server_state_.held_bytes <= server_state_.options.max_held_bytes) return true;
   reject_and_close(ErrorCode::kUnavailable, "the memory limit for incomplete frames is exceeded",
                    "try again later");
   return false;
 }
 
 uint32_t FrameConnection::frame_bytes_max() const {
-  return login_.allows_large_requests() ? frames_.options.max_frame_bytes
+  return login_.allows_large_requests() ? server_state_.options.max_frame_bytes
                                         : kUnauthenticatedBytesMax;
 }
 
@@ -61,7 +61,7 @@ bool FrameConnection::has_frame() const {
 }
 
 void FrameConnection::handle_input() {
-  while (!closed_ && !close_after_ && !paused() && has_frame()) {
+  while (!is_closed_ && !close_when_done_ && !is_paused() && has_frame()) {
     const std::string_view bytes = in_.unread();
     const uint32_t length = read_big_endian<uint32_t>(bytes);
     if (length > frame_bytes_max()) {
@@ -79,15 +79,15 @@ void FrameConnection::reject_oversized_frame() {
     return reject_and_close(error.code, error.message, error.hint);
   }
   reject_and_close(ErrorCode::kTooLarge, "the frame is too large",
-                   "the limit is " + std::to_string(frames_.options.max_frame_bytes) + " bytes");
+                   "the limit is " + std::to_string(server_state_.options.max_frame_bytes) + " bytes");
 }
 
 // Returns false if the login was rejected.
 bool FrameConnection::log_in(uint32_t request_id, const Credentials& credentials) {
   std::optional<ClientError> error = login_.log_in(credentials);
   if (!error) return true;
-  shared_->metrics.login_failed(Protocol::kTcp);
-  if (login_.has_failed_too_often()) close_after_ = true;
+  shared_->metrics.on_login_failed(Protocol::kTcp);
+  if (login_.has_failed_too_often()) close_when_done_ = true;
   reject(request_id, *std::move(error), 0, Operation::kPing, false);
   return false;
 }
@@ -109,7 +109,7 @@ void FrameConnection::handle_frame(std::string_view frame) {
     return reject(request_id, login_.reject_unauthenticated(to_string(request.operation)),
                   uint32_t(frame.size()), request.operation, true);
   }
-  if (frame.size() > kLargeBytes && frames_.held_bytes > frames_.options.max_held_bytes) {
+  if (frame.size() > kLargeBytes && server_state_.held_bytes > server_state_.options.max_held_bytes) {
     return reject(
         request_id,
         memory_limit_error("the memory limit for large requests is exceeded", "try again later"),
@@ -119,38 +119,38 @@ void FrameConnection::handle_frame(std::string_view frame) {
   FrameRequest& pending = ring_.at(number);
   pending.request_id = request_id;
   pending.operation = request.operation;
-  pending.by_bucket_type = request.by_bucket_type;
+  pending.by_bucket_type = request.is_generic_get;
   pending.bytes = uint32_t(frame.size());
   pending.start_us = last_active_us_;
   pending.key.assign(mutates(request.operation) ? std::string_view()
                                                 : std::string_view(request.key));
   pending.user = request.user;
-  if (shared_->access.users.is_enabled())
+  if (shared_->access.authenticator.is_enabled())
     pending.bucket.assign(coordinator::target_bucket_name(request));
-  requests_bytes_ += pending.bytes;
+  in_flight_bytes_ += pending.bytes;
   adjust_held_bytes(pending.bytes);
   submit(number, std::move(request));
 }
 
 void FrameConnection::reject(uint32_t request_id, ClientError error, uint32_t bytes,
-                             Operation operation, bool counted) {
+                             Operation operation, bool count_in_metrics) {
   const uint32_t number = ring_.push();
   FrameRequest& pending = ring_.at(number);
   pending.request_id = request_id;
   pending.operation = operation;
   pending.by_bucket_type = false;
-  pending.counted = counted;
+  pending.count_in_metrics = count_in_metrics;
   pending.bytes = bytes;
   pending.start_us = last_active_us_;
   pending.user = kNoUser;
   pending.key.clear();
-  requests_bytes_ += bytes;
+  in_flight_bytes_ += bytes;
   adjust_held_bytes(bytes);
-  complete(number, ClientReply::failed(std::move(error)));
+  complete(number, ClientReply::from_error(std::move(error)));
 }
 
 void FrameConnection::reject_and_close(ErrorCode code, std::string message, std::string hint) {
-  close_after_ = true;
+  close_when_done_ = true;
   reject(0,
          {.code = code,
           .outcome = Outcome::kRejected,
@@ -163,7 +163,7 @@ void FrameConnection::reject_and_close(ErrorCode code, std::string message, std:
 
 bool FrameConnection::exceeds_memory_budget(const ClientReply& reply) const {
   const uint64_t held = unsent_bytes() + ring_.held_bytes();
-  if (held < kHeldResponseBytesMax && frames_.held_bytes < frames_.options.max_held_bytes)
+  if (held < kHeldResponseBytesMax && server_state_.held_bytes < server_state_.options.max_held_bytes)
     return false;
   return bytes_of(reply) > kLargeBytes;
 }
@@ -171,15 +171,15 @@ bool FrameConnection::exceeds_memory_budget(const ClientReply& reply) const {
 void FrameConnection::write_response(const FrameRequest& pending, ClientReply&& reply,
                                      std::string* out) {
   login_.audit_reply(pending.user, pending.operation, pending.bucket, &reply);
-  if (pending.counted) {
-    shared_->metrics.count(counted_operation(pending.operation, pending.by_bucket_type, reply),
+  if (pending.count_in_metrics) {
+    shared_->metrics.record_request(operation_for_metrics(pending.operation, pending.by_bucket_type, reply),
                            Protocol::kTcp, status_of(reply), steady_us() - pending.start_us);
   }
-  requests_bytes_ -= pending.bytes;
+  in_flight_bytes_ -= pending.bytes;
   adjust_held_bytes(-int64_t(pending.bytes));
-  if (closed_) return;
+  if (is_closed_) return;
   if (!mutates(pending.operation) && exceeds_memory_budget(reply)) {
-    reply = ClientReply::failed(
+    reply = ClientReply::from_error(
         memory_limit_error("too many large responses are buffered",
                            "read the pending responses before sending more requests"));
   }
@@ -201,20 +201,20 @@ bool FrameConnection::complete(uint32_t number, ClientReply&& reply) {
 
 void FrameConnection::finish() {
   // Only a connection that is already closing after an error lingers.
-  if (!close_after_) close_after_ = no_more_input_ = true;
+  if (!close_when_done_) close_when_done_ = no_more_input_ = true;
   cancel_read();
-  shared_->ready.add(*this);
+  shared_->resume_queue.add(*this);
 }
 
 void FrameConnection::on_closed() {
   // Requests in flight stay charged until their replies arrive and are discarded.
-  adjust_held_bytes(int64_t(requests_bytes_) - int64_t(held_bytes_));
+  adjust_held_bytes(int64_t(in_flight_bytes_) - int64_t(held_bytes_));
 }
 
 void FrameConnection::adjust_held_bytes(int64_t bytes) {
   held_bytes_ += uint64_t(bytes);
   const uint64_t charge = login_.is_restricted() ? 0 : held_bytes_;
-  frames_.held_bytes += charge - std::exchange(charged_bytes_, charge);
+  server_state_.held_bytes += charge - std::exchange(charged_bytes_, charge);
 }
 
 }  // namespace vordb::io

@@ -13,11 +13,11 @@
 
 namespace vordb::io {
 
-struct FrameShared : ServerShared {
-  FrameShared(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
+struct SharedFrameState : SharedServerState {
+  SharedFrameState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
               ClientAccess& client_access, const ConnectionLimits& connection_limits,
               FrameServerOptions server_options)
-      : ServerShared(io, node_backend, shard_metrics, client_access, Protocol::kTcp,
+      : SharedServerState(io, node_backend, shard_metrics, client_access, Protocol::kTcp,
                      connection_limits),
         options(server_options) {}
 
@@ -30,7 +30,7 @@ struct FrameRequest : PendingRequest {
   Operation operation = Operation::kPing;
   bool by_bucket_type = false;  // the bucket's data type selects the read operation
   UserId user = kNoUser;
-  bool counted = true;
+  bool count_in_metrics = true;
   uint32_t bytes = 0;   // request size
   uint64_t start_us = 0;
   std::string key;     // echoed in the response
@@ -38,7 +38,7 @@ struct FrameRequest : PendingRequest {
 
   void reset() {
     completed = false;
-    counted = true;
+    count_in_metrics = true;
     clear_for_reuse(key);
     clear_for_reuse(encoded_response);
   }
@@ -46,8 +46,8 @@ struct FrameRequest : PendingRequest {
 
 class FrameConnection final : public PipelinedConnection<FrameRequest> {
  public:
-  FrameConnection(Socket socket, const std::shared_ptr<FrameShared>& shared, ConnectionPlace place)
-      : PipelinedConnection(std::move(socket), shared, place), frames_(*shared) {}
+  FrameConnection(Socket socket, const std::shared_ptr<SharedFrameState>& shared, ConnectionSlotId slot_id)
+      : PipelinedConnection(std::move(socket), shared, slot_id), server_state_(*shared) {}
 
   bool complete(uint32_t number, ClientReply&& reply) override;
   void finish() override;
@@ -64,13 +64,13 @@ class FrameConnection final : public PipelinedConnection<FrameRequest> {
   bool log_in(uint32_t request_id, const Credentials& credentials);
   void handle_frame(std::string_view frame);
   void reject(uint32_t request_id, ClientError error, uint32_t bytes, Operation operation,
-              bool counted);
+              bool count_in_metrics);
   void reject_and_close(ErrorCode code, std::string message, std::string hint);
   void write_response(const FrameRequest& pending, ClientReply&& reply, std::string* out);
   bool exceeds_memory_budget(const ClientReply& reply) const;
   void adjust_held_bytes(int64_t bytes);
 
-  FrameShared& frames_;  // *shared_, as its derived type
+  SharedFrameState& server_state_;  // *shared_, as its derived type
   uint64_t held_bytes_ = 0;
   uint64_t charged_bytes_ = 0;  // the part of held_bytes_ included in the server's total
   uint64_t buffer_held_bytes_ = 0;  // the input buffer's part of held_bytes_

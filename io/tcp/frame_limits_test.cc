@@ -27,7 +27,7 @@ TEST_CASE("frame limits: a schema violation is reported to the backend") {
   client.send(put_frame(1, "", "v"));
   CHECK(read_response(client).error().code() == "BAD_REQUEST");
   fixture.thread.run([&] {
-    CHECK(fixture.backend.seen.empty());
+    CHECK(fixture.backend.requests.empty());
     REQUIRE(fixture.backend.violated_constraints.size() == 1);
     CHECK(fixture.backend.violated_constraints[0].find("PutRequest.key") == 0);
   });
@@ -44,11 +44,11 @@ TEST_CASE("frame limits: a very large frame is transferred intact") {
 
 TEST_CASE("frame limits: reading pauses while too many requests are in flight") {
   FrameFixture fixture({.max_in_flight = 10});
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   size_t window = 10;
   SUBCASE("up to max_in_flight") {}
   SUBCASE("one while the node is saturated") {
-    fixture.thread.run([&] { fixture.backend.is_saturated = true; });
+    fixture.thread.run([&] { fixture.backend.simulate_saturation = true; });
     window = 1;
   }
   RawClient client(fixture.port);
@@ -59,7 +59,7 @@ TEST_CASE("frame limits: reading pauses while too many requests are in flight") 
   for (size_t completed = 0; completed < 100; ++completed) {
     fixture.wait_for_requests(completed + 1);
     fixture.thread.run([&] {
-      CHECK(fixture.backend.seen.size() <= completed + window);
+      CHECK(fixture.backend.requests.size() <= completed + window);
       CHECK(fixture.backend.respond_to_held(completed));
     });
   }
@@ -81,24 +81,24 @@ TEST_CASE("frame limits: a client that does not read gets backpressure, and othe
     CHECK(read_response(other).request_id() == id);
   }
   // 2,000 responses are 200 MB, far more than the socket buffers plus the limit.
-  CHECK(fixture.thread.get<size_t>([&] { return fixture.backend.seen.size(); }) < 500);
+  CHECK(fixture.thread.evaluate<size_t>([&] { return fixture.backend.requests.size(); }) < 500);
   for (uint32_t id = 1; id <= 2000; ++id) CHECK(read_response(non_reader).request_id() == id);
 }
 
 TEST_CASE("frame limits: the request window stays small until responses prove to be small") {
   FrameFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient client(fixture.port);
   std::string stream;
   for (uint32_t id = 0; id < 1000; ++id) stream += get_frame(id, "k");
   client.send(stream);
   fixture.wait_for_requests(16);
-  CHECK(fixture.thread.get<size_t>([&] { return fixture.backend.seen.size(); }) == 16);
+  CHECK(fixture.thread.evaluate<size_t>([&] { return fixture.backend.requests.size(); }) == 16);
   size_t max_in_flight = 0;
   for (size_t completed = 0; completed < 1000; ++completed) {
     fixture.wait_for_requests(completed + 1);
     fixture.thread.run([&] {
-      max_in_flight = std::max(max_in_flight, fixture.backend.seen.size() - completed);
+      max_in_flight = std::max(max_in_flight, fixture.backend.requests.size() - completed);
       CHECK(fixture.backend.respond_to_held(completed));
     });
   }
@@ -108,7 +108,7 @@ TEST_CASE("frame limits: the request window stays small until responses prove to
 
 TEST_CASE("frame limits: large responses beyond the memory limit are rejected, not buffered") {
   FrameFixture fixture({.max_held_bytes = 4u << 20});
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient client(fixture.port);
   std::string stream;
   for (uint32_t id = 0; id < 10; ++id) stream += get_frame(id, "k");
@@ -154,17 +154,17 @@ TEST_CASE("frame limits: connections over the limit get an error response") {
   CHECK(read_response(third).error().code() == "UNAVAILABLE");
   CHECK(third.read_to_end() == "");
   first.close();
-  fixture.wait_for([&] { return fixture.server->connections() == 1; });
+  fixture.wait_for([&] { return fixture.server->connection_count() == 1; });
   RawClient fourth(fixture.port);
   fourth.send(put_frame(1, "k", "v"));
   CHECK(read_response(fourth).has_ok());
-  CHECK(fixture.thread.get<uint64_t>(
+  CHECK(fixture.thread.evaluate<uint64_t>(
             [&] { return fixture.metrics.connections(Protocol::kTcp).rejected; }) == 1);
 }
 
 TEST_CASE("frame limits: idle connections are closed unless they await a response") {
   FrameFixture fixture({.idle_timeout_ms = 40});
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient waiting(fixture.port);
   waiting.send(put_frame(1, "k", "v"));
   fixture.wait_for_requests(1);
@@ -181,8 +181,8 @@ TEST_CASE("frame limits: closed connections are released") {
     client.send(put_frame(1, "k", "v"));
     CHECK(read_response(client).has_ok());
   }
-  fixture.wait_for([&] { return fixture.server->connections() == 0; });
-  CHECK(fixture.thread.get<uint64_t>(
+  fixture.wait_for([&] { return fixture.server->connection_count() == 0; });
+  CHECK(fixture.thread.evaluate<uint64_t>(
             [&] { return fixture.metrics.connections(Protocol::kTcp).open; }) == 0);
 }
 

@@ -12,7 +12,7 @@ ConnectionLimits frame_limits(const FrameServerOptions& options) {
   return {.max_connections = options.max_connections,
           .max_frame_bytes = options.max_frame_bytes,
           .idle_timeout_ms = options.idle_timeout_ms,
-          .kept_buffer_bytes = 256u << 10,
+          .max_retained_buffer_bytes = 256u << 10,
           .max_in_flight = options.max_in_flight,
           .max_request_bytes = 16u << 20,
           .max_response_bytes = 8u << 20,
@@ -23,13 +23,13 @@ ConnectionLimits frame_limits(const FrameServerOptions& options) {
 
 FrameServer::FrameServer(boost::asio::io_context& loop, Backend& backend,
                          FrameServerOptions options, ShardMetrics& metrics, ClientAccess& access)
-    : ProtocolServer(std::make_shared<FrameShared>(loop, backend, metrics, access,
+    : ProtocolServer(std::make_shared<SharedFrameState>(loop, backend, metrics, access,
                                                    frame_limits(options), options)) {}
 
 std::shared_ptr<ServerConnection> FrameServer::make_connection(Socket socket,
-                                                               ConnectionPlace place) {
+                                                               ConnectionSlotId slot_id) {
   return std::make_shared<FrameConnection>(std::move(socket),
-                                           std::static_pointer_cast<FrameShared>(shared_), place);
+                                           std::static_pointer_cast<SharedFrameState>(shared_), slot_id);
 }
 
 std::string FrameServer::encode_rejection(Rejection reason) {
@@ -41,7 +41,7 @@ std::string FrameServer::encode_rejection(Rejection reason) {
           : ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "this port requires TLS",
                         "connect with TLS; for vordb-cli, use --ca-file or --tls"};
   std::string frame;
-  shared_->codec.encode(0, {}, ClientReply::failed(std::move(error)), &frame);
+  shared_->codec.encode(0, {}, ClientReply::from_error(std::move(error)), &frame);
   return frame;
 }
 

@@ -22,7 +22,7 @@ TEST_CASE("frames: responses echo request ids in order and preserve binary value
   CHECK(got.value().value() == value);
   CHECK(got.value().key() == "k");
   CHECK(read_response(client).not_found().key() == "absent");
-  CHECK(fixture.thread.get<uint64_t>([&] {
+  CHECK(fixture.thread.evaluate<uint64_t>([&] {
     return fixture.metrics.requests(Operation::kGet, Protocol::kTcp, RequestStatus::kNotFound);
   }) == 1);
 }
@@ -47,7 +47,7 @@ TEST_CASE("frames: input split at any byte is parsed identically") {
 
 TEST_CASE("frames: responses are sent in request order, whatever the completion order") {
   FrameFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient client(fixture.port);
   std::string stream;
   for (uint32_t id = 0; id < 10; ++id) stream += put_frame(id, "k" + std::to_string(id), "v");
@@ -55,7 +55,7 @@ TEST_CASE("frames: responses are sent in request order, whatever the completion 
   fixture.wait_for_requests(10);
   fixture.thread.run([&] {
     for (uint32_t id = 0; id < 10; ++id)
-      CHECK(fixture.backend.seen[id].key == "k" + std::to_string(id));
+      CHECK(fixture.backend.requests[id].key == "k" + std::to_string(id));
     for (const size_t index : {7, 9, 1, 0, 8, 3, 2, 6, 5, 4})
       CHECK(fixture.backend.respond_to_held(index));
     CHECK(!fixture.backend.respond_to_held(4));  // already completed
@@ -72,7 +72,7 @@ TEST_CASE("frames: each request identifies its connection") {
   two.send(get_frame(1, "k"));
   fixture.wait_for_requests(3);
   fixture.thread.run([&] {
-    const auto& seen = fixture.backend.seen;
+    const auto& seen = fixture.backend.requests;
     CHECK(seen[0].connection != 0);
     CHECK(seen[0].connection == seen[1].connection);
     CHECK(seen[0].connection != seen[2].connection);
@@ -109,7 +109,7 @@ TEST_CASE("frames: an invalid frame gets an error response, and the connection s
   CHECK(read_response(client).error().message() == "PutRequest.key: 0 bytes, must be 1..65535");
   CHECK(read_response(client).has_ok());
   fixture.thread.run([&] {
-    CHECK(fixture.backend.seen.size() == 1);
+    CHECK(fixture.backend.requests.size() == 1);
     CHECK(fixture.metrics.requests(Operation::kCounterIncrement, Protocol::kTcp,
                                    RequestStatus::kError) == 1);
     CHECK(fixture.metrics.requests(Operation::kPut, Protocol::kTcp, RequestStatus::kOk) == 1);
@@ -118,7 +118,7 @@ TEST_CASE("frames: an invalid frame gets an error response, and the connection s
 
 TEST_CASE("frames: a rejection is sent after the responses to earlier requests") {
   FrameFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient client(fixture.port);
   client.send(put_frame(1, "k", "v") + frame("\xff") + put_frame(2, "k", "v") +
               std::string("\xff\xff\xff\xff", 4));
@@ -136,7 +136,7 @@ TEST_CASE("frames: a rejection is sent after the responses to earlier requests")
 
 TEST_CASE("frames: a half-closed client receives its responses, and a partial frame is ignored") {
   FrameFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient client(fixture.port);
   const std::string truncated = put_frame(3, "k", "v");
   client.send(put_frame(1, "k", "v") + put_frame(2, "k", "v") +
@@ -150,13 +150,13 @@ TEST_CASE("frames: a half-closed client receives its responses, and a partial fr
   CHECK(read_response(client).request_id() == 1);
   CHECK(read_response(client).request_id() == 2);
   CHECK(client.read_to_end() == "");
-  fixture.wait_for([&] { return fixture.server->connections() == 0; });
-  CHECK(fixture.thread.get<size_t>([&] { return fixture.backend.seen.size(); }) == 2);
+  fixture.wait_for([&] { return fixture.server->connection_count() == 0; });
+  CHECK(fixture.thread.evaluate<size_t>([&] { return fixture.backend.requests.size(); }) == 2);
 }
 
 TEST_CASE("frames: replies for a disconnected client are discarded") {
   FrameFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   {
     RawClient client(fixture.port);
     client.send(put_frame(1, "k", "v") + put_frame(2, "k", "v"));
@@ -171,7 +171,7 @@ TEST_CASE("frames: replies for a disconnected client are discarded") {
     fixture.backend.respond_to_held(0);
   });
   CHECK(read_response(other).request_id() == 3);
-  fixture.wait_for([&] { return fixture.server->connections() == 1; });
+  fixture.wait_for([&] { return fixture.server->connection_count() == 1; });
   // A late duplicate reply is not delivered, even to a connection that reuses the slot.
   RawClient next(fixture.port);
   next.send(put_frame(4, "next", "v"));
@@ -181,17 +181,17 @@ TEST_CASE("frames: replies for a disconnected client are discarded") {
 
 TEST_CASE("frames: stop completes the requests in flight and then closes") {
   FrameFixture fixture;
-  fixture.backend.hold = true;
+  fixture.backend.hold_requests = true;
   RawClient busy(fixture.port), idle(fixture.port);
   busy.send(put_frame(1, "k", "v"));
   fixture.wait_for_requests(1);
-  fixture.wait_for([&] { return fixture.server->connections() == 2; });
+  fixture.wait_for([&] { return fixture.server->connection_count() == 2; });
   fixture.thread.run([&] { fixture.server->stop(); });
   CHECK(idle.read_to_end() == "");
   fixture.thread.run([&] { fixture.backend.respond_to_held(0); });
   CHECK(read_response(busy).request_id() == 1);
   CHECK(busy.read_to_end() == "");
-  fixture.wait_for([&] { return fixture.server->connections() == 0; });
+  fixture.wait_for([&] { return fixture.server->connection_count() == 0; });
 }
 
 }  // namespace vordb::io::frame_server_test

@@ -15,14 +15,14 @@ const std::string kStartOfHello("\x16\x03\x01\x02\x00\x01", 6);
 struct TlsFixture : FrameFixture {
   explicit TlsFixture(TlsAcceptorOptions tls = {}, FrameServerOptions options = {})
       : FrameFixture(options, tls) {
-    const CertifiedKey pair = issue_certificate(new_authority(), {"node1"}, 1).value();
+    const CertificateAndKey pair = issue_certificate(new_certificate_authority(), {"node1"}, 1).value();
     trust.fingerprint = parse_certificate(pair.certificate)->fingerprint;
     thread.run([&] { access.tls.set_context(server_context(pair).value()); });
   }
   absl::StatusOr<FrameClient> connect(int timeout_ms = 20000) {
     return FrameClient::connect("127.0.0.1", port, timeout_ms, {.tls = trust});
   }
-  Trust trust;
+  TrustOptions trust;
 };
 
 }  // namespace
@@ -51,7 +51,7 @@ TEST_CASE("tls: pipelined small and large frames arrive intact in both direction
 
 TEST_CASE("tls: a stopping server completes the requests in flight") {
   TlsFixture f;
-  f.thread.run([&] { f.backend.hold = true; });
+  f.thread.run([&] { f.backend.hold_requests = true; });
   FrameClient client = f.connect().value();
   pb::Request get;
   get.mutable_get()->set_key("k");
@@ -76,7 +76,7 @@ TEST_CASE(
     CHECK(read_response(plain).error().message() ==
           (accept_plaintext ? "" : "this port requires TLS"));
     f.thread.run(
-        [&] { CHECK(f.metrics.connections(Protocol::kTcp).plain_open == accept_plaintext); });
+        [&] { CHECK(f.metrics.connections(Protocol::kTcp).plaintext_open == accept_plaintext); });
   }
 }
 
@@ -109,7 +109,7 @@ TEST_CASE("tls: at the connection limit, a client without a completed handshake 
   const absl::StatusOr<FrameClient> client = f.connect();
   REQUIRE(client.ok());
   CHECK(attacker.read_to_end() == "");
-  f.wait_for([&] { return f.server->connections() == 1; });
+  f.wait_for([&] { return f.server->connection_count() == 1; });
   CHECK(absl::IsUnavailable(f.connect().status()));
 }
 

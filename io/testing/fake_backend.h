@@ -15,17 +15,17 @@ namespace vordb::io::testing {
 class FakeBackend : public Backend {
  public:
   std::function<bool(ClientId, ClientReply)> deliver;
-  bool hold = false;
-  std::vector<ClientRequest> seen;  // in submission order
+  bool hold_requests = false;
+  std::vector<ClientRequest> requests;  // in submission order
   std::map<std::string, std::string> values;
 
   void submit(ClientRequest&& request) override {
-    seen.push_back(request);
-    if (!hold) deliver(request.client, execute(request));
+    requests.push_back(request);
+    if (!hold_requests) deliver(request.client, execute(request));
   }
 
-  bool is_saturated = false;
-  bool saturated() const override { return is_saturated; }
+  bool simulate_saturation = false;
+  bool is_saturated() const override { return simulate_saturation; }
 
   void on_schema_violation(std::string_view constraint) override {
     violated_constraints.emplace_back(constraint);
@@ -33,12 +33,12 @@ class FakeBackend : public Backend {
   std::vector<std::string> violated_constraints;
 
   // Responds to the held request `requests[index]`.
-  bool respond_to_held(size_t index) { return deliver(seen[index].client, execute(seen[index])); }
+  bool respond_to_held(size_t index) { return deliver(requests[index].client, execute(requests[index])); }
 
   ClientReply execute(const ClientRequest& request) {
     ClientReply reply;
     reply.operation = request.operation;
-    reply.timestamp_ms = 1000 + seen.size();
+    reply.timestamp_ms = 1000 + requests.size();
     if (request.operation == Operation::kPut) {
       values[request.key] = request.value;
     } else if (request.operation == Operation::kDelete) {

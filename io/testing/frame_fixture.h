@@ -47,10 +47,10 @@ class FrameFixture {
 
   // Blocks until `condition`, evaluated on the loop's thread, is true.
   void wait_for(const std::function<bool()>& condition) {
-    while (!thread.get<bool>(condition)) std::this_thread::yield();
+    while (!thread.evaluate<bool>(condition)) std::this_thread::yield();
   }
   void wait_for_requests(size_t count) {
-    wait_for([&] { return backend.seen.size() >= count; });
+    wait_for([&] { return backend.requests.size() >= count; });
   }
 
   FakeBackend backend;

@@ -72,12 +72,12 @@ void send_input(Server& server, const std::vector<std::string>& parts) {
   }
   shutdown(pair.client, SHUT_WR);
   drain();
-  VORDB_ASSERT(server.connections() == 0, "a connection must close when its client disconnects");
+  VORDB_ASSERT(server.connection_count() == 0, "a connection must close when its client disconnects");
 }
 
 struct ClientPorts {
   ClientPorts() {
-    access.users.set_admin_secrets({new_secret()});
+    access.authenticator.set_admin_secrets({new_secret()});
     backend.deliver = [this](ClientId client, ClientReply reply) {
       return is_http(client) ? http.deliver(client, std::move(reply))
                              : frames.deliver(client, std::move(reply));
@@ -88,14 +88,14 @@ struct ClientPorts {
     const auto configuration = std::make_shared<Configuration>();
     configuration->epoch = kAnonymousId;
     if (mode & kWithAnonymous) configuration->users = {{kAnonymousId, "anonymous", {}, {}}};
-    access.users.set_configuration(configuration);
+    access.authenticator.set_configuration(configuration);
     access.tls.set_context(mode & kWithTls ? certificate : nullptr);
     node.last_change.request = 1;
     if (port_name == "--http") send_input(http, parts);
     if (port_name == "--frames") send_input(frames, parts);
     VORDB_ASSERT(node.last_change.request == 1,
                  "an unauthenticated client must not run admin commands");
-    for (const ClientRequest& request : std::exchange(backend.seen, {})) {
+    for (const ClientRequest& request : std::exchange(backend.requests, {})) {
       VORDB_ASSERT(request.user == kAnonymousId ||
                        (request.user == kNoUser && request.operation == Operation::kPing),
                    "an unauthenticated client must not act as a user");
@@ -104,11 +104,11 @@ struct ClientPorts {
     backend.violated_constraints.clear();
   }
 
-  const TlsContext certificate = *server_context(*issue_certificate(new_authority(), {"n"}, 1));
+  const TlsContext certificate = *server_context(*issue_certificate(new_certificate_authority(), {"n"}, 1));
   AuditLog audit{*kSilentLog};
   ClientAccess access{loop, {}, audit};
   testing::FakeBackend backend;
-  testing::FakeNode node;
+  testing::FakeNodeAdmin node;
   ShardMetrics metrics;
   HttpServer http{loop, backend, node, {}, metrics, access};
   FrameServer frames{loop, backend, {}, metrics, access};
@@ -123,7 +123,7 @@ struct PeerPort {
                  "a secured node must not accept messages from a non-member");
   }
 
-  std::shared_ptr<PeerShared> shared = std::make_shared<PeerShared>(PeerOptions{}, "n", kSilentLog);
+  std::shared_ptr<SharedPeerState> shared = std::make_shared<SharedPeerState>(PeerOptions{}, "n", kSilentLog);
   PeerReceiver receiver{
       loop, shared, {1, [this](uint16_t, ReceivedMessage&) { on_message(); }, [] {}}};
 };
@@ -158,7 +158,7 @@ std::vector<std::pair<std::string, std::string>> seeds() {
   login.mutable_auth()->set_user("admin");
   login.mutable_auth()->set_secret("guess");
   pb::PeerHello hello;
-  PeerShared({}, "m", kSilentLog).fill_hello(&hello);
+  SharedPeerState({}, "m", kSilentLog).fill_hello(&hello);
   pb::PeerMessage message;
   message.mutable_cluster_message()->mutable_heartbeat()->set_boot(1);
   const size_t header = empty_batch().size();

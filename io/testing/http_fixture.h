@@ -20,7 +20,7 @@
 namespace vordb::io::testing {
 
 // A NodeAdmin that responds immediately with fixed data. Commands complete with `outcome`.
-class FakeNode : public NodeAdmin {
+class FakeNodeAdmin : public NodeAdmin {
  public:
   NodeStatus state;
   AdminOutcome outcome;
@@ -40,18 +40,18 @@ class FakeNode : public NodeAdmin {
   void ring(AdminCallback<RingInfo> done) override {
     done({4, 2, {"short-replicas"}, {{4, {"node1"}, {}}, {4, {"node1"}, {"node2"}}}});
   }
-  void handoff(AdminCallback<HandoffInfo> done) override { done({}); }
-  void repair(AdminCallback<RepairInfo> done) override { done({}); }
-  void plan(PlanRequest query, AdminCallback<PlanInfo> done) override {
+  void handoff_status(AdminCallback<HandoffInfo> done) override { done({}); }
+  void repair_status(AdminCallback<RepairInfo> done) override { done({}); }
+  void preview_change(PlanRequest query, AdminCallback<PlanInfo> done) override {
     PlanInfo plan;
     plan.node_id = query.node_id;
     done(plan);
   }
-  void change(ClusterChange change, AdminCallback<AdminOutcome> done) override {
+  void change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) override {
     last_change = std::move(change);
     done(outcome);
   }
-  void full_sync(AdminCallback<AdminOutcome> done) override { done(outcome); }
+  void start_scrub(AdminCallback<AdminOutcome> done) override { done(outcome); }
   // Responds from another thread, as a real scrape of several shards does.
   void metrics(AdminCallback<std::string> done) override {
     std::thread([done = std::move(done)] { done("# HELP x y\n# TYPE x counter\nx 1\n"); }).join();
@@ -86,17 +86,17 @@ class HttpFixture {
 
   // Blocks until `condition`, evaluated on the loop's thread, is true.
   void wait_for(const std::function<bool()>& condition) {
-    while (!thread.get<bool>(condition)) std::this_thread::yield();
+    while (!thread.evaluate<bool>(condition)) std::this_thread::yield();
   }
   void wait_for_requests(size_t count) {
-    wait_for([&] { return backend.seen.size() >= count; });
+    wait_for([&] { return backend.requests.size() >= count; });
   }
-  size_t requests() {
-    return thread.get<size_t>([&] { return backend.seen.size(); });
+  size_t request_count() {
+    return thread.evaluate<size_t>([&] { return backend.requests.size(); });
   }
 
   FakeBackend backend;
-  FakeNode node;
+  FakeNodeAdmin node;
   ShardMetrics metrics;
   MemoryLog log;
   AuditLog audit{log.logger};

@@ -21,7 +21,7 @@ namespace vordb::io::testing {
 
 class LoopThread {
  public:
-  LoopThread() : work_(boost::asio::make_work_guard(loop)), thread_([this] { loop.run(); }) {}
+  LoopThread() : work_guard_(boost::asio::make_work_guard(loop)), thread_([this] { loop.run(); }) {}
   ~LoopThread() { stop(); }
 
   // Runs `task` on the loop's thread and waits for it.
@@ -35,7 +35,7 @@ class LoopThread {
   }
 
   template <typename T>
-  T get(std::function<T()> task) {
+  T evaluate(std::function<T()> task) {
     T result{};
     run([&] { result = task(); });
     return result;
@@ -49,7 +49,7 @@ class LoopThread {
   boost::asio::io_context loop;
 
  private:
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_;
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_guard_;
   std::thread thread_;
 };
 
@@ -127,9 +127,9 @@ class RawClient {
   }
 
   std::string take(size_t count) {
-    std::string taken = received_.substr(0, count);
+    std::string bytes = received_.substr(0, count);
     received_.erase(0, count);
-    return taken;
+    return bytes;
   }
 
   boost::asio::io_context loop_;

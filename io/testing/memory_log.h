@@ -13,10 +13,10 @@ namespace vordb::io::testing {
 
 struct MemoryLog {
   // Returns the number of lines that contain `substring`.
-  size_t count(const std::string& part) const {
+  size_t count(const std::string& substring) const {
     const std::vector<std::string> lines = sink->last_formatted();
     return size_t(std::count_if(lines.begin(), lines.end(), [&](const std::string& line) {
-      return line.find(part) != std::string::npos;
+      return line.find(substring) != std::string::npos;
     }));
   }
 

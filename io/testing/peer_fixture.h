@@ -21,11 +21,11 @@
 
 namespace vordb::io::testing {
 
-inline std::shared_ptr<PeerShared> peer_shared(const std::string& node_id, NodeNumber node,
+inline std::shared_ptr<SharedPeerState> make_peer_state(const std::string& node_id, NodeNumber node,
                                                const PeerOptions& options = {}) {
   auto logger =
       std::make_shared<spdlog::logger>(node_id, std::make_shared<spdlog::sinks::null_sink_mt>());
-  auto shared = std::make_shared<PeerShared>(options, node_id, std::move(logger));
+  auto shared = std::make_shared<SharedPeerState>(options, node_id, std::move(logger));
   PeerIdentity identity;
   identity.node_id = node_id;
   identity.node = node;
@@ -36,23 +36,23 @@ inline std::shared_ptr<PeerShared> peer_shared(const std::string& node_id, NodeN
 }
 
 // A listening node with member number 2 and three shards.
-class ReceivingSide {
+class TestReceiver {
  public:
-  struct Arrived {
+  struct RecordedMessage {
     uint16_t shard = 0;
     NodeNumber to = 0;
     pb::PeerMessage message;
   };
 
-  explicit ReceivingSide(const PeerOptions& options = {}, uint16_t port_or_any = 0,
+  explicit TestReceiver(const PeerOptions& options = {}, uint16_t listen_port = 0,
                          const char* host = "127.0.0.1")
-      : shared(peer_shared("node2", 2, options)) {
+      : shared(make_peer_state("node2", 2, options)) {
     receiver = std::make_unique<PeerReceiver>(
         thread.loop, shared,
         PeerReceiver::Routes{
             3,
             [this](uint16_t shard, ReceivedMessage& received) {
-              arrived.push_back({shard, received.delivery.to, std::move(*received.message)});
+              recorded_messages.push_back({shard, received.addressing.to, std::move(*received.message)});
             },
             [this] { ++batches; }});
     thread.run([&] {
@@ -61,11 +61,11 @@ class ReceivingSide {
           std::vector<Listener::Target>{{&thread.loop, [this](boost::asio::ip::tcp::socket s) {
                                            receiver->adopt(std::move(s));
                                          }}});
-      REQUIRE(listener->listen(host, port_or_any).ok());
+      REQUIRE(listener->listen(host, listen_port).ok());
       port = listener->port();
     });
   }
-  ~ReceivingSide() {
+  ~TestReceiver() {
     thread.run([this] {
       listener.reset();
       receiver.reset();
@@ -74,7 +74,7 @@ class ReceivingSide {
 
   std::string address() const { return "127.0.0.1:" + std::to_string(port); }
   size_t count() {
-    return thread.get<size_t>([this] { return arrived.size(); });
+    return thread.evaluate<size_t>([this] { return recorded_messages.size(); });
   }
   bool wait_for(size_t messages) {
     return wait_until([&] { return count() >= messages; });
@@ -89,8 +89,8 @@ class ReceivingSide {
     return true;
   }
 
-  std::shared_ptr<PeerShared> shared;
-  std::vector<Arrived> arrived;
+  std::shared_ptr<SharedPeerState> shared;
+  std::vector<RecordedMessage> recorded_messages;
   size_t batches = 0;
   uint16_t port = 0;
   LoopThread thread;
@@ -99,13 +99,13 @@ class ReceivingSide {
 };
 
 // A sending node with member number 1.
-class SendingSide {
+class TestSender {
  public:
-  explicit SendingSide(const PeerOptions& options = {}) : shared(peer_shared("node1", 1, options)) {
-    links = std::make_unique<PeerLinks>(shared);
+  explicit TestSender(const PeerOptions& options = {}) : shared(make_peer_state("node1", 1, options)) {
+    links = std::make_unique<PeerLinkPool>(shared);
     links->attach({&thread.loop});
   }
-  ~SendingSide() {
+  ~TestSender() {
     thread.stop();
     links.reset();
   }
@@ -116,20 +116,20 @@ class SendingSide {
     links->link(address)->send(to, std::move(payload), 1);
   }
 
-  std::shared_ptr<PeerShared> shared;
+  std::shared_ptr<SharedPeerState> shared;
   LoopThread thread;
-  std::unique_ptr<PeerLinks> links;
+  std::unique_ptr<PeerLinkPool> links;
 };
 
 // Returns a replication message for `partition` with a key of `key_bytes` bytes.
-inline pb::PeerMessage announcement(uint32_t partition, size_t bytes = 0) {
+inline pb::PeerMessage delta_message(uint32_t partition, size_t key_bytes = 0) {
   pb::PeerMessage message;
   message.set_from_node(1);
   message.set_cluster(77);
   message.set_replication_n(3);
   message.set_partition(partition);
   pb::KeyUpdate* update = message.mutable_delta()->add_keys();
-  update->set_key(std::string(bytes, 'k'));
+  update->set_key(std::string(key_bytes, 'k'));
   return message;
 }
 
@@ -153,9 +153,9 @@ Message read_single(RawClient& client) {
   std::string bytes = client.read(kPeerHeaderBytes);
   bytes += client.read(read_big_endian<uint32_t>(std::string_view(bytes).substr(4)));
   PeerBatch batch;
-  size_t wanted = 0;
-  const char* problem = "";
-  REQUIRE(read_batch(bytes, 1u << 20, &batch, &wanted, &problem) == PeerParse::kBatch);
+  size_t batch_bytes = 0;
+  const char* error = "";
+  REQUIRE(read_batch(bytes, 1u << 20, &batch, &batch_bytes, &error) == BatchParseResult::kBatch);
   std::string_view encoded;
   Message message;
   REQUIRE(next_message(&batch.payload, &encoded));

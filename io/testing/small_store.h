@@ -12,7 +12,7 @@
 
 namespace vordb::io {
 
-inline RocksStoreOptions small_store(const std::string& directory, uint16_t families = 2) {
+inline RocksStoreOptions small_store_options(const std::string& directory, uint16_t families = 2) {
   RocksStoreOptions options;
   options.directory = directory;
   options.column_families = families;

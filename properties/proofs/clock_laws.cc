@@ -17,7 +17,7 @@ using crdt::LiveDot;
 using crdt::VnodeClock;
 
 // The monotonic clock is limited to 60 bits, an uptime of about 36,000 years.
-Instant any_instant() { return {any(), Number(any_number(60))}; }
+Instant any_instant() { return {any_symbolic(), Number(any_number(60))}; }
 
 Instant later_than(const Instant& then) {
   const Instant now = any_instant();
@@ -29,8 +29,8 @@ Instant later_than(const Instant& then) {
 
 // Returns a clock with an arbitrary initial value that observed an arbitrary timestamp at `now`.
 HlcClock any_clock(const Instant& now) {
-  HlcClock clock{Hlc{any()}};
-  clock.observe(Hlc{any()}, now);
+  HlcClock clock{Hlc{any_symbolic()}};
+  clock.observe(Hlc{any_symbolic()}, now);
   show("last timestamp", clock.last().word);
   return clock;
 }
@@ -39,7 +39,7 @@ bool tick_exceeds_earlier_timestamps() {
   const Instant then = any_instant();
   HlcClock clock = any_clock(then);
   const Hlc last = clock.last();
-  const Hlc seen{any()};
+  const Hlc seen{any_symbolic()};
   clock.observe(seen, then);
   const Hlc tick = clock.tick(later_than(then));
   show("observed", seen.word);
@@ -59,7 +59,7 @@ bool tick_is_not_behind_wall_clock() {
 // While the wall clock and the monotonic clock advance at the same rate, the HLC's lead over the
 // wall clock does not grow, apart from a tick's increment and rounding to milliseconds.
 bool lead_does_not_grow() {
-  const Instant then{Any::up_to(Hlc::kMsMax), Number(any_number(60))};
+  const Instant then{SymbolicDraw::up_to(Hlc::kMsMax), Number(any_number(60))};
   const HlcClock clock = any_clock(then);
   const Number elapsed_ms(any_number(40));  // less than 35 years
   const Instant now{then.wall_ms + elapsed_ms, then.monotonic_us + elapsed_ms * 1000};
@@ -81,7 +81,7 @@ bool time_is_monotonic() {
 // The HLC advances at 7/8 of the monotonic clock's rate or more, apart from rounding.
 bool time_always_advances() {
   const Instant then = any_instant();
-  HlcClock clock{Hlc{Any::up_to(Hlc::kWordMax)}};
+  HlcClock clock{Hlc{SymbolicDraw::up_to(Hlc::kWordMax)}};
   clock.observe({}, then);
   const Number elapsed_ms(any_number(40));
   const Hlc start = clock.last();
@@ -98,12 +98,12 @@ bool values_are_ordered() {
   crdt::Entry values[3];
   for (crdt::Entry& value : values) {
     LiveDot live;
-    live.payload.hlc.word = any();
-    live.dot = {{NodeNumber(&value - values) + 1, any(), any()}, Any::above(0)};
+    live.payload.hlc.word = any_symbolic();
+    live.dot = {{NodeNumber(&value - values) + 1, any_symbolic(), any_symbolic()}, SymbolicDraw::above(0)};
     value.live.push_back(live);
   }
   const auto beats = [](const crdt::Entry& a, const crdt::Entry& b) {
-    return merged(crdt::EntryKind::kRegister, a, b).live == a.live;
+    return merge_entries(crdt::EntryKind::kRegister, a, b).live == a.live;
   };
   const auto& [a, b, c] = values;
   return beats(a, b) != beats(b, a) && (!beats(a, b) || !beats(b, c) || beats(a, c));
@@ -112,14 +112,14 @@ bool values_are_ordered() {
 constexpr crdt::ReplicaId kReplica{1, 16, 1};
 
 Number any_counter() {
-  const Number counter = Any::above(0);
+  const Number counter = SymbolicDraw::above(0);
   assume_at_most(counter.term(), crdt::kDotCounterMax.term());
   return counter;
 }
 
 // A vnode clock for one replica, with its model: a base and `count` arbitrary dots.
 struct ModeledClock {
-  Number base = Any::up_to(crdt::kDotCounterMax);
+  Number base = SymbolicDraw::up_to(crdt::kDotCounterMax);
   std::vector<Number> dots;
   VnodeClock clock;
 

@@ -20,7 +20,7 @@ struct Law {
   std::string text;      // the statement of the law
   std::string bounds;    // bounds on the number of mutations; numeric values are unbounded
   std::function<bool()> holds;
-  bool slow = false;  // skipped unless named explicitly or --all is given
+  bool is_slow = false;  // skipped unless named explicitly or --all is given
 };
 
 // Commutativity, associativity and idempotence of merge.
@@ -30,23 +30,23 @@ std::vector<Law> value_laws();
 // The hybrid logical clock, and the vnode clock (a replica's set of merged mutations).
 std::vector<Law> clock_laws();
 
-inline Number any() { return Number(any_number(64)); }
+inline Number any_symbolic() { return Number(any_number(64)); }
 
 // The `Draw` policy that gives a StateGenerator (properties/crdt_states.h) symbolic numbers.
-struct Any {
-  static bool coin() { return any_bool(); }
+struct SymbolicDraw {
+  static bool boolean() { return any_bool(); }
   static size_t index(size_t end) {
     size_t index = 0;
     while (index + 1 < end && any_bool()) ++index;
     return index;
   }
   static Number above(const Number& low) {
-    const Number number = any();
+    const Number number = any_symbolic();
     assume_less(low.term(), number.term());
     return number;
   }
   static Number up_to(const Number& high) {
-    const Number number = any();
+    const Number number = any_symbolic();
     assume_at_most(number.term(), high.term());
     return number;
   }
@@ -57,10 +57,10 @@ struct Any {
   }
 };
 
-using Universe = properties::Universe<Any>;
+using StateGenerator = properties::StateGenerator<SymbolicDraw>;
 
 // Merges two entries whose causal contexts cover all merged mutations.
-inline crdt::Entry merged(crdt::EntryKind kind, const crdt::Entry& a, const crdt::Entry& b) {
+inline crdt::Entry merge_entries(crdt::EntryKind kind, const crdt::Entry& a, const crdt::Entry& b) {
   static const crdt::VersionVector kEmptyBase;
   return crdt::merge(kind, {a, kEmptyBase}, {b, kEmptyBase});
 }

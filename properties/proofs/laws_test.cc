@@ -14,7 +14,7 @@ namespace {
 const std::string kProofs = "'" VORDB_BIN_DIR "/vordb-proofs'";
 
 bool is_property(const std::string& name) {
-  for (int i = 0; i < sim::kProperties; ++i) {
+  for (int i = 0; i < sim::kPropertyCount; ++i) {
     if (name == to_string(sim::Property(i))) return true;
   }
   return false;

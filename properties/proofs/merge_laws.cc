@@ -21,11 +21,11 @@ std::string describe_bounds(EntryKind kind, const Size& size) {
 }
 
 bool is_commutative(EntryKind kind, const Size& size) {
-  const Universe universe(kind, size.replicas, size.mutations);
-  const Entry a = universe.entry();
-  const Entry b = universe.entry();
-  const Entry ab = merged(kind, a, b);
-  const Entry ba = merged(kind, b, a);
+  const StateGenerator generator(kind, size.replicas, size.mutations);
+  const Entry a = generator.entry();
+  const Entry b = generator.entry();
+  const Entry ab = merge_entries(kind, a, b);
+  const Entry ba = merge_entries(kind, b, a);
   show("a", a);
   show("b", b);
   show("merge(a, b)", ab);
@@ -34,12 +34,12 @@ bool is_commutative(EntryKind kind, const Size& size) {
 }
 
 bool is_associative(EntryKind kind, const Size& size) {
-  const Universe universe(kind, size.replicas, size.mutations);
-  const Entry a = universe.entry();
-  const Entry b = universe.entry();
-  const Entry c = universe.entry();
-  const Entry left = merged(kind, merged(kind, a, b), c);
-  const Entry right = merged(kind, a, merged(kind, b, c));
+  const StateGenerator generator(kind, size.replicas, size.mutations);
+  const Entry a = generator.entry();
+  const Entry b = generator.entry();
+  const Entry c = generator.entry();
+  const Entry left = merge_entries(kind, merge_entries(kind, a, b), c);
+  const Entry right = merge_entries(kind, a, merge_entries(kind, b, c));
   show("a", a);
   show("b", b);
   show("c", c);
@@ -49,9 +49,9 @@ bool is_associative(EntryKind kind, const Size& size) {
 }
 
 bool is_idempotent(EntryKind kind, const Size& size) {
-  const Universe universe(kind, size.replicas, size.mutations);
-  const Entry a = universe.entry();
-  const Entry aa = merged(kind, a, a);
+  const StateGenerator generator(kind, size.replicas, size.mutations);
+  const Entry a = generator.entry();
+  const Entry aa = merge_entries(kind, a, a);
   show("a", a);
   show("merge(a, a)", aa);
   return aa == a;
@@ -59,11 +59,11 @@ bool is_idempotent(EntryKind kind, const Size& size) {
 
 // Splitting the context between the vnode clock's base and the entry does not change the result.
 bool is_split_invariant(EntryKind kind, const Size& size) {
-  const Universe universe(kind, size.replicas, size.mutations);
-  const properties::State a = universe.state();
-  const properties::State b = universe.state();
+  const StateGenerator generator(kind, size.replicas, size.mutations);
+  const properties::EntryState a = generator.state();
+  const properties::EntryState b = generator.state();
   const Entry joined = canonical(join(kind, a, b));
-  const Entry whole = merged(kind, canonical(a), canonical(b));
+  const Entry whole = merge_entries(kind, canonical(a), canonical(b));
   show("a", canonical(a));
   show("b", canonical(b));
   show("joined", joined);

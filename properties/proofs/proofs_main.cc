@@ -24,7 +24,7 @@ std::vector<Law> all_laws() {
 void list(const std::vector<Law>& laws) {
   for (const Law& law : laws) {
     std::printf("%-32s%s (%s%s)\n", law.name.c_str(), law.text.c_str(), law.bounds.c_str(),
-                law.slow ? "; slow" : "");
+                law.is_slow ? "; slow" : "");
   }
 }
 
@@ -35,7 +35,7 @@ size_t prove_all(const std::vector<Law>& laws) {
     const Verdict verdict = prove(law.holds);
     std::printf("%s  %-32s%s (%s; paths: %llu)\n%s", verdict.holds ? "proved" : "FAILED",
                 law.name.c_str(), law.text.c_str(), law.bounds.c_str(),
-                static_cast<unsigned long long>(verdict.runs), verdict.counterexample.c_str());
+                static_cast<unsigned long long>(verdict.paths), verdict.counterexample.c_str());
     std::fflush(stdout);
     violated += !verdict.holds;
   }
@@ -49,7 +49,7 @@ nlohmann::json json_of(const Law& law, const Verdict& verdict) {
           {"text", law.text},
           {"bounds", law.bounds},
           {"holds", verdict.holds},
-          {"cases", verdict.runs},
+          {"cases", verdict.paths},
           {"counterexample", verdict.counterexample}};
 }
 
@@ -95,7 +95,7 @@ int run(int argc, char** argv) {
   std::vector<Law> chosen;
   for (const Law& law : laws) {
     const bool named = std::find(names.begin(), names.end(), law.name) != names.end();
-    if (named || (names.empty() && (include_slow || list_only || !law.slow))) chosen.push_back(law);
+    if (named || (names.empty() && (include_slow || list_only || !law.is_slow))) chosen.push_back(law);
   }
   if (list_only) {
     list(chosen);

@@ -107,7 +107,7 @@ class Search {
       decided_.emplace(decision.condition.id(), decision.outcome);
     try {
       if (!law()) return false;
-      ++verdict_.runs;
+      ++verdict_.paths;
     } catch (const AssumptionFailed&) {
     } catch (const ArithmeticError&) {
       if (reporting_) report("  integer overflow or division by zero\n");

@@ -34,7 +34,7 @@ TEST_CASE("prover: a law that holds is run once per path") {
     return std::max(a, b) >= a && std::max(a, b) >= b;
   });
   CHECK(verdict.holds);
-  CHECK(verdict.runs == 2);
+  CHECK(verdict.paths == 2);
   CHECK(verdict.counterexample.empty());
 }
 
@@ -59,8 +59,8 @@ TEST_CASE("prover: standard algorithms work on symbolic numbers") {
   };
   CHECK(sorted(3).holds);
   // Three numbers have 13 orderings, counting ties. A sort may distinguish fewer.
-  CHECK(sorted(3).runs >= 6);
-  CHECK(sorted(3).runs <= 13);
+  CHECK(sorted(3).paths >= 6);
+  CHECK(sorted(3).paths <= 13);
 }
 
 TEST_CASE("prover: a 64-bit overflow violates the law, also with concrete operands") {
@@ -95,14 +95,14 @@ TEST_CASE("prover: paths that contradict an assumption are discarded") {
     return a < 99;
   });
   CHECK(verdict.holds);
-  CHECK(verdict.runs == 1);
+  CHECK(verdict.paths == 1);
   const Verdict vacuous = proofs::prove([] {
     const Number a = any();
     proofs::assume_less(a.term(), a.term());
     return false;
   });
   CHECK(vacuous.holds);
-  CHECK(vacuous.runs == 0);
+  CHECK(vacuous.paths == 0);
 }
 
 TEST_CASE("prover: both values of a nondeterministic bool are explored") {

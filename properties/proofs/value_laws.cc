@@ -20,7 +20,7 @@ using crdt::EntryKind;
 
 // Returns the entry after its own vnode has applied a mutation and recorded the mutation's dot.
 Entry applied(EntryKind kind, const Entry& before, const Entry& delta, const Dot& dot) {
-  Entry after = merged(kind, before, delta);
+  Entry after = merge_entries(kind, before, delta);
   after.context.raise(dot);
   return after;
 }
@@ -34,12 +34,12 @@ struct Write {
   Entry before;
   Entry after;
 
-  Write(const Universe& universe, size_t replica, std::string written)
+  Write(const StateGenerator& generator, size_t replica, std::string written)
       : value(std::move(written)),
-        deletes(Any::coin()),
-        dot(universe.next_dot(replica)),
-        before(universe.entry_of(replica)) {
-    hlc = Hlc{Any::above(before.highest_hlc().word)};
+        deletes(SymbolicDraw::boolean()),
+        dot(generator.next_dot(replica)),
+        before(generator.entry_of(replica)) {
+    hlc = Hlc{SymbolicDraw::above(before.highest_hlc().word)};
     const Entry delta = deletes ? crdt::register_delete(before, dot, hlc)
                                 : crdt::register_put(before, dot, hlc, value, 0);
     after = applied(EntryKind::kRegister, before, delta, dot);
@@ -48,24 +48,24 @@ struct Write {
 };
 
 bool later_write_wins() {
-  const Universe universe(EntryKind::kRegister, 2, 1);
-  const Write a(universe, 0, "a");
-  const Write b(universe, 1, "b");
+  const StateGenerator generator(EntryKind::kRegister, 2, 1);
+  const Write a(generator, 0, "a");
+  const Write b(generator, 1, "b");
   const Write& later = std::pair(a.hlc, a.dot) < std::pair(b.hlc, b.dot) ? b : a;
-  const Entry both = merged(EntryKind::kRegister, a.after, b.after);
+  const Entry both = merge_entries(EntryKind::kRegister, a.after, b.after);
   show("merged", both);
-  const crdt::Payload* read_value = crdt::register_read(both, any());
+  const crdt::Payload* read_value = crdt::register_read(both, any_symbolic());
   return later.deletes ? read_value == nullptr
                        : read_value != nullptr && read_value->value == later.value;
 }
 
 bool expired_value_is_hidden() {
-  const Universe universe(EntryKind::kRegister, 1, 1);
-  const Entry before = universe.entry_of(0);
-  const Dot dot = universe.next_dot(0);
-  const Number deadline = any();
-  const Number now = any();
-  const Hlc hlc{Any::above(before.highest_hlc().word)};
+  const StateGenerator generator(EntryKind::kRegister, 1, 1);
+  const Entry before = generator.entry_of(0);
+  const Dot dot = generator.next_dot(0);
+  const Number deadline = any_symbolic();
+  const Number now = any_symbolic();
+  const Hlc hlc{SymbolicDraw::above(before.highest_hlc().word)};
   const Entry after = applied(EntryKind::kRegister, before,
                               crdt::register_put(before, dot, hlc, "value", deadline), dot);
   show("expiry", deadline);
@@ -74,35 +74,35 @@ bool expired_value_is_hidden() {
 }
 
 bool unseen_addition_survives() {
-  const Universe universe(EntryKind::kElement, 2, 1);
-  const Entry adder = universe.entry_of(0);
-  const Dot dot = universe.next_dot(0);
+  const StateGenerator generator(EntryKind::kElement, 2, 1);
+  const Entry adder = generator.entry_of(0);
+  const Dot dot = generator.next_dot(0);
   const Entry added = applied(EntryKind::kElement, adder, crdt::element_add(adder, dot), dot);
-  const Entry remover = universe.entry_of(1);
-  const Entry removed = merged(EntryKind::kElement, remover, crdt::element_remove(remover));
+  const Entry remover = generator.entry_of(1);
+  const Entry removed = merge_entries(EntryKind::kElement, remover, crdt::element_remove(remover));
   show("after the addition", added);
   show("after the removal", removed);
-  return crdt::element_present(merged(EntryKind::kElement, added, removed));
+  return crdt::is_element_present(merge_entries(EntryKind::kElement, added, removed));
 }
 
 bool seen_addition_is_removed() {
-  const Universe universe(EntryKind::kElement, 2, 1);
-  const Entry other = universe.entry();
-  const Entry remover = merged(EntryKind::kElement, universe.entry(), other);
-  const Entry removed = merged(EntryKind::kElement, remover, crdt::element_remove(remover));
+  const StateGenerator generator(EntryKind::kElement, 2, 1);
+  const Entry other = generator.entry();
+  const Entry remover = merge_entries(EntryKind::kElement, generator.entry(), other);
+  const Entry removed = merge_entries(EntryKind::kElement, remover, crdt::element_remove(remover));
   show("another owner", other);
   show("after the removal", removed);
-  return !crdt::element_present(merged(EntryKind::kElement, other, removed));
+  return !crdt::is_element_present(merge_entries(EntryKind::kElement, other, removed));
 }
 
 bool removal_deletes_observed_dots() {
-  const Universe universe(EntryKind::kElement, 1, 2);
-  const Entry before = universe.entry();
+  const StateGenerator generator(EntryKind::kElement, 1, 2);
+  const Entry before = generator.entry();
   crdt::CausalPast read;
   for (const crdt::LiveDot& live : before.live) {
-    if (Any::coin()) read.add(live.dot);
+    if (SymbolicDraw::boolean()) read.add(live.dot);
   }
-  const Entry after = merged(EntryKind::kElement, before, crdt::element_remove_seen(before, read));
+  const Entry after = merge_entries(EntryKind::kElement, before, crdt::element_remove_observed(before, read));
   show("before", before);
   show("after", after);
   for (const crdt::LiveDot& live : before.live) {
@@ -112,28 +112,28 @@ bool removal_deletes_observed_dots() {
 }
 
 bool deadline_is_never_shortened() {
-  const Universe universe(EntryKind::kMeta, 2, 1);
-  const Entry before = universe.entry_of(0);
-  const Dot dot = universe.next_dot(0);
-  const Number requested = any();
+  const StateGenerator generator(EntryKind::kMeta, 2, 1);
+  const Entry before = generator.entry_of(0);
+  const Dot dot = generator.next_dot(0);
+  const Number requested = any_symbolic();
   const Entry renewed =
-      applied(EntryKind::kMeta, before, crdt::meta_renew(before, dot, requested), dot);
-  const Number deadline = crdt::meta_deadline(renewed);
+      applied(EntryKind::kMeta, before, crdt::meta_extend_expiry(before, dot, requested), dot);
+  const Number deadline = crdt::meta_expiry_ms(renewed);
   show("before", before);
   show("requested", requested);
   show("expiry", deadline);
-  return deadline == std::max(requested, crdt::meta_deadline(before));
+  return deadline == std::max(requested, crdt::meta_expiry_ms(before));
 }
 
 // An increment by (p, n) on the replica that owns the counter entry.
 struct Increment {
-  Number p = any();
-  Number n = any();
+  Number p = any_symbolic();
+  Number n = any_symbolic();
   Entry after;
 
-  Increment(const Universe& universe, const Entry& before) {
-    const Dot dot = universe.next_dot(0);
-    after = applied(EntryKind::kCounter, before, crdt::counter_raise(before, dot, p, n), dot);
+  Increment(const StateGenerator& generator, const Entry& before) {
+    const Dot dot = generator.next_dot(0);
+    after = applied(EntryKind::kCounter, before, crdt::counter_add(before, dot, p, n), dot);
     show("before", before);
     show("p", p);
     show("n", n);
@@ -142,22 +142,22 @@ struct Increment {
 };
 
 bool increment_is_counted_once() {
-  const Universe universe(EntryKind::kCounter, 1, 2);
-  const Entry before = universe.entry_of(0);
-  const Increment increment(universe, before);
+  const StateGenerator generator(EntryKind::kCounter, 1, 2);
+  const Entry before = generator.entry_of(0);
+  const Increment increment(generator, before);
   const crdt::CounterShare old_share = crdt::counter_share(before);
   const crdt::CounterShare new_share = crdt::counter_share(increment.after);
   return new_share.p == old_share.p + increment.p && new_share.n == old_share.n + increment.n;
 }
 
 bool reset_clears_observed_increments() {
-  const Universe universe(EntryKind::kCounter, 1, 2);
-  const Entry before = universe.entry_of(0);
-  const Increment increment(universe, before);
+  const StateGenerator generator(EntryKind::kCounter, 1, 2);
+  const Entry before = generator.entry_of(0);
+  const Increment increment(generator, before);
   const Entry reset =
-      merged(EntryKind::kCounter, before, crdt::counter_reset(before, Hlc{Any::above(0)}));
+      merge_entries(EntryKind::kCounter, before, crdt::counter_reset(before, Hlc{SymbolicDraw::above(0)}));
   show("after the reset", reset);
-  const Entry both = merged(EntryKind::kCounter, increment.after, reset);
+  const Entry both = merge_entries(EntryKind::kCounter, increment.after, reset);
   show("merged", both);
   const crdt::CounterShare remaining = crdt::counter_share(both);
   return remaining.p == increment.p && remaining.n == increment.n;
@@ -167,35 +167,35 @@ bool reset_clears_observed_increments() {
 bool includes(EntryKind kind, const Entry& after, const Entry& before) {
   show("before", before);
   show("after", after);
-  return merged(kind, after, before) == after && merged(kind, before, after) == after;
+  return merge_entries(kind, after, before) == after && merge_entries(kind, before, after) == after;
 }
 
 bool write_is_inflationary() {
-  const Write write(Universe(EntryKind::kRegister, 2, 1), 0, "a");
+  const Write write(StateGenerator(EntryKind::kRegister, 2, 1), 0, "a");
   return includes(EntryKind::kRegister, write.after, write.before);
 }
 
 bool set_update_is_inflationary() {
-  const Universe universe(EntryKind::kElement, 2, 1);
-  const Entry before = universe.entry_of(0);
-  if (Any::coin()) {
+  const StateGenerator generator(EntryKind::kElement, 2, 1);
+  const Entry before = generator.entry_of(0);
+  if (SymbolicDraw::boolean()) {
     return includes(EntryKind::kElement,
-                    merged(EntryKind::kElement, before, crdt::element_remove(before)), before);
+                    merge_entries(EntryKind::kElement, before, crdt::element_remove(before)), before);
   }
-  const Dot dot = universe.next_dot(0);
+  const Dot dot = generator.next_dot(0);
   return includes(EntryKind::kElement,
                   applied(EntryKind::kElement, before, crdt::element_add(before, dot), dot),
                   before);
 }
 
 bool counter_update_is_inflationary() {
-  const Universe universe(EntryKind::kCounter, 1, 2);
-  const Entry before = universe.entry_of(0);
-  if (Any::coin()) {
-    const Entry reset = crdt::counter_reset(before, Hlc{Any::above(0)});
-    return includes(EntryKind::kCounter, merged(EntryKind::kCounter, before, reset), before);
+  const StateGenerator generator(EntryKind::kCounter, 1, 2);
+  const Entry before = generator.entry_of(0);
+  if (SymbolicDraw::boolean()) {
+    const Entry reset = crdt::counter_reset(before, Hlc{SymbolicDraw::above(0)});
+    return includes(EntryKind::kCounter, merge_entries(EntryKind::kCounter, before, reset), before);
   }
-  return includes(EntryKind::kCounter, Increment(universe, before).after, before);
+  return includes(EntryKind::kCounter, Increment(generator, before).after, before);
 }
 
 }  // namespace

@@ -75,7 +75,7 @@ class Node : Clock, Network, Random, Telemetry {
   // Returns false if the node is idle until the next message or request.
   bool step() {
     if (shard_.turn_has_work()) shard_.end_turn(env_);
-    if (disk_.pending() > 0) {
+    if (disk_.pending_batches() > 0) {
       shard_.on_disk(disk_.make_durable(), env_);
       return true;
     }
@@ -90,7 +90,7 @@ class Node : Clock, Network, Random, Telemetry {
   uint64_t responses() const { return responses_; }
   bool has_all_members(size_t count) const {
     const auto configuration = shard_.configuration();
-    return configuration->members.size() == count && shard_.service() == Service::kFull;
+    return configuration->members.size() == count && shard_.service() == ServiceLevel::kFull;
   }
 
  private:
@@ -109,15 +109,15 @@ class Node : Clock, Network, Random, Telemetry {
   void send(NodeNumber to, const pb::PeerMessage& message) override { send_all({&to, 1}, message); }
   void send_all(std::span<const NodeNumber> to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
-  void set_peers(const Peers& peers) override { peers_ = peers; }
+  void set_peers(const PeerDirectory& peers) override { peers_ = peers; }
   void send_local(Envelope&&) override {
     VORDB_ASSERT(false, "a node with one shard must not send local messages");
   }
 
-  void received(ActorKind, uint8_t) override {}
-  void sent(ActorKind, uint8_t) override {}
-  void transition(ActorKind, uint8_t) override {}
-  void violated(std::string_view) override {}
+  void record_received(ActorKind, uint8_t) override {}
+  void record_sent(ActorKind, uint8_t) override {}
+  void record_transition(ActorKind, uint8_t) override {}
+  void record_violation(std::string_view) override {}
   void log(LogLevel, std::string_view) override {}
 
   Cluster& cluster_;
@@ -127,7 +127,7 @@ class Node : Clock, Network, Random, Telemetry {
   Shard shard_;
   ClientCodec codec_;
   MessageArena arena_{4096};  // as in a real peer connection
-  Peers peers_;
+  PeerDirectory peers_;
   std::string out_;
   uint64_t random_;  // seeded differently on each node
   uint64_t submitted_ = 0;

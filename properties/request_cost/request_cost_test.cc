@@ -42,7 +42,7 @@ double instructions_per_request(const std::string& arguments, const std::string&
 // Each row holds the instructions per request, the measured function and the program's arguments.
 TEST_CASE("request cost: no request exceeds its recorded instruction count by more than 3%" *
           doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
-  std::istringstream recorded(read_checkout("properties/request_cost/recorded.txt"));
+  std::istringstream recorded(read_source_file("properties/request_cost/recorded.txt"));
   double baseline = 0;
   std::string function, arguments;
   int compared = 0;

@@ -33,8 +33,8 @@ bool OperationSource::append_next(RequestWriter& writer, std::string& out, bool*
   if (remaining_ == 0) return false;
   BenchRequest request;
   *is_read = false;
-  if (spec_.in_order) {
-    if (!next_in_order(request)) return false;
+  if (spec_.is_sequential) {
+    if (!next_sequential(request)) return false;
   } else {
     *is_read = random_.next() % 100 < spec_.read_percent;
     next_random(request, *is_read);
@@ -46,16 +46,16 @@ bool OperationSource::append_next(RequestWriter& writer, std::string& out, bool*
   return true;
 }
 
-bool OperationSource::next_in_order(BenchRequest& request) {
+bool OperationSource::next_sequential(BenchRequest& request) {
   const bool sets = spec_.type == BucketType::kOrswot;
-  const uint64_t steps_per_key = sets ? (spec_.elements + spec_.batch - 1) / spec_.batch : 1;
+  const uint64_t steps_per_key = sets ? (spec_.elements + spec_.batch_size - 1) / spec_.batch_size : 1;
   const uint64_t key = step_ / steps_per_key;
   if (key >= spec_.keys) return false;
-  const uint64_t first = (step_ % steps_per_key) * spec_.batch;
+  const uint64_t first = (step_ % steps_per_key) * spec_.batch_size;
   request.operation = row_of(spec_.type).write;
   request.first_element = spec_.first_element + first;
   request.elements =
-      uint32_t(std::min<uint64_t>(spec_.batch, spec_.elements - std::min(first, spec_.elements)));
+      uint32_t(std::min<uint64_t>(spec_.batch_size, spec_.elements - std::min(first, spec_.elements)));
   key_ = bench_key(spec_.first_key + key);
   step_ += spec_.threads;
   return true;
@@ -63,11 +63,11 @@ bool OperationSource::next_in_order(BenchRequest& request) {
 
 void OperationSource::next_random(BenchRequest& request, bool is_read) {
   request.operation = is_read ? row_of(spec_.type).read : row_of(spec_.type).write;
-  request.elements = spec_.batch;
+  request.elements = spec_.batch_size;
   if (!is_read && spec_.type == BucketType::kOrswot)
     request.first_element = random_.next() % spec_.elements;
   key_ = bench_key(spec_.first_key +
-                   (spec_.zipfian ? random_.zipfian(spec_.keys) : random_.next() % spec_.keys));
+                   (spec_.is_zipfian ? random_.zipfian(spec_.keys) : random_.next() % spec_.keys));
 }
 
 BenchClient::BenchClient(const LoadSpec& spec, LoadResult& result)
@@ -88,7 +88,7 @@ absl::Status BenchClient::connect(const BenchNode& node) {
   return stream.status();
 }
 
-bool BenchClient::has_room() const {
+bool BenchClient::can_enqueue() const {
   return pending_.size() < spec_.depth && out_.size() < kOutputBytesMax;
 }
 
@@ -123,8 +123,8 @@ absl::Status BenchClient::process_replies() {
   const uint64_t now = now_ns();
   std::string_view rest = in_;
   while (!rest.empty()) {
-    const ScannedReply reply = scan_reply(spec_.protocol, rest);
-    if (reply.kind == ScannedReply::Kind::kIncomplete) break;
+    const ReplyInfo reply = scan_reply(spec_.protocol, rest);
+    if (reply.kind == ReplyInfo::Kind::kIncomplete) break;
     const std::string_view bytes = rest.substr(0, reply.bytes);
     rest.remove_prefix(reply.bytes);
     if (pending_.empty())
@@ -132,9 +132,9 @@ absl::Status BenchClient::process_replies() {
     const uint64_t latency_ns = now - pending_.front().due_ns;
     (pending_.front().is_read ? result_.read_ns : result_.write_ns).record(latency_ns);
     pending_.pop_front();
-    if (reply.kind == ScannedReply::Kind::kNotFound) ++result_.not_found;
+    if (reply.kind == ReplyInfo::Kind::kNotFound) ++result_.not_found;
     bool rejected = false;
-    if (reply.kind == ScannedReply::Kind::kError) {
+    if (reply.kind == ReplyInfo::Kind::kError) {
       rejected = is_rejection(spec_.protocol, bytes);
       ++(rejected ? result_.rejected : result_.unknown);
       if (result_.first_error.empty()) result_.first_error = reply_error(spec_.protocol, bytes);
@@ -145,8 +145,8 @@ absl::Status BenchClient::process_replies() {
   return absl::OkStatus();
 }
 
-void BenchClient::abandon(uint64_t now) {
-  for (const Pending& pending : pending_) result_.latency_ns.record(now - pending.due_ns);
+void BenchClient::abandon(uint64_t end_ns) {
+  for (const InFlightRequest& pending : pending_) result_.latency_ns.record(end_ns - pending.due_ns);
   result_.unknown += pending_.size();
   if (!pending_.empty() && result_.first_error.empty()) result_.first_error = "no response";
   pending_.clear();

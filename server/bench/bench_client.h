@@ -28,7 +28,7 @@ class OperationSource {
   bool append_next(RequestWriter& writer, std::string& out, bool* is_read);
 
  private:
-  bool next_in_order(BenchRequest& request);
+  bool next_sequential(BenchRequest& request);
   void next_random(BenchRequest& request, bool is_read);
 
   const LoadSpec& spec_;
@@ -51,7 +51,7 @@ class BenchClient {
   size_t in_flight() const { return pending_.size(); }
   bool has_output() const { return !out_.empty(); }
   // False while the pipeline or the output buffer is full.
-  bool has_room() const;
+  bool can_enqueue() const;
 
   // Buffers the next request, whose latency counts from `due_ns`. False if the source has ended.
   bool enqueue(OperationSource& source, uint64_t due_ns);
@@ -60,10 +60,10 @@ class BenchClient {
   // Records the responses that have arrived. Returns DataLoss for a response without a request.
   absl::Status receive();
   // Records the outcome of each request in flight as unknown.
-  void abandon(uint64_t now);
+  void abandon(uint64_t end_ns);
 
  private:
-  struct Pending {
+  struct InFlightRequest {
     uint64_t due_ns = 0;
     bool is_read = false;
   };
@@ -76,7 +76,7 @@ class BenchClient {
   std::unique_ptr<io::ClientStream> stream_;
   std::string in_;
   std::string out_;
-  std::deque<Pending> pending_;
+  std::deque<InFlightRequest> pending_;
 };
 
 }  // namespace vordb::server

@@ -24,7 +24,7 @@ constexpr int kBuckets = 20;
 
 class ClusterBench {
  public:
-  ClusterBench(const BenchOptions& options, const BenchReport& report)
+  ClusterBench(const BenchOptions& options, const BenchReporter& report)
       : options_(options), report_(report), nodes_(options.nodes) {}
 
   absl::Status run() {
@@ -120,7 +120,7 @@ class ClusterBench {
       for (const int w : {1, 2}) {
         LoadSpec spec = write_load(bucket(w));
         spec.seconds = options_.spec.seconds / kRounds;
-        const absl::StatusOr<LoadResult> result = without_errors(run_load(spec));
+        const absl::StatusOr<LoadResult> result = require_no_errors(run_load(spec));
         if (!result.ok()) return result.status();
         rate[w - 1] += result->operations_per_second() / kRounds;
       }
@@ -193,8 +193,8 @@ class ClusterBench {
 
   // Pauses the last node while the first one receives writes, then measures its catch-up.
   absl::Status measure_catch_up() {
-    if (options_.away_pid == 0) return absl::OkStatus();
-    const uint64_t writes = options_.away_writes;
+    if (options_.pause_pid == 0) return absl::OkStatus();
+    const uint64_t writes = options_.writes_during_pause;
     std::vector<BenchNode> running = nodes_;
     running.pop_back();
     // Count at the receiver, starting before the pause: the first deltas are sent during the pause
@@ -202,19 +202,19 @@ class ClusterBench {
     const std::vector<BenchNode> last = {nodes_.back()};
     const absl::StatusOr<double> before = fetch_metric_sum(last, "vordb_peer_bytes_received_total");
     if (!before.ok()) return before.status();
-    if (kill(options_.away_pid, SIGSTOP) != 0)
+    if (kill(options_.pause_pid, SIGSTOP) != 0)
       return absl::InvalidArgumentError(
           fmt::format("cannot pause process {}; pass the last node's process ID as --away-pid",
-                      options_.away_pid));
+                      options_.pause_pid));
     absl::Status written = preload_registers(nodes_[0], kCatchUpKeys, writes);
-    const absl::StatusOr<uint64_t> backlog = repair_stat(nodes_[0], "unacknowledged_dots");
+    const absl::StatusOr<uint64_t> backlog = fetch_repair_stat(nodes_[0], "unacknowledged_dots");
     const uint64_t resumed_ns = now_ns();
-    kill(options_.away_pid, SIGCONT);
+    kill(options_.pause_pid, SIGCONT);
     if (!written.ok()) return written;
     if (!backlog.ok()) return backlog.status();
     if (*backlog == 0)
       return absl::FailedPreconditionError(fmt::format(
-          "the last node missed no writes; check that process {} is that node", options_.away_pid));
+          "the last node missed no writes; check that process {} is that node", options_.pause_pid));
     if (absl::Status status = await_replication(running); !status.ok()) return status;
     const double seconds = seconds_since(resumed_ns);
     const absl::StatusOr<double> after = fetch_metric_sum(last, "vordb_peer_bytes_received_total");
@@ -227,14 +227,14 @@ class ClusterBench {
   }
 
   const BenchOptions& options_;
-  const BenchReport& report_;
+  const BenchReporter& report_;
   std::vector<BenchNode> nodes_;
   double bytes_per_replica_ = 0;  // peer traffic per 100 B write and remote replica
 };
 
 }  // namespace
 
-absl::Status run_cluster(const BenchOptions& options, const BenchReport& report) {
+absl::Status run_cluster(const BenchOptions& options, const BenchReporter& report) {
   if (options.nodes.size() < 2)
     return absl::InvalidArgumentError("at least two nodes are required; pass them with --node");
   return ClusterBench(options, report).run();

@@ -8,6 +8,6 @@
 
 namespace vordb::server {
 
-absl::Status run_cluster(const BenchOptions& options, const BenchReport& report);
+absl::Status run_cluster(const BenchOptions& options, const BenchReporter& report);
 
 }  // namespace vordb::server

@@ -42,13 +42,13 @@ Body* with_key(Body* body, const std::string& bucket, std::string_view key) {
   return body;
 }
 
-ScannedReply scan_frame(std::string_view in) {
+ReplyInfo scan_frame(std::string_view in) {
   uint32_t size = 0;
   if (in.size() < sizeof size) return {};
   std::memcpy(&size, in.data(), sizeof size);
   size = ntohl(size);
   if (in.size() - sizeof size < size) return {};
-  ScannedReply reply{ScannedReply::Kind::kError, sizeof size + size};
+  ReplyInfo reply{ReplyInfo::Kind::kError, sizeof size + size};
   CodedInputStream stream(reinterpret_cast<const uint8_t*>(in.data() + sizeof size), int(size));
   uint32_t tag = stream.ReadTag();
   if (tag >> 3 == pb::Response::kRequestIdFieldNumber) {
@@ -58,9 +58,9 @@ ScannedReply scan_frame(std::string_view in) {
   }
   const uint32_t field = tag >> 3;
   if (field == pb::Response::kNotFoundFieldNumber) {
-    reply.kind = ScannedReply::Kind::kNotFound;
+    reply.kind = ReplyInfo::Kind::kNotFound;
   } else if (field != 0 && field != pb::Response::kErrorFieldNumber) {
-    reply.kind = ScannedReply::Kind::kOk;
+    reply.kind = ReplyInfo::Kind::kOk;
   }
   return reply;
 }
@@ -84,7 +84,7 @@ std::string_view header(std::string_view head, std::string_view name) {
   return rest;
 }
 
-ScannedReply scan_http(std::string_view in) {
+ReplyInfo scan_http(std::string_view in) {
   const size_t head_end = in.find(kHeadEnd);
   if (head_end == std::string_view::npos) return {};
   const std::string_view head = in.substr(0, head_end + 2);
@@ -99,13 +99,13 @@ ScannedReply scan_http(std::string_view in) {
   }
   if (end == 0 || in.size() < end) return {};
   const std::string_view status = head.substr(std::min<size_t>(9, head.size()), 3);
-  if (status.starts_with('2')) return {ScannedReply::Kind::kOk, end};
+  if (status.starts_with('2')) return {ReplyInfo::Kind::kOk, end};
   if (status == "404" && !is_rejection(Protocol::kHttp, in.substr(0, end)))
-    return {ScannedReply::Kind::kNotFound, end};
-  return {ScannedReply::Kind::kError, end};
+    return {ReplyInfo::Kind::kNotFound, end};
+  return {ReplyInfo::Kind::kError, end};
 }
 
-ScannedReply scan_redis(std::string_view in) {
+ReplyInfo scan_redis(std::string_view in) {
   const size_t line_end = in.find(kLineEnd);
   if (line_end == std::string_view::npos) return {};
   size_t end = line_end + kLineEnd.size();
@@ -115,20 +115,20 @@ ScannedReply scan_redis(std::string_view in) {
   switch (in[0]) {
     case '+':
     case ':':
-      return {ScannedReply::Kind::kOk, end};
+      return {ReplyInfo::Kind::kOk, end};
     case '$':
-      if (number < 0) return {ScannedReply::Kind::kNotFound, end};
+      if (number < 0) return {ReplyInfo::Kind::kNotFound, end};
       end += size_t(number) + kLineEnd.size();
-      return in.size() < end ? ScannedReply{} : ScannedReply{ScannedReply::Kind::kOk, end};
+      return in.size() < end ? ReplyInfo{} : ReplyInfo{ReplyInfo::Kind::kOk, end};
     case '*':
       for (; number > 0; --number) {
-        const ScannedReply element = scan_redis(in.substr(end));
-        if (element.kind == ScannedReply::Kind::kIncomplete) return {};
+        const ReplyInfo element = scan_redis(in.substr(end));
+        if (element.kind == ReplyInfo::Kind::kIncomplete) return {};
         end += element.bytes;
       }
-      return {ScannedReply::Kind::kOk, end};
+      return {ReplyInfo::Kind::kOk, end};
     default:
-      return {ScannedReply::Kind::kError, end};
+      return {ReplyInfo::Kind::kError, end};
   }
 }
 
@@ -270,7 +270,7 @@ std::string RequestWriter::path_of(const BenchRequest& request) const {
   return path;
 }
 
-ScannedReply scan_reply(Protocol protocol, std::string_view in) {
+ReplyInfo scan_reply(Protocol protocol, std::string_view in) {
   switch (protocol) {
     case Protocol::kTcp:
       return scan_frame(in);

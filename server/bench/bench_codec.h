@@ -58,14 +58,14 @@ class RequestWriter {
   std::string body_;
 };
 
-struct ScannedReply {
+struct ReplyInfo {
   enum class Kind : uint8_t { kIncomplete, kOk, kNotFound, kError };
   Kind kind = Kind::kIncomplete;
   size_t bytes = 0;  // length of the response; 0 if incomplete
 };
 
 // Classifies the first response in `in`, which must begin at a response boundary.
-ScannedReply scan_reply(Protocol protocol, std::string_view in);
+ReplyInfo scan_reply(Protocol protocol, std::string_view in);
 
 // Returns a readable description of a kError response.
 std::string reply_error(Protocol protocol, std::string_view reply);

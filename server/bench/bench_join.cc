@@ -27,11 +27,11 @@ absl::StatusOr<std::string> peer_address(const BenchNode& node) {
 
 }  // namespace
 
-absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
-  if (!options.joiner)
+absl::Status run_join(const BenchOptions& options, const BenchReporter& report) {
+  if (!options.joining_node)
     return absl::InvalidArgumentError("a running, empty node is required; pass it with --joiner");
   const std::vector<BenchNode>& nodes = options.nodes;
-  const std::vector<BenchNode> joiner = {*options.joiner};
+  const std::vector<BenchNode> joiner = {*options.joining_node};
   if (absl::Status status = await_handoffs(nodes); !status.ok()) return status;
   const absl::StatusOr<std::string> seed = peer_address(nodes[0]);
   if (!seed.ok()) return seed.status();
@@ -42,7 +42,7 @@ absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
   LoadSpec spec = options.spec;
   spec.nodes = {nodes[0]};
   spec.first_key = kJoinKeys;
-  const absl::StatusOr<LoadResult> before = without_errors(run_load(spec));
+  const absl::StatusOr<LoadResult> before = require_no_errors(run_load(spec));
   if (!before.ok()) return before.status();
 
   const uint64_t start_ns = now_ns();
@@ -54,13 +54,13 @@ absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
   spec.seconds = 0.5;
   for (double remaining = 1; remaining > 0;) {
     const absl::StatusOr<LoadResult> interval =
-        options.quiet_join ? LoadResult{} : without_errors(run_load(spec));
+        options.join_without_load ? LoadResult{} : require_no_errors(run_load(spec));
     if (!interval.ok()) return interval.status();
     during.merge(*interval);
-    if (options.quiet_join) sleep_ms(50);
+    if (options.join_without_load) sleep_ms(50);
     const absl::StatusOr<std::vector<std::string>> metrics = fetch_metrics(joiner);
     if (!metrics.ok()) return metrics.status();
-    remaining = unsettled_partitions(metrics->front());
+    remaining = partitions_in_transfer(metrics->front());
   }
   const double seconds = seconds_since(start_ns);
   const absl::StatusOr<double> entries =
@@ -73,9 +73,9 @@ absl::Status run_join(const BenchOptions& options, const BenchReport& report) {
   };
   report_stat("join duration", seconds, "s", "");
   report_stat("entries handed off", *entries, "", "");
-  report_stat(options.quiet_join ? "handoff rate without load" : "handoff rate under load",
-              *entries / seconds, "/s", options.quiet_join ? "> 50000" : "> 20000");
-  if (options.quiet_join) return absl::OkStatus();
+  report_stat(options.join_without_load ? "handoff rate without load" : "handoff rate under load",
+              *entries / seconds, "/s", options.join_without_load ? "> 50000" : "> 20000");
+  if (options.join_without_load) return absl::OkStatus();
   const double p99 = double(before->latency_ns.quantile(0.99)) / 1000;
   const double p99_during = double(during.latency_ns.quantile(0.99)) / 1000;
   report_stat("latency before the join, p99", p99, "us", "");

@@ -7,6 +7,6 @@
 
 namespace vordb::server {
 
-absl::Status run_join(const BenchOptions& options, const BenchReport& report);
+absl::Status run_join(const BenchOptions& options, const BenchReporter& report);
 
 }  // namespace vordb::server

@@ -46,7 +46,7 @@ class LoadThread {
   absl::Status run() {
     start_ns_ = now_ns();
     const uint64_t stop_ns =
-        spec_.in_order ? UINT64_MAX : start_ns_ + uint64_t(spec_.seconds * 1e9);
+        spec_.is_sequential ? UINT64_MAX : start_ns_ + uint64_t(spec_.seconds * 1e9);
     if (absl::Status status = spec_.rate == 0 ? run_closed(stop_ns) : run_open(stop_ns);
         !status.ok())
       return status;
@@ -84,9 +84,9 @@ class LoadThread {
   absl::Status refill(Connection& connection) {
     const uint64_t now = now_ns();
     for (bool more = true; more;) {
-      while (more && connection.has_room()) more = connection.enqueue(source_, now);
+      while (more && connection.can_enqueue()) more = connection.enqueue(source_, now);
       if (absl::Status status = send(connection); !status.ok()) return status;
-      more = more && connection.has_room();
+      more = more && connection.can_enqueue();
     }
     return absl::OkStatus();
   }
@@ -100,7 +100,7 @@ class LoadThread {
       size_t full = 0;  // consecutive connections without room
       while (due_ns(next) < now && full < connections_.size()) {
         Connection& connection = connections_[turn++ % connections_.size()];
-        full = connection.has_room() ? 0 : full + 1;
+        full = connection.can_enqueue() ? 0 : full + 1;
         if (full == 0) connection.enqueue(source_, due_ns(next++));
       }
       bool has_room = false;
@@ -108,7 +108,7 @@ class LoadThread {
         if (absl::Status status = connection.blocked ? absl::OkStatus() : send(connection);
             !status.ok())
           return status;
-        has_room = has_room || connection.has_room();
+        has_room = has_room || connection.can_enqueue();
       }
       sleep_until(has_room ? std::min(due_ns(next), stop_ns) : stop_ns);
       if (absl::Status status = poll_events(0, false); !status.ok()) return status;
@@ -197,8 +197,8 @@ void LoadResult::merge(const LoadResult& other) {
   seconds = std::max(seconds, other.seconds);
 }
 
-absl::StatusOr<LoadResult> run_load(const LoadSpec& requested) {
-  LoadSpec spec = requested;
+absl::StatusOr<LoadResult> run_load(const LoadSpec& requested_spec) {
+  LoadSpec spec = requested_spec;
   spec.threads = std::clamp<uint32_t>(spec.threads, 1, spec.clients);
   std::vector<std::unique_ptr<LoadThread>> loads;
   for (uint32_t i = 0; i < spec.threads; ++i) {

@@ -47,13 +47,13 @@ struct LoadSpec {
   uint32_t read_percent = 80;
   uint64_t first_key = 0;
   uint64_t keys = 100000;
-  bool zipfian = false;        // the key distribution; otherwise uniform
+  bool is_zipfian = false;        // the key distribution; otherwise uniform
   uint64_t rate = 0;           // requests per second of an open loop; 0 = closed loop
   uint32_t value_bytes = 100;  // registers
   uint64_t elements = 100;     // sets: number of distinct elements to add
-  uint32_t batch = 1;          // sets: elements per add
+  uint32_t batch_size = 1;          // sets: elements per add
   // Writes every key (or every element of every set) once, in order, and then ends.
-  bool in_order = false;
+  bool is_sequential = false;
   uint64_t first_element = 0;  // sequential loads only
   double seconds = 5;          // duration; random loads only
   uint64_t operations = 0;     // maximum number of requests; 0 = no limit
@@ -83,6 +83,6 @@ struct LoadResult {
 
 // Runs the load. Error responses are counted in the result. Fails with the errors of BenchClient if
 // a connection fails, and with DeadlineExceeded if a closed loop is missing responses at the end.
-absl::StatusOr<LoadResult> run_load(const LoadSpec& requested);
+absl::StatusOr<LoadResult> run_load(const LoadSpec& requested_spec);
 
 }  // namespace vordb::server

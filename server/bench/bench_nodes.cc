@@ -47,7 +47,7 @@ absl::StatusOr<std::string> bench_http_call(const BenchNode& node, const std::st
                                          response->body));
 }
 
-absl::StatusOr<uint64_t> repair_stat(const BenchNode& node, const char* name) {
+absl::StatusOr<uint64_t> fetch_repair_stat(const BenchNode& node, const char* name) {
   const absl::StatusOr<std::string> body = bench_http_call(node, "GET", "/admin/repair");
   if (!body.ok()) return body.status();
   const nlohmann::json repair = nlohmann::json::parse(*body, nullptr, false);
@@ -89,7 +89,7 @@ absl::StatusOr<double> fetch_metric_sum(const std::vector<BenchNode>& nodes, con
   return sum;
 }
 
-double unsettled_partitions(std::string_view metrics) {
+double partitions_in_transfer(std::string_view metrics) {
   return metric_sum(metrics, "vordb_moving_partitions") +
          metric_sum(metrics, "vordb_draining_partitions");
 }
@@ -102,7 +102,7 @@ absl::Status await_handoffs(const std::vector<BenchNode>& nodes) {
     double moving = 0;
     for (size_t i = 0; i < nodes.size(); ++i) {
       const std::string& text = (*texts)[i];
-      moving += unsettled_partitions(text);
+      moving += partitions_in_transfer(text);
       const double others = metric_sum(text, "vordb_cluster_connected");
       if (others + 1 < double(nodes.size()))
         return absl::FailedPreconditionError(fmt::format(
@@ -120,7 +120,7 @@ absl::Status await_replication(const std::vector<BenchNode>& nodes) {
   const auto deadline = std::chrono::steady_clock::now() + kAwaitTimeout;
   for (const BenchNode& node : nodes) {
     for (;;) {
-      const absl::StatusOr<uint64_t> dots = repair_stat(node, "unacknowledged_dots");
+      const absl::StatusOr<uint64_t> dots = fetch_repair_stat(node, "unacknowledged_dots");
       if (!dots.ok()) return dots.status();
       if (*dots == 0) break;
       if (std::chrono::steady_clock::now() > deadline)
@@ -135,11 +135,11 @@ absl::Status await_replication(const std::vector<BenchNode>& nodes) {
 
 absl::Status preload(LoadSpec spec) {
   if (spec.protocol == Protocol::kHttp) spec.protocol = Protocol::kTcp;  // the faster one
-  spec.in_order = true;
+  spec.is_sequential = true;
   spec.operations = spec.rate = 0;
   spec.clients = 8;
   spec.depth = std::clamp<uint32_t>((4u << 20) / (spec.value_bytes + 1), 1, 16);
-  spec.batch = uint32_t(std::min<uint64_t>(spec.elements, 1000));
+  spec.batch_size = uint32_t(std::min<uint64_t>(spec.elements, 1000));
   const absl::StatusOr<LoadResult> result = run_load(spec);
   if (!result.ok() || result->errors() == 0) return result.status();
   return absl::InternalError("the load phase failed: " + result->first_error);
@@ -150,7 +150,7 @@ absl::Status preload_registers(const BenchNode& node, uint64_t first_key, uint64
       {.nodes = {node}, .first_key = first_key, .keys = keys, .value_bytes = kValueBytes});
 }
 
-absl::StatusOr<LoadResult> without_errors(absl::StatusOr<LoadResult> result) {
+absl::StatusOr<LoadResult> require_no_errors(absl::StatusOr<LoadResult> result) {
   if (result.ok() && result->errors() > 0) return absl::InternalError(result->first_error);
   return result;
 }

@@ -24,7 +24,7 @@ absl::StatusOr<std::string> bench_http_call(const BenchNode& node, const std::st
                                             const std::string& target,
                                             const std::string& body = "");
 // Returns a numeric field of GET /admin/repair, or Internal if the field is missing.
-absl::StatusOr<uint64_t> repair_stat(const BenchNode& node, const char* name);
+absl::StatusOr<uint64_t> fetch_repair_stat(const BenchNode& node, const char* name);
 
 // Returns the /metrics text of each node.
 absl::StatusOr<std::vector<std::string>> fetch_metrics(const std::vector<BenchNode>& nodes);
@@ -32,7 +32,7 @@ absl::StatusOr<std::vector<std::string>> fetch_metrics(const std::vector<BenchNo
 double metric_sum(std::string_view metrics, std::string_view name);
 absl::StatusOr<double> fetch_metric_sum(const std::vector<BenchNode>& nodes, const char* name);
 // Returns the number of partitions that are being transferred between nodes, from a /metrics text.
-double unsettled_partitions(std::string_view metrics);
+double partitions_in_transfer(std::string_view metrics);
 
 // Waits until no partition is being transferred. Returns FailedPrecondition if a node is not
 // connected to all others, and DeadlineExceeded after 10 minutes.
@@ -45,6 +45,6 @@ absl::Status preload(LoadSpec spec);
 // Preloads registers of 100 bytes through this node.
 absl::Status preload_registers(const BenchNode& node, uint64_t first_key, uint64_t keys);
 // Returns Internal if `result` contains error responses, and otherwise `result`.
-absl::StatusOr<LoadResult> without_errors(absl::StatusOr<LoadResult> result);
+absl::StatusOr<LoadResult> require_no_errors(absl::StatusOr<LoadResult> result);
 
 }  // namespace vordb::server

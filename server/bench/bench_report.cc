@@ -53,9 +53,9 @@ std::string bench_table(const std::vector<BenchRow>& rows) {
   return table.to_string();
 }
 
-std::string quantile_ms(const Histogram& ns, double fraction) {
-  const double ms = double(ns.quantile(fraction)) / 1e6;
-  return ns.count() == 0 ? "" : fmt::format("{:.{}f}", ms, ms < 10 ? 2 : ms < 100 ? 1 : 0);
+std::string quantile_ms(const Histogram& latency_ns, double fraction) {
+  const double ms = double(latency_ns.quantile(fraction)) / 1e6;
+  return latency_ns.count() == 0 ? "" : fmt::format("{:.{}f}", ms, ms < 10 ? 2 : ms < 100 ? 1 : 0);
 }
 
 std::vector<std::string> open_loop_titles() {
@@ -115,7 +115,7 @@ std::string bench_json(const BenchRow& row) {
                              {"threads", spec.threads},
                              {"read_percent", spec.read_percent},
                              {"keys", spec.keys},
-                             {"zipfian", spec.zipfian},
+                             {"zipfian", spec.is_zipfian},
                              {"nodes", spec.nodes.size()},
                              {"offered_per_s", spec.rate},
                              {"value_bytes", spec.value_bytes},

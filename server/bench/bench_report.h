@@ -19,7 +19,7 @@ std::string stat_table(const std::vector<StatRow>& rows);
 std::vector<std::string> open_loop_titles();
 std::vector<std::string> open_loop_cells(const LoadSpec& spec, const LoadResult& result);
 // Formats a quantile in milliseconds. Returns "" for an empty histogram.
-std::string quantile_ms(const Histogram& ns, double fraction);
+std::string quantile_ms(const Histogram& latency_ns, double fraction);
 
 // These return one line without a newline.
 std::string bench_json(const BenchRow& row);

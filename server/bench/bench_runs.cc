@@ -26,20 +26,20 @@ LoadSpec with_protocol(const BenchOptions& options, Protocol protocol) {
 
 // Also waits for replication, so that reads through the other nodes find the keys.
 absl::Status fill_body(const BenchOptions& options, LoadSpec spec) {
-  if (options.no_fill) return absl::OkStatus();
+  if (options.skip_preload) return absl::OkStatus();
   spec.protocol = options.protocols.front();
   if (absl::Status status = preload(spec); !status.ok()) return status;
   return spec.nodes.size() > 1 ? await_replication(spec.nodes) : absl::OkStatus();
 }
 
-absl::Status measure(const std::string& run, const LoadSpec& spec, const BenchReport& report) {
+absl::Status measure(const std::string& run, const LoadSpec& spec, const BenchReporter& report) {
   const absl::StatusOr<LoadResult> result = run_load(spec);
   if (!result.ok()) return result.status();
   report.row({run, spec, *result});
   return absl::OkStatus();
 }
 
-absl::Status run_load_once(const BenchOptions& options, const BenchReport& report) {
+absl::Status run_load_once(const BenchOptions& options, const BenchReporter& report) {
   if (absl::Status status = fill_body(options, options.spec); !status.ok()) return status;
   for (const Protocol protocol : options.protocols) {
     if (absl::Status status = measure("load", with_protocol(options, protocol), report);
@@ -50,7 +50,7 @@ absl::Status run_load_once(const BenchOptions& options, const BenchReport& repor
 }
 
 // Compares the three data types: registers, sets of 100 elements and counters.
-absl::Status run_crdt(const BenchOptions& options, const BenchReport& report) {
+absl::Status run_crdt(const BenchOptions& options, const BenchReporter& report) {
   for (const BucketTypeRow& row : kBucketTypes) {
     BenchOptions typed = options;
     typed.spec.type = row.type;
@@ -69,7 +69,7 @@ absl::Status run_crdt(const BenchOptions& options, const BenchReport& report) {
 }
 
 // Measures the cost of adding an element to a set of 10 to 1,000,000 elements.
-absl::Status run_sets(const BenchOptions& options, const BenchReport& report) {
+absl::Status run_sets(const BenchOptions& options, const BenchReporter& report) {
   uint64_t key = kSetKeys;
   for (uint64_t size = 10; size <= options.elements_max; size *= 10) {
     for (const Protocol protocol : options.protocols) {
@@ -81,8 +81,8 @@ absl::Status run_sets(const BenchOptions& options, const BenchReport& report) {
       spec.first_element = 0;
       if (absl::Status status = fill_body(options, spec); !status.ok()) return status;
       // Add only new elements: a tenth of the set size, between 10 and 2,000.
-      spec.in_order = true;
-      spec.clients = spec.depth = spec.threads = spec.batch = 1;
+      spec.is_sequential = true;
+      spec.clients = spec.depth = spec.threads = spec.batch_size = 1;
       spec.first_element = size;
       spec.elements = std::clamp<uint64_t>(size / 10, 10, 2000);
       spec.read_percent = 0;
@@ -95,7 +95,7 @@ absl::Status run_sets(const BenchOptions& options, const BenchReport& report) {
   return absl::OkStatus();
 }
 
-absl::Status run_sizes(const BenchOptions& options, const BenchReport& report) {
+absl::Status run_sizes(const BenchOptions& options, const BenchReporter& report) {
   uint64_t first_key = kSizeKeys;
   for (const uint32_t bytes : {100u, 1000u, 10'000u, 100'000u, 900'000u, 1'000'000u}) {
     for (const Protocol protocol : options.protocols) {
@@ -128,7 +128,7 @@ absl::StatusOr<uint32_t> query_ring_size(const BenchOptions& options) {
   return size->get<uint32_t>();
 }
 
-absl::Status run_balance(const BenchOptions& options, const BenchReport& report) {
+absl::Status run_balance(const BenchOptions& options, const BenchReporter& report) {
   // Redis has no ring.
   if (options.protocols.front() == Protocol::kRedis) return absl::OkStatus();
   uint32_t partitions = options.ring_size;

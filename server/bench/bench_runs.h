@@ -17,17 +17,17 @@ namespace vordb::server {
 struct BenchOptions {
   LoadSpec spec;  // the run `load` uses all fields; the others override some
   std::vector<Protocol> protocols = {Protocol::kTcp};
-  bool no_fill = false;
+  bool skip_preload = false;
   uint64_t elements_max = 1000000;  // the largest set of the run `sets`
   uint32_t ring_size = 0;           // for the run `balance`; 0 = query the node
   // For the runs `cluster` and `join`. Defaults to the nodes of `make cluster`.
   std::vector<BenchNode> nodes = {
       {"127.0.0.1", 5001, 4001}, {"127.0.0.1", 5002, 4002}, {"127.0.0.1", 5003, 4003}};
-  int away_pid = 0;  // process of the last node, paused to measure catch-up; 0 = none
-  uint64_t away_writes = 100'000;
-  std::optional<BenchNode> joiner;  // for the run `join`
-  bool quiet_join = false;          // no client load during the join
-  std::string server;               // the path of vordb, for runs that start nodes
+  int pause_pid = 0;  // process of the last node, paused to measure catch-up; 0 = none
+  uint64_t writes_during_pause = 100'000;
+  std::optional<BenchNode> joining_node;  // for the run `join`
+  bool join_without_load = false;          // no client load during the join
+  std::string server_path;               // the path of vordb, for runs that start nodes
   uint64_t cache_mb = 8;            // for the run `soak`: block plus key cache per node
 };
 
@@ -56,7 +56,7 @@ struct StatRow {
 };
 
 // Callbacks that receive the results of a run.
-struct BenchReport {
+struct BenchReporter {
   std::function<void(const BenchRow&)> row;
   std::function<void(const BalanceRow&)> balance;
   std::function<void(const StatRow&)> stat;
@@ -66,8 +66,8 @@ struct BenchReport {
 struct BenchRun {
   const char* name;
   const char* description;
-  absl::Status (*run)(const BenchOptions& options, const BenchReport& report);
-  bool in_all = true;  // part of `vordb-bench all`
+  absl::Status (*run)(const BenchOptions& options, const BenchReporter& report);
+  bool is_in_default_suite = true;  // part of `vordb-bench all`
   double seconds = 5;  // the default of --seconds
   bool starts_nodes = false;
 };

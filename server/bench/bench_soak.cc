@@ -75,7 +75,7 @@ class SoakConnection {
 
 class Soak {
  public:
-  Soak(const BenchOptions& options, const BenchReport& report, LocalCluster& cluster)
+  Soak(const BenchOptions& options, const BenchReporter& report, LocalCluster& cluster)
       : options_(options),
         report_(report),
         cluster_(cluster),
@@ -312,7 +312,7 @@ class Soak {
   }
 
   const BenchOptions& options_;
-  const BenchReport& report_;
+  const BenchReporter& report_;
   LocalCluster& cluster_;
   const uint64_t registers_;
   std::array<double, kSoakNodes> peak_mb_ = {};
@@ -330,10 +330,10 @@ class Soak {
 
 }  // namespace
 
-absl::Status run_soak(const BenchOptions& options, const BenchReport& report) {
+absl::Status run_soak(const BenchOptions& options, const BenchReporter& report) {
   const uint64_t key_cache_mb = options.cache_mb / 2;
   LocalCluster cluster(
-      options.server,
+      options.server_path,
       {"--shards=1", "--replication-n=3", "--default-read-quorum=1", "--default-ttl-seconds=0",
        "--cf-write-buffer-size-mb=1", fmt::format("--column-families={}", kSoakColumnFamilies),
        fmt::format("--cache-size-mb={}", key_cache_mb),

@@ -9,6 +9,6 @@ namespace vordb::server {
 
 // Returns Internal if a check fails or a node exits or does not recover, and InvalidArgument if the
 // server binary is not executable.
-absl::Status run_soak(const BenchOptions& options, const BenchReport& report);
+absl::Status run_soak(const BenchOptions& options, const BenchReporter& report);
 
 }  // namespace vordb::server

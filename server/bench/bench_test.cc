@@ -21,7 +21,7 @@
 namespace vordb::server::bench_test {
 namespace {
 
-using Kind = ScannedReply::Kind;
+using Kind = ReplyInfo::Kind;
 
 std::string frame(const google::protobuf::MessageLite& message) {
   const uint32_t size = htonl(uint32_t(message.ByteSizeLong()));
@@ -34,7 +34,7 @@ void check_scan(Protocol protocol, const std::string& reply, Kind kind) {
     CAPTURE(i);
     CHECK(scan_reply(protocol, std::string_view(reply).substr(0, i)).kind == Kind::kIncomplete);
   }
-  const ScannedReply whole = scan_reply(protocol, reply + "HTTP/1.1 200 OK\r\n\r\n");
+  const ReplyInfo whole = scan_reply(protocol, reply + "HTTP/1.1 200 OK\r\n\r\n");
   CHECK(whole.kind == kind);
   CHECK(whole.bytes == reply.size());
 }
@@ -231,10 +231,10 @@ TEST_CASE("an ordered load writes every key and every element once") {
   LoadSpec spec;
   spec.nodes = {{node.host(), node.tcp_port()}};
   spec.type = BucketType::kOrswot;
-  spec.in_order = true;
+  spec.is_sequential = true;
   spec.keys = 7;
   spec.elements = 25;
-  spec.batch = 10;
+  spec.batch_size = 10;
   spec.clients = 3;
   spec.threads = 2;
   spec.depth = 4;
@@ -299,7 +299,7 @@ TEST_CASE("bench: TLS and credentials follow the rules of vordb-cli") {
                                           tls + "/node.key", "--admin_secret_file", secret});
   REQUIRE(node.cli({"cert", "create", tls, "127.0.0.1"}).exit_status == 0);
   REQUIRE(node.cli({"secret", secret}).exit_status == 0);
-  node.set_client_options({.tls = io::Trust{.ca_file = tls + "/ca.crt"},
+  node.set_client_options({.tls = io::TrustOptions{.ca_file = tls + "/ca.crt"},
                            .credentials = Credentials{"admin", io::read_secrets(secret)->front()}});
   node.start();
   const auto bench = [&](std::vector<std::string> flags) {

@@ -48,7 +48,7 @@ absl::StatusOr<LoadResult> measure_settled(const LoadSpec& spec) {
   return run_load(spec);
 }
 
-absl::Status report_workloads(LoadSpec spec, const BenchReport& report) {
+absl::Status report_workloads(LoadSpec spec, const BenchReporter& report) {
   report.text(fmt::format("Closed loop, pipeline depth {}:\n\n", spec.depth));
   report.text(
       markdown_header({"YCSB workload", ">reads", ">requests/s", ">p50 ms", ">p99 ms", ">errors"}));
@@ -64,7 +64,7 @@ absl::Status report_workloads(LoadSpec spec, const BenchReport& report) {
   return absl::OkStatus();
 }
 
-absl::Status report_overload(LoadSpec spec, const BenchReport& report) {
+absl::Status report_overload(LoadSpec spec, const BenchReporter& report) {
   spec.read_percent = kYcsbWorkloads[0].read_percent;
   spec.depth = kCapacityDepth;
   const absl::StatusOr<LoadResult> saturated = measure_settled(spec);
@@ -92,9 +92,9 @@ absl::Status report_overload(LoadSpec spec, const BenchReport& report) {
 
 }  // namespace
 
-absl::Status run_report(const BenchOptions& options, const BenchReport& report) {
+absl::Status run_report(const BenchOptions& options, const BenchReporter& report) {
   LoadSpec spec = options.spec;
-  spec.zipfian = true;
+  spec.is_zipfian = true;
   const uint64_t cpus = process_limits().cpus;
   std::string settings = "default settings";
   for (const auto& [name, value] : process_environment()) {
@@ -109,7 +109,7 @@ absl::Status run_report(const BenchOptions& options, const BenchReport& report) 
     const uint64_t shards = std::clamp<uint64_t>((cpus - 1) / count, 1, 256);
     report.text(fmt::format("\n### {} (`shards = {}`)\n\n", count == 1 ? "One node" : "Three nodes",
                             shards));
-    LocalCluster cluster(options.server, {fmt::format("--shards={}", shards)});
+    LocalCluster cluster(options.server_path, {fmt::format("--shards={}", shards)});
     absl::Status status = cluster.start(count);
     spec.nodes = cluster.nodes();
     if (status.ok()) status = preload(spec);

@@ -9,6 +9,6 @@ namespace vordb::server {
 
 // Starts and measures one node, then three. Returns the errors of LocalCluster, preload() and
 // run_load(); error responses during a measurement are only counted in the report.
-absl::Status run_report(const BenchOptions& options, const BenchReport& report);
+absl::Status run_report(const BenchOptions& options, const BenchReporter& report);
 
 }  // namespace vordb::server

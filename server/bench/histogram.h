@@ -37,10 +37,10 @@ class Histogram {
   // the recorded range. Returns 0 if the histogram is empty.
   uint64_t quantile(double fraction) const {
     const double rank = std::clamp(fraction, 0.0, 1.0) * double(count_);
-    uint64_t seen = 0;
+    uint64_t cumulative_count = 0;
     for (size_t i = 0; i < bins_.size(); ++i) {
-      seen += bins_[i];
-      if (seen != 0 && double(seen) >= rank) return std::clamp(bin_max(i), min_, max_);
+      cumulative_count += bins_[i];
+      if (cumulative_count != 0 && double(cumulative_count) >= rank) return std::clamp(bin_max(i), min_, max_);
     }
     return max_;
   }

@@ -53,40 +53,40 @@ std::optional<SoakWrite> SoakModel::begin_write(SoakKey key) {
   if (key.type == BucketType::kLww) {
     addressed(write.request.mutable_put())->set_value(soak_value(write.id));
   } else if (key.type == BucketType::kPnCounter) {
-    if (state.unknown.size() + state.adding >= kUndecidedMax) return std::nullopt;
+    if (state.unknown_ids.size() + state.writes_in_flight >= kUndecidedMax) return std::nullopt;
     addressed(write.request.mutable_counter_increment())->set_amount(soak_amount(write.id));
-  } else if (state.acknowledged.empty() || state.acknowledged.size() + state.adding < kSetSize) {
+  } else if (state.acked_writes.empty() || state.acked_writes.size() + state.writes_in_flight < kSetSize) {
     addressed(write.request.mutable_set_add())->set_element(soak_element(write.id));
   } else {
-    write.id = state.acknowledged.front().id;
+    write.id = state.acked_writes.front().id;
     addressed(write.request.mutable_set_remove())->set_element(soak_element(write.id));
-    write.request.mutable_set_remove()->set_context(state.acknowledged.front().context);
-    state.acknowledged.erase(state.acknowledged.begin());
+    write.request.mutable_set_remove()->set_context(state.acked_writes.front().context);
+    state.acked_writes.erase(state.acked_writes.begin());
     return write;
   }
-  ++state.adding;
+  ++state.writes_in_flight;
   return write;
 }
 
 void SoakModel::end_write(const SoakWrite& write, const pb::Response& response) {
   KeyState& state = keys_[write.key];
   const bool removes = write.request.has_set_remove();
-  if (!removes) --state.adding;
+  if (!removes) --state.writes_in_flight;
   if (!response.has_ok()) {
     if (response.error().outcome() != pb::REJECTED) {
-      state.unknown.push_back(write.id);
+      state.unknown_ids.push_back(write.id);
     } else if (removes) {
-      state.acknowledged.push_back({write.id, write.request.set_remove().context()});
+      state.acked_writes.push_back({write.id, write.request.set_remove().context()});
     }
   } else if (write.key.type == BucketType::kPnCounter) {
     state.sum += soak_amount(write.id);
   } else if (write.key.type == BucketType::kOrswot) {
-    if (!removes) state.acknowledged.push_back({write.id, response.ok().context()});
+    if (!removes) state.acked_writes.push_back({write.id, response.ok().context()});
   } else if (response.ok().timestamp() >= state.timestamp_ms) {
     // Responses show only milliseconds, so any write of the last millisecond may be the winner.
-    if (response.ok().timestamp() > state.timestamp_ms) state.acknowledged.clear();
+    if (response.ok().timestamp() > state.timestamp_ms) state.acked_writes.clear();
     state.timestamp_ms = response.ok().timestamp();
-    state.acknowledged.push_back({write.id});
+    state.acked_writes.push_back({write.id});
   }
 }
 
@@ -95,27 +95,27 @@ std::string SoakModel::check(SoakKey key, const pb::Response& response) {
   const KeyState& state = keys_[key];
   if (key.type == BucketType::kPnCounter) {
     const int64_t value = response.counter_value().value();
-    if (is_subset_sum(value - state.sum, state.unknown)) return "";
+    if (is_subset_sum(value - state.sum, state.unknown_ids)) return "";
     return fmt::format("is {}, expected {} plus some of {} unknown increments", value, state.sum,
-                       state.unknown.size());
+                       state.unknown_ids.size());
   }
   if (key.type == BucketType::kOrswot) {
     const auto& members = response.set_members().members();
     std::set<std::string> extra(members.begin(), members.end());
-    for (const Acknowledged& element : state.acknowledged) {
+    for (const AckedWrite& element : state.acked_writes) {
       if (extra.erase(soak_element(element.id)) == 0)
         return "lacks the acknowledged element " + soak_element(element.id);
     }
-    for (const uint64_t id : state.unknown) extra.erase(soak_element(id));
+    for (const uint64_t id : state.unknown_ids) extra.erase(soak_element(id));
     return extra.empty() ? "" : "has the removed or rejected element " + *extra.begin();
   }
   if (!response.has_value())
-    return state.acknowledged.empty() ? "" : "lacks its acknowledged value";
+    return state.acked_writes.empty() ? "" : "lacks its acknowledged value";
   const auto matches = [&](uint64_t id) { return response.value().value() == soak_value(id); };
-  for (const Acknowledged& candidate : state.acknowledged) {
+  for (const AckedWrite& candidate : state.acked_writes) {
     if (matches(candidate.id)) return "";
   }
-  if (std::any_of(state.unknown.begin(), state.unknown.end(), matches)) return "";
+  if (std::any_of(state.unknown_ids.begin(), state.unknown_ids.end(), matches)) return "";
   return "has the overwritten or rejected value " + response.value().value().substr(0, 16);
 }
 

@@ -54,17 +54,17 @@ class SoakModel {
   std::string check(SoakKey key, const pb::Response& response);
 
  private:
-  struct Acknowledged {
+  struct AckedWrite {
     uint64_t id = 0;
     std::string context;  // sets only
   };
   struct KeyState {
     // Register: the writes with the highest timestamp. Set: the elements, oldest first.
-    std::vector<Acknowledged> acknowledged;
-    std::vector<uint64_t> unknown;
+    std::vector<AckedWrite> acked_writes;
+    std::vector<uint64_t> unknown_ids;
     int64_t timestamp_ms = 0;  // register
     int64_t sum = 0;           // counter
-    size_t adding = 0;  // all writes except removals
+    size_t writes_in_flight = 0;  // all writes except removals
   };
 
   BenchRandom ids_;

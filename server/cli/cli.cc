@@ -29,8 +29,8 @@ constexpr const char* kFooter =
     "See docs/reference/cli.md for details.";
 
 int report_connect_error(Cli& cli, const absl::Status& status) {
-  if (absl::IsFailedPrecondition(status)) return tls_failed(cli, status);
-  if (absl::IsPermissionDenied(status)) return secret_withheld(cli, status);
+  if (absl::IsFailedPrecondition(status)) return report_tls_error(cli, status);
+  if (absl::IsPermissionDenied(status)) return report_secret_not_sent(cli, status);
   if (absl::IsUnauthenticated(status)) {
     print_error(cli, "UNAUTHENTICATED", std::string(status.message()),
                 fmt::format("Check --user {} and --secret-file (VORDB_USER, VORDB_SECRET_FILE).",
@@ -118,12 +118,12 @@ std::string reject_empty(const std::string& text) {
   return text.empty() ? "must not be empty" : "";
 }
 
-int bad_usage(Cli& cli, const absl::Status& status, const std::string& hint) {
+int report_usage_error(Cli& cli, const absl::Status& status, const std::string& hint) {
   print_error(cli, "BAD_USAGE", std::string(status.message()), hint, "rejected");
   return kCliUsage;
 }
 
-int tls_failed(Cli& cli, const absl::Status& status) {
+int report_tls_error(Cli& cli, const absl::Status& status) {
   print_error(cli, "TLS_FAILED", std::string(status.message()),
               "Check --host and --ca-file; `vordb-cli cert show HOST:PORT` prints the node's "
               "certificate. A node reloads its certificate on SIGHUP and every 30 s.",
@@ -229,7 +229,7 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
     cli.json = has_json_flag(arguments);
     return report_parse_error(cli, app, error);
   }
-  cli.given = {app.count("--host") > 0, app.count("--tcp-port") > 0, app.count("--http-port") > 0};
+  cli.explicitly_set = {app.count("--host") > 0, app.count("--tcp-port") > 0, app.count("--http-port") > 0};
   try {
     return cli.action();
   } catch (const std::exception& error) {

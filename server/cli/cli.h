@@ -59,7 +59,7 @@ struct Cli {
   // the settings of a node on this machine.
   struct {
     bool host = false, tcp_port = false, http_port = false;
-  } given = {};
+  } explicitly_set = {};
   std::optional<io::ClientOptions> client = {};  // set by prepare_connection()
 
   // Runs the selected command and returns the exit status.
@@ -90,9 +90,9 @@ void print_error(Cli& cli, const std::string& code, const std::string& message,
 std::string reject_empty(const std::string& text);
 
 // These print an error and return its exit status.
-int bad_usage(Cli& cli, const absl::Status& status, const std::string& hint = "");
-int secret_withheld(Cli& cli, const absl::Status& status);
-int tls_failed(Cli& cli, const absl::Status& status);
+int report_usage_error(Cli& cli, const absl::Status& status, const std::string& hint = "");
+int report_secret_not_sent(Cli& cli, const absl::Status& status);
+int report_tls_error(Cli& cli, const absl::Status& status);
 
 // Sets `cli.client` from the flags, or else from the settings of a node on this machine. Fails if
 // the flags are incomplete or a certificate or secret cannot be read.

@@ -15,7 +15,7 @@ std::optional<Settings> local_node_settings(const Cli& cli) {
   Environment environment = process_environment();
   environment.erase("VORDB_HOST");  // here it names the target node, which may be remote
   const Config config = load_config({}, environment);
-  if (!config.untrusted_file.empty()) cli.err << "warning: " << config.untrusted_file << '\n';
+  if (!config.untrusted_file_error.empty()) cli.err << "warning: " << config.untrusted_file_error << '\n';
   const Settings& settings = config.settings;
   if (settings.admin_secret_file.empty() && settings.tls_cert_file.empty()) return std::nullopt;
   const std::string_view host = without_brackets(cli.host);
@@ -26,12 +26,12 @@ std::optional<Settings> local_node_settings(const Cli& cli) {
 
 absl::Status choose_trust(const Cli& cli, const Settings& local, io::ClientOptions* options) {
   if (cli.tls || !cli.ca_file.empty()) {
-    options->tls = io::Trust{.ca_file = cli.ca_file};
+    options->tls = io::TrustOptions{.ca_file = cli.ca_file};
   } else if (!local.tls_cert_file.empty()) {
     const absl::StatusOr<std::string> text = io::read_small_file(local.tls_cert_file);
     const auto certificate = text.ok() ? io::parse_certificate(*text) : text.status();
     if (!certificate.ok()) return certificate.status();
-    options->tls = io::Trust{.fingerprint = certificate->fingerprint};
+    options->tls = io::TrustOptions{.fingerprint = certificate->fingerprint};
   }
   return absl::OkStatus();
 }
@@ -47,19 +47,19 @@ absl::Status choose_user(const Cli& cli, const Settings& local, io::ClientOption
   const absl::StatusOr<std::vector<std::string>> secrets = io::read_secrets(path);
   if (secrets.ok()) options->credentials = Credentials{user, secrets->front()};
   if (uses_local_secret) {
-    options->destination = io::Destination::kThisMachine;
+    options->destination = io::AllowedDestination::kThisMachine;
   } else if (!options->tls && !cli.allow_plaintext) {
-    options->destination = io::Destination::kLoopback;
+    options->destination = io::AllowedDestination::kLoopback;
   }
   return secrets.status();
 }
 
 }  // namespace
 
-int secret_withheld(Cli& cli, const absl::Status& status) {
+int report_secret_not_sent(Cli& cli, const absl::Status& status) {
   print_error(
       cli, "BAD_USAGE", "the secret was not sent: " + std::string(status.message()),
-      cli.client->destination == io::Destination::kLoopback
+      cli.client->destination == io::AllowedDestination::kLoopback
           ? "Use TLS (--ca-file or --tls), or pass --allow-plaintext to send it unencrypted."
           : "A node's admin_secret_file is used only on its own machine; pass --secret-file.",
       "rejected");
@@ -68,9 +68,9 @@ int secret_withheld(Cli& cli, const absl::Status& status) {
 
 absl::Status resolve_connection(Cli& cli) {
   const std::optional<Settings> local = local_node_settings(cli);
-  if (local && !cli.given.host && !is_wildcard_address(local->host)) cli.host = local->host;
-  if (local && !cli.given.tcp_port) cli.tcp_port = uint16_t(local->tcp_port);
-  if (local && !cli.given.http_port) cli.http_port = uint16_t(local->http_port);
+  if (local && !cli.explicitly_set.host && !is_wildcard_address(local->host)) cli.host = local->host;
+  if (local && !cli.explicitly_set.tcp_port) cli.tcp_port = uint16_t(local->tcp_port);
+  if (local && !cli.explicitly_set.http_port) cli.http_port = uint16_t(local->http_port);
   const Settings files = local.value_or(Settings{});
   io::ClientOptions options;
   absl::Status status = choose_trust(cli, files, &options);
@@ -83,7 +83,7 @@ int prepare_connection(Cli& cli) {
   if (cli.client) return kCliOk;
   const absl::Status status = resolve_connection(cli);
   if (status.ok()) return kCliOk;
-  return bad_usage(cli, status, "Check --ca-file, --user and --secret-file.");
+  return report_usage_error(cli, status, "Check --ca-file, --user and --secret-file.");
 }
 
 }  // namespace vordb::server

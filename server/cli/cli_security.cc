@@ -37,8 +37,8 @@ int generate_secret(Cli& cli, const std::string& path) {
   }
   const absl::Status created = io::create_file(path, secret + "\n", 0600);
   if (absl::IsAlreadyExists(created))
-    return bad_usage(cli, created, "To append a secret, run: vordb-cli secret >> " + path);
-  if (!created.ok()) return bad_usage(cli, created);
+    return report_usage_error(cli, created, "To append a secret, run: vordb-cli secret >> " + path);
+  if (!created.ok()) return report_usage_error(cli, created);
   return cli.json ? print_json(cli, {{"ok", true}}) : kCliOk;
 }
 
@@ -70,12 +70,12 @@ absl::Status replace_file(const std::string& path, const std::string& text, mode
 }
 
 // Loads the CA certificate and key from the directory, creating them if neither exists.
-absl::StatusOr<io::CertifiedKey> load_or_create_ca(const std::string& directory) {
+absl::StatusOr<io::CertificateAndKey> load_or_create_ca(const std::string& directory) {
   const std::string certificate_path = directory + "/ca.crt", key_path = directory + "/ca.key";
   if (!path_exists(certificate_path) && !path_exists(key_path)) {
     std::error_code ignored;
     std::filesystem::create_directories(directory, ignored);
-    const io::CertifiedKey generated = io::new_authority();
+    const io::CertificateAndKey generated = io::new_certificate_authority();
     absl::Status written = io::create_file(key_path, generated.key, 0400);
     if (written.ok()) written = io::create_file(certificate_path, generated.certificate, 0644);
     if (!written.ok()) return written;
@@ -84,21 +84,21 @@ absl::StatusOr<io::CertifiedKey> load_or_create_ca(const std::string& directory)
   if (!certificate.ok()) return certificate.status();
   const absl::StatusOr<std::string> key = io::read_private_file(key_path);
   if (!key.ok()) return key.status();
-  return io::CertifiedKey{*certificate, *key};
+  return io::CertificateAndKey{*certificate, *key};
 }
 
 int create_certificate(Cli& cli, const CertArguments& arguments) {
   const std::string& directory = arguments.location;
   if (directory.empty())
-    return bad_usage(cli, absl::InvalidArgumentError("the directory name is empty"));
-  const absl::StatusOr<io::CertifiedKey> authority = load_or_create_ca(directory);
-  if (!authority.ok()) return bad_usage(cli, authority.status());
-  const absl::StatusOr<io::CertifiedKey> pair =
+    return report_usage_error(cli, absl::InvalidArgumentError("the directory name is empty"));
+  const absl::StatusOr<io::CertificateAndKey> authority = load_or_create_ca(directory);
+  if (!authority.ok()) return report_usage_error(cli, authority.status());
+  const absl::StatusOr<io::CertificateAndKey> pair =
       io::issue_certificate(*authority, arguments.names, arguments.days);
-  if (!pair.ok()) return bad_usage(cli, pair.status());
+  if (!pair.ok()) return report_usage_error(cli, pair.status());
   absl::Status written = replace_file(directory + "/node.key", pair->key, 0600);
   if (written.ok()) written = replace_file(directory + "/node.crt", pair->certificate, 0644);
-  if (!written.ok()) return bad_usage(cli, written);
+  if (!written.ok()) return report_usage_error(cli, written);
   if (!cli.json) {
     cli.out << fmt::format(
         "Install {0}/node.crt and {0}/node.key on the nodes, and {0}/ca.crt on the clients. Do not "
@@ -120,7 +120,7 @@ int show_certificate(Cli& cli, const std::string& location) {
   const absl::StatusOr<std::string> text = io::read_small_file(location);
   const auto info = text.ok() ? io::parse_certificate(*text) : text.status();
   if (!info.ok())
-    return bad_usage(cli, info.status(),
+    return report_usage_error(cli, info.status(),
                      "Pass a certificate file, such as node.crt, or HOST:PORT.");
   return print_certificate(cli, *info);
 }

@@ -63,7 +63,7 @@ int change_user(Cli& cli, const std::string& verb, const UserArguments& argument
   std::string generated;
   if (!arguments.secret_file.empty()) {
     const auto given = io::read_secrets(arguments.secret_file);
-    if (!given.ok()) return bad_usage(cli, given.status());
+    if (!given.ok()) return report_usage_error(cli, given.status());
     body["secret_sha256"] = absl::BytesToHexString(io::sha256(given->front()));
   } else if (verb == "rotate" || (verb == "create" && arguments.name != kAnonymousName)) {
     generated = io::new_secret();

@@ -113,11 +113,11 @@ void read_config_file(Config& config, const std::string& file, bool is_explicit)
       is_explicit ? read_bytes(file, SIZE_MAX, &bytes) : read_trusted_bytes(file, &bytes);
   if (failure == ENOENT && !is_explicit) return;
   if (failure == EPERM && !is_explicit) {
-    config.untrusted_file = fmt::format(
+    config.untrusted_file_error = fmt::format(
         "{0} was not loaded because it is owned by another user or is world-writable; if you trust "
         "it, set {1}={0}",
         file, kConfigVariable);
-    config.errors.push_back(config.untrusted_file);
+    config.errors.push_back(config.untrusted_file_error);
     return;
   }
   if (failure != 0) {

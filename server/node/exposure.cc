@@ -37,13 +37,13 @@ AddressScope scope_of(const io::IpAddresses& addresses) {
   return widest;
 }
 
-Exposure check_exposure(const Settings& settings, AddressScope scope, bool exempt) {
-  Exposure exposure;
+ExposureCheck check_exposure(const Settings& settings, AddressScope scope, bool exempt) {
+  ExposureCheck exposure;
   if (scope == AddressScope::kLoopback) return exposure;
   std::vector<std::string> remedies;
   const auto check = [&](bool is_missing, const char* name, std::string remedy) {
     if (!is_missing) return;
-    exposure.insecure.emplace_back(name);
+    exposure.missing_protections.emplace_back(name);
     remedies.push_back(std::move(remedy));
   };
   check(settings.cluster_secret_file.empty(), "cluster_secret",
@@ -53,7 +53,7 @@ Exposure check_exposure(const Settings& settings, AddressScope scope, bool exemp
                     settings.advertise));
   check(settings.admin_secret_file.empty(), "users",
         "set admin_secret_file (vordb-cli secret admin.secret)");
-  exposure.rejected =
+  exposure.blocks_startup =
       !remedies.empty() && scope == AddressScope::kPublic && !settings.insecure && !exempt;
   check(settings.accept_plaintext, "plaintext",
         "unset accept_plaintext once all connections are encrypted");
@@ -61,14 +61,14 @@ Exposure check_exposure(const Settings& settings, AddressScope scope, bool exemp
   exposure.message = fmt::format(
       "host = \"{}\" {} this node to other machines without full security: {}{}; see "
       "docs/operations/security.md",
-      settings.host, exposure.rejected ? "would expose" : "exposes", fmt::join(remedies, ", "),
-      exposure.rejected ? "; or set insecure = true to allow this" : "");
+      settings.host, exposure.blocks_startup ? "would expose" : "exposes", fmt::join(remedies, ", "),
+      exposure.blocks_startup ? "; or set insecure = true to allow this" : "");
   return exposure;
 }
 
 bool is_exempt(const std::string& data_dir) {
   std::error_code ignored;
-  return std::filesystem::exists(io::DataDir::store_in(data_dir), ignored) &&
+  return std::filesystem::exists(io::DataDir::store_path_in(data_dir), ignored) &&
          !std::filesystem::exists(data_dir + kGuardFile, ignored);
 }
 

@@ -22,16 +22,16 @@ enum class AddressScope : uint8_t {
 // Returns the widest scope among a host's addresses.
 AddressScope scope_of(const io::IpAddresses& addresses);
 
-struct Exposure {
+struct ExposureCheck {
   // The missing protections, as /status lists them: "cluster_secret", "tls", "users", "plaintext".
-  std::vector<std::string> insecure;
+  std::vector<std::string> missing_protections;
   std::string message;    // one log line with the remedies; empty if nothing is missing
-  bool rejected = false;
+  bool blocks_startup = false;
 };
 
 // Checks the security settings for an address of `scope`. `exempt` turns a rejection into a
 // warning, so that an upgrade from a version without this check does not stop a running cluster.
-Exposure check_exposure(const Settings& settings, AddressScope scope, bool exempt);
+ExposureCheck check_exposure(const Settings& settings, AddressScope scope, bool exempt);
 
 // A data directory is exempt if it holds a store and has not been marked by end_exemption().
 bool is_exempt(const std::string& data_dir);

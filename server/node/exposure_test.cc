@@ -20,15 +20,15 @@ TEST_CASE(
   Settings secured;
   secured.cluster_secret_file = secured.tls_cert_file = secured.admin_secret_file = "file";
   CHECK(check_exposure(secured, AddressScope::kPublic, false).message == "");
-  const auto only_warns = [](const Exposure& exposure) {
-    return !exposure.rejected && exposure.insecure.size() == 1;
+  const auto only_warns = [](const ExposureCheck& exposure) {
+    return !exposure.blocks_startup && exposure.missing_protections.size() == 1;
   };
   for (const auto file :
        {&Settings::cluster_secret_file, &Settings::tls_cert_file, &Settings::admin_secret_file}) {
     Settings lacking = secured;
     lacking.*file = "";
-    CHECK(check_exposure(lacking, AddressScope::kPublic, false).rejected);
-    CHECK(check_exposure(lacking, AddressScope::kLoopback, false).insecure.empty());
+    CHECK(check_exposure(lacking, AddressScope::kPublic, false).blocks_startup);
+    CHECK(check_exposure(lacking, AddressScope::kLoopback, false).missing_protections.empty());
     CHECK(only_warns(check_exposure(lacking, AddressScope::kPrivate, false)));
     CHECK(only_warns(check_exposure(lacking, AddressScope::kPublic, true)));
     lacking.insecure = true;

@@ -49,11 +49,11 @@ class Cluster {
 // unknown outcome.
 struct Ledger {
   std::map<std::string, std::string> registers;  // acknowledged, each key written once
-  std::map<std::string, std::set<std::string>> added, maybe_added;  // by set
-  std::map<std::string, uint64_t> increments, maybe_increments;     // by counter
-  uint64_t acknowledged = 0;
-  uint64_t unknown = 0;
-  uint64_t rejected = 0;
+  std::map<std::string, std::set<std::string>> additions, unknown_additions;  // by set
+  std::map<std::string, uint64_t> increments, unknown_increments;     // by counter
+  uint64_t acknowledged_writes = 0;
+  uint64_t unknown_writes = 0;
+  uint64_t rejected_writes = 0;
 
   // Reads the recorded keys through `node` and describes the first result that contradicts the
   // ledger. Returns an empty string if there is none.
@@ -70,7 +70,7 @@ class LoadGenerator {
   ~LoadGenerator() { stop(); }
 
   void stop();
-  uint64_t acknowledged() const { return acknowledged_; }
+  uint64_t acknowledged_writes() const { return acknowledged_writes_; }
   // Valid only after stop().
   const Ledger& ledger() const { return ledger_; }
 
@@ -85,7 +85,7 @@ class LoadGenerator {
   std::map<size_t, std::optional<io::FrameClient>> clients_;
   Ledger ledger_;
   std::atomic<bool> stopping_{false};
-  std::atomic<uint64_t> acknowledged_{0};
+  std::atomic<uint64_t> acknowledged_writes_{0};
   std::thread thread_;
 };
 

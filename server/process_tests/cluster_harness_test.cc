@@ -109,7 +109,7 @@ std::string Ledger::find_violation(NodeProcess& node) const {
     if (!response->has_value() || response->value().value() != value)
       return fmt::format("register {}: {}", key, response->ShortDebugString());
   }
-  for (const auto& [key, elements] : added) {
+  for (const auto& [key, elements] : additions) {
     pb::Request request;
     request.mutable_set_members()->set_key(key);
     const auto response = send_request(node, request);
@@ -119,10 +119,10 @@ std::string Ledger::find_violation(NodeProcess& node) const {
     for (const std::string& element : elements) {
       if (!found.contains(element)) return fmt::format("set {} is missing {}", key, element);
     }
-    const auto maybe = maybe_added.find(key);
+    const auto maybe = unknown_additions.find(key);
     for (const std::string& element : found) {
       if (elements.contains(element)) continue;
-      if (maybe == maybe_added.end() || !maybe->second.contains(element))
+      if (maybe == unknown_additions.end() || !maybe->second.contains(element))
         return fmt::format("set {} contains {}, which was never added", key, element);
     }
   }
@@ -132,8 +132,8 @@ std::string Ledger::find_violation(NodeProcess& node) const {
     const auto response = send_request(node, request);
     if (!response) return "no response";
     const uint64_t value = uint64_t(response->counter_value().value());
-    const auto maybe = maybe_increments.find(key);
-    const uint64_t max_value = sum + (maybe == maybe_increments.end() ? 0 : maybe->second);
+    const auto maybe = unknown_increments.find(key);
+    const uint64_t max_value = sum + (maybe == unknown_increments.end() ? 0 : maybe->second);
     if (value < sum || value > max_value)
       return fmt::format("counter {} is {}, expected {} to {}", key, value, sum, max_value);
   }
@@ -192,15 +192,15 @@ void LoadGenerator::send_write(size_t number, uint64_t op) {
   const bool done = responded && response.has_ok();
   const bool rejected =
       responded && response.has_error() && response.error().outcome() == pb::REJECTED;
-  ++(done ? ledger_.acknowledged : rejected ? ledger_.rejected : ledger_.unknown);
-  if (done) ++acknowledged_;
+  ++(done ? ledger_.acknowledged_writes : rejected ? ledger_.rejected_writes : ledger_.unknown_writes);
+  if (done) ++acknowledged_writes_;
   if (rejected) return;
   if (op % 3 == 0) {
     if (done) ledger_.registers[item] = key;
   } else if (op % 3 == 1) {
-    (done ? ledger_.added : ledger_.maybe_added)[key].insert(item);
+    (done ? ledger_.additions : ledger_.unknown_additions)[key].insert(item);
   } else {
-    ++(done ? ledger_.increments : ledger_.maybe_increments)[key];
+    ++(done ? ledger_.increments : ledger_.unknown_increments)[key];
   }
 }
 
@@ -226,21 +226,21 @@ TEST_CASE("a ledger detects missing and unexpected data") {
   REQUIRE(node.http("POST", "/counter/c/increment", "").status == 200);
   REQUIRE(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
   Ledger ledger;
-  ledger.added["s"] = {"a"};
+  ledger.additions["s"] = {"a"};
   ledger.increments["c"] = 1;
   ledger.registers["k"] = "v";
   CHECK(ledger.find_violation(node) == "");
-  ledger.added["s"] = {"a", "b"};
+  ledger.additions["s"] = {"a", "b"};
   CHECK(ledger.find_violation(node) == "set s is missing b");
-  ledger.added["s"] = {};
+  ledger.additions["s"] = {};
   CHECK(ledger.find_violation(node) == "set s contains a, which was never added");
-  ledger.maybe_added["s"] = {"a"};
+  ledger.unknown_additions["s"] = {"a"};
   CHECK(ledger.find_violation(node) == "");
   ledger.increments["c"] = 2;
   CHECK(ledger.find_violation(node) == "counter c is 1, expected 2 to 2");
   ledger.increments["c"] = 0;
   CHECK(ledger.find_violation(node) == "counter c is 1, expected 0 to 0");
-  ledger.maybe_increments["c"] = 1;
+  ledger.unknown_increments["c"] = 1;
   CHECK(ledger.find_violation(node) == "");
   ledger.registers["k"] = "w";
   CHECK(has_substring(ledger.find_violation(node), "register k: "));

@@ -36,7 +36,7 @@ void create_sparse_file(const std::filesystem::path& path, uint64_t size) {
 
 DiskFaultInjector::DiskFaultInjector(NodeProcess& node)
     : node_(node),
-      store_(std::filesystem::weakly_canonical(io::DataDir::store_in(node.data_dir()))),
+      store_(std::filesystem::weakly_canonical(io::DataDir::store_path_in(node.data_dir()))),
       state_(node.data_dir() + ".faults") {
   REQUIRE(node.pid() == -1);
   REQUIRE(std::filesystem::create_directory(state_));

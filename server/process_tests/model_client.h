@@ -49,7 +49,7 @@ class ModelClient {
   bool write(Key& key);
   bool read(Key& key, bool from_all_replicas);
   bool list_registers();
-  void report(const std::string& violation);
+  void record_violation(const std::string& violation);
   uint32_t majority() const { return uint32_t(nodes_.size() / 2 + 1); }
 
   std::string name_;

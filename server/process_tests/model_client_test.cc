@@ -40,9 +40,9 @@ void ModelClient::verify_all() {
   for (std::optional<io::FrameClient>& connection : connections_) connection.reset();
   for (Key& key : keys_) {
     if (!poll_until(60'000, [&] { return read(key, true); }))
-      return report(fmt::format("{} is unreadable: {}", key.name, last_error_));
+      return record_violation(fmt::format("{} is unreadable: {}", key.name, last_error_));
   }
-  if (nodes_.size() == 1 && !list_registers()) report("the listing failed: " + last_error_);
+  if (nodes_.size() == 1 && !list_registers()) record_violation("the listing failed: " + last_error_);
 }
 
 // Returns connection failures as error responses.
@@ -62,7 +62,7 @@ pb::Response ModelClient::call(const pb::Request& request) {
   }
   if (response.has_error()) last_error_ = response.ShortDebugString();
   // None of the injected faults changes stored bytes.
-  if (response.error().code() == "CORRUPT") report(last_error_);
+  if (response.error().code() == "CORRUPT") record_violation(last_error_);
   return response;
 }
 
@@ -143,7 +143,7 @@ bool ModelClient::read(Key& key, bool from_all_replicas) {
     context = response.counter_value().context();
   }
   if (found != key.state && found != key.alternative) {
-    report(fmt::format("{} is {}, expected {}{}", key.name, abbreviate_state(found),
+    record_violation(fmt::format("{} is {}, expected {}{}", key.name, abbreviate_state(found),
                        abbreviate_state(key.state),
                        key.alternative ? " or " + abbreviate_state(*key.alternative) : ""));
   }
@@ -170,13 +170,13 @@ bool ModelClient::list_registers() {
     if (key.type != Type::kRegister) continue;
     const bool absent = listed.erase(key.name) == 0;
     if (absent != key.state.empty() && !(key.alternative && absent == key.alternative->empty()))
-      report(fmt::format("the listing {} {}", absent ? "omits" : "includes deleted", key.name));
+      record_violation(fmt::format("the listing {} {}", absent ? "omits" : "includes deleted", key.name));
   }
-  if (!listed.empty()) report("the listing includes unknown keys " + abbreviate_state(listed));
+  if (!listed.empty()) record_violation("the listing includes unknown keys " + abbreviate_state(listed));
   return true;
 }
 
-void ModelClient::report(const std::string& violation) {
+void ModelClient::record_violation(const std::string& violation) {
   if (violation_.empty()) violation_ = violation;
 }
 

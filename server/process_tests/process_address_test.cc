@@ -54,8 +54,8 @@ TEST_CASE("three nodes that restart ten times with shuffled addresses lose no wr
   Cluster cluster(3, {"--ring_gossip_interval_ms", "600", "--ring_size", "32"});
   LoadGenerator load(cluster, {1, 2, 3}, "l");
   const auto wait_for_progress = [&] {
-    const uint64_t before = load.acknowledged();
-    return poll_until(30000, [&] { return load.acknowledged() >= before + 100; });
+    const uint64_t before = load.acknowledged_writes();
+    return poll_until(30000, [&] { return load.acknowledged_writes() >= before + 100; });
   };
   REQUIRE(wait_for_progress());
   std::mt19937 random(7);

@@ -42,8 +42,8 @@ void require_ok(NodeProcess& node, const std::string& method, const std::string&
 }
 
 void wait_for_writes(const LoadGenerator& load, uint64_t operations) {
-  const uint64_t from = load.acknowledged();
-  REQUIRE(poll_until(30000, [&] { return load.acknowledged() >= from + operations; }));
+  const uint64_t from = load.acknowledged_writes();
+  REQUIRE(poll_until(30000, [&] { return load.acknowledged_writes() >= from + operations; }));
 }
 
 int64_t measure_ms(const std::function<void()>& task) {
@@ -144,7 +144,7 @@ TEST_CASE("three nodes: a paused node does not block the others and catches up w
     });
     CHECK(ms < 4000);
     ledger.registers[key] = "v";
-    ledger.added["s"].insert(key);
+    ledger.additions["s"].insert(key);
   }
   // Longer than any timeout between nodes.
   poll_until(11000, [] { return false; });
@@ -166,7 +166,7 @@ TEST_CASE("three nodes: a node with a wiped disk rejoins and its new writes take
     require_ok(cluster.node(2), "POST", "/set/s/add?w=2",
                fmt::format(R"({{"element":"{}"}})", key));
     ledger.registers[key] = "v";
-    ledger.added["s"].insert(key);
+    ledger.additions["s"].insert(key);
     ++ledger.increments["c"];
   }
   cluster.node(2).kill_hard();
@@ -181,7 +181,7 @@ TEST_CASE("three nodes: a node with a wiped disk rejoins and its new writes take
     require_ok(cluster.node(2), "POST", "/set/s/add" + w,
                fmt::format(R"({{"element":"new{}"}})", i));
     ++ledger.increments["c"];
-    ledger.added["s"].insert(fmt::format("new{}", i));
+    ledger.additions["s"].insert(fmt::format("new{}", i));
   }
   check_ledger(cluster, {1, 2, 3}, ledger);
   cluster.wait_until_stable({1, 2, 3});

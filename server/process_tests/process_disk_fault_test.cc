@@ -122,7 +122,7 @@ class FaultTest {
     REQUIRE_MESSAGE(poll_until(kTimeoutMs, [&] { return succeeded_ >= goal; }), node.log());
 
     const std::atomic<uint64_t>& injected =
-        fault.rule ? (faults.*fault.rule).injected : faults.delayed_syncs;
+        fault.rule ? (faults.*fault.rule).injected_count : faults.delayed_syncs;
     const uint64_t before = injected;
     faults.target = fault.target;
     faults.stall_syncs = !fault.rule;
@@ -220,7 +220,7 @@ TEST_CASE("a node starts after a failed WAL sync during startup and a power loss
     REQUIRE(poll_until(kTimeoutMs, [&] { return node.has_exited() || node.is_ready(); }));
     disk.cut_power();
   }
-  CHECK(disk.faults().sync_error.injected > 0);
+  CHECK(disk.faults().sync_error.injected_count > 0);
   disk.clear_faults();
   node.start();
   CHECK(node.http("GET", "/kv/k").status == 200);

@@ -68,9 +68,9 @@ class NodeProcess {
   NodeProcess& operator=(const NodeProcess&) = delete;
 
   // Starts the node and waits until it responds. Fails the test with the node's log after 15 s.
-  void start(const std::vector<std::string>& more_flags = {});
+  void start(const std::vector<std::string>& extra_flags = {});
   // Starts the node without waiting.
-  void launch(const std::vector<std::string>& more_flags = {});
+  void launch(const std::vector<std::string>& extra_flags = {});
   bool is_ready();
 
   // Whether the process has exited, so that wait() will not block.
@@ -91,8 +91,8 @@ class NodeProcess {
   void set_cluster_port(uint16_t cluster_port) { cluster_port_ = cluster_port; }
 
   // Sets additional environment variables for later starts.
-  void set_environment(std::map<std::string, std::string> added) {
-    environment_ = std::move(added);
+  void set_environment(std::map<std::string, std::string> variables) {
+    environment_ = std::move(variables);
   }
 
   // Limits the number of open files (`ulimit -n`). Call before starting the node.

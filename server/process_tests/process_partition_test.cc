@@ -98,7 +98,7 @@ TEST_CASE(
                fmt::format(R"({{"element":"{}"}})", item));
     require_ok(cluster.node(n), "POST", fmt::format("/counter/c/increment?w={}", w));
     ledger.registers[item] = "v";
-    ledger.added["s"].insert(item);
+    ledger.additions["s"].insert(item);
     ++ledger.increments["c"];
   };
   require_ok(cluster.node(1), "POST", "/buckets",

@@ -56,7 +56,7 @@ TEST_CASE(
   REQUIRE(
       cluster.node(1).cli({"user", "create", "anonymous", "--grant", "read,write:*"}).exit_status ==
       0);
-  const io::ClientOptions with_tls{io::Trust{.ca_file = dir + "ca.crt"},
+  const io::ClientOptions with_tls{io::TrustOptions{.ca_file = dir + "ca.crt"},
                                    Credentials{"admin", admin}};
   const std::vector<std::string> secured = {
       "--cluster_secret_file", dir + "cluster",  "--admin_secret_file", dir + "admin",
@@ -118,7 +118,7 @@ TEST_CASE(
   CHECK(poll_until(30000, [&] { return is_fully_connected(cluster, false); }));
   after.stop();
   for (const LoadGenerator* load : {&before, &encrypted, &after}) {
-    CHECK(load->acknowledged() > 0);
+    CHECK(load->acknowledged_writes() > 0);
     check_ledger(cluster, all, load->ledger());
   }
 }

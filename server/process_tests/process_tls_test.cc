@@ -16,7 +16,7 @@ namespace {
 struct TlsNode {
   TlsNode() {
     renew("first");
-    node.set_client_options({.tls = io::Trust{.ca_file = ca}});
+    node.set_client_options({.tls = io::TrustOptions{.ca_file = ca}});
     node.start(flags);
   }
   void renew(const std::string& name) {
@@ -82,7 +82,7 @@ TEST_CASE(
     "rejected") {
   TlsNode t;
   LoadGenerator load(t.cluster, {1}, "l", t.node.client_options());
-  REQUIRE(poll_until(30000, [&] { return load.acknowledged() > 10; }));
+  REQUIRE(poll_until(30000, [&] { return load.acknowledged_writes() > 10; }));
   const std::string old_key = read_file(t.dir + "/node.key");
   t.renew("second");
   const std::string new_key = read_file(t.dir + "/node.key");
@@ -93,10 +93,10 @@ TEST_CASE(
   std::ofstream(t.dir + "/node.key") << new_key;
   t.node.reload("certificate for second");
   CHECK(has_substring(t.show_certificate(), "names: second, "));
-  const uint64_t before = load.acknowledged();
-  CHECK(poll_until(30000, [&] { return load.acknowledged() > before + 10; }));
+  const uint64_t before = load.acknowledged_writes();
+  CHECK(poll_until(30000, [&] { return load.acknowledged_writes() > before + 10; }));
   load.stop();
-  CHECK_MESSAGE(load.ledger().unknown == 0, "the reload interrupted a client connection");
+  CHECK_MESSAGE(load.ledger().unknown_writes == 0, "the reload interrupted a client connection");
 }
 
 TEST_CASE("tls: a node starts with an expired certificate and reports the expiry") {
@@ -104,13 +104,13 @@ TEST_CASE("tls: a node starts with an expired certificate and reports the expiry
   CHECK(has_substring(t.node.http("GET", "/metrics").body,
                       "\nvordb_certificate_expires_seconds 1576"));
   t.node.kill_hard();
-  const io::CertifiedKey expired =
+  const io::CertificateAndKey expired =
       io::issue_certificate({read_file(t.ca), read_file(t.dir + "/ca.key")}, {"127.0.0.1"}, -1)
           .value();
   std::ofstream(t.dir + "/node.crt") << expired.certificate;
   std::ofstream(t.dir + "/node.key") << expired.key;
   t.node.set_client_options(
-      {.tls = io::Trust{.fingerprint = io::parse_certificate(expired.certificate)->fingerprint}});
+      {.tls = io::TrustOptions{.fingerprint = io::parse_certificate(expired.certificate)->fingerprint}});
   t.node.start(t.flags);
   CHECK(has_substring(t.node.log(), "node.crt expired at "));
   CHECK(has_substring(t.node.http("GET", "/metrics").body,

@@ -32,8 +32,8 @@ void await_ring(NodeProcess& node, const std::string& part) {
 }
 
 void wait_for_writes(const LoadGenerator& load, uint64_t operations) {
-  const uint64_t from = load.acknowledged();
-  REQUIRE(poll_until(30000, [&] { return load.acknowledged() >= from + operations; }));
+  const uint64_t from = load.acknowledged_writes();
+  REQUIRE(poll_until(30000, [&] { return load.acknowledged_writes() >= from + operations; }));
 }
 
 // Starts the node as the old version, expects it to fail, and returns its log.

@@ -33,17 +33,17 @@ uint32_t rights_on(const User& user, const std::string& bucket) {
 }  // namespace
 
 AccessOracle::AccessOracle(const ClientRequest& request,
-                           std::shared_ptr<const Configuration> at_arrival)
+                           std::shared_ptr<const Configuration> initial_configuration)
     : user_(request.user),
       operation_(request.operation),
       bucket_(request.bucket),
-      used_{std::move(at_arrival)} {
+      configurations_{std::move(initial_configuration)} {
   if (operation_ == Operation::kCreateBucket) bucket_ = request.config.name;
   if (bucket_.empty()) bucket_ = row_of(row_of(operation_).type).default_bucket;
 }
 
 void AccessOracle::on_configuration(std::shared_ptr<const Configuration> configuration) {
-  if (configuration != used_.back()) used_.push_back(std::move(configuration));
+  if (configuration != configurations_.back()) configurations_.push_back(std::move(configuration));
 }
 
 bool AccessOracle::allows(const Configuration& configuration) const {
@@ -72,9 +72,9 @@ bool AccessOracle::listing_matches(const Configuration& configuration,
 
 void AccessOracle::on_response(const ClientReply& reply, Findings& findings) const {
   const auto allowed = [&](const auto& configuration) { return allows(*configuration); };
-  const bool ever = std::any_of(used_.begin(), used_.end(), allowed);
-  const bool always = std::all_of(used_.begin(), used_.end(), allowed);
-  const Configuration& first = *used_.front();
+  const bool ever = std::any_of(configurations_.begin(), configurations_.end(), allowed);
+  const bool always = std::all_of(configurations_.begin(), configurations_.end(), allowed);
+  const Configuration& first = *configurations_.front();
   const bool deleted = user_ != kNoUser && user_ <= first.epoch && !user_in(first, user_);
   const bool rejected = reply.kind == ClientReply::Kind::kError &&
                         reply.error.code == ErrorCode::kForbidden &&
@@ -82,20 +82,20 @@ void AccessOracle::on_response(const ClientReply& reply, Findings& findings) con
   const auto report = [&](Property property, const char* problem) {
     findings.record_violation(
         property, absl::StrCat(to_string(operation_), " of user ", user_, " on ", bucket_, " ",
-                               problem, ", at epochs ", first.epoch, " to ", used_.back()->epoch));
+                               problem, ", at epochs ", first.epoch, " to ", configurations_.back()->epoch));
   };
   const Property denial_property =
-      deleted ? Property::kDeletedUserRejected : Property::kOnlyAllowedServed;
+      deleted ? Property::kDeletedUserRejected : Property::kNoUnauthorizedAccess;
   findings.record_check(denial_property, !ever);
   // Any other error could reveal whether the bucket exists.
   if (!ever && !rejected) return report(denial_property, "was not rejected as forbidden");
-  findings.record_check(Property::kAllowedNotRejected, always);
-  if (always && rejected) return report(Property::kAllowedNotRejected, "was rejected as forbidden");
+  findings.record_check(Property::kNoFalseDenials, always);
+  if (always && rejected) return report(Property::kNoFalseDenials, "was rejected as forbidden");
   if (operation_ != Operation::kListBuckets || reply.kind != ClientReply::Kind::kBuckets) return;
-  if (std::none_of(used_.begin(), used_.end(), [&](const auto& configuration) {
+  if (std::none_of(configurations_.begin(), configurations_.end(), [&](const auto& configuration) {
         return listing_matches(*configuration, reply);
       }))
-    report(Property::kOnlyAllowedServed,
+    report(Property::kNoUnauthorizedAccess,
            "did not list exactly the buckets on which the user has a permission");
 }
 

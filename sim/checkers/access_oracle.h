@@ -17,7 +17,7 @@ namespace vordb::sim {
 // One instance checks one request.
 class AccessOracle {
  public:
-  AccessOracle(const ClientRequest& request, std::shared_ptr<const Configuration> at_arrival);
+  AccessOracle(const ClientRequest& request, std::shared_ptr<const Configuration> initial_configuration);
 
   // Records that the request's shard has switched to `configuration`.
   void on_configuration(std::shared_ptr<const Configuration> configuration);
@@ -30,7 +30,7 @@ class AccessOracle {
   UserId user_;
   Operation operation_;
   std::string bucket_;
-  std::vector<std::shared_ptr<const Configuration>> used_;  // oldest first
+  std::vector<std::shared_ptr<const Configuration>> configurations_;  // oldest first
 };
 
 }  // namespace vordb::sim

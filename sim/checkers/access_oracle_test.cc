@@ -8,7 +8,7 @@ namespace {
 constexpr UserId kShop = 20;
 const ClientReply kServed;
 const ClientReply kForbidden =
-    ClientReply::failed({ErrorCode::kForbidden, Outcome::kRejected, "", ""});
+    ClientReply::from_error({ErrorCode::kForbidden, Outcome::kRejected, "", ""});
 
 // Returns the property that this response for bucket `cart` violates, or "". `grants` has the
 // user's single grant in each configuration used during the request; "" means the user is deleted.
@@ -29,7 +29,7 @@ std::string verdict(Operation operation, const std::vector<std::string>& grants,
   }
   Findings findings;
   oracle->on_response(reply, findings);
-  return findings.clean() ? "" : to_string(findings.violations()[0].property);
+  return findings.has_no_violations() ? "" : to_string(findings.violations()[0].property);
 }
 
 TEST_CASE("access oracle: a response must be consistent with one of the configurations used") {
@@ -44,7 +44,7 @@ TEST_CASE("access oracle: a response must be consistent with one of the configur
 
 TEST_CASE("access oracle: neither an error nor a listing reveals another user's bucket") {
   const ClientReply absent =
-      ClientReply::failed({ErrorCode::kBucketNotFound, Outcome::kRejected, "", ""});
+      ClientReply::from_error({ErrorCode::kBucketNotFound, Outcome::kRejected, "", ""});
   CHECK(verdict(Operation::kGet, {"read:other"}, absent) == "only_allowed_served");
   ClientReply list;
   list.kind = ClientReply::Kind::kBuckets;

@@ -3,7 +3,7 @@
 namespace vordb::sim {
 
 AuditOracle::AuditOracle(OracleContext& context) : context_(context) {
-  for (const BucketPlan& plan : context.catalogue.buckets()) keys_.emplace_back(plan.keys);
+  for (const WorkloadBucket& plan : context.keyspace.buckets()) keys_.emplace_back(plan.keys);
 }
 
 void AuditOracle::on_response(const Call& call, const ClientReply& reply) {
@@ -17,14 +17,14 @@ void AuditOracle::on_response(const Call& call, const ClientReply& reply) {
     return;
   }
   // A key may expire between two reads.
-  const bool expires = context_->ttl_ms(call) > 0 && first->found != current.found;
-  context_->findings->record_check(Property::kAuditAgrees,
-                                   first->node != current.node && (first->found || current.found));
-  if (expires || (first->found == current.found && first->text == current.text)) return;
+  const bool expires = context_->ttl_ms(call) > 0 && first->key_exists != current.key_exists;
+  context_->findings->record_check(Property::kFinalReadAgreement,
+                                   first->node != current.node && (first->key_exists || current.key_exists));
+  if (expires || (first->key_exists == current.key_exists && first->text == current.text)) return;
   context_->findings->record_violation(
-      Property::kAuditAgrees,
-      name_of(call) + " returned " + (current.found ? current.text : "nothing") + ", but node " +
-          std::to_string(first->node) + " returned " + (first->found ? first->text : "nothing"));
+      Property::kFinalReadAgreement,
+      name_of(call) + " returned " + (current.key_exists ? current.text : "nothing") + ", but node " +
+          std::to_string(first->node) + " returned " + (first->key_exists ? first->text : "nothing"));
 }
 
 }  // namespace vordb::sim

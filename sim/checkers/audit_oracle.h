@@ -23,7 +23,7 @@ class AuditOracle {
   struct FirstResult {
     std::string text;
     uint32_t node;
-    bool found;
+    bool key_exists;
   };
 
   BoundRef<OracleContext> context_;

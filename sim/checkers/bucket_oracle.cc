@@ -10,8 +10,8 @@ constexpr uint64_t kPropagationUs = 10'000'000;
 
 BucketOracle::BucketOracle(OracleContext& context)
     : context_(context),
-      buckets_(context.catalogue.buckets().size()),
-      dropped_(context.catalogue.buckets().size(), false) {}
+      buckets_(context.keyspace.buckets().size()),
+      was_dropped_(context.keyspace.buckets().size(), false) {}
 
 void BucketOracle::on_begin(const Call& call) {
   if (call.operation == Operation::kCreateBucket)
@@ -24,11 +24,11 @@ void BucketOracle::on_begin(const Call& call) {
 // up to which all changes have propagated.
 Span BucketOracle::visible_span(const Call& call) const {
   if (context_->is_single_node()) return call.span;
-  return {std::min(call.span.begin, context_->table_propagated), call.span.end};
+  return {std::min(call.span.begin, context_->table_propagation_step), call.span.end};
 }
 
 bool BucketOracle::may_have_changed(const Call& call) const {
-  return !context_->catalogue.bucket(call.bucket).is_default &&
+  return !context_->keyspace.bucket(call.bucket).is_default &&
          buckets_[call.bucket].may_observe(false, visible_span(call));
 }
 
@@ -40,7 +40,7 @@ void BucketOracle::on_response(const Call& call, const ClientReply& reply) {
     case Operation::kDeleteBucket: {
       // A successful delete implies that the bucket existed, and a create that it did not.
       const bool found = call.operation == Operation::kDeleteBucket;
-      context_->findings->record_check(Property::kBucketPresence, presence.is_last_known(found));
+      context_->findings->record_check(Property::kBucketPresence, presence.is_known_state(found));
       if (!presence.may_observe(found, call.span))
         context_->findings->record_violation(
             Property::kBucketPresence,
@@ -48,7 +48,7 @@ void BucketOracle::on_response(const Call& call, const ClientReply& reply) {
                 (found ? " succeeded in deleting it, but it did not exist"
                        : " succeeded in creating it, but it already existed"));
       presence.on_acknowledged(call.id, call.span);
-      dropped_[call.bucket] = dropped_[call.bucket] || found;
+      was_dropped_[call.bucket] = was_dropped_[call.bucket] || found;
       break;
     }
     case Operation::kGetBucket:
@@ -56,11 +56,11 @@ void BucketOracle::on_response(const Call& call, const ClientReply& reply) {
       break;
     case Operation::kListBuckets:
       for (uint32_t bucket = 0; bucket < buckets_.size(); ++bucket) {
-        const BucketConfig& config = context_->catalogue.bucket(bucket).config;
+        const BucketConfig& config = context_->keyspace.bucket(bucket).config;
         const auto found =
             std::find_if(reply.buckets.begin(), reply.buckets.end(),
                          [&](const BucketConfig& c) { return c.name == config.name; });
-        if (context_->catalogue.bucket(bucket).is_default) continue;
+        if (context_->keyspace.bucket(bucket).is_default) continue;
         // AccessOracle checks which buckets are hidden from a user.
         if (found == reply.buckets.end() && call.user != kAdminUser) continue;
         observe(call, bucket, found != reply.buckets.end());
@@ -87,15 +87,15 @@ void BucketOracle::on_indeterminate(const Call& call, Step end) {
 }
 
 void BucketOracle::check_data_call(const Call& call, bool present) {
-  const BucketPlan& plan = context_->catalogue.bucket(call.bucket);
+  const WorkloadBucket& plan = context_->keyspace.bucket(call.bucket);
   if (plan.is_default) {
     if (!present)
       context_->findings->record_violation(Property::kBucketPresence,
                                            "default bucket " + plan.config.name + " is missing");
     return;
   }
-  if (plan.churns && !call.is_mutation())
-    context_->findings->record_check(Property::kBucketDroppedStays, dropped_[call.bucket]);
+  if (plan.recreate_during_run && !call.is_mutation())
+    context_->findings->record_check(Property::kBucketNoResurrection, was_dropped_[call.bucket]);
   observe(call, call.bucket, present);
 }
 
@@ -104,11 +104,11 @@ void BucketOracle::observe(const Call& call, uint32_t bucket, bool present) {
   if (call.span.begin < context_->horizon) return;
   PresenceModel& presence = buckets_[bucket];
   prune(presence);
-  context_->findings->record_check(Property::kBucketPresence, presence.is_last_known(present));
+  context_->findings->record_check(Property::kBucketPresence, presence.is_known_state(present));
   if (context_->is_single_node()) {
     // The shards of a node apply a change one after another, and all do so before the response.
     // Until then, one shard may expose the change while another still does not.
-    const bool everywhere = changes_bucket_table(call.operation) || !presence.has_open_write();
+    const bool everywhere = changes_bucket_table(call.operation) || !presence.has_write_in_flight();
     if (everywhere ? presence.observe(present, call.span)
                    : presence.may_observe(present, call.span))
       return;
@@ -116,7 +116,7 @@ void BucketOracle::observe(const Call& call, uint32_t bucket, bool present) {
     return;  // a possibly stale observation is not recorded as evidence
   }
   context_->findings->record_violation(
-      Property::kBucketPresence, "bucket " + context_->catalogue.bucket(bucket).config.name +
+      Property::kBucketPresence, "bucket " + context_->keyspace.bucket(bucket).config.name +
                                      " is " + (present ? "present" : "missing") + " for call " +
                                      std::to_string(call.id) + " (" + to_string(call.operation) +
                                      ") by client " + std::to_string(call.client));
@@ -125,7 +125,7 @@ void BucketOracle::observe(const Call& call, uint32_t bucket, bool present) {
 void BucketOracle::prune(PresenceModel& presence) {
   presence.prune_before(context_->is_single_node()
                             ? context_->horizon
-                            : std::min(context_->horizon, context_->table_propagated));
+                            : std::min(context_->horizon, context_->table_propagation_step));
 }
 
 void BucketOracle::on_tick(Step step, uint64_t now_us, bool quiescent) {
@@ -137,12 +137,12 @@ void BucketOracle::on_tick(Step step, uint64_t now_us, bool quiescent) {
   }
 }
 
-void BucketOracle::mark_propagated(Step known, Step now) {
-  context_->table_propagated = std::max(context_->table_propagated, known);
-  for (OracleContext::Losses& losses : context_->losses) {
-    if (losses.drops_propagated == kNever && losses.open_drops == 0 &&
-        losses.last_drop_end <= context_->table_propagated)
-      losses.drops_propagated = now;
+void BucketOracle::mark_propagated(Step cutoff, Step now) {
+  context_->table_propagation_step = std::max(context_->table_propagation_step, cutoff);
+  for (OracleContext::BucketLossState& losses : context_->losses) {
+    if (losses.drop_propagation_step == kNever && losses.drops_in_flight == 0 &&
+        losses.last_drop_end <= context_->table_propagation_step)
+      losses.drop_propagation_step = now;
   }
 }
 

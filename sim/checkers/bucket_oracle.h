@@ -37,7 +37,7 @@ class BucketOracle {
   // See OracleDispatcher::on_tick().
   void on_tick(Step step, uint64_t now_us, bool quiescent);
   // Records at step `now` that all bucket changes before step `cutoff` have reached every node.
-  void mark_propagated(Step known, Step now);
+  void mark_propagated(Step cutoff, Step now);
 
  private:
   struct Tick {
@@ -51,7 +51,7 @@ class BucketOracle {
 
   BoundRef<OracleContext> context_;
   std::vector<PresenceModel> buckets_;
-  std::vector<bool> dropped_;  // per bucket: deleted at least once
+  std::vector<bool> was_dropped_;  // per bucket: deleted at least once
   std::deque<Tick> quiescent_ticks_;  // ticks of the current fault-free period
 };
 

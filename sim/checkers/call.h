@@ -38,7 +38,7 @@ struct Call {
   uint32_t client = 0;
   UserId user = kAdminUser;
   uint32_t node = 0;      // target of the latest attempt
-  bool pinned = false;    // must be sent to `node` only
+  bool is_pinned = false;    // must be sent to `node` only
   bool is_audit = false;  // a read of the final audit, after all writes have propagated
   Operation operation = Operation::kPing;
   uint32_t bucket = 0;  // index in the WorkloadKeyspace
@@ -48,9 +48,9 @@ struct Call {
   uint32_t limit = 0;  // page size
   std::optional<std::string> after;  // pagination cursor
   std::string context;  // causal context sent with the call, or empty
-  bool forged = false;  // the client has altered `context`
+  bool is_context_tampered = false;  // the client has altered `context`
   Span context_origin;                // span of the call that returned `context`
-  bool context_of_whole_key = false;  // that call read the whole key
+  bool context_covers_key = false;  // that call read the whole key
   // The elements that this earlier call returned, in ascending order. Null unless it read a whole
   // set.
   std::shared_ptr<const std::vector<uint32_t>> context_elements;
@@ -59,10 +59,10 @@ struct Call {
   uint32_t w = 0;  // quorum overrides; 0: the bucket's default
   uint32_t r = 0;
   uint32_t attempts = 0;
-  bool crossed_crash = false;  // a node crashed between two attempts
-  bool drained = false;        // got no response, but is no longer queued anywhere
+  bool spans_crash = false;  // a node crashed between two attempts
+  bool is_drained = false;        // got no response, but is no longer queued anywhere
   Span span;
-  ClockBounds now;  // `low_ms` at the start of the call, `high_ms` at its end
+  ClockBounds clock_bounds;  // `low_ms` at the start of the call, `high_ms` at its end
 
   bool is_mutation() const { return mutates(operation); }
 };

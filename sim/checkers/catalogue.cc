@@ -30,18 +30,18 @@ uint64_t mix(uint64_t word) {
 
 }  // namespace
 
-std::string Catalogue::key_name(uint32_t key) { return numbered('k', key); }
+std::string WorkloadKeyspace::key_name(uint32_t key) { return numbered('k', key); }
 // Element 0 is the empty string, which is a valid element.
-std::string Catalogue::element_name(uint32_t element) {
+std::string WorkloadKeyspace::element_name(uint32_t element) {
   return element == 0 ? std::string() : numbered('e', element);
 }
-std::optional<uint32_t> Catalogue::key_index(std::string_view name) { return index_of('k', name); }
-std::optional<uint32_t> Catalogue::element_index(std::string_view name) {
+std::optional<uint32_t> WorkloadKeyspace::key_index(std::string_view name) { return index_of('k', name); }
+std::optional<uint32_t> WorkloadKeyspace::element_index(std::string_view name) {
   if (name.empty()) return 0;
   return index_of('e', name);
 }
 
-std::string Catalogue::value_of(uint32_t bucket, uint32_t key, uint64_t id) const {
+std::string WorkloadKeyspace::value_of(uint32_t bucket, uint32_t key, uint64_t id) const {
   std::string value =
       std::to_string(id) + ":" + std::to_string(bucket) + ":" + std::to_string(key) + ":";
   const uint64_t max_bytes = buckets_[bucket].value_bytes_max;
@@ -53,7 +53,7 @@ std::string Catalogue::value_of(uint32_t bucket, uint32_t key, uint64_t id) cons
   return value;
 }
 
-std::optional<uint64_t> Catalogue::writer_of(uint32_t bucket, uint32_t key,
+std::optional<uint64_t> WorkloadKeyspace::writer_of(uint32_t bucket, uint32_t key,
                                              std::string_view value) const {
   uint64_t id = 0;
   for (const char digit : value) {

@@ -14,25 +14,25 @@
 
 namespace vordb::sim {
 
-struct BucketPlan {
+struct WorkloadBucket {
   BucketConfig config;
   uint32_t keys = 1;
   uint32_t elements = 1;         // sets: number of distinct elements
   uint32_t value_bytes_max = 0;  // registers: maximum size, excluding the writer's ID
   bool is_default = false;       // one of the three built-in buckets
-  bool churns = false;           // deleted and recreated during the run
-  bool huge = false;             // a set that is read in pages
+  bool recreate_during_run = false;           // deleted and recreated during the run
+  bool large_set = false;             // a set that is read in pages
   bool open_loop = false;  // used only by the fixed-rate load generator
-  VORDB_FIELDS(BucketPlan, config, keys, elements, value_bytes_max, is_default, churns, huge,
+  VORDB_FIELDS(WorkloadBucket, config, keys, elements, value_bytes_max, is_default, recreate_during_run, large_set,
                open_loop)
 };
 
-class Catalogue {
+class WorkloadKeyspace {
  public:
-  explicit Catalogue(std::vector<BucketPlan> buckets) : buckets_(std::move(buckets)) {}
+  explicit WorkloadKeyspace(std::vector<WorkloadBucket> buckets) : buckets_(std::move(buckets)) {}
 
-  const std::vector<BucketPlan>& buckets() const { return buckets_; }
-  const BucketPlan& bucket(uint32_t index) const { return buckets_[index]; }
+  const std::vector<WorkloadBucket>& buckets() const { return buckets_; }
+  const WorkloadBucket& bucket(uint32_t index) const { return buckets_[index]; }
 
   static std::string key_name(uint32_t key);
   static std::string element_name(uint32_t element);
@@ -47,7 +47,7 @@ class Catalogue {
   std::optional<uint64_t> writer_of(uint32_t bucket, uint32_t key, std::string_view value) const;
 
  private:
-  std::vector<BucketPlan> buckets_;
+  std::vector<WorkloadBucket> buckets_;
 };
 
 }  // namespace vordb::sim

@@ -31,7 +31,7 @@ class ConfigurationOracle {
 
   BoundRef<Findings> findings_;
   // By cluster and epoch. A node that is forced to continue alone forms a new cluster.
-  std::map<std::pair<uint64_t, uint64_t>, FirstUse> first_;
+  std::map<std::pair<uint64_t, uint64_t>, FirstUse> first_uses_;
 };
 
 }  // namespace vordb::sim

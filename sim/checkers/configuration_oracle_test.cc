@@ -16,7 +16,7 @@ Configuration initial_configuration() {
   member.node = 1;
   member.node_id = "n1";
   member.address = "n1:7001";
-  member.admitted = kFirstEpoch;
+  member.admission_epoch = kFirstEpoch;
   return initial_configuration(std::string(16, 'c'), 8, {member}, BucketConfig{});
 }
 
@@ -32,8 +32,8 @@ struct Oracle {
   Findings findings;
   ConfigurationOracle oracle{findings};
 
-  bool clean() const { return findings.clean(); }
-  uint64_t relevant() const { return findings.count(Property::kOneConfiguration).relevant; }
+  bool clean() const { return findings.has_no_violations(); }
+  uint64_t relevant() const { return findings.count(Property::kConfigurationAgreement).relevant_checks; }
 };
 
 }  // namespace

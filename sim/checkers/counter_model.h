@@ -42,12 +42,12 @@ class CounterModel {
 
   // The counter was cleared within `span` without a call, such as by expiry; possibly, unless
   // `is_certain`.
-  void on_cleared(Span span, bool certain);
+  void on_cleared(Span span, bool is_certain);
 
   // Check a read that returned `value` or found no counter, and record it if it is consistent with
   // the history. With `allow_partial_reset`, a concurrent reset may be partly visible.
-  bool read(int64_t value, Span span, bool allow_partial_reset = false);
-  bool read_absent(Span span);
+  bool check_read(int64_t value, Span span, bool allow_partial_reset = false);
+  bool check_absent(Span span);
 
   bool may_be_present(Span span) const;
   bool may_be_absent(Span span) const;
@@ -58,7 +58,7 @@ class CounterModel {
   bool is_known_present() const;
   // Whether the latest certain change is a reset, and no increment can have followed.
   bool is_known_absent() const;
-  bool has_unknown() const;
+  bool has_unknown_outcome() const;
 
   size_t size() const { return adds_.size() + bases_.size(); }
 
@@ -68,9 +68,9 @@ class CounterModel {
     Step begin;
     Step end;
     int64_t amount;
-    bool certain;  // known to have taken effect
-    bool settled;
-    bool observed = false;  // included in a read
+    bool is_certain;  // known to have taken effect
+    bool has_ended;
+    bool was_observed = false;  // included in a read
   };
   struct Base {
     uint64_t call;
@@ -78,30 +78,30 @@ class CounterModel {
     Step end;
     int64_t value;
     bool exists;
-    bool certain;
-    bool settled;
-    bool late = false;  // its scope is fixed, but it may become visible later
-    bool purge = false;  // the implicit purge of an expired counter before an increment
+    bool is_certain;
+    bool has_ended;
+    bool may_appear_late = false;  // its scope is fixed, but it may become visible later
+    bool is_purge = false;  // the implicit purge of an expired counter before an increment
   };
-  struct Sums {
-    __int128 fixed = 0;
-    bool any_fixed = false;
-    std::vector<int64_t> optional;
+  struct IncrementSums {
+    __int128 required_sum = 0;
+    bool has_required = false;
+    std::vector<int64_t> optional_amounts;
     std::vector<uint64_t> calls;  // the call of each optional amount
   };
 
   bool is_usable(const Base& base, Span span) const;
-  Sums sums_after(const Base& base, Span span) const;
+  IncrementSums sums_after(const Base& base, Span span) const;
   bool fits_partial_reset(int64_t value, Span span) const;
-  static bool can_reach(const Sums& sums, __int128 target, bool needs_increment);
+  static bool can_reach(const IncrementSums& sums, __int128 target, bool needs_increment);
   void confirm_increments(int64_t value, Span span);
-  void settle(int64_t value, bool exists, Span span);
+  void record_base(int64_t value, bool exists, Span span);
   void compact();
 
   std::vector<Add> adds_;
   std::vector<Base> bases_{{0, 0, 0, 0, false, true, true}};
   Step horizon_ = 0;
-  size_t compact_above_ = 24;
+  size_t compaction_threshold_ = 24;
 };
 
 }  // namespace vordb::sim

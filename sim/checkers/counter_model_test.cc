@@ -26,10 +26,10 @@ TEST_CASE("counter: an acknowledged increment counts once") {
   CHECK(model.is_known_present());
   for (const int64_t wrong : {0, 10, 15, -5}) {
     CounterModel copy = model;
-    CHECK_FALSE(copy.read(wrong, {3, 4}));
+    CHECK_FALSE(copy.check_read(wrong, {3, 4}));
   }
-  CHECK_FALSE(CounterModel(model).read_absent({3, 4}));
-  CHECK(model.read(5, {3, 4}));
+  CHECK_FALSE(CounterModel(model).check_absent({3, 4}));
+  CHECK(model.check_read(5, {3, 4}));
 }
 
 TEST_CASE("counter: in a cluster, a reset in flight may be partly visible") {
@@ -39,7 +39,7 @@ TEST_CASE("counter: in a cluster, a reset in flight may be partly visible") {
   model.on_reset_begin(3, 5);
   add(model, 4, 100, {6, 7});
   const auto explained = [&](int64_t value, Span span, bool allow_partial_reset) {
-    return CounterModel(model).read(value, span, allow_partial_reset);
+    return CounterModel(model).check_read(value, span, allow_partial_reset);
   };
   CHECK(explained(107, {8, 9}, true));
   CHECK_FALSE(explained(107, {8, 9}, false));
@@ -54,9 +54,9 @@ TEST_CASE("counter: an increment in flight counts at most once, and a read may o
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.on_add_begin(2, 7, 3);
-  CHECK(model.read(5, {4, 5}));
-  CHECK(model.read(12, {6, 7}));
-  CHECK_FALSE(model.read(19, {8, 9}));
+  CHECK(model.check_read(5, {4, 5}));
+  CHECK(model.check_read(12, {6, 7}));
+  CHECK_FALSE(model.check_read(19, {8, 9}));
 }
 
 TEST_CASE("counter: an unacknowledged increment stays visible once it was read") {
@@ -64,17 +64,17 @@ TEST_CASE("counter: an unacknowledged increment stays visible once it was read")
   add(model, 1, 5, {1, 2});
   model.on_add_begin(2, 7, 3);
   model.on_add_begin(3, 9, 3);
-  CHECK(model.read(12, {4, 6}));
-  CHECK(CounterModel(model).read(5, {5, 8}));
-  for (const int64_t stale : {5, 14}) CHECK_FALSE(CounterModel(model).read(stale, {7, 8}));
-  for (const int64_t valid : {12, 21}) CHECK(CounterModel(model).read(valid, {7, 8}));
+  CHECK(model.check_read(12, {4, 6}));
+  CHECK(CounterModel(model).check_read(5, {5, 8}));
+  for (const int64_t stale : {5, 14}) CHECK_FALSE(CounterModel(model).check_read(stale, {7, 8}));
+  for (const int64_t valid : {12, 21}) CHECK(CounterModel(model).check_read(valid, {7, 8}));
   CHECK_FALSE(CounterModel(model).on_rejected(2));
   CHECK(CounterModel(model).on_rejected(3));
   model.on_indeterminate(2, 9);
-  CHECK_FALSE(CounterModel(model).read(5, {10, 11}));
+  CHECK_FALSE(CounterModel(model).check_read(5, {10, 11}));
   reset(model, 4, {10, 11});
-  CHECK(CounterModel(model).read_absent({12, 13}));
-  CHECK_FALSE(CounterModel(model).read(7, {12, 13}));
+  CHECK(CounterModel(model).check_absent({12, 13}));
+  CHECK_FALSE(CounterModel(model).check_read(7, {12, 13}));
 }
 
 TEST_CASE("counter: a read that two subsets explain confirms neither") {
@@ -82,13 +82,13 @@ TEST_CASE("counter: a read that two subsets explain confirms neither") {
   add(model, 1, 5, {1, 2});
   model.on_add_begin(2, 7, 3);
   model.on_add_begin(3, 7, 3);
-  CHECK(model.read(12, {4, 6}));
-  CHECK(CounterModel(model).read(5, {7, 8}));
+  CHECK(model.check_read(12, {4, 6}));
+  CHECK(CounterModel(model).check_read(5, {7, 8}));
   CHECK(model.on_rejected(2));
   model.on_reset_begin(4, 9);
   model.on_add_begin(5, 5, 9);
-  CHECK(model.read(5, {10, 11}));
-  CHECK(CounterModel(model).read_absent({12, 13}));
+  CHECK(model.check_read(5, {10, 11}));
+  CHECK(CounterModel(model).check_absent({12, 13}));
 }
 
 TEST_CASE("counter: any subset of unknown increments may count, until a quiescent read fixes it") {
@@ -98,28 +98,28 @@ TEST_CASE("counter: any subset of unknown increments may count, until a quiescen
     model.on_add_begin(call, int64_t(1) << call, 3);
     model.on_indeterminate(call, 5);
   }
-  CHECK(model.has_unknown());
-  CHECK_FALSE(CounterModel(model).read(101, {6, 7}));
-  CHECK(model.read(100 + 4 + 16, {6, 7}));
-  CHECK_FALSE(CounterModel(model).read(100 + 4 + 8, {8, 9}));
-  CHECK_FALSE(CounterModel(model).read(100, {8, 9}));
-  CHECK(model.read(120, {8, 9}));
+  CHECK(model.has_unknown_outcome());
+  CHECK_FALSE(CounterModel(model).check_read(101, {6, 7}));
+  CHECK(model.check_read(100 + 4 + 16, {6, 7}));
+  CHECK_FALSE(CounterModel(model).check_read(100 + 4 + 8, {8, 9}));
+  CHECK_FALSE(CounterModel(model).check_read(100, {8, 9}));
+  CHECK(model.check_read(120, {8, 9}));
 }
 
 TEST_CASE("counter: decrements are subtracted") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   add(model, 2, -8, {3, 4});
-  CHECK_FALSE(CounterModel(model).read(13, {5, 6}));
-  CHECK(model.read(-3, {5, 6}));
+  CHECK_FALSE(CounterModel(model).check_read(13, {5, 6}));
+  CHECK(model.check_read(-3, {5, 6}));
 }
 
 TEST_CASE("counter: a counter that returns to zero still exists") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   add(model, 2, -5, {3, 4});
-  CHECK_FALSE(CounterModel(model).read_absent({5, 6}));
-  CHECK(model.read(0, {5, 6}));
+  CHECK_FALSE(CounterModel(model).check_absent({5, 6}));
+  CHECK(model.check_read(0, {5, 6}));
 }
 
 TEST_CASE("counter: increments that a delete observed do not reappear") {
@@ -127,11 +127,11 @@ TEST_CASE("counter: increments that a delete observed do not reappear") {
   add(model, 1, 5, {1, 2});
   reset(model, 2, {3, 4});
   CHECK(model.is_known_absent());
-  CHECK_FALSE(CounterModel(model).read(5, {5, 6}));
-  CHECK(CounterModel(model).read_absent({5, 6}));
+  CHECK_FALSE(CounterModel(model).check_read(5, {5, 6}));
+  CHECK(CounterModel(model).check_absent({5, 6}));
   add(model, 3, 3, {7, 8});
-  CHECK_FALSE(CounterModel(model).read(8, {9, 10}));
-  CHECK(model.read(3, {9, 10}));
+  CHECK_FALSE(CounterModel(model).check_read(8, {9, 10}));
+  CHECK(model.check_read(3, {9, 10}));
 }
 
 TEST_CASE("counter: an increment concurrent with a delete may or may not survive") {
@@ -142,12 +142,12 @@ TEST_CASE("counter: an increment concurrent with a delete may or may not survive
     model.on_add_begin(3, 7, 4);
     model.on_acknowledged(2, {3, 5});
     model.on_acknowledged(3, {4, 6});
-    CHECK_FALSE(CounterModel(model).read(12, {7, 8}));
-    CHECK_FALSE(CounterModel(model).read(5, {7, 8}));
+    CHECK_FALSE(CounterModel(model).check_read(12, {7, 8}));
+    CHECK_FALSE(CounterModel(model).check_read(5, {7, 8}));
     if (seen == 0) {
-      CHECK(model.read_absent({7, 8}));
+      CHECK(model.check_absent({7, 8}));
     } else {
-      CHECK(model.read(seen, {7, 8}));
+      CHECK(model.check_read(seen, {7, 8}));
     }
   }
 }
@@ -157,19 +157,19 @@ TEST_CASE("counter: a delete with an unknown outcome may or may not take effect"
   add(model, 1, 5, {1, 2});
   model.on_reset_begin(2, 3);
   model.on_indeterminate(2, 4);
-  CHECK(CounterModel(model).read(5, {5, 6}));
-  CHECK(model.read_absent({5, 6}));
-  CHECK_FALSE(model.read(5, {7, 8}));
+  CHECK(CounterModel(model).check_read(5, {5, 6}));
+  CHECK(model.check_absent({5, 6}));
+  CHECK_FALSE(model.check_read(5, {7, 8}));
 }
 
 TEST_CASE("counter: expired values do not reappear") {
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.on_cleared({3, 4}, true);
-  CHECK_FALSE(CounterModel(model).read(5, {5, 6}));
+  CHECK_FALSE(CounterModel(model).check_read(5, {5, 6}));
   add(model, 2, 1, {7, 8});
-  CHECK_FALSE(CounterModel(model).read(6, {9, 10}));
-  CHECK(model.read(1, {9, 10}));
+  CHECK_FALSE(CounterModel(model).check_read(6, {9, 10}));
+  CHECK(model.check_read(1, {9, 10}));
 }
 
 // A pipelined call has such a span if its response is the next event.
@@ -177,7 +177,7 @@ TEST_CASE("counter: an expiry explains an absence even within a single-step span
   CounterModel model;
   add(model, 1, 5, {1, 2});
   model.on_cleared({5, 5}, false);
-  CHECK(model.read_absent({5, 5}));
+  CHECK(model.check_absent({5, 5}));
 }
 
 TEST_CASE("counter: an increment with an unknown outcome may have purged an expired counter") {
@@ -188,9 +188,9 @@ TEST_CASE("counter: an increment with an unknown outcome may have purged an expi
     model.on_add_begin(2, 5, 3);
     if (cancelled) model.cancel_purge(2);
     model.on_indeterminate(2, 4);
-    CHECK(CounterModel(model).read(105, {6, 7}));
-    CHECK(CounterModel(model).read(100, {6, 7}));
-    CHECK(CounterModel(model).read(5, {6, 7}) != cancelled);
+    CHECK(CounterModel(model).check_read(105, {6, 7}));
+    CHECK(CounterModel(model).check_read(100, {6, 7}));
+    CHECK(CounterModel(model).check_read(5, {6, 7}) != cancelled);
   }
 }
 
@@ -199,7 +199,7 @@ TEST_CASE("counter: a rejected increment has no effect") {
   add(model, 1, 5, {1, 2});
   model.on_add_begin(2, 9, 3);
   model.on_rejected(2);
-  CHECK_FALSE(CounterModel(model).read(14, {4, 5}));
+  CHECK_FALSE(CounterModel(model).check_read(14, {4, 5}));
 }
 
 TEST_CASE("counter: a listing includes exactly the existing counters") {
@@ -247,7 +247,7 @@ bool run_history(uint64_t seed, bool faulty, size_t& largest) {
       } else {
         if (op.kind == 2) {
           const Span span{op.begin, step};
-          if (!(op.exists ? model.read(op.seen, span) : model.read_absent(span))) return false;
+          if (!(op.exists ? model.check_read(op.seen, span) : model.check_absent(span))) return false;
         } else if (chooser.chance(200'000)) {
           model.on_indeterminate(op.call, step);
         } else {

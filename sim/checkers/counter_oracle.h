@@ -30,7 +30,7 @@ class CounterOracle : public Oracle {
  private:
   struct Key {
     CounterModel model;
-    KeyDeadline deadline;
+    KeyExpiry expiry;
     Step last_write = 0;
     uint32_t last_node = 0;  // the node that acknowledged `last_write`
   };

@@ -6,38 +6,38 @@ namespace vordb::sim {
 
 bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
                             const ErrorCauses& causes) const {
-  const BucketPlan& plan = context_->catalogue.bucket(call.bucket);
+  const WorkloadBucket& plan = context_->keyspace.bucket(call.bucket);
   const bool alone = context_->is_single_node();
   const bool cluster_faulty =
-      !alone && (causes.unreachable || causes.membership_changing || causes.non_member);
+      !alone && (causes.node_unreachable || causes.membership_changing || causes.non_member);
   // A node whose clock is far ahead of its peers rejects writes.
-  const bool ahead = !alone && causes.clock_stepped && call.is_mutation();
+  const bool ahead = !alone && causes.clock_step && call.is_mutation();
   // The bucket was deleted after the request had been passed to an owner.
-  const bool raced_with_drop = plan.churns && error.outcome == Outcome::kUnknown;
+  const bool raced_with_drop = plan.recreate_during_run && error.outcome == Outcome::kUnknown;
   const uint32_t needed = call.is_mutation() ? std::max<uint32_t>(call.w, plan.config.write_quorum)
                                              : std::max<uint32_t>(call.r, plan.config.read_quorum);
   switch (error.code) {
     case ErrorCode::kBucketNotFound:
-      return plan.churns || call.operation == Operation::kCreateBucket ||
+      return plan.recreate_during_run || call.operation == Operation::kCreateBucket ||
              (!alone && !plan.is_default);
     case ErrorCode::kBucketExists:
       return call.operation == Operation::kCreateBucket;
     // The quorum exceeds the number of existing or reachable nodes, or a disk is unresponsive.
     // Requests may also time out while a process is paused.
     case ErrorCode::kUnavailable:
-      return needed > context_->shape.nodes || causes.corrupted || causes.starting ||
-             causes.stalled || causes.overloaded || cluster_faulty || ahead || raced_with_drop ||
+      return needed > context_->shape.nodes || causes.corruption || causes.node_starting ||
+             causes.stall || causes.overload || cluster_faulty || ahead || raced_with_drop ||
              context_->may_have_stale_table(call);
     case ErrorCode::kBadRequest:
-      return call.forged || std::max(call.w, call.r) > plan.config.replication_n;
+      return call.is_context_tampered || std::max(call.w, call.r) > plan.config.replication_n;
     case ErrorCode::kDiskFull:
-      return causes.no_space;
+      return causes.disk_full;
     case ErrorCode::kCorrupt:
-      return causes.corrupted;
+      return causes.corruption;
     case ErrorCode::kPurging:
       return plan.config.ttl_seconds > 0;
     case ErrorCode::kNotReady:
-      return causes.starting || cluster_faulty || ahead;
+      return causes.node_starting || cluster_faulty || ahead;
     case ErrorCode::kForbidden:  // checked by AccessOracle
       return call.user != kAdminUser;
     default:

@@ -9,18 +9,18 @@ namespace vordb::sim {
 // The conditions that can justify an error. A flag is set if its condition held at some time since
 // the request was sent, or recently enough before that to still have an effect.
 struct ErrorCauses {
-  bool starting = false;       // the target node was not serving yet
-  bool no_space = false;       // a disk was full
-  bool corrupted = false;      // data was corrupted, or a device returned an error
-  bool stalled = false;  // a process or disk stalled beyond the request timeout
-  bool clock_stepped = false;  // a wall clock was stepped
+  bool node_starting = false;       // the target node was not serving yet
+  bool disk_full = false;       // a disk was full
+  bool corruption = false;      // data was corrupted, or a device returned an error
+  bool stall = false;  // a process or disk stalled beyond the request timeout
+  bool clock_step = false;  // a wall clock was stepped
   // A node was or seemed down, slow or partitioned, or messages were lost.
-  bool unreachable = false;
+  bool node_unreachable = false;
   bool membership_changing =
       false;  // a membership change or partition move was in progress
   bool non_member = false;  // the target node was not a member
-  bool forwarded = false;   // nodes may have used other owners instead of their local replica
-  bool overloaded = false;  // a fixed-rate load may have exceeded the capacity
+  bool forwarding = false;   // nodes may have used other owners instead of their local replica
+  bool overload = false;  // a fixed-rate load may have exceeded the capacity
 };
 
 class ErrorOracle {

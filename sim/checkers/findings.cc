@@ -9,7 +9,7 @@ constexpr size_t kViolationsKept = 8;
 }
 
 const char* to_string(Property property) {
-  static constexpr const char* kNames[kProperties] = {"register_value_written",
+  static constexpr const char* kNames[kPropertyCount] = {"register_value_written",
                                                       "register_linearizable",
                                                       "register_acked_survives",
                                                       "register_unknown_settles",
@@ -73,14 +73,14 @@ const char* to_string(Property property) {
 }
 
 std::optional<Property> find_property(std::string_view name) {
-  for (int i = 0; i < kProperties; ++i) {
+  for (int i = 0; i < kPropertyCount; ++i) {
     if (name == to_string(Property(i))) return Property(i);
   }
   return std::nullopt;
 }
 
 void Findings::record_violation(Property property, std::string text) {
-  ++counts_[size_t(property)].violated;
+  ++counts_[size_t(property)].failed_checks;
   if (violations_.size() < kViolationsKept)
     violations_.push_back({property, step_, time_us_, std::move(text)});
 }

@@ -16,68 +16,68 @@ namespace vordb::sim {
 // See property_description.cc for the meaning of each property. The comments cite the invariant (I)
 // or protocol rule (C) that it checks.
 enum class Property : uint8_t {
-  kRegisterValueWritten,    // I3 I9
+  kRegisterNoPhantomValues,    // I3 I9
   kRegisterLinearizable,    // I4
-  kRegisterAckedSurvives,   // I1
-  kRegisterUnknownSettles,  // I4
-  kRegisterDeletedStays,    // I6
-  kRegisterExpiredHidden,   // I6
-  kSetMemberAdded,          // I3 I9
-  kSetAddNotLost,           // I1 I3
-  kSetRemovedStays,         // I6
-  kSetAckedSurvives,        // I1
-  kSetContextRemoves,       // I3
-  kSetExpiredHidden,        // I6
+  kRegisterDurability,   // I1
+  kRegisterAtMostOnce,  // I4
+  kRegisterNoResurrection,    // I6
+  kRegisterExpiry,   // I6
+  kSetNoPhantomElements,          // I3 I9
+  kSetNoLostAdds,           // I1 I3
+  kSetNoResurrection,         // I6
+  kSetDurability,        // I1
+  kSetObservedRemove,       // I3
+  kSetExpiry,        // I6
   kSetPagesOrdered,
   kCounterSumValid,       // I3
-  kCounterAckedSurvives,  // I1
-  kCounterResetStays,     // I6
-  kCounterExpiredHidden,  // I6
+  kCounterDurability,  // I1
+  kCounterNoResurrection,     // I6
+  kCounterExpiry,  // I6
   kRetryIdempotent,
   kTimestampsMonotonic,  // I7
   kBucketPresence,
-  kBucketDroppedStays,  // I6
-  kKeysListed,
-  kRespondsOnce,
-  kRespondsInTime,
+  kBucketNoResurrection,  // I6
+  kKeyListingAccurate,
+  kExactlyOneResponse,
+  kResponseWithinDeadline,
   kErrorsHaveCause,
   kRestarts,
   kDotsUnique,           // I7
   kVnodeClockMonotonic,  // I7
-  kAckedDurable,         // I1
+  kWriteDurability,         // I1
   kRecordsIntact,        // I9
-  kOneConfiguration,
-  kClusterSettles,
+  kConfigurationAgreement,
+  kClusterConvergence,
   kConverged,  // I2
-  kScrubAgrees,
+  kScrubNoMismatch,
   kAdminResponseValid,
-  kQuorumReadSeesAck,  // I4
-  kWeakValueWritten,   // I3
-  kWeakExpiredHidden,  // I6
-  kSessionReadsOwn,    // I5
-  kNodeReadsOwn,
-  kAuditAgrees,        // I2
-  kAuditKeepsAcked,    // I1 I3
-  kAuditRemovedStays,  // I6
+  kQuorumReadYourWrites,  // I4
+  kWeakNoPhantomValues,   // I3
+  kWeakExpiry,  // I6
+  kSessionReadYourWrites,    // I5
+  kNodeReadYourWrites,
+  kFinalReadAgreement,        // I2
+  kFinalNoLostWrites,    // I1 I3
+  kFinalNoResurrection,  // I6
   kTimestampsBounded,  // I7
-  kMessagesExpected,
+  kProtocolConformance,
   kAssertionsHold,
   kMembersConnected,
   kCloneRejected,
-  kOnlyAllowedServed,      // C31
+  kNoUnauthorizedAccess,      // C31
   kDeletedUserRejected,    // C31
-  kAllowedNotRejected,     // C31
-  kUserChangesKept,        // C30
-  kForgedContextRejected,  // C32
+  kNoFalseDenials,     // C31
+  kUserChangesConsistent,        // C30
+  kTamperedContextRejected,  // C32
   kQuorumAvailable,        // I10
   kQueuesBounded,          // I10
-  kGoodputRecovers,        // I8
-  kOverloadShed,           // I8
+  kGoodputRecovery,        // I8
+  kLoadShedding,           // I8
   kLogBounded,             // I8
-  kWorkBounded,            // I8
+  kCpuCostBounded,            // I8
   kCanary,
 };
-inline constexpr int kProperties = int(Property::kCanary) + 1;
+inline constexpr int kPropertyCount = int(Property::kCanary) + 1;
 
 // The name of a property in reports, such as "register_linearizable".
 const char* to_string(Property property);
@@ -85,9 +85,9 @@ const char* to_string(Property property);
 std::optional<Property> find_property(std::string_view name);
 
 struct PropertyCount {
-  uint64_t evaluated = 0;
-  uint64_t relevant = 0;
-  uint64_t violated = 0;
+  uint64_t checks = 0;
+  uint64_t relevant_checks = 0;
+  uint64_t failed_checks = 0;
 };
 
 struct Violation {
@@ -101,8 +101,8 @@ class Findings {
  public:
   void record_check(Property property, bool relevant) {
     PropertyCount& count = counts_[size_t(property)];
-    ++count.evaluated;
-    count.relevant += relevant;
+    ++count.checks;
+    count.relevant_checks += relevant;
   }
 
   // The run ends shortly after a violation. Only the first few messages are kept.
@@ -116,10 +116,10 @@ class Findings {
 
   const PropertyCount& count(Property property) const { return counts_[size_t(property)]; }
   const std::vector<Violation>& violations() const { return violations_; }
-  bool clean() const { return violations_.empty(); }
+  bool has_no_violations() const { return violations_.empty(); }
 
  private:
-  std::array<PropertyCount, kProperties> counts_{};
+  std::array<PropertyCount, kPropertyCount> counts_{};
   std::vector<Violation> violations_;
   uint64_t step_ = 0;
   uint64_t time_us_ = 0;

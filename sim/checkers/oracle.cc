@@ -15,32 +15,32 @@
 
 namespace vordb::sim {
 
-OracleContext::OracleContext(const Catalogue& plan, Findings& found, ClusterShape cluster)
-    : catalogue(plan), findings(found), shape(cluster), losses(plan.buckets().size()) {}
+OracleContext::OracleContext(const WorkloadKeyspace& workload, Findings& results, ClusterShape cluster)
+    : keyspace(workload), findings(results), shape(cluster), losses(workload.buckets().size()) {}
 
 bool OracleContext::is_strict(uint32_t bucket) const {
   if (is_single_node()) return true;
-  const BucketPlan& plan = catalogue.bucket(bucket);
+  const WorkloadBucket& plan = keyspace.bucket(bucket);
   const BucketConfig& config = plan.config;
-  return !plan.churns && config.write_quorum + config.read_quorum > config.replication_n;
+  return !plan.recreate_during_run && config.write_quorum + config.read_quorum > config.replication_n;
 }
 
 uint32_t OracleContext::executing_node(const Call& call) const {
-  const BucketPlan& plan = catalogue.bucket(call.bucket);
+  const WorkloadBucket& plan = keyspace.bucket(call.bucket);
   // Only the first owner executes a request with an idempotency key, and any sufficiently current
   // owner serves one with a causal token. A node's bucket table may also be stale.
-  const bool anywhere = !call.request_token.empty() || !call.context.empty() || plan.churns;
-  const bool own = shape.stable && plan.config.replication_n >= shape.nodes;
+  const bool anywhere = !call.request_token.empty() || !call.context.empty() || plan.recreate_during_run;
+  const bool own = shape.is_stable && plan.config.replication_n >= shape.nodes;
   // A mutation of an expired set or counter that is still being purged may be forwarded too.
   const bool purges =
       call.is_mutation() && plan.config.ttl_seconds > 0 && plan.config.type != BucketType::kLww;
   const bool reads_one = call.is_mutation() || (plan.config.read_quorum == 1 && call.r <= 1);
-  return own && reads_one && !anywhere && !purges && !maybe_forwarded ? call.node : kNodeUnknown;
+  return own && reads_one && !anywhere && !purges && !may_be_forwarded ? call.node : kNodeUnknown;
 }
 
-struct Oracles::Impl {
-  Impl(const Catalogue& catalogue, Findings& findings, ClusterShape shape)
-      : context(catalogue, findings, shape),
+struct OracleDispatcher::Impl {
+  Impl(const WorkloadKeyspace& keyspace, Findings& findings, ClusterShape shape)
+      : context(keyspace, findings, shape),
         registers(context),
         sets(context),
         counters(context),
@@ -68,7 +68,7 @@ struct Oracles::Impl {
 
   Oracle& oracle_for(uint32_t bucket) {
     const bool is_strict = context.is_strict(bucket);
-    switch (context.catalogue.bucket(bucket).config.type) {
+    switch (context.keyspace.bucket(bucket).config.type) {
       case BucketType::kOrswot:
         return is_strict ? static_cast<Oracle&>(sets) : weak_sets;
       case BucketType::kPnCounter:
@@ -80,19 +80,19 @@ struct Oracles::Impl {
 
   void record_table_change(const Call& call, Step step) {
     if (!changes_bucket_table(call.operation)) return;
-    context.losses[call.bucket].changed_at = std::max(context.losses[call.bucket].changed_at, step);
+    context.losses[call.bucket].last_table_change = std::max(context.losses[call.bucket].last_table_change, step);
   }
 
   void on_drop_begin(const Call& call) {
-    OracleContext::Losses& losses = context.losses[call.bucket];
-    ++losses.open_drops;
-    losses.drops_propagated = kNever;
+    OracleContext::BucketLossState& losses = context.losses[call.bucket];
+    ++losses.drops_in_flight;
+    losses.drop_propagation_step = kNever;
     oracle_for(call.bucket).on_drop_begin(call);
   }
 
   void on_drop_end(const Call& call, Step end) {
-    OracleContext::Losses& losses = context.losses[call.bucket];
-    --losses.open_drops;
+    OracleContext::BucketLossState& losses = context.losses[call.bucket];
+    --losses.drops_in_flight;
     losses.last_drop_end = std::max(losses.last_drop_end, end);
   }
 
@@ -109,25 +109,25 @@ struct Oracles::Impl {
   ErrorOracle errors;
 };
 
-Oracles::Oracles(const Catalogue& catalogue, Findings& findings, ClusterShape shape)
-    : impl_(std::make_unique<Impl>(catalogue, findings, shape)) {}
-Oracles::Oracles(const Oracles& other) : impl_(std::make_unique<Impl>(*other.impl_)) {}
-Oracles::Oracles(Oracles&&) noexcept = default;
-void Oracles::attach(Findings& findings) { impl_->attach(findings); }
+OracleDispatcher::OracleDispatcher(const WorkloadKeyspace& keyspace, Findings& findings, ClusterShape shape)
+    : impl_(std::make_unique<Impl>(keyspace, findings, shape)) {}
+OracleDispatcher::OracleDispatcher(const OracleDispatcher& other) : impl_(std::make_unique<Impl>(*other.impl_)) {}
+OracleDispatcher::OracleDispatcher(OracleDispatcher&&) noexcept = default;
+void OracleDispatcher::attach(Findings& findings) { impl_->attach(findings); }
 
-Oracles::~Oracles() = default;
+OracleDispatcher::~OracleDispatcher() = default;
 
-void Oracles::on_begin(const Call& call) {
+void OracleDispatcher::on_begin(const Call& call) {
   impl_->record_table_change(call, call.span.begin);
   impl_->buckets.on_begin(call);
   if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_begin(call);
   if (call.operation == Operation::kDeleteBucket) impl_->on_drop_begin(call);
 }
 
-void Oracles::on_response(const Call& call, const ClientReply& reply, const ErrorCauses& causes) {
+void OracleDispatcher::on_response(const Call& call, const ClientReply& reply, const ErrorCauses& causes) {
   impl_->record_table_change(call, call.span.end);
-  impl_->context.maybe_forwarded =
-      causes.starting || causes.no_space || causes.corrupted || causes.forwarded;
+  impl_->context.may_be_forwarded =
+      causes.node_starting || causes.disk_full || causes.corruption || causes.forwarding;
   if (reply.kind == ClientReply::Kind::kError) {
     impl_->errors.on_response(call, reply.error, causes);
     impl_->buckets.on_rejected(call, reply.error.code);
@@ -148,16 +148,16 @@ void Oracles::on_response(const Call& call, const ClientReply& reply, const Erro
     impl_->oracle_for(call.bucket).on_drop_end(call, false);
     impl_->on_drop_end(call, call.span.end);
   }
-  if (!call.request_token.empty() && call.crossed_crash)
+  if (!call.request_token.empty() && call.spans_crash)
     impl_->context.findings->record_check(Property::kRetryIdempotent, true);
 }
 
-void Oracles::on_attempt_failed(const Call& call, const ClientError& error,
+void OracleDispatcher::on_attempt_failed(const Call& call, const ClientError& error,
                                 const ErrorCauses& causes) {
   impl_->errors.on_response(call, error, causes);
 }
 
-void Oracles::on_indeterminate(const Call& call, Step end) {
+void OracleDispatcher::on_indeterminate(const Call& call, Step end) {
   impl_->record_table_change(call, end);
   impl_->buckets.on_indeterminate(call, end);
   if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_indeterminate(call, end);
@@ -167,24 +167,24 @@ void Oracles::on_indeterminate(const Call& call, Step end) {
   }
 }
 
-void Oracles::on_drained(const Call& call, Step end) {
+void OracleDispatcher::on_drained(const Call& call, Step end) {
   if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_drained(call, end);
 }
 
-std::shared_ptr<const SessionGuarantee> Oracles::guarantee_of(const Call& call,
+std::shared_ptr<const SessionGuarantee> OracleDispatcher::guarantee_of(const Call& call,
                                                               const ClientReply& reply) {
   return impl_->oracle_for(call.bucket).guarantee_of(call, reply);
 }
 
-void Oracles::on_disks_lost(Step step, uint32_t disks) {
+void OracleDispatcher::on_disks_lost(Step step, uint32_t disks) {
   for (uint32_t bucket = 0; bucket < impl_->context.losses.size(); ++bucket) {
-    if (impl_->context.catalogue.bucket(bucket).config.write_quorum > disks) continue;
-    impl_->context.losses[bucket].disks_lost_at = step;
+    if (impl_->context.keyspace.bucket(bucket).config.write_quorum > disks) continue;
+    impl_->context.losses[bucket].last_disk_loss = step;
     impl_->oracle_for(bucket).on_possible_loss(bucket);
   }
 }
 
-void Oracles::on_duplicate(const Call& call, const ClientReply& first, const ClientReply& second) {
+void OracleDispatcher::on_duplicate(const Call& call, const ClientReply& first, const ClientReply& second) {
   Findings& findings = impl_->context.findings;
   findings.record_check(Property::kRetryIdempotent, true);
   if (second.kind == ClientReply::Kind::kOk && second.timestamp_ms == first.timestamp_ms) return;
@@ -196,10 +196,10 @@ void Oracles::on_duplicate(const Call& call, const ClientReply& first, const Cli
           " instead of the original timestamp " + std::to_string(first.timestamp_ms));
 }
 
-void Oracles::on_listing(const Call& call, const std::vector<std::string>& names) {
+void OracleDispatcher::on_listing(const Call& call, const std::vector<std::string>& names) {
   Findings& findings = impl_->context.findings;
   impl_->buckets.check_data_call(call, true);
-  const BucketPlan& plan = impl_->context.catalogue.bucket(call.bucket);
+  const WorkloadBucket& plan = impl_->context.keyspace.bucket(call.bucket);
   const Oracle& oracle = impl_->oracle_for(call.bucket);
   // In a cluster, a listing queries one owner per partition, which may lack recent writes.
   const bool exact = impl_->context.is_single_node() || call.is_audit;
@@ -207,9 +207,9 @@ void Oracles::on_listing(const Call& call, const std::vector<std::string>& names
   const bool once = !impl_->buckets.may_have_changed(call);
   std::vector<bool> named(plan.keys, false);
   for (const std::string& name : names) {
-    const auto key = Catalogue::key_index(name);
+    const auto key = WorkloadKeyspace::key_index(name);
     if (!key.has_value() || *key >= plan.keys || (named[*key] && once)) {
-      findings.record_violation(Property::kKeysListed,
+      findings.record_violation(Property::kKeyListingAccurate,
                                 "call " + std::to_string(call.id) + " lists " + name +
                                     (key.has_value() ? " twice" : ", which was never written"));
       return;
@@ -217,30 +217,30 @@ void Oracles::on_listing(const Call& call, const std::vector<std::string>& names
     named[*key] = true;
   }
   for (uint32_t key = 0; key < plan.keys; ++key) {
-    findings.record_check(Property::kKeysListed, named[key]);
+    findings.record_check(Property::kKeyListingAccurate, named[key]);
     if (!exact) continue;
     if (named[key] ? oracle.may_list(call, key) : oracle.may_omit(call, key)) continue;
-    findings.record_violation(Property::kKeysListed,
+    findings.record_violation(Property::kKeyListingAccurate,
                               "call " + std::to_string(call.id) + " on bucket " + plan.config.name +
                                   (named[key] ? " lists key " : " omits key ") +
                                   std::to_string(key) + " of " + std::to_string(names.size()));
   }
 }
 
-bool Oracles::is_certainly_present(uint32_t bucket, uint32_t key) const {
+bool OracleDispatcher::is_certainly_present(uint32_t bucket, uint32_t key) const {
   return impl_->context.is_strict(bucket) ? impl_->registers.is_certainly_present(bucket, key)
                                           : impl_->weak_registers.is_certainly_present(bucket, key);
 }
 
-void Oracles::on_tick(Step step, uint64_t now_us, bool quiescent) {
+void OracleDispatcher::on_tick(Step step, uint64_t now_us, bool quiescent) {
   impl_->buckets.on_tick(step, now_us, quiescent);
 }
 
-void Oracles::on_converged(Step step) { impl_->buckets.mark_propagated(step, step); }
+void OracleDispatcher::on_converged(Step step) { impl_->buckets.mark_propagated(step, step); }
 
-void Oracles::on_crash(Step step) { impl_->context.last_crash = step; }
+void OracleDispatcher::on_crash(Step step) { impl_->context.last_crash = step; }
 
-void Oracles::prune_before(Step horizon) {
+void OracleDispatcher::prune_before(Step horizon) {
   impl_->context.horizon = std::max(impl_->context.horizon, horizon);
 }
 

@@ -29,34 +29,34 @@ struct ErrorCauses;
 struct ClusterShape {
   uint32_t nodes = 1;  // including those that join or leave
   // No node joins or leaves during the run, and no disk is lost or corrupted.
-  bool stable = true;
+  bool is_stable = true;
 };
 
 inline constexpr uint32_t kNodeUnknown = UINT32_MAX;
 
 // State shared by all oracles: the keyspace, the check results and the progress of the run.
 struct OracleContext {
-  OracleContext(const Catalogue& plan, Findings& found, ClusterShape cluster);
+  OracleContext(const WorkloadKeyspace& workload, Findings& results, ClusterShape cluster);
 
-  const Catalogue& catalogue;
+  const WorkloadKeyspace& keyspace;
   BoundRef<Findings> findings;
   const ClusterShape shape;
   Step last_crash = 0;
   // Whether the call being checked may have been forwarded to another owner, for example because
   // its node was starting, low on space or corrupted.
-  bool maybe_forwarded = false;
+  bool may_be_forwarded = false;
   Step horizon = 0;  // no call in flight began before this step
   // Changes to the bucket table before this step have reached every node.
-  Step table_propagated = 0;
+  Step table_propagation_step = 0;
 
-  struct Losses {  // events that may have removed data from one bucket
-    uint32_t open_drops = 0;
+  struct BucketLossState {  // events that may have removed data from one bucket
+    uint32_t drops_in_flight = 0;
     Step last_drop_end = 0;
-    Step drops_propagated = 0;  // step since which all drops have reached every node, or kNever
-    Step disks_lost_at = 0;     // step of the last loss of disks
-    Step changed_at = 0;        // step of the last creation or drop
+    Step drop_propagation_step = 0;  // step since which all drops have reached every node, or kNever
+    Step last_disk_loss = 0;     // step of the last loss of disks
+    Step last_table_change = 0;        // step of the last creation or drop
   };
-  std::vector<Losses> losses;
+  std::vector<BucketLossState> losses;
 
   bool is_single_node() const { return shape.nodes == 1; }
   // Whether reads of the bucket must see every write acknowledged before they began. In a cluster
@@ -64,15 +64,15 @@ struct OracleContext {
   // may respond from the old bucket.
   bool is_strict(uint32_t bucket) const;
   uint64_t ttl_ms(const Call& call) const {
-    return catalogue.bucket(call.bucket).config.ttl_seconds * 1000;
+    return keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
   }
   // Returns the node that certainly executed this mutation or served this read from its own
   // replica, or kNodeUnknown if another node may have.
   uint32_t executing_node(const Call& call) const;
   // Whether the creation or deletion of the call's bucket may not have reached every node yet.
   bool may_have_stale_table(const Call& call) const {
-    const Step changed = losses[call.bucket].changed_at;
-    return !is_single_node() && (changed >= call.span.begin || changed > table_propagated);
+    const Step changed = losses[call.bucket].last_table_change;
+    return !is_single_node() && (changed >= call.span.begin || changed > table_propagation_step);
   }
   // Whether the bucket was dropped after `last_write`, so that no earlier write may be visible.
   bool dropped_since(const Call& call, Step last_write) const {
@@ -80,9 +80,9 @@ struct OracleContext {
   }
   // Whether the call's effect may have been lost with a dropped bucket or a lost disk.
   bool may_be_lost(const Call& call) const {
-    const Losses& of_bucket = losses[call.bucket];
-    return call.span.begin <= of_bucket.drops_propagated ||
-           call.span.begin <= of_bucket.disks_lost_at;
+    const BucketLossState& of_bucket = losses[call.bucket];
+    return call.span.begin <= of_bucket.drop_propagation_step ||
+           call.span.begin <= of_bucket.last_disk_loss;
   }
 };
 
@@ -122,15 +122,15 @@ class Oracle {
 };
 
 // Dispatches each call to the oracles that apply to it. See Oracle for the common methods.
-class Oracles {
+class OracleDispatcher {
  public:
-  Oracles(const Catalogue& catalogue, Findings& findings, ClusterShape shape = {});
-  ~Oracles();
+  OracleDispatcher(const WorkloadKeyspace& keyspace, Findings& findings, ClusterShape shape = {});
+  ~OracleDispatcher();
   // A copy checks a copied simulation with the same keyspace. Call attach() before using it.
-  Oracles(const Oracles& other);
-  Oracles(Oracles&&) noexcept;
+  OracleDispatcher(const OracleDispatcher& other);
+  OracleDispatcher(OracleDispatcher&&) noexcept;
   void attach(Findings& findings);
-  Oracles& operator=(const Oracles&) = delete;
+  OracleDispatcher& operator=(const OracleDispatcher&) = delete;
 
   void on_begin(const Call& call);
 

@@ -9,246 +9,246 @@ namespace vordb::sim::oracle_audit_test {
 namespace {
 
 TEST_CASE("cluster oracles: in the audit, weak buckets return all acknowledged writes") {
-  History put;
-  const Call old = put.ok(Operation::kPut, kLww, 0, 1'000'000);
+  HistoryBuilder put;
+  const Call old = put.acknowledge(Operation::kPut, kLww, 0, 1'000'000);
   put.now_ms_ += 10;
-  put.ok(Operation::kPut, kLww, 1);
-  put.audit();
-  put.get(kLww, 2, old.id);
-  CHECK(put.finds(Property::kAuditKeepsAcked));
+  put.acknowledge(Operation::kPut, kLww, 1);
+  put.begin_audit();
+  put.read_register(kLww, 2, old.id);
+  CHECK(put.violates(Property::kFinalNoLostWrites));
   // The later HLC timestamp wins, regardless of the order of the calls.
-  History skewed;
+  HistoryBuilder skewed;
   skewed.skew_ms_ = 100;
-  const Call ahead = skewed.ok(Operation::kPut, kLww, 0, 1'000'050);
-  skewed.ok(Operation::kPut, kLww, 1, 1'000'010);
-  skewed.audit();
-  skewed.get(kLww, 2, ahead.id);
-  CHECK(skewed.clean());
-  History add;
-  add.ok(Operation::kSetAdd, kSet, 0);
-  add.ok(Operation::kSetRemove, kSet, 1);
-  add.audit();
-  add.members(kSet, 2, {1});
-  CHECK(add.clean());  // the remove may have observed nothing
-  History lost;
-  lost.ok(Operation::kSetRemove, kSet, 1);
-  lost.ok(Operation::kSetAdd, kSet, 0);
-  lost.audit();
-  lost.members(kSet, 2, {});
-  CHECK(lost.finds(Property::kAuditKeepsAcked));
+  const Call ahead = skewed.acknowledge(Operation::kPut, kLww, 0, 1'000'050);
+  skewed.acknowledge(Operation::kPut, kLww, 1, 1'000'010);
+  skewed.begin_audit();
+  skewed.read_register(kLww, 2, ahead.id);
+  CHECK(skewed.has_no_violations());
+  HistoryBuilder add;
+  add.acknowledge(Operation::kSetAdd, kSet, 0);
+  add.acknowledge(Operation::kSetRemove, kSet, 1);
+  add.begin_audit();
+  add.read_set(kSet, 2, {1});
+  CHECK(add.has_no_violations());  // the remove may have observed nothing
+  HistoryBuilder lost;
+  lost.acknowledge(Operation::kSetRemove, kSet, 1);
+  lost.acknowledge(Operation::kSetAdd, kSet, 0);
+  lost.begin_audit();
+  lost.read_set(kSet, 2, {});
+  CHECK(lost.violates(Property::kFinalNoLostWrites));
   for (const int64_t returned : {1, 2, 3}) {
-    History sum;
-    sum.ok(Operation::kCounterIncrement, kCounter, 0);
-    sum.ok(Operation::kCounterIncrement, kCounter, 1);
-    sum.audit();
-    sum.value(kCounter, 2, returned);
-    CHECK(sum.clean() == (returned == 2));
+    HistoryBuilder sum;
+    sum.acknowledge(Operation::kCounterIncrement, kCounter, 0);
+    sum.acknowledge(Operation::kCounterIncrement, kCounter, 1);
+    sum.begin_audit();
+    sum.read_counter(kCounter, 2, returned);
+    CHECK(sum.has_no_violations() == (returned == 2));
   }
   for (const int64_t returned : {0, 1, 2}) {
-    History sum;
-    sum.ok(Operation::kCounterIncrement, kCounter, 0);
-    sum.mark_indeterminate(sum.open(sum.begin(Operation::kCounterIncrement, kCounter, 1)));
-    sum.audit();
-    sum.value(kCounter, 2, returned);
-    CHECK(sum.clean() == (returned > 0));
+    HistoryBuilder sum;
+    sum.acknowledge(Operation::kCounterIncrement, kCounter, 0);
+    sum.mark_indeterminate(sum.start(sum.make_call(Operation::kCounterIncrement, kCounter, 1)));
+    sum.begin_audit();
+    sum.read_counter(kCounter, 2, returned);
+    CHECK(sum.has_no_violations() == (returned > 0));
   }
 }
 
 TEST_CASE("cluster oracles: in the audit, data that was certainly removed is absent") {
-  History put;
-  const Call written = put.ok(Operation::kPut, kLww, 0);
+  HistoryBuilder put;
+  const Call written = put.acknowledge(Operation::kPut, kLww, 0);
   put.now_ms_ += 10;
-  put.ok(Operation::kDelete, kLww, 1);
-  put.audit();
-  put.get(kLww, 2, written.id);
-  CHECK(put.finds(Property::kAuditRemovedStays));
-  History set;
-  set.ok(Operation::kSetAdd, kSet, 1);
-  set.ok(Operation::kSetRemove, kSet, 1);
-  set.audit();
-  set.members(kSet, 2, {1});
-  CHECK(set.finds(Property::kAuditRemovedStays));
-  History sum;
-  sum.ok(Operation::kCounterIncrement, kCounter, 1);
-  sum.ok(Operation::kDelete, kCounter, 1);
-  sum.ok(Operation::kCounterIncrement, kCounter, 2);
-  sum.audit();
-  sum.value(kCounter, 2, 2);
-  CHECK_FALSE(sum.clean());
+  put.acknowledge(Operation::kDelete, kLww, 1);
+  put.begin_audit();
+  put.read_register(kLww, 2, written.id);
+  CHECK(put.violates(Property::kFinalNoResurrection));
+  HistoryBuilder set;
+  set.acknowledge(Operation::kSetAdd, kSet, 1);
+  set.acknowledge(Operation::kSetRemove, kSet, 1);
+  set.begin_audit();
+  set.read_set(kSet, 2, {1});
+  CHECK(set.violates(Property::kFinalNoResurrection));
+  HistoryBuilder sum;
+  sum.acknowledge(Operation::kCounterIncrement, kCounter, 1);
+  sum.acknowledge(Operation::kDelete, kCounter, 1);
+  sum.acknowledge(Operation::kCounterIncrement, kCounter, 2);
+  sum.begin_audit();
+  sum.read_counter(kCounter, 2, 2);
+  CHECK_FALSE(sum.has_no_violations());
 }
 
 TEST_CASE("cluster oracles: in the audit all nodes agree") {
-  History h;
-  const Call first = h.ok(Operation::kPut, kLww, 0);
-  const Call second = h.ok(Operation::kPut, kLww, 1);
-  h.audit();
-  h.get(kLww, 0, first.id);
-  CHECK(h.clean());
-  h.get(kLww, 1, second.id);
-  CHECK(h.finds(Property::kAuditAgrees));
-  CHECK(h.findings_.count(Property::kAuditAgrees).relevant == 1);
+  HistoryBuilder h;
+  const Call first = h.acknowledge(Operation::kPut, kLww, 0);
+  const Call second = h.acknowledge(Operation::kPut, kLww, 1);
+  h.begin_audit();
+  h.read_register(kLww, 0, first.id);
+  CHECK(h.has_no_violations());
+  h.read_register(kLww, 1, second.id);
+  CHECK(h.violates(Property::kFinalReadAgreement));
+  CHECK(h.findings_.count(Property::kFinalReadAgreement).relevant_checks == 1);
 }
 
 TEST_CASE("cluster oracles: losing disks may lose only writes whose quorum they cover") {
   for (const uint32_t bucket : {kSet, kStrictSet}) {
-    History h({3, false});
-    h.ok(Operation::kSetAdd, bucket, 0);
+    HistoryBuilder h({3, false});
+    h.acknowledge(Operation::kSetAdd, bucket, 0);
     h.oracles_.on_disks_lost(++h.step_, 1);
-    h.audit();
-    h.members(bucket, 1, {});
-    CHECK(h.clean() == (bucket == kSet));
+    h.begin_audit();
+    h.read_set(bucket, 1, {});
+    CHECK(h.has_no_violations() == (bucket == kSet));
   }
-  History later({3, false});
+  HistoryBuilder later({3, false});
   later.oracles_.on_disks_lost(++later.step_, 1);
-  later.ok(Operation::kSetAdd, kSet, 0);
-  later.audit();
-  later.members(kSet, 1, {});
-  CHECK(later.finds(Property::kAuditKeepsAcked));
+  later.acknowledge(Operation::kSetAdd, kSet, 0);
+  later.begin_audit();
+  later.read_set(kSet, 1, {});
+  CHECK(later.violates(Property::kFinalNoLostWrites));
 }
 
 TEST_CASE("cluster oracles: data in weak buckets expires at its deadline and not before") {
-  History put;
-  const Call written = put.ok(Operation::kPut, kShortLww, 0);
+  HistoryBuilder put;
+  const Call written = put.acknowledge(Operation::kPut, kTtlLww, 0);
   put.now_ms_ += 1'002;
-  put.get(kShortLww, 1, written.id);
-  CHECK(put.finds(Property::kWeakExpiredHidden));
-  History early;
-  early.ok(Operation::kPut, kShortLww, 0);
+  put.read_register(kTtlLww, 1, written.id);
+  CHECK(put.violates(Property::kWeakExpiry));
+  HistoryBuilder early;
+  early.acknowledge(Operation::kPut, kTtlLww, 0);
   early.now_ms_ += 500;
-  early.not_found(Operation::kGet, kShortLww, 0);
-  CHECK(early.finds(Property::kNodeReadsOwn));
-  History set;
-  set.ok(Operation::kSetAdd, kShortSet, 0);
+  early.read_missing(Operation::kGet, kTtlLww, 0);
+  CHECK(early.violates(Property::kNodeReadYourWrites));
+  HistoryBuilder set;
+  set.acknowledge(Operation::kSetAdd, kTtlSet, 0);
   set.now_ms_ += 1'002;
-  set.members(kShortSet, 1, {1});
-  CHECK(set.finds(Property::kWeakExpiredHidden));
-  History sum;
-  sum.ok(Operation::kCounterIncrement, kShortCounter, 0);
+  set.read_set(kTtlSet, 1, {1});
+  CHECK(set.violates(Property::kWeakExpiry));
+  HistoryBuilder sum;
+  sum.acknowledge(Operation::kCounterIncrement, kTtlCounter, 0);
   sum.now_ms_ += 1'002;
-  sum.value(kShortCounter, 1, 1);
-  CHECK(sum.finds(Property::kWeakExpiredHidden));
+  sum.read_counter(kTtlCounter, 1, 1);
+  CHECK(sum.violates(Property::kWeakExpiry));
   // An owner that has not received a renewal purges the increments that it has.
-  History cleared;
-  cleared.ok(Operation::kCounterIncrement, kShortCounter, 0);
+  HistoryBuilder cleared;
+  cleared.acknowledge(Operation::kCounterIncrement, kTtlCounter, 0);
   cleared.now_ms_ += 900;
-  cleared.ok(Operation::kCounterIncrement, kShortCounter, 0);
+  cleared.acknowledge(Operation::kCounterIncrement, kTtlCounter, 0);
   cleared.now_ms_ += 200;
-  cleared.value(kShortCounter, 0, 1);
-  CHECK(cleared.clean());
+  cleared.read_counter(kTtlCounter, 0, 1);
+  CHECK(cleared.has_no_violations());
   // A node whose clock is a second ahead may already consider the value expired.
-  History ahead;
+  HistoryBuilder ahead;
   ahead.skew_ms_ = 1'000;
-  ahead.ok(Operation::kPut, kShortLww, 0);
+  ahead.acknowledge(Operation::kPut, kTtlLww, 0);
   ahead.now_ms_ += 500;
-  ahead.not_found(Operation::kGet, kShortLww, 1);
-  CHECK(ahead.clean());
+  ahead.read_missing(Operation::kGet, kTtlLww, 1);
+  CHECK(ahead.has_no_violations());
 }
 
 TEST_CASE("cluster oracles: a bucket change may take ten seconds to reach a node") {
   for (const uint64_t seconds : {1u, 12u}) {
-    History h;
-    h.ok(Operation::kCreateBucket, kNamed, 0);
-    h.pass_quiescent_s(seconds);
-    h.reject(h.open(h.begin(Operation::kPut, kNamed, 1)), ErrorCode::kBucketNotFound);
-    CHECK((seconds == 1 ? h.clean() : h.finds(Property::kBucketPresence)));
+    HistoryBuilder h;
+    h.acknowledge(Operation::kCreateBucket, kCustomLww, 0);
+    h.advance_quiescent_s(seconds);
+    h.reject(h.start(h.make_call(Operation::kPut, kCustomLww, 1)), ErrorCode::kBucketNotFound);
+    CHECK((seconds == 1 ? h.has_no_violations() : h.violates(Property::kBucketPresence)));
   }
-  History never;
-  never.pass_quiescent_s(12);
-  never.ok(Operation::kPut, kNamed, 0);
-  CHECK(never.finds(Property::kBucketPresence));
-  History twice;
-  twice.ok(Operation::kCreateBucket, kNamed, 0);
-  twice.ok(Operation::kCreateBucket, kNamed, 1);
-  CHECK(twice.finds(Property::kBucketPresence));
+  HistoryBuilder never;
+  never.advance_quiescent_s(12);
+  never.acknowledge(Operation::kPut, kCustomLww, 0);
+  CHECK(never.violates(Property::kBucketPresence));
+  HistoryBuilder twice;
+  twice.acknowledge(Operation::kCreateBucket, kCustomLww, 0);
+  twice.acknowledge(Operation::kCreateBucket, kCustomLww, 1);
+  CHECK(twice.violates(Property::kBucketPresence));
 }
 
 TEST_CASE("cluster oracles: a dropped bucket's data eventually disappears, and new data stays") {
   for (const bool set : {false, true}) {
-    const uint32_t bucket = set ? kChurnSet : kChurn;
-    History h;
-    h.ok(Operation::kCreateBucket, bucket, 0);
-    const Call old = h.ok(set ? Operation::kSetAdd : Operation::kPut, bucket, 0);
-    h.ok(Operation::kDeleteBucket, bucket, 0);
-    h.ok(Operation::kCreateBucket, bucket, 0);
+    const uint32_t bucket = set ? kRecreatedSet : kRecreatedLww;
+    HistoryBuilder h;
+    h.acknowledge(Operation::kCreateBucket, bucket, 0);
+    const Call old = h.acknowledge(set ? Operation::kSetAdd : Operation::kPut, bucket, 0);
+    h.acknowledge(Operation::kDeleteBucket, bucket, 0);
+    h.acknowledge(Operation::kCreateBucket, bucket, 0);
     // The drop has not reached this node yet.
-    set ? h.members(bucket, 1, {1}) : h.get(bucket, 1, old.id);
-    CHECK(h.clean());
-    h.audit();
-    set ? h.members(bucket, 1, {1}) : h.get(bucket, 1, old.id);
-    CHECK(h.finds(Property::kBucketDroppedStays));
+    set ? h.read_set(bucket, 1, {1}) : h.read_register(bucket, 1, old.id);
+    CHECK(h.has_no_violations());
+    h.begin_audit();
+    set ? h.read_set(bucket, 1, {1}) : h.read_register(bucket, 1, old.id);
+    CHECK(h.violates(Property::kBucketNoResurrection));
   }
-  History kept;
-  kept.ok(Operation::kCreateBucket, kChurnSet, 0);
-  kept.ok(Operation::kDeleteBucket, kChurnSet, 0);
-  kept.ok(Operation::kCreateBucket, kChurnSet, 0);
-  kept.pass_quiescent_s(12);
-  kept.ok(Operation::kSetAdd, kChurnSet, 0);
-  kept.audit();
-  kept.members(kChurnSet, 1, {});
-  CHECK(kept.finds(Property::kAuditKeepsAcked));
+  HistoryBuilder kept;
+  kept.acknowledge(Operation::kCreateBucket, kRecreatedSet, 0);
+  kept.acknowledge(Operation::kDeleteBucket, kRecreatedSet, 0);
+  kept.acknowledge(Operation::kCreateBucket, kRecreatedSet, 0);
+  kept.advance_quiescent_s(12);
+  kept.acknowledge(Operation::kSetAdd, kRecreatedSet, 0);
+  kept.begin_audit();
+  kept.read_set(kRecreatedSet, 1, {});
+  CHECK(kept.violates(Property::kFinalNoLostWrites));
 }
 
 TEST_CASE(
     "cluster oracles: timestamps are bounded by the clocks, and monotonic per node or strict key") {
-  History early;
-  early.ok(Operation::kPut, kLww, 0, early.now_ms_ - 1);
-  CHECK(early.finds(Property::kTimestampsBounded));
-  History late;
-  late.ok(Operation::kPut, kLww, 0, late.now_ms_ + 1);
-  CHECK(late.finds(Property::kTimestampsBounded));
+  HistoryBuilder early;
+  early.acknowledge(Operation::kPut, kLww, 0, early.now_ms_ - 1);
+  CHECK(early.violates(Property::kTimestampsBounded));
+  HistoryBuilder late;
+  late.acknowledge(Operation::kPut, kLww, 0, late.now_ms_ + 1);
+  CHECK(late.violates(Property::kTimestampsBounded));
   for (const uint32_t bucket : {kLww, kStrictLww}) {
     for (const uint32_t node : {0u, 1u}) {
-      History h;
+      HistoryBuilder h;
       h.skew_ms_ = 50;
-      h.ok(Operation::kPut, bucket, 0, h.now_ms_ + 50);
-      h.ok(Operation::kPut, bucket, node, h.now_ms_ + 10);
+      h.acknowledge(Operation::kPut, bucket, 0, h.now_ms_ + 50);
+      h.acknowledge(Operation::kPut, bucket, node, h.now_ms_ + 10);
       const bool rises = bucket == kStrictLww || node == 0;
-      CHECK((rises ? h.finds(Property::kTimestampsMonotonic) : h.clean()));
+      CHECK((rises ? h.violates(Property::kTimestampsMonotonic) : h.has_no_violations()));
     }
   }
 }
 
 TEST_CASE("cluster oracles: an error requires a matching fault in the cluster") {
   for (const int cause : {0, 1, 2, 3}) {
-    History h;
-    h.causes_.unreachable = cause == 1;
+    HistoryBuilder h;
+    h.causes_.node_unreachable = cause == 1;
     h.causes_.membership_changing = cause == 2;
     h.causes_.non_member = cause == 3;
-    h.reject(h.open(h.begin(Operation::kPut, kStrictLww, 0)), ErrorCode::kUnavailable);
-    CHECK((cause == 0 ? h.finds(Property::kErrorsHaveCause) : h.clean()));
+    h.reject(h.start(h.make_call(Operation::kPut, kStrictLww, 0)), ErrorCode::kUnavailable);
+    CHECK((cause == 0 ? h.violates(Property::kErrorsHaveCause) : h.has_no_violations()));
   }
   for (const uint64_t seconds : {1u, 12u}) {
-    History young;
-    young.ok(Operation::kCreateBucket, kNamed, 0);
-    young.pass_quiescent_s(seconds);
-    young.reject(young.open(young.begin(Operation::kPut, kNamed, 1)), ErrorCode::kUnavailable);
-    CHECK((seconds == 1 ? young.clean() : young.finds(Property::kErrorsHaveCause)));
+    HistoryBuilder young;
+    young.acknowledge(Operation::kCreateBucket, kCustomLww, 0);
+    young.advance_quiescent_s(seconds);
+    young.reject(young.start(young.make_call(Operation::kPut, kCustomLww, 1)), ErrorCode::kUnavailable);
+    CHECK((seconds == 1 ? young.has_no_violations() : young.violates(Property::kErrorsHaveCause)));
   }
-  History corrupt;
-  corrupt.causes_.unreachable = true;
-  corrupt.reject(corrupt.open(corrupt.begin(Operation::kPut, kLww, 0)), ErrorCode::kCorrupt);
-  CHECK(corrupt.finds(Property::kErrorsHaveCause));
+  HistoryBuilder corrupt;
+  corrupt.causes_.node_unreachable = true;
+  corrupt.reject(corrupt.start(corrupt.make_call(Operation::kPut, kLww, 0)), ErrorCode::kCorrupt);
+  CHECK(corrupt.violates(Property::kErrorsHaveCause));
 }
 
 TEST_CASE("cluster oracles: a listing may be stale, but is complete in the audit") {
-  const auto list = [](History& h, const std::vector<std::string>& keys) {
-    Call call = h.open(h.begin(Operation::kListKeys, kLww, 1));
+  const auto list = [](HistoryBuilder& h, const std::vector<std::string>& keys) {
+    Call call = h.start(h.make_call(Operation::kListKeys, kLww, 1));
     call.span.end = ++h.step_;
     h.oracles_.on_listing(call, keys);
   };
-  History h;
-  h.ok(Operation::kPut, kLww, 0);
+  HistoryBuilder h;
+  h.acknowledge(Operation::kPut, kLww, 0);
   list(h, {});
-  CHECK(h.clean());
-  h.audit();
-  list(h, {Catalogue::key_name(0)});
-  CHECK(h.clean());
+  CHECK(h.has_no_violations());
+  h.begin_audit();
+  list(h, {WorkloadKeyspace::key_name(0)});
+  CHECK(h.has_no_violations());
   list(h, {});
-  CHECK(h.finds(Property::kKeysListed));
-  History foreign;
-  foreign.audit();
-  list(foreign, {Catalogue::key_name(1)});
-  CHECK(foreign.finds(Property::kKeysListed));
+  CHECK(h.violates(Property::kKeyListingAccurate));
+  HistoryBuilder foreign;
+  foreign.begin_audit();
+  list(foreign, {WorkloadKeyspace::key_name(1)});
+  CHECK(foreign.violates(Property::kKeyListingAccurate));
 }
 
 }  // namespace

@@ -14,27 +14,27 @@ namespace {
 constexpr uint32_t kLww = 0, kSet = 1, kCounter = 2, kShort = 3, kShortSet = 4, kShortCounter = 5,
                    kChurn = 6, kChurnSet = 7, kChurnCounter = 8;
 
-Catalogue make_catalogue() {
-  std::vector<BucketPlan> plans;
+WorkloadKeyspace make_catalogue() {
+  std::vector<WorkloadBucket> plans;
   for (const char* name : {"standing", "short", "churn"}) {
     for (const BucketType type : {BucketType::kLww, BucketType::kOrswot, BucketType::kPnCounter}) {
-      BucketPlan& plan = plans.emplace_back();
+      WorkloadBucket& plan = plans.emplace_back();
       const uint64_t ttl_seconds = plans.size() > kShort && plans.size() <= kChurn ? 1 : 0;
       plan.config = {absl::StrCat(name, "-", to_string(type)), type, ttl_seconds, 3, 1, 1};
-      plan.churns = plans.size() > kChurn;
-      plan.is_default = !plan.churns;
+      plan.recreate_during_run = plans.size() > kChurn;
+      plan.is_default = !plan.recreate_during_run;
       plan.keys = 3;
       plan.elements = 6;
     }
   }
   plans[kLww].value_bytes_max = 50;
-  return Catalogue(plans);
+  return WorkloadKeyspace(plans);
 }
 
 // One client and its clock. Calls run sequentially or are left open.
 class History {
  public:
-  History() : catalogue_(make_catalogue()), oracles_(catalogue_, findings_) {}
+  History() : keyspace_(make_catalogue()), oracles_(keyspace_, findings_) {}
 
   Call begin(Operation operation, uint32_t bucket, uint32_t key = 0) {
     Call call;
@@ -43,7 +43,7 @@ class History {
     call.bucket = bucket;
     call.key = key;
     call.span.begin = ++step_;
-    call.now = {now_ms_, now_ms_};
+    call.clock_bounds = {now_ms_, now_ms_};
     call.attempts = 1;
     if (operation == Operation::kSetAdd || operation == Operation::kSetRemove ||
         operation == Operation::kSetContains)
@@ -58,7 +58,7 @@ class History {
 
   void end(Call call, ClientReply reply, uint64_t timestamp_ms = 0) {
     call.span.end = ++step_;
-    call.now.high_ms = now_ms_;
+    call.clock_bounds.high_ms = now_ms_;
     reply.timestamp_ms = timestamp_ms == 0 ? now_ms_ : timestamp_ms;
     oracles_.on_response(call, reply, causes_);
   }
@@ -72,7 +72,7 @@ class History {
   void get(uint32_t bucket, uint64_t writer) {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kValue;
-    reply.value = catalogue_.value_of(bucket, 0, writer);
+    reply.value = keyspace_.value_of(bucket, 0, writer);
     end(open(begin(Operation::kGet, bucket)), reply);
   }
 
@@ -97,19 +97,19 @@ class History {
   }
 
   void reject(Call call, ErrorCode code) {
-    end(std::move(call), ClientReply::failed({code, Outcome::kRejected, "no", ""}));
+    end(std::move(call), ClientReply::from_error({code, Outcome::kRejected, "no", ""}));
   }
 
   void crash() { oracles_.on_crash(++step_); }
   void mark_indeterminate(const Call& call) { oracles_.on_indeterminate(call, ++step_); }
   void finish_listing(Call call, const std::vector<std::string>& keys) {
     call.span.end = ++step_;
-    call.now.high_ms = now_ms_;
+    call.clock_bounds.high_ms = now_ms_;
     oracles_.on_listing(call, keys);
   }
   void pass_ms(uint64_t ms) { now_ms_ += ms; }
 
-  bool clean() const { return findings_.clean(); }
+  bool clean() const { return findings_.has_no_violations(); }
   // Whether the first violation is of `property`.
   bool finds(Property property) const {
     return !clean() && findings_.violations()[0].property == property;
@@ -117,8 +117,8 @@ class History {
 
   ErrorCauses causes_;
   Findings findings_;
-  Catalogue catalogue_;
-  Oracles oracles_;
+  WorkloadKeyspace keyspace_;
+  OracleDispatcher oracles_;
   uint64_t now_ms_ = 1'000'000;
 
  private:
@@ -126,7 +126,7 @@ class History {
   Step step_ = 0;
 };
 
-const std::string kE1 = Catalogue::element_name(1);
+const std::string kE1 = WorkloadKeyspace::element_name(1);
 
 TEST_CASE("oracles: an ordinary history passes and makes properties relevant") {
   History h;
@@ -142,9 +142,9 @@ TEST_CASE("oracles: an ordinary history passes and makes properties relevant") {
   h.ok(Operation::kDelete, kLww);
   h.not_found(Operation::kGet, kLww);
   CHECK(h.clean());
-  for (const Property property : {Property::kRegisterAckedSurvives, Property::kSetAckedSurvives,
-                                  Property::kCounterAckedSurvives, Property::kRegisterDeletedStays})
-    CHECK(h.findings_.count(property).relevant > 0);
+  for (const Property property : {Property::kRegisterDurability, Property::kSetDurability,
+                                  Property::kCounterDurability, Property::kRegisterNoResurrection})
+    CHECK(h.findings_.count(property).relevant_checks > 0);
 }
 
 TEST_CASE("oracles: detect a value that no call wrote") {
@@ -152,10 +152,10 @@ TEST_CASE("oracles: detect a value that no call wrote") {
   const Call put = h.ok(Operation::kPut, kLww);
   ClientReply reply;
   reply.kind = ClientReply::Kind::kValue;
-  reply.value = h.catalogue_.value_of(kLww, 0, put.id);
+  reply.value = h.keyspace_.value_of(kLww, 0, put.id);
   reply.value.back() = char(reply.value.back() ^ 1);
   h.end(h.open(h.begin(Operation::kGet, kLww)), reply);
-  CHECK(h.finds(Property::kRegisterValueWritten));
+  CHECK(h.finds(Property::kRegisterNoPhantomValues));
 }
 
 TEST_CASE("oracles: detect the value of another key") {
@@ -163,9 +163,9 @@ TEST_CASE("oracles: detect the value of another key") {
   const Call put = h.ok(Operation::kPut, kLww);
   ClientReply reply;
   reply.kind = ClientReply::Kind::kValue;
-  reply.value = h.catalogue_.value_of(kLww, 1, put.id);
+  reply.value = h.keyspace_.value_of(kLww, 1, put.id);
   h.end(h.open(h.begin(Operation::kGet, kLww)), reply);
-  CHECK(h.finds(Property::kRegisterValueWritten));
+  CHECK(h.finds(Property::kRegisterNoPhantomValues));
 }
 
 TEST_CASE("oracles: detect a stale register") {
@@ -181,7 +181,7 @@ TEST_CASE("oracles: detect a register lost in a crash") {
   h.ok(Operation::kPut, kLww);
   h.crash();
   h.not_found(Operation::kGet, kLww);
-  CHECK(h.finds(Property::kRegisterAckedSurvives));
+  CHECK(h.finds(Property::kRegisterDurability));
 }
 
 TEST_CASE("oracles: detect a deleted register that reappears") {
@@ -189,7 +189,7 @@ TEST_CASE("oracles: detect a deleted register that reappears") {
   const Call put = h.ok(Operation::kPut, kLww);
   h.ok(Operation::kDelete, kLww);
   h.get(kLww, put.id);
-  CHECK(h.finds(Property::kRegisterDeletedStays));
+  CHECK(h.finds(Property::kRegisterNoResurrection));
 }
 
 TEST_CASE("oracles: detect a register that expires too late or too early") {
@@ -197,7 +197,7 @@ TEST_CASE("oracles: detect a register that expires too late or too early") {
   const Call put = late.ok(Operation::kPut, kShort);
   late.pass_ms(1'002);
   late.get(kShort, put.id);
-  CHECK(late.finds(Property::kRegisterExpiredHidden));
+  CHECK(late.finds(Property::kRegisterExpiry));
   History early;
   early.ok(Operation::kPut, kShort);
   early.pass_ms(500);
@@ -213,7 +213,7 @@ TEST_CASE("oracles: detect a register that expires too late or too early") {
 TEST_CASE("oracles: detect a read of a rejected put") {
   History h;
   const Call put = h.open(h.begin(Operation::kPut, kLww));
-  h.causes_.no_space = true;
+  h.causes_.disk_full = true;
   h.reject(put, ErrorCode::kDiskFull);
   CHECK(h.clean());
   h.get(kLww, put.id);
@@ -229,42 +229,42 @@ TEST_CASE("oracles: a put with an unknown outcome may or may not be visible, but
     h.mark_indeterminate(unknown);
     h.get(kLww, shows ? unknown.id : old.id);
     CHECK(h.clean());
-    CHECK(h.findings_.count(Property::kRegisterUnknownSettles).relevant > 0);
+    CHECK(h.findings_.count(Property::kRegisterAtMostOnce).relevant_checks > 0);
     h.get(kLww, shows ? old.id : unknown.id);
-    CHECK(h.finds(Property::kRegisterUnknownSettles));
+    CHECK(h.finds(Property::kRegisterAtMostOnce));
   }
 }
 
 TEST_CASE("oracles: detect set elements that were never added, are lost, or reappear") {
   History invented;
   invented.members(kSet, {kE1});
-  CHECK(invented.finds(Property::kSetMemberAdded));
+  CHECK(invented.finds(Property::kSetNoPhantomElements));
   History lost;
   lost.ok(Operation::kSetAdd, kSet);
   lost.not_found(Operation::kSetMembers, kSet);
-  CHECK(lost.finds(Property::kSetAddNotLost));
+  CHECK(lost.finds(Property::kSetNoLostAdds));
   History returned;
   returned.ok(Operation::kSetAdd, kSet);
   returned.ok(Operation::kSetRemove, kSet);
   returned.members(kSet, {kE1});
-  CHECK(returned.finds(Property::kSetRemovedStays));
+  CHECK(returned.finds(Property::kSetNoResurrection));
   History crashed;
   crashed.ok(Operation::kSetAdd, kSet);
   crashed.crash();
   crashed.members(kSet, {});
-  CHECK(crashed.finds(Property::kSetAckedSurvives));
+  CHECK(crashed.finds(Property::kSetDurability));
 }
 
 TEST_CASE("oracles: detect unknown or misordered set elements") {
   History foreign;
   foreign.ok(Operation::kSetAdd, kSet);
   foreign.members(kSet, {"garbage"});
-  CHECK(foreign.finds(Property::kSetMemberAdded));
+  CHECK(foreign.finds(Property::kSetNoPhantomElements));
   History disordered;
   Call add = disordered.begin(Operation::kSetAdd, kSet);
   add.elements = {1, 2};
   disordered.end(disordered.open(add), {});
-  disordered.members(kSet, {Catalogue::element_name(2), kE1});
+  disordered.members(kSet, {WorkloadKeyspace::element_name(2), kE1});
   CHECK(disordered.finds(Property::kSetPagesOrdered));
 }
 
@@ -278,7 +278,7 @@ TEST_CASE("oracles: detect a remove that affects an add newer than its context")
   remove.context_origin = origin;
   h.end(h.open(remove), {});
   h.members(kSet, {});
-  CHECK(h.finds(Property::kSetContextRemoves));
+  CHECK(h.finds(Property::kSetObservedRemove));
 }
 
 TEST_CASE("oracles: detect a remove of an element that its context's read did not return") {
@@ -289,12 +289,12 @@ TEST_CASE("oracles: detect a remove of an element that its context's read did no
     Call remove = h.begin(Operation::kSetRemove, kSet);
     remove.context = "token";
     remove.context_origin = {read.span.begin, added.span.end};
-    remove.context_of_whole_key = true;
+    remove.context_covers_key = true;
     const std::vector<uint32_t> elements = shown ? remove.elements : std::vector<uint32_t>{};
     remove.context_elements = std::make_shared<const std::vector<uint32_t>>(elements);
     h.end(h.open(remove), {});
     h.members(kSet, {});
-    CHECK((shown ? h.clean() : h.finds(Property::kSetContextRemoves)));
+    CHECK((shown ? h.clean() : h.finds(Property::kSetObservedRemove)));
   }
 }
 
@@ -303,15 +303,15 @@ TEST_CASE("oracles: detect an expired set that is returned or revived by an add"
   shown.ok(Operation::kSetAdd, kShortSet);
   shown.pass_ms(1'002);
   shown.members(kShortSet, {kE1});
-  CHECK(shown.finds(Property::kSetExpiredHidden));
+  CHECK(shown.finds(Property::kSetExpiry));
   History revived;
   revived.ok(Operation::kSetAdd, kShortSet);
   revived.pass_ms(1'002);
   Call add = revived.begin(Operation::kSetAdd, kShortSet);
   add.elements = {2};
   revived.end(revived.open(add), {});
-  revived.members(kShortSet, {kE1, Catalogue::element_name(2)});
-  CHECK(revived.finds(Property::kSetRemovedStays));
+  revived.members(kShortSet, {kE1, WorkloadKeyspace::element_name(2)});
+  CHECK(revived.finds(Property::kSetNoResurrection));
 }
 
 TEST_CASE("oracles: detect lost, duplicated or resurrected increments") {
@@ -319,7 +319,7 @@ TEST_CASE("oracles: detect lost, duplicated or resurrected increments") {
   lost.ok(Operation::kCounterIncrement, kCounter);
   lost.crash();
   lost.value(kCounter, 0);
-  CHECK(lost.finds(Property::kCounterAckedSurvives));
+  CHECK(lost.finds(Property::kCounterDurability));
   History duplicated;
   duplicated.ok(Operation::kCounterIncrement, kCounter);
   duplicated.value(kCounter, 2);
@@ -328,7 +328,7 @@ TEST_CASE("oracles: detect lost, duplicated or resurrected increments") {
   kept.ok(Operation::kCounterIncrement, kCounter);
   kept.ok(Operation::kDelete, kCounter);
   kept.value(kCounter, 1);
-  CHECK(kept.finds(Property::kCounterResetStays));
+  CHECK(kept.finds(Property::kCounterNoResurrection));
   History expired;
   expired.ok(Operation::kCounterIncrement, kShortCounter);
   expired.pass_ms(1'002);
@@ -341,7 +341,7 @@ TEST_CASE("oracles: detect a retry that has a second effect or a different respo
   History duplicated;
   Call add = duplicated.begin(Operation::kCounterIncrement, kCounter);
   add.request_token = "t";
-  add.crossed_crash = true;
+  add.spans_crash = true;
   duplicated.end(duplicated.open(add), {});
   duplicated.value(kCounter, 2);
   CHECK(duplicated.finds(Property::kCounterSumValid));
@@ -386,7 +386,7 @@ TEST_CASE("oracles: detect buckets that vanish, reappear or return dropped data"
     if (bucket == kChurn) dropped.get(bucket, write.id);
     if (bucket == kChurnSet) dropped.members(bucket, {kE1});
     if (bucket == kChurnCounter) dropped.value(bucket, 1);
-    CHECK(dropped.finds(Property::kBucketDroppedStays));
+    CHECK(dropped.finds(Property::kBucketNoResurrection));
   }
   History twice;
   twice.ok(Operation::kCreateBucket, kChurn);
@@ -395,7 +395,7 @@ TEST_CASE("oracles: detect buckets that vanish, reappear or return dropped data"
 }
 
 TEST_CASE("oracles: detect a listing with a missing, extra or duplicate key") {
-  const std::string k0 = Catalogue::key_name(0), k1 = Catalogue::key_name(1);
+  const std::string k0 = WorkloadKeyspace::key_name(0), k1 = WorkloadKeyspace::key_name(1);
   const auto list = [](History& h, const std::vector<std::string>& keys) {
     h.finish_listing(h.open(h.begin(Operation::kListKeys, kLww)), keys);
   };
@@ -406,7 +406,7 @@ TEST_CASE("oracles: detect a listing with a missing, extra or duplicate key") {
             : kind == 1 ? std::vector<std::string>{}
             : kind == 2 ? std::vector{k0, k1}
                         : std::vector{k0, k0});
-    CHECK((kind == 0 ? h.clean() : h.finds(Property::kKeysListed)));
+    CHECK((kind == 0 ? h.clean() : h.finds(Property::kKeyListingAccurate)));
   }
 }
 
@@ -418,7 +418,7 @@ TEST_CASE("oracles: detect an error without a cause") {
     CHECK(h.finds(Property::kErrorsHaveCause));
   }
   History h;
-  h.causes_.corrupted = true;
+  h.causes_.corruption = true;
   h.reject(h.open(h.begin(Operation::kPut, kLww)), ErrorCode::kCorrupt);
   CHECK(h.clean());
 }

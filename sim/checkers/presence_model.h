@@ -26,7 +26,7 @@ class PresenceModel {
   // The write took effect within `span`. A removal with a causal context affects only the adds that
   // the context covers, so `scope` is the span of the call that returned the context. Otherwise it
   // equals `span`.
-  void on_acknowledged(uint64_t call, Span span, Span reach);
+  void on_acknowledged(uint64_t call, Span span, Span scope);
   void on_acknowledged(uint64_t call, Span span) { on_acknowledged(call, span, span); }
 
   // The write had no effect and never will.
@@ -41,7 +41,7 @@ class PresenceModel {
 
   // The item was removed within `span` without a call, such as by expiry; possibly, unless
   // `is_certain`.
-  void on_cleared(Span span, bool certain);
+  void on_cleared(Span span, bool is_certain);
 
   // Both return whether a read within `span` may observe `present`. observe() also records the
   // observation.
@@ -53,9 +53,9 @@ class PresenceModel {
 
   // Whether the latest certain write or observation is of this state, and no opposite write can
   // have followed.
-  bool is_last_known(bool present) const;
+  bool is_known_state(bool present) const;
 
-  bool has_open_write() const;
+  bool has_write_in_flight() const;
 
   size_t size() const;
 
@@ -64,8 +64,8 @@ class PresenceModel {
     uint64_t call;
     Step begin;
     Step end;    // the latest step at which it can take effect
-    Step reach;  // writes that began after this survive it
-    bool settled;
+    Step scope_end;  // writes that began after this survive it
+    bool has_ended;
   };
   struct Evidence {
     Step begin;
@@ -74,7 +74,7 @@ class PresenceModel {
 
   // Returns the latest `begin` among the entries of `list` that ended before `step`.
   static Step latest_begin(const std::vector<Evidence>& list, Step step);
-  static void collapse(std::vector<Evidence>& list, Step horizon);
+  static void merge_before(std::vector<Evidence>& list, Step horizon);
   Candidate* find(uint64_t call, bool& present);
   void compact();
 

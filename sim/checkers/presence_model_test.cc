@@ -22,7 +22,7 @@ TEST_CASE("presence: an element that was never added is absent") {
 TEST_CASE("presence: an acknowledged add is not lost") {
   PresenceModel presence;
   write(presence, 1, true, {1, 2});
-  CHECK(presence.is_last_known(true));
+  CHECK(presence.is_known_state(true));
   CHECK(presence.observe(true, {3, 4}));
   CHECK_FALSE(presence.observe(false, {5, 6}));
 }
@@ -31,7 +31,7 @@ TEST_CASE("presence: a removed element does not reappear") {
   PresenceModel presence;
   write(presence, 1, true, {1, 2});
   write(presence, 2, false, {3, 4});
-  CHECK(presence.is_last_known(false));
+  CHECK(presence.is_known_state(false));
   CHECK(presence.observe(false, {5, 6}));
   CHECK_FALSE(presence.observe(true, {7, 8}));
 }

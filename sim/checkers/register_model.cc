@@ -10,8 +10,8 @@ namespace {
 constexpr size_t kCompactClustersAbove = 16;
 }
 
-void RegisterModel::on_put_begin(uint64_t call, Step begin, Deadline deadline) {
-  clusters_.push_back({call, true, false, true, kNever, begin, kNever, deadline});
+void RegisterModel::on_put_begin(uint64_t call, Step begin, ExpiryBounds expiry) {
+  clusters_.push_back({call, true, false, true, kNever, begin, kNever, expiry});
 }
 
 void RegisterModel::on_delete_begin(uint64_t call, Step begin) {
@@ -19,13 +19,13 @@ void RegisterModel::on_delete_begin(uint64_t call, Step begin) {
   absences_.push_back({call, begin, kNever});
 }
 
-void RegisterModel::on_acknowledged(uint64_t call, Span span, Deadline deadline) {
+void RegisterModel::on_acknowledged(uint64_t call, Span span, ExpiryBounds expiry) {
   for (Cluster& cluster : clusters_) {
     if (cluster.call != call) continue;
     cluster.first_end = std::min(cluster.first_end, span.end);
-    cluster.reach = span.end;
-    cluster.open = false;
-    cluster.deadline = deadline;
+    cluster.latest_effect = span.end;
+    cluster.is_in_flight = false;
+    cluster.expiry = expiry;
   }
   for (Absence& absence : absences_) {
     if (absence.call == call) absence.end = span.end;
@@ -42,19 +42,19 @@ bool RegisterModel::on_rejected(uint64_t call) {
   return !seen;
 }
 
-void RegisterModel::on_drained(uint64_t call, Deadline deadline) {
+void RegisterModel::on_drained(uint64_t call, ExpiryBounds expiry) {
   for (Cluster& cluster : clusters_) {
-    if (cluster.call == call) cluster.deadline = deadline;
+    if (cluster.call == call) cluster.expiry = expiry;
   }
 }
 
-void RegisterModel::on_indeterminate(uint64_t call, Step end, Deadline deadline) {
+void RegisterModel::on_indeterminate(uint64_t call, Step end, ExpiryBounds expiry) {
   for (Cluster& cluster : clusters_) {
     if (cluster.call != call) continue;
-    cluster.unknown = true;
-    cluster.open = false;
-    cluster.reach = end;
-    cluster.deadline = deadline;
+    cluster.is_indeterminate = true;
+    cluster.is_in_flight = false;
+    cluster.latest_effect = end;
+    cluster.expiry = expiry;
     // If a read has returned the value, the write took effect no later than `end`.
     if (cluster.first_end != kNever) cluster.first_end = std::min(cluster.first_end, end);
   }
@@ -64,16 +64,16 @@ void RegisterModel::on_indeterminate(uint64_t call, Step end, Deadline deadline)
   compact();
 }
 
-void RegisterModel::on_dropped(Span span, bool certain) {
+void RegisterModel::on_dropped(Span span, bool is_certain) {
   absences_.push_back({0, span.begin, span.end});
-  if (certain) clusters_.push_back({0, false, false, false, span.end, span.begin, span.end, {}});
+  if (is_certain) clusters_.push_back({0, false, false, false, span.end, span.begin, span.end, {}});
   compact();
 }
 
 const RegisterModel::Cluster* RegisterModel::find_conflict(const Cluster& cluster,
                                                            bool with_values_only) const {
   for (const Cluster& other : clusters_) {
-    if (with_values_only && !other.value) continue;
+    if (with_values_only && !other.has_value) continue;
     if (&other == &cluster || (cluster.call != 0 && other.call == cluster.call)) continue;
     if (cluster.first_end < other.last_begin && other.first_end < cluster.last_begin) return &other;
   }
@@ -82,27 +82,27 @@ const RegisterModel::Cluster* RegisterModel::find_conflict(const Cluster& cluste
 
 const RegisterModel::Cluster* RegisterModel::find(uint64_t put) const {
   for (const Cluster& cluster : clusters_) {
-    if (cluster.call == put && cluster.value) return &cluster;
+    if (cluster.call == put && cluster.has_value) return &cluster;
   }
   return nullptr;
 }
 
-RegisterModel::Verdict RegisterModel::read_value(uint64_t put, Span span, ClockBounds now) {
+RegisterModel::Verdict RegisterModel::check_read(uint64_t put, Span span, ClockBounds now) {
   Cluster* cluster = const_cast<Cluster*>(find(put));
   if (cluster == nullptr || cluster->last_begin > span.end) return Verdict::kNeverWritten;
-  cluster->first_end = std::min({cluster->first_end, span.end, cluster->reach});
+  cluster->first_end = std::min({cluster->first_end, span.end, cluster->latest_effect});
   cluster->last_begin = std::max(cluster->last_begin, span.begin);
   if (const Cluster* other = find_conflict(*cluster, false))
-    return cluster->unknown || other->unknown ? Verdict::kUnsettled : Verdict::kStale;
+    return cluster->is_indeterminate || other->is_indeterminate ? Verdict::kStaleIndeterminate : Verdict::kStale;
   const bool expired =
-      cluster->deadline.high_ms != kNever && cluster->deadline.high_ms < now.low_ms;
+      cluster->expiry.high_ms != kNever && cluster->expiry.high_ms < now.low_ms;
   return expired ? Verdict::kExpired : Verdict::kOk;
 }
 
 bool RegisterModel::has_absence_cause(Span span) const {
   Step after = 0;  // lower bound on when the latest value before `span` took effect
   for (const Cluster& cluster : clusters_) {
-    if (cluster.value && cluster.first_end < span.begin)
+    if (cluster.has_value && cluster.first_end < span.begin)
       after = std::max(after, cluster.last_begin);
   }
   return std::any_of(absences_.begin(), absences_.end(), [&](const Absence& absence) {
@@ -113,11 +113,11 @@ bool RegisterModel::has_absence_cause(Span span) const {
 bool RegisterModel::may_be_absent(Span span, ClockBounds now) const {
   if (has_absence_cause(span)) return true;
   for (const Cluster& cluster : clusters_) {
-    if (!cluster.value || cluster.deadline.low_ms == kNever ||
-        cluster.deadline.low_ms > now.high_ms)
+    if (!cluster.has_value || cluster.expiry.low_ms == kNever ||
+        cluster.expiry.low_ms > now.high_ms)
       continue;
     Cluster seen = cluster;
-    seen.first_end = std::min({seen.first_end, span.end, seen.reach});
+    seen.first_end = std::min({seen.first_end, span.end, seen.latest_effect});
     seen.last_begin = std::max(seen.last_begin, span.begin);
     // Intervening absences are not a conflict: the value had expired by then.
     if (!find_conflict(seen, true)) return true;
@@ -127,17 +127,17 @@ bool RegisterModel::may_be_absent(Span span, ClockBounds now) const {
 
 bool RegisterModel::may_be_present(Span span, ClockBounds now) const {
   for (const Cluster& cluster : clusters_) {
-    if (!cluster.value) continue;
-    if (cluster.deadline.high_ms != kNever && cluster.deadline.high_ms < now.low_ms) continue;
+    if (!cluster.has_value) continue;
+    if (cluster.expiry.high_ms != kNever && cluster.expiry.high_ms < now.low_ms) continue;
     Cluster seen = cluster;
-    seen.first_end = std::min({seen.first_end, span.end, seen.reach});
+    seen.first_end = std::min({seen.first_end, span.end, seen.latest_effect});
     seen.last_begin = std::max(seen.last_begin, span.begin);
     if (!find_conflict(seen, false)) return true;
   }
   return false;
 }
 
-RegisterModel::Verdict RegisterModel::read_absent(Span span, ClockBounds now) {
+RegisterModel::Verdict RegisterModel::check_absent(Span span, ClockBounds now) {
   if (!may_be_absent(span, now)) return Verdict::kMissing;
   clusters_.push_back({0, false, false, false, span.end, span.begin, span.end, {}});
   // The cause of this absence also applies to later reads, until the next value.
@@ -147,31 +147,31 @@ RegisterModel::Verdict RegisterModel::read_absent(Span span, ClockBounds now) {
   return stale ? Verdict::kStale : Verdict::kOk;
 }
 
-bool RegisterModel::is_last_known(bool value) const {
+bool RegisterModel::is_known_state(bool has_value) const {
   Step newest = 0;
   bool newest_is_value = false;
   for (const Cluster& cluster : clusters_) {
     if (cluster.first_end != kNever && cluster.last_begin >= newest) {
       newest = cluster.last_begin;
-      newest_is_value = cluster.value;
+      newest_is_value = cluster.has_value;
     }
   }
-  if (newest == 0 || newest_is_value != value) return false;
+  if (newest == 0 || newest_is_value != has_value) return false;
   return std::none_of(clusters_.begin(), clusters_.end(), [&](const Cluster& cluster) {
-    return cluster.value != value && cluster.reach >= newest;
+    return cluster.has_value != has_value && cluster.latest_effect >= newest;
   });
 }
 
-bool RegisterModel::has_unknown() const {
+bool RegisterModel::has_unknown_outcome() const {
   return std::any_of(clusters_.begin(), clusters_.end(),
-                     [](const Cluster& cluster) { return cluster.unknown; });
+                     [](const Cluster& cluster) { return cluster.is_indeterminate; });
 }
 
 bool RegisterModel::is_certainly_expired(ClockBounds now) const {
   bool any = false;
   for (const Cluster& cluster : clusters_) {
-    if (!cluster.value) continue;
-    if (cluster.deadline.high_ms == kNever || cluster.deadline.high_ms >= now.low_ms) return false;
+    if (!cluster.has_value) continue;
+    if (cluster.expiry.high_ms == kNever || cluster.expiry.high_ms >= now.low_ms) return false;
     any = true;
   }
   return any;
@@ -180,19 +180,19 @@ bool RegisterModel::is_certainly_expired(ClockBounds now) const {
 void RegisterModel::prune_before(Step horizon) { horizon_ = std::max(horizon_, horizon); }
 
 void RegisterModel::compact() {
-  if (size() <= compact_above_) return;
+  if (size() <= compaction_threshold_) return;
   // Future spans begin at or after the horizon. A cluster is obsolete if another one certainly
   // follows it and both ended before the horizon: any further read of it is a violation.
   const auto is_obsolete = [&](const Cluster& cluster) {
-    const Step start = std::min(cluster.first_end, cluster.reach);
-    if (cluster.open || start >= horizon_) return false;
+    const Step start = std::min(cluster.first_end, cluster.latest_effect);
+    if (cluster.is_in_flight || start >= horizon_) return false;
     return std::any_of(clusters_.begin(), clusters_.end(), [&](const Cluster& other) {
       return &other != &cluster && other.last_begin > start && other.first_end < horizon_;
     });
   };
   Step after = 0;
   for (const Cluster& cluster : clusters_) {
-    if (cluster.value && cluster.first_end < horizon_) after = std::max(after, cluster.last_begin);
+    if (cluster.has_value && cluster.first_end < horizon_) after = std::max(after, cluster.last_begin);
   }
   std::erase_if(absences_, [&](const Absence& absence) { return absence.end < after; });
   std::vector<Cluster> kept;
@@ -212,7 +212,7 @@ void RegisterModel::compact() {
     kept_one |= keep;
     return !keep;
   });
-  compact_above_ = std::max(kCompactClustersAbove, 2 * size());
+  compaction_threshold_ = std::max(kCompactClustersAbove, 2 * size());
 }
 
 }  // namespace vordb::sim

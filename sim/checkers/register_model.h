@@ -20,7 +20,7 @@ namespace vordb::sim {
 class RegisterModel {
  public:
   // Bounds on the expiry time of a value, in milliseconds; kNever if it does not expire.
-  struct Deadline {
+  struct ExpiryBounds {
     uint64_t low_ms = kNever;
     uint64_t high_ms = kNever;
   };
@@ -29,26 +29,26 @@ class RegisterModel {
     kOk,
     kNeverWritten,  // also if rejected, or overwritten and already pruned
     kStale,         // a later value or an absence certainly intervened
-    kUnsettled,     // like kStale, but one of the two writes is indeterminate
+    kStaleIndeterminate,     // like kStale, but one of the two writes is indeterminate
     kExpired,
     kMissing,  // not found, although an acknowledged value must exist
   };
 
-  void on_put_begin(uint64_t call, Step begin, Deadline deadline);
+  void on_put_begin(uint64_t call, Step begin, ExpiryBounds expiry);
   void on_delete_begin(uint64_t call, Step begin);
-  void on_acknowledged(uint64_t call, Span span, Deadline deadline);
+  void on_acknowledged(uint64_t call, Span span, ExpiryBounds expiry);
   // The write had no effect and never will. Returns false if a read has already returned it.
   bool on_rejected(uint64_t call);
   // Fixes the expiry of a put that got no response and is no longer queued anywhere.
-  void on_drained(uint64_t call, Deadline deadline);
+  void on_drained(uint64_t call, ExpiryBounds expiry);
   // The write took effect up to step `end`, or never.
-  void on_indeterminate(uint64_t call, Step end, Deadline deadline);
+  void on_indeterminate(uint64_t call, Step end, ExpiryBounds expiry);
 
   // The register's bucket was dropped within `span`; possibly, unless `is_certain`.
-  void on_dropped(Span span, bool certain);
+  void on_dropped(Span span, bool is_certain);
 
-  Verdict read_value(uint64_t put, Span span, ClockBounds now);
-  Verdict read_absent(Span span, ClockBounds now);
+  Verdict check_read(uint64_t put, Span span, ClockBounds now);
+  Verdict check_absent(Span span, ClockBounds now);
 
   // Whether a listing within `span` may include the key, or may omit it.
   bool may_be_present(Span span, ClockBounds now) const;
@@ -58,9 +58,9 @@ class RegisterModel {
 
   // Whether the latest certain state is a value (an absence if `has_value` is false), and no
   // opposite write can have followed.
-  bool is_last_known(bool value) const;
+  bool is_known_state(bool has_value) const;
   // Whether the retained history includes a put or delete with an unknown outcome.
-  bool has_unknown() const;
+  bool has_unknown_outcome() const;
   // Whether the retained history has values and all of them have certainly expired.
   bool is_certainly_expired(ClockBounds now) const;
 
@@ -69,13 +69,13 @@ class RegisterModel {
  private:
   struct Cluster {
     uint64_t call;    // 0: an absence that was read or caused by a drop
-    bool value;       // false: a delete or a read that found nothing
-    bool unknown;     // its write is indeterminate
-    bool open;        // its write is in flight
+    bool has_value;       // false: a delete or a read that found nothing
+    bool is_indeterminate;     // its write is indeterminate
+    bool is_in_flight;        // its write is in flight
     Step first_end;  // s, as defined above
     Step last_begin;  // f, as defined above
-    Step reach;       // its write took effect no later than this
-    Deadline deadline;
+    Step latest_effect;       // its write took effect no later than this
+    ExpiryBounds expiry;
   };
   struct Absence {  // a possible cause of a read that finds nothing
     uint64_t call;
@@ -92,7 +92,7 @@ class RegisterModel {
   std::vector<Cluster> clusters_;
   std::vector<Absence> absences_{{0, 0, 0}};
   Step horizon_ = 0;
-  size_t compact_above_ = 16;
+  size_t compaction_threshold_ = 16;
 };
 
 }  // namespace vordb::sim

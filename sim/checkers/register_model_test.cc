@@ -13,7 +13,7 @@ namespace {
 using Verdict = RegisterModel::Verdict;
 constexpr ClockBounds kNow{1'000, 1'000};
 
-void put(RegisterModel& model, uint64_t call, Span span, RegisterModel::Deadline deadline = {}) {
+void put(RegisterModel& model, uint64_t call, Span span, RegisterModel::ExpiryBounds deadline = {}) {
   model.on_put_begin(call, span.begin, deadline);
   model.on_acknowledged(call, span, deadline);
 }
@@ -25,58 +25,58 @@ void erase(RegisterModel& model, uint64_t call, Span span) {
 
 TEST_CASE("register: only written values can be read") {
   RegisterModel model;
-  CHECK(model.read_absent({1, 2}, kNow) == Verdict::kOk);
-  CHECK(model.read_value(7, {3, 4}, kNow) == Verdict::kNeverWritten);
+  CHECK(model.check_absent({1, 2}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(7, {3, 4}, kNow) == Verdict::kNeverWritten);
   put(model, 1, {5, 6});
-  CHECK(model.read_value(1, {7, 8}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(1, {7, 8}, kNow) == Verdict::kOk);
 }
 
 TEST_CASE("register: an acknowledged value is not lost") {
   RegisterModel model;
   put(model, 1, {1, 2});
-  CHECK(model.is_last_known(true));
-  CHECK(model.read_absent({3, 4}, kNow) == Verdict::kMissing);
+  CHECK(model.is_known_state(true));
+  CHECK(model.check_absent({3, 4}, kNow) == Verdict::kMissing);
 }
 
 TEST_CASE("register: an overwritten value is stale") {
   RegisterModel model;
   put(model, 1, {1, 2});
   put(model, 2, {3, 4});
-  CHECK(model.read_value(1, {5, 6}, kNow) == Verdict::kStale);
+  CHECK(model.check_read(1, {5, 6}, kNow) == Verdict::kStale);
 }
 
 TEST_CASE("register: reads do not go back in time") {
   RegisterModel model;
   put(model, 1, {1, 2});
   model.on_put_begin(2, 3, {});
-  CHECK(model.read_value(2, {4, 5}, kNow) == Verdict::kOk);
-  CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kStale);
+  CHECK(model.check_read(2, {4, 5}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(1, {6, 7}, kNow) == Verdict::kStale);
 }
 
 TEST_CASE("register: concurrent puts end in one order for all readers") {
   RegisterModel model;
   put(model, 1, {1, 10});
   put(model, 2, {1, 10});
-  CHECK(model.read_value(2, {11, 12}, kNow) == Verdict::kOk);
-  CHECK(model.read_value(2, {13, 14}, kNow) == Verdict::kOk);
-  CHECK(model.read_value(1, {15, 16}, kNow) == Verdict::kStale);
+  CHECK(model.check_read(2, {11, 12}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(2, {13, 14}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(1, {15, 16}, kNow) == Verdict::kStale);
 }
 
 TEST_CASE("register: a deleted value stays deleted") {
   RegisterModel model;
   put(model, 1, {1, 2});
   erase(model, 2, {3, 4});
-  CHECK(model.is_last_known(false));
-  CHECK(model.read_absent({5, 6}, kNow) == Verdict::kOk);
-  CHECK(model.read_value(1, {7, 8}, kNow) == Verdict::kStale);
+  CHECK(model.is_known_state(false));
+  CHECK(model.check_absent({5, 6}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(1, {7, 8}, kNow) == Verdict::kStale);
 }
 
 TEST_CASE("register: a value cannot reappear after a read found it absent") {
   RegisterModel model;
   put(model, 1, {1, 2});
   model.on_delete_begin(2, 3);
-  CHECK(model.read_absent({4, 5}, kNow) == Verdict::kOk);
-  CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kStale);
+  CHECK(model.check_absent({4, 5}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(1, {6, 7}, kNow) == Verdict::kStale);
 }
 
 TEST_CASE("register: a put with an unknown outcome may take effect late, but only once") {
@@ -84,10 +84,10 @@ TEST_CASE("register: a put with an unknown outcome may take effect late, but onl
   put(model, 1, {1, 2});
   model.on_put_begin(2, 3, {});
   model.on_indeterminate(2, kNever, {});
-  CHECK(model.has_unknown());
-  CHECK(model.read_value(1, {4, 5}, kNow) == Verdict::kOk);
-  CHECK(model.read_value(2, {6, 7}, kNow) == Verdict::kOk);
-  CHECK(model.read_value(1, {8, 9}, kNow) == Verdict::kUnsettled);
+  CHECK(model.has_unknown_outcome());
+  CHECK(model.check_read(1, {4, 5}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(2, {6, 7}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(1, {8, 9}, kNow) == Verdict::kStaleIndeterminate);
 }
 
 TEST_CASE("register: a put in flight at a crash took effect before it or never") {
@@ -95,8 +95,8 @@ TEST_CASE("register: a put in flight at a crash took effect before it or never")
   put(model, 1, {1, 2});
   model.on_put_begin(2, 3, {});
   model.on_indeterminate(2, 5, {});
-  CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kOk);
-  CHECK(model.read_value(2, {8, 9}, kNow) == Verdict::kUnsettled);
+  CHECK(model.check_read(1, {6, 7}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(2, {8, 9}, kNow) == Verdict::kStaleIndeterminate);
 }
 
 TEST_CASE("register: an unknown put cannot overwrite a later acknowledged one") {
@@ -104,38 +104,38 @@ TEST_CASE("register: an unknown put cannot overwrite a later acknowledged one") 
   model.on_put_begin(1, 1, {});
   model.on_indeterminate(1, 3, {});
   put(model, 2, {4, 5});
-  CHECK(model.read_value(1, {6, 7}, kNow) == Verdict::kUnsettled);
+  CHECK(model.check_read(1, {6, 7}, kNow) == Verdict::kStaleIndeterminate);
 }
 
 TEST_CASE("register: a rejected value must never be read") {
   RegisterModel model;
   model.on_put_begin(1, 1, {});
-  CHECK(model.read_value(1, {2, 3}, kNow) == Verdict::kOk);
+  CHECK(model.check_read(1, {2, 3}, kNow) == Verdict::kOk);
   CHECK_FALSE(model.on_rejected(1));
   model.on_put_begin(2, 4, {});
   CHECK(model.on_rejected(2));
-  CHECK(model.read_value(2, {5, 6}, kNow) == Verdict::kNeverWritten);
+  CHECK(model.check_read(2, {5, 6}, kNow) == Verdict::kNeverWritten);
 }
 
 TEST_CASE("register: a value expires at its deadline and not before") {
   RegisterModel model;
   put(model, 1, {1, 2}, {2'000, 2'001});
-  CHECK(model.read_absent({3, 4}, {1'000, 1'000}) == Verdict::kMissing);
-  CHECK(model.read_value(1, {5, 6}, {1'990, 2'010}) == Verdict::kOk);
+  CHECK(model.check_absent({3, 4}, {1'000, 1'000}) == Verdict::kMissing);
+  CHECK(model.check_read(1, {5, 6}, {1'990, 2'010}) == Verdict::kOk);
   CHECK(model.is_certainly_expired({2'002, 2'010}));
-  CHECK(RegisterModel(model).read_value(1, {7, 8}, {2'002, 2'010}) == Verdict::kExpired);
-  CHECK(model.read_absent({9, 10}, {2'002, 2'010}) == Verdict::kOk);
-  CHECK(model.read_absent({9, 10}, {2'002, 2'010}) == Verdict::kOk);
+  CHECK(RegisterModel(model).check_read(1, {7, 8}, {2'002, 2'010}) == Verdict::kExpired);
+  CHECK(model.check_absent({9, 10}, {2'002, 2'010}) == Verdict::kOk);
+  CHECK(model.check_absent({9, 10}, {2'002, 2'010}) == Verdict::kOk);
   // The value stays expired even if the clock is set back.
-  CHECK(model.read_value(1, {11, 12}, {1'000, 2'010}) == Verdict::kStale);
+  CHECK(model.check_read(1, {11, 12}, {1'000, 2'010}) == Verdict::kStale);
 }
 
 TEST_CASE("register: data of a dropped bucket does not reappear") {
   RegisterModel model;
   put(model, 1, {1, 2});
   model.on_dropped({3, 4}, true);
-  CHECK(RegisterModel(model).read_value(1, {5, 6}, kNow) == Verdict::kStale);
-  CHECK(model.read_absent({7, 8}, kNow) == Verdict::kOk);
+  CHECK(RegisterModel(model).check_read(1, {5, 6}, kNow) == Verdict::kStale);
+  CHECK(model.check_absent({7, 8}, kNow) == Verdict::kOk);
 }
 
 TEST_CASE("register: a listing includes exactly the existing registers") {
@@ -183,8 +183,8 @@ bool run_history(uint64_t seed, bool faulty, size_t& largest) {
           // An old value is certainly overwritten only if later puts have ended, so the model need
           // not detect every stale read.
           if (faulty && past.size() > 12) op.seen = past[past.size() - 12];
-          const Verdict verdict = op.seen == 0 ? model.read_absent({op.begin, step}, kNow)
-                                               : model.read_value(op.seen, {op.begin, step}, kNow);
+          const Verdict verdict = op.seen == 0 ? model.check_absent({op.begin, step}, kNow)
+                                               : model.check_read(op.seen, {op.begin, step}, kNow);
           if (verdict != Verdict::kOk) return false;
         } else if (chooser.chance(200'000)) {
           model.on_indeterminate(op.call, step, {});

@@ -5,23 +5,23 @@
 namespace vordb::sim {
 
 RegisterOracle::RegisterOracle(OracleContext& context) : context_(context) {
-  for (const BucketPlan& plan : context.catalogue.buckets())
+  for (const WorkloadBucket& plan : context.keyspace.buckets())
     keys_.emplace_back(plan.config.type == BucketType::kLww ? plan.keys : 0);
 }
 
-RegisterModel::Deadline RegisterOracle::deadline_of(const Call& call,
+RegisterModel::ExpiryBounds RegisterOracle::expiry_of(const Call& call,
                                                     const ClientReply* reply) const {
-  const uint64_t ttl_ms = context_->catalogue.bucket(call.bucket).config.ttl_seconds * 1000;
+  const uint64_t ttl_ms = context_->keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
   if (ttl_ms == 0) return {};
   if (reply != nullptr) return {reply->timestamp_ms + ttl_ms, reply->timestamp_ms + ttl_ms + 1};
   // While the call can still be executed, its deadline has no upper bound.
-  const bool ended = call.drained || call.span.end != kNever;
-  return {call.now.low_ms + ttl_ms, ended ? call.now.high_ms + ttl_ms : kNever};
+  const bool ended = call.is_drained || call.span.end != kNever;
+  return {call.clock_bounds.low_ms + ttl_ms, ended ? call.clock_bounds.high_ms + ttl_ms : kNever};
 }
 
 void RegisterOracle::on_begin(const Call& call) {
   if (call.operation == Operation::kPut)
-    key_of(call).model.on_put_begin(call.id, call.span.begin, deadline_of(call, nullptr));
+    key_of(call).model.on_put_begin(call.id, call.span.begin, expiry_of(call, nullptr));
   if (call.operation == Operation::kDelete)
     key_of(call).model.on_delete_begin(call.id, call.span.begin);
 }
@@ -31,7 +31,7 @@ void RegisterOracle::on_response(const Call& call, const ClientReply& reply) {
   switch (call.operation) {
     case Operation::kPut:
     case Operation::kDelete:
-      key_of(call).model.on_acknowledged(call.id, call.span, deadline_of(call, &reply));
+      key_of(call).model.on_acknowledged(call.id, call.span, expiry_of(call, &reply));
       key_of(call).last_write = call.span.end;
       key_of(call).last_node = call.node;
       break;
@@ -44,43 +44,43 @@ void RegisterOracle::on_response(const Call& call, const ClientReply& reply) {
   }
 }
 
-Property RegisterOracle::violated_property(const Call& call, const Key& key, Property own) const {
+Property RegisterOracle::violated_property(const Call& call, const Key& key, Property fallback) const {
   const bool via_other_node = key.last_write > 0 && key.last_node != call.node;
-  return via_other_node && !context_->is_single_node() ? Property::kQuorumReadSeesAck : own;
+  return via_other_node && !context_->is_single_node() ? Property::kQuorumReadYourWrites : fallback;
 }
 
-void RegisterOracle::mark_relevance(const Call& call, const Key& key) {
+void RegisterOracle::record_checks(const Call& call, const Key& key) {
   Findings& findings = context_->findings;
-  const bool has_value = key.model.is_last_known(true);
+  const bool has_value = key.model.is_known_state(true);
   const bool after_crash = context_->last_crash > 0 && key.last_write < context_->last_crash;
   findings.record_check(Property::kRegisterLinearizable, key.last_write > 0);
-  findings.record_check(Property::kQuorumReadSeesAck,
+  findings.record_check(Property::kQuorumReadYourWrites,
                         violated_property(call, key, Property::kRegisterLinearizable) !=
                             Property::kRegisterLinearizable);
-  findings.record_check(Property::kRegisterAckedSurvives, has_value && after_crash);
-  findings.record_check(Property::kRegisterUnknownSettles, key.model.has_unknown());
-  findings.record_check(Property::kRegisterDeletedStays,
-                        key.last_write > 0 && key.model.is_last_known(false));
-  if (context_->catalogue.bucket(call.bucket).config.ttl_seconds > 0)
-    findings.record_check(Property::kRegisterExpiredHidden,
-                          key.model.is_certainly_expired(call.now));
+  findings.record_check(Property::kRegisterDurability, has_value && after_crash);
+  findings.record_check(Property::kRegisterAtMostOnce, key.model.has_unknown_outcome());
+  findings.record_check(Property::kRegisterNoResurrection,
+                        key.last_write > 0 && key.model.is_known_state(false));
+  if (context_->keyspace.bucket(call.bucket).config.ttl_seconds > 0)
+    findings.record_check(Property::kRegisterExpiry,
+                          key.model.is_certainly_expired(call.clock_bounds));
 }
 
 void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
   Findings& findings = context_->findings;
   Key& key = key_of(call);
-  mark_relevance(call, key);
-  const auto writer = context_->catalogue.writer_of(call.bucket, call.key, reply.value);
-  findings.record_check(Property::kRegisterValueWritten, true);
+  record_checks(call, key);
+  const auto writer = context_->keyspace.writer_of(call.bucket, call.key, reply.value);
+  findings.record_check(Property::kRegisterNoPhantomValues, true);
   if (!writer.has_value()) {
-    findings.record_violation(Property::kRegisterValueWritten,
+    findings.record_violation(Property::kRegisterNoPhantomValues,
                               name_of(call) + " returned a value that no client wrote");
     return;
   }
-  const bool deleted = key.model.is_last_known(false);
+  const bool deleted = key.model.is_known_state(false);
   const bool dropped = context_->dropped_since(call, key.last_write);
   const std::string prefix = name_of(call) + " read the value of call " + std::to_string(*writer);
-  switch (key.model.read_value(*writer, call.span, call.now)) {
+  switch (key.model.check_read(*writer, call.span, call.clock_bounds)) {
     case RegisterModel::Verdict::kNeverWritten:
       findings.record_violation(Property::kRegisterLinearizable,
                                 prefix + ", which was rejected, or overwritten before the retained history");
@@ -88,18 +88,18 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
     case RegisterModel::Verdict::kStale:
       findings.record_violation(
           violated_property(call, key,
-                            dropped   ? Property::kBucketDroppedStays
-                            : deleted ? Property::kRegisterDeletedStays
+                            dropped   ? Property::kBucketNoResurrection
+                            : deleted ? Property::kRegisterNoResurrection
                                       : Property::kRegisterLinearizable),
           prefix + (deleted ? ", which was deleted" : ", which was already overwritten"));
       break;
-    case RegisterModel::Verdict::kUnsettled:
+    case RegisterModel::Verdict::kStaleIndeterminate:
       findings.record_violation(
-          violated_property(call, key, Property::kRegisterUnknownSettles),
+          violated_property(call, key, Property::kRegisterAtMostOnce),
           prefix + ", which contradicts the observed order of a write with an unknown outcome");
       break;
     case RegisterModel::Verdict::kExpired:
-      findings.record_violation(Property::kRegisterExpiredHidden, prefix + ", which has expired");
+      findings.record_violation(Property::kRegisterExpiry, prefix + ", which has expired");
       break;
     default:
       break;
@@ -108,15 +108,15 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
 
 void RegisterOracle::read_absent(const Call& call) {
   Key& key = key_of(call);
-  mark_relevance(call, key);
-  if (key.model.read_absent(call.span, call.now) == RegisterModel::Verdict::kOk) return;
+  record_checks(call, key);
+  if (key.model.check_absent(call.span, call.clock_bounds) == RegisterModel::Verdict::kOk) return;
   const bool after_crash = context_->last_crash > 0 && key.last_write < context_->last_crash;
   context_->findings->record_violation(
       violated_property(
           call, key,
-          after_crash ? Property::kRegisterAckedSurvives : Property::kRegisterLinearizable),
+          after_crash ? Property::kRegisterDurability : Property::kRegisterLinearizable),
       name_of(call) + " found nothing, but an acknowledged value must exist at time " +
-          std::to_string(call.now.low_ms) + ".." + std::to_string(call.now.high_ms));
+          std::to_string(call.clock_bounds.low_ms) + ".." + std::to_string(call.clock_bounds.high_ms));
 }
 
 void RegisterOracle::on_rejected(const Call& call) {
@@ -128,14 +128,14 @@ void RegisterOracle::on_rejected(const Call& call) {
 
 void RegisterOracle::on_drained(const Call& call, Step) {
   if (call.operation == Operation::kPut)
-    key_of(call).model.on_drained(call.id, deadline_of(call, nullptr));
+    key_of(call).model.on_drained(call.id, expiry_of(call, nullptr));
 }
 
 void RegisterOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Call ended = call;
   ended.span.end = end;
-  key_of(call).model.on_indeterminate(call.id, end, deadline_of(ended, nullptr));
+  key_of(call).model.on_indeterminate(call.id, end, expiry_of(ended, nullptr));
 }
 
 void RegisterOracle::on_drop_begin(const Call& call) {
@@ -158,11 +158,11 @@ void RegisterOracle::on_drop_indeterminate(const Call& call, Step end) {
 
 bool RegisterOracle::may_list(const Call& call, uint32_t key) const {
   return key < keys_[call.bucket].size() &&
-         keys_[call.bucket][key].model.may_be_present(call.span, call.now);
+         keys_[call.bucket][key].model.may_be_present(call.span, call.clock_bounds);
 }
 
 bool RegisterOracle::may_omit(const Call& call, uint32_t key) const {
-  return keys_[call.bucket][key].model.may_be_absent(call.span, call.now);
+  return keys_[call.bucket][key].model.may_be_absent(call.span, call.clock_bounds);
 }
 
 }  // namespace vordb::sim

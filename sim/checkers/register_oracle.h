@@ -26,7 +26,7 @@ class RegisterOracle : public Oracle {
   bool may_list(const Call& call, uint32_t key) const override;
   bool may_omit(const Call& call, uint32_t key) const override;
   bool is_certainly_present(uint32_t bucket, uint32_t key) const {
-    return keys_[bucket][key].model.is_last_known(true);
+    return keys_[bucket][key].model.is_known_state(true);
   }
 
  private:
@@ -37,11 +37,11 @@ class RegisterOracle : public Oracle {
   };
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
-  RegisterModel::Deadline deadline_of(const Call& call, const ClientReply* reply) const;
+  RegisterModel::ExpiryBounds expiry_of(const Call& call, const ClientReply* reply) const;
   // Returns the property that a wrong result violates: kQuorumReadYourWrites if the latest write
   // went through another node, otherwise `fallback`.
-  Property violated_property(const Call& call, const Key& key, Property own) const;
-  void mark_relevance(const Call& call, const Key& key);
+  Property violated_property(const Call& call, const Key& key, Property fallback) const;
+  void record_checks(const Call& call, const Key& key);
   void read_value(const Call& call, const ClientReply& reply);
   void read_absent(const Call& call);
 

@@ -14,35 +14,35 @@ namespace vordb::sim {
 template <typename Value>
 class RunningMax {
  public:
-  void record(Step since, Value value) { recent_.push_back({since, std::move(value)}); }
+  void record(Step step, Value value) { samples_.push_back({step, std::move(value)}); }
 
   Value max_before(Step begin) const {
-    Value greatest = old_;
-    for (const Sample& sample : recent_) {
-      if (sample.since < begin && greatest < sample.value) greatest = sample.value;
+    Value greatest = pruned_max_;
+    for (const Sample& sample : samples_) {
+      if (sample.step < begin && greatest < sample.value) greatest = sample.value;
     }
     return greatest;
   }
 
   // Later queries must not be for a step before `horizon`.
   void prune_before(Step horizon) {
-    if (recent_.empty()) return;
-    old_ = max_before(horizon);
-    std::erase_if(recent_, [&](const Sample& sample) { return sample.since < horizon; });
+    if (samples_.empty()) return;
+    pruned_max_ = max_before(horizon);
+    std::erase_if(samples_, [&](const Sample& sample) { return sample.step < horizon; });
   }
 
   void clear() {
-    old_ = Value{};
-    recent_.clear();
+    pruned_max_ = Value{};
+    samples_.clear();
   }
 
  private:
   struct Sample {
-    Step since;
+    Step step;
     Value value;
   };
-  Value old_{};
-  std::vector<Sample> recent_;
+  Value pruned_max_{};
+  std::vector<Sample> samples_;
 };
 
 }  // namespace vordb::sim

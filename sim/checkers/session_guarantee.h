@@ -11,20 +11,20 @@
 namespace vordb::sim {
 
 struct SessionGuarantee {
-  static constexpr size_t kPartsMax = 32;
+  static constexpr size_t kMaxRequiredWrites = 32;
 
   // Registers: a read must return the write with this timestamp or a later one. 0 means no
   // guarantee.
   uint64_t timestamp_ms = 0;
 
   // An acknowledged set add or counter increment whose call began at step `begin`.
-  struct Part {
+  struct RequiredWrite {
     Step begin = 0;
     uint64_t timestamp_ms = 0;
     int64_t amount = 0;    // counters only
     uint32_t element = 0;  // sets only
   };
-  std::vector<Part> parts;
+  std::vector<RequiredWrite> required_writes;
 };
 
 }  // namespace vordb::sim

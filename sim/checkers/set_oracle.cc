@@ -7,14 +7,14 @@
 namespace vordb::sim {
 
 SetOracle::SetOracle(OracleContext& context) : context_(context) {
-  for (const BucketPlan& plan : context.catalogue.buckets()) {
+  for (const WorkloadBucket& plan : context.keyspace.buckets()) {
     keys_.emplace_back(plan.config.type == BucketType::kOrswot ? plan.keys : 0);
     for (Key& key : keys_.back()) key.elements.resize(plan.elements);
   }
 }
 
 uint64_t SetOracle::ttl_ms(const Call& call) const {
-  return context_->catalogue.bucket(call.bucket).config.ttl_seconds * 1000;
+  return context_->keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
 }
 
 template <typename Visitor>
@@ -30,14 +30,14 @@ void SetOracle::for_each_cleared(const Call& call, Key& key, Visitor&& visit) {
 void SetOracle::on_begin(const Call& call) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  if (ttl_ms(call) > 0 && key.deadline.is_certainly_expired(call.now)) {
-    key.deadline.on_mutation_begin_expired(call.id, call.span.begin);
-    context_->findings->record_check(Property::kSetExpiredHidden, true);
+  if (ttl_ms(call) > 0 && key.expiry.is_certainly_expired(call.clock_bounds)) {
+    key.expiry.on_mutation_begin_expired(call.id, call.span.begin);
+    context_->findings->record_check(Property::kSetExpiry, true);
   } else {
-    key.deadline.on_mutation_begin(call.id);
+    key.expiry.on_mutation_begin(call.id);
   }
   const bool present = call.operation == Operation::kSetAdd;
-  for_each_named(call, key.elements, [&](Element& element) {
+  for_each_affected(call, key.elements, [&](Element& element) {
     element.presence.on_begin(call.id, present, call.span.begin);
   });
   for_each_cleared(call, key, [&](PresenceModel& presence) {
@@ -57,12 +57,12 @@ void SetOracle::on_response(const Call& call, const ClientReply& reply) {
 void SetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   const uint64_t ttl = ttl_ms(call);
-  const bool expired = ttl > 0 && key.deadline.may_have_found_expired(call.id, call.now);
+  const bool expired = ttl > 0 && key.expiry.may_have_found_expired(call.id, call.clock_bounds);
   if (expired) {
     for (Element& element : key.elements) element.presence.on_cleared(call.span, false);
   }
   // If the key had certainly expired, the mutation started from an empty set.
-  if (const auto gone = key.deadline.on_mutation_end(call.id)) {
+  if (const auto gone = key.expiry.on_mutation_end(call.id)) {
     for (Element& element : key.elements) element.presence.on_cleared(*gone, true);
   }
   for_each_cleared(call, key, [&](PresenceModel& presence) { presence.on_rejected(call.id); });
@@ -72,32 +72,32 @@ void SetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   // context of a mutation covers only what its client had read before. The context of a read of the
   // whole set never removes an element that the read did not return.
   Span reach = by_context ? call.context_origin : call.span;
-  if (by_context && !call.context_of_whole_key) reach.begin = 0;
+  if (by_context && !call.context_covers_key) reach.begin = 0;
   const std::vector<uint32_t>* context_elements =
       by_context && ttl == 0 ? call.context_elements.get() : nullptr;
-  for_each_named(call, key.elements, [&](Element& element) {
+  for_each_affected(call, key.elements, [&](Element& element) {
     element.presence.prune_before(context_->horizon);
     const uint32_t index = uint32_t(&element - key.elements.data());
     if (context_elements &&
         !std::binary_search(context_elements->begin(), context_elements->end(), index)) {
       element.presence.on_rejected(call.id);
-      element.context_removed = true;
+      element.was_removed_by_context = true;
       return;
     }
     if (by_context) {
       const Step before = call.span.begin - 1;
       const bool was_present = !element.presence.may_observe(false, {before, before});
-      context_->findings->record_check(Property::kSetContextRemoves, was_present);
+      context_->findings->record_check(Property::kSetObservedRemove, was_present);
     }
     element.presence.on_acknowledged(call.id, call.span, reach);
-    element.ever_added |= !removes;
-    element.context_removed = by_context;
+    element.was_ever_added |= !removes;
+    element.was_removed_by_context = by_context;
   });
   // It is unspecified whether removing an absent element renews the deadline.
   if (removes) {
-    key.deadline.on_possible_renewal(call.span.end, reply.timestamp_ms + ttl + 1);
+    key.expiry.on_possible_renewal(call.span.end, reply.timestamp_ms + ttl + 1);
   } else {
-    key.deadline.on_renewal(call.span, reply.timestamp_ms + ttl, reply.timestamp_ms + ttl + 1);
+    key.expiry.on_renewal(call.span, reply.timestamp_ms + ttl, reply.timestamp_ms + ttl + 1);
   }
   key.last_write = call.span.end;
   key.last_node = call.node;
@@ -114,25 +114,25 @@ void SetOracle::observe(const Call& call, Key& key, uint32_t element_index, bool
   Element& element = key.elements[element_index];
   PresenceModel& presence = element.presence;
   presence.prune_before(context_->horizon);
-  const bool known_present = presence.is_last_known(true);
-  const bool known_removed = element.ever_added && presence.is_last_known(false);
-  if (present) findings.record_check(Property::kSetMemberAdded, true);
-  findings.record_check(Property::kSetAddNotLost, known_present);
-  findings.record_check(Property::kSetRemovedStays, known_removed);
-  findings.record_check(Property::kQuorumReadSeesAck, is_via_other_node(call, key));
-  findings.record_check(Property::kSetAckedSurvives, known_present && context_->last_crash > 0 &&
+  const bool known_present = presence.is_known_state(true);
+  const bool known_removed = element.was_ever_added && presence.is_known_state(false);
+  if (present) findings.record_check(Property::kSetNoPhantomElements, true);
+  findings.record_check(Property::kSetNoLostAdds, known_present);
+  findings.record_check(Property::kSetNoResurrection, known_removed);
+  findings.record_check(Property::kQuorumReadYourWrites, is_via_other_node(call, key));
+  findings.record_check(Property::kSetDurability, known_present && context_->last_crash > 0 &&
                                                          key.last_write < context_->last_crash);
   if (ttl_ms(call) > 0) {
     const bool expired =
-        key.deadline.is_certainly_expired(call.now) && key.deadline.last_end() < call.span.begin;
-    findings.record_check(Property::kSetExpiredHidden, expired && element.ever_added);
+        key.expiry.is_certainly_expired(call.clock_bounds) && key.expiry.last_renewal_step() < call.span.begin;
+    findings.record_check(Property::kSetExpiry, expired && element.was_ever_added);
     if (expired && present) {
-      findings.record_violation(Property::kSetExpiredHidden, name_of_element(call, element_index) +
+      findings.record_violation(Property::kSetExpiry, name_of_element(call, element_index) +
                                                                  " was returned after it expired");
       return;
     }
-    if (!present && key.deadline.may_have_expired(call.now)) {
-      if (!context_->is_single_node() && key.deadline.has_concurrent_renewal(call.span)) return;
+    if (!present && key.expiry.may_have_expired(call.clock_bounds)) {
+      if (!context_->is_single_node() && key.expiry.has_concurrent_renewal(call.span)) return;
       if (!presence.may_observe(false, call.span)) presence.on_cleared(call.span, false);
     }
   }
@@ -148,28 +148,28 @@ void SetOracle::report(const Call& call, const Key& key, uint32_t element_index,
   const Element& element = key.elements[element_index];
   const std::string name = name_of_element(call, element_index);
   Findings& findings = context_->findings;
-  if (present && !element.ever_added) {
-    findings.record_violation(Property::kSetMemberAdded,
+  if (present && !element.was_ever_added) {
+    findings.record_violation(Property::kSetNoPhantomElements,
                               name + " was returned, but no add of it was acknowledged");
   } else if (is_via_other_node(call, key)) {
-    findings.record_violation(Property::kQuorumReadSeesAck,
+    findings.record_violation(Property::kQuorumReadYourWrites,
                               name +
                                   (present ? " was returned, but it was removed through node "
                                            : " is missing, but it was added through node ") +
                                   std::to_string(key.last_node));
   } else if (present && context_->dropped_since(call, key.last_write)) {
-    findings.record_violation(Property::kBucketDroppedStays,
+    findings.record_violation(Property::kBucketNoResurrection,
                               name + " was returned, but its bucket was dropped");
   } else if (present) {
     findings.record_violation(
-        element.context_removed ? Property::kSetContextRemoves : Property::kSetRemovedStays,
+        element.was_removed_by_context ? Property::kSetObservedRemove : Property::kSetNoResurrection,
         name + " was returned, but it was removed");
   } else if (context_->last_crash > 0 && key.last_write < context_->last_crash) {
-    findings.record_violation(Property::kSetAckedSurvives,
+    findings.record_violation(Property::kSetDurability,
                               name + " is missing, but its add was acknowledged before the crash");
   } else {
     findings.record_violation(
-        element.context_removed ? Property::kSetContextRemoves : Property::kSetAddNotLost,
+        element.was_removed_by_context ? Property::kSetObservedRemove : Property::kSetNoLostAdds,
         name + " is missing, but nothing removed it");
   }
 }
@@ -177,8 +177,8 @@ void SetOracle::report(const Call& call, const Key& key, uint32_t element_index,
 void SetOracle::on_rejected(const Call& call) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.on_mutation_end(call.id);
-  for_each_named(call, key.elements,
+  key.expiry.on_mutation_end(call.id);
+  for_each_affected(call, key.elements,
                  [&](Element& element) { element.presence.on_rejected(call.id); });
   // The call may have started to purge an expired set.
   for_each_cleared(call, key, [&](PresenceModel& presence) {
@@ -189,10 +189,10 @@ void SetOracle::on_rejected(const Call& call) {
 void SetOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  if (!call.drained) key.deadline.on_unknown_outcome(call.id, end, call.now.high_ms + ttl_ms(call));
-  for_each_named(call, key.elements, [&](Element& element) {
+  if (!call.is_drained) key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
+  for_each_affected(call, key.elements, [&](Element& element) {
     element.presence.on_indeterminate(call.id, end);
-    element.ever_added |= call.operation == Operation::kSetAdd;
+    element.was_ever_added |= call.operation == Operation::kSetAdd;
   });
   for_each_cleared(call, key,
                    [&](PresenceModel& presence) { presence.on_indeterminate(call.id, end); });
@@ -201,8 +201,8 @@ void SetOracle::on_indeterminate(const Call& call, Step end) {
 void SetOracle::on_drained(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.on_unknown_outcome(call.id, end, call.now.high_ms + ttl_ms(call));
-  for_each_named(call, key.elements,
+  key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
+  for_each_affected(call, key.elements,
                  [&](Element& element) { element.presence.on_drained(call.id, end); });
   for_each_cleared(call, key, [&](PresenceModel& presence) { presence.on_drained(call.id, end); });
 }
@@ -235,8 +235,8 @@ void SetOracle::on_drop_indeterminate(const Call& call, Step end) {
 bool SetOracle::may_list(const Call& call, uint32_t key_index) const {
   if (key_index >= keys_[call.bucket].size()) return false;
   const Key& key = keys_[call.bucket][key_index];
-  if (ttl_ms(call) > 0 && key.deadline.is_certainly_expired(call.now) &&
-      key.deadline.last_end() < call.span.begin)
+  if (ttl_ms(call) > 0 && key.expiry.is_certainly_expired(call.clock_bounds) &&
+      key.expiry.last_renewal_step() < call.span.begin)
     return false;
   return std::any_of(key.elements.begin(), key.elements.end(), [&](const Element& element) {
     return element.presence.may_observe(true, call.span);
@@ -245,7 +245,7 @@ bool SetOracle::may_list(const Call& call, uint32_t key_index) const {
 
 bool SetOracle::may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
-  if (ttl_ms(call) > 0 && key.deadline.may_have_expired(call.now)) return true;
+  if (ttl_ms(call) > 0 && key.expiry.may_have_expired(call.clock_bounds)) return true;
   return std::all_of(key.elements.begin(), key.elements.end(), [&](const Element& element) {
     return element.presence.may_observe(false, call.span);
   });

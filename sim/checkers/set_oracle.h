@@ -31,12 +31,12 @@ class SetOracle : public Oracle {
  private:
   struct Element {
     PresenceModel presence;
-    bool ever_added = false;
-    bool context_removed = false;  // the last acknowledged change was a remove with a context
+    bool was_ever_added = false;
+    bool was_removed_by_context = false;  // the last acknowledged change was a remove with a context
   };
   struct Key {
     std::vector<Element> elements;
-    KeyDeadline deadline;
+    KeyExpiry expiry;
     Step last_write = 0;
     uint32_t last_node = 0;  // the node that acknowledged `last_write`
   };

@@ -12,8 +12,8 @@ std::string name_of_element(const Call& call, uint32_t element) {
 std::vector<ElementObservation> observations_of(OracleContext& context, const Call& call,
                                                 const ClientReply& reply) {
   Findings& findings = context.findings;
-  const uint32_t elements = context.catalogue.bucket(call.bucket).elements;
-  const auto begin = call.after ? Catalogue::element_index(*call.after) : std::optional<uint32_t>();
+  const uint32_t elements = context.keyspace.bucket(call.bucket).elements;
+  const auto begin = call.after ? WorkloadKeyspace::element_index(*call.after) : std::optional<uint32_t>();
   uint32_t next = begin.has_value() ? *begin + 1 : 0;  // the first element not yet accounted for
   findings.record_check(Property::kSetPagesOrdered, call.after || reply.next);
   if (call.limit > 0 && reply.items.size() > call.limit)
@@ -21,10 +21,10 @@ std::vector<ElementObservation> observations_of(OracleContext& context, const Ca
                               name_of_element(call, next) + ": the page exceeds its limit");
   std::vector<ElementObservation> observations;
   for (const std::string& name : reply.items) {
-    const auto element = Catalogue::element_index(name);
+    const auto element = WorkloadKeyspace::element_index(name);
     if (!element.has_value() || *element >= elements) {
       findings.record_violation(
-          Property::kSetMemberAdded,
+          Property::kSetNoPhantomElements,
           name_of_element(call, next) + ": the page has an element that no client adds: " + name);
       return {};
     }

@@ -20,7 +20,7 @@ std::vector<ElementObservation> observations_of(OracleContext& context, const Ca
 
 // Calls visit(element) for each element that the mutation affects; a delete affects all.
 template <typename Elements, typename Visitor>
-void for_each_named(const Call& call, Elements& elements, Visitor&& visit) {
+void for_each_affected(const Call& call, Elements& elements, Visitor&& visit) {
   if (call.operation == Operation::kDelete) {
     for (auto& element : elements) visit(element);
   } else {

@@ -20,12 +20,12 @@ class TimestampOracle {
 
  private:
   struct Key {
-    RunningMax<uint64_t> returned;
+    RunningMax<uint64_t> timestamps;
     std::vector<RunningMax<uint64_t>> by_node;
     Step last_end = 0;
   };
 
-  void check_monotonic(const Call& call, const ClientReply& reply, RunningMax<uint64_t>& returned);
+  void check_monotonic(const Call& call, const ClientReply& reply, RunningMax<uint64_t>& timestamps);
 
   BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;

@@ -18,8 +18,8 @@ std::set<std::pair<std::string, uint32_t>> single_rights(const std::vector<Grant
 
 }  // namespace
 
-void UserOracle::on_request(const ClusterChange& change, const Configuration& known) {
-  open_[change.request] = {change.user, known.cluster_hash(), known.epoch};
+void UserOracle::on_request(const ClusterChange& change, const Configuration& node_config) {
+  pending_changes_[change.request] = {change.user, node_config.cluster_hash(), node_config.epoch};
 }
 
 bool UserOracle::is_applied_at(const PendingChange& pending, uint64_t epoch) const {
@@ -42,10 +42,10 @@ bool UserOracle::is_applied_at(const PendingChange& pending, uint64_t epoch) con
       for (const auto& right : single_rights(change.grants)) account.rights.erase(right);
       break;
     case Kind::kRotate:
-      account.hashes.push_back(change.secret_hash);
+      account.secret_hashes.push_back(change.secret_hash);
       break;
     case Kind::kFinishRotation:
-      account.hashes = {account.hashes.back()};
+      account.secret_hashes = {account.secret_hashes.back()};
       break;
     case Kind::kDelete:
       accounts.erase(change.name);
@@ -62,32 +62,32 @@ void UserOracle::on_configuration(const Configuration& configuration, Findings& 
     entry->second[user.name] = {user.id, user.secret_hashes, single_rights(user.grants)};
   const auto before = log_.find({cluster, configuration.epoch - 1});
   if (before == log_.end() || before->second == entry->second) return;
-  findings.record_check(Property::kUserChangesKept, true);
-  for (const auto& [request, pending] : open_) {
+  findings.record_check(Property::kUserChangesConsistent, true);
+  for (const auto& [request, pending] : pending_changes_) {
     if (is_applied_at(pending, configuration.epoch)) return;
   }
   findings.record_violation(
-      Property::kUserChangesKept,
+      Property::kUserChangesConsistent,
       absl::StrCat("epoch ", configuration.epoch, " changes the users without a matching request"));
 }
 
-void UserOracle::on_response(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings) {
-  const auto found = open_.find(reply.request);
-  if (found == open_.end())
+void UserOracle::on_response(const ClusterChangeReply& reply, uint64_t applied_epoch, Findings& findings) {
+  const auto found = pending_changes_.find(reply.request);
+  if (found == pending_changes_.end())
     return findings.record_violation(Property::kAdminResponseValid,
                                      "a user change got two responses");
   if (reply.error && reply.error->outcome == Outcome::kUnknown) return;
   const PendingChange pending = std::move(found->second);
-  open_.erase(found);
+  pending_changes_.erase(found);
   if (reply.error) return;
-  findings.record_check(Property::kUserChangesKept, true);
-  for (uint64_t epoch = pending.epoch + 1; epoch <= in_use; ++epoch) {
+  findings.record_check(Property::kUserChangesConsistent, true);
+  for (uint64_t epoch = pending.epoch + 1; epoch <= applied_epoch; ++epoch) {
     if (is_applied_at(pending, epoch)) return;
   }
   findings.record_violation(
-      Property::kUserChangesKept,
+      Property::kUserChangesConsistent,
       absl::StrCat("a change of user ", pending.change.name,
-                   " was acknowledged, but no entry up to epoch ", in_use, " contains it"));
+                   " was acknowledged, but no entry up to epoch ", applied_epoch, " contains it"));
 }
 
 }  // namespace vordb::sim

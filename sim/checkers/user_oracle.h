@@ -19,16 +19,16 @@ namespace vordb::sim {
 class UserOracle {
  public:
   // Records that `change` was sent to a node that uses `node_config`.
-  void on_request(const ClusterChange& change, const Configuration& known);
+  void on_request(const ClusterChange& change, const Configuration& node_config);
   // Records that some shard has switched to `configuration`.
   void on_configuration(const Configuration& configuration, Findings& findings);
   // `applied_epoch` is the lowest configuration epoch that any shard of the responding node uses.
-  void on_response(const ClusterChangeReply& reply, uint64_t in_use, Findings& findings);
+  void on_response(const ClusterChangeReply& reply, uint64_t applied_epoch, Findings& findings);
 
  private:
   struct Account {
     UserId id = 0;
-    std::vector<std::string> hashes;
+    std::vector<std::string> secret_hashes;
     std::set<std::pair<std::string, uint32_t>> rights;  // bucket pattern, permission bit
     bool operator==(const Account&) const = default;
   };
@@ -43,7 +43,7 @@ class UserOracle {
   bool is_applied_at(const PendingChange& pending, uint64_t epoch) const;
 
   std::map<std::pair<uint64_t, uint64_t>, Accounts> log_;  // by cluster and epoch
-  std::map<uint64_t, PendingChange> open_;  // by request; kept if the outcome is unknown
+  std::map<uint64_t, PendingChange> pending_changes_;  // by request; kept if the outcome is unknown
 };
 
 }  // namespace vordb::sim

@@ -34,7 +34,7 @@ TEST_CASE("user oracle: an entry must apply a pending change before it is acknow
     oracle.on_response({0, ClientError{}}, 20, findings);
     oracle.on_configuration(entry(21, "read,write:a"), findings);
   }
-  CHECK((findings.count(Property::kUserChangesKept).violated == 0) == holds);
+  CHECK((findings.count(Property::kUserChangesConsistent).failed_checks == 0) == holds);
 }
 
 }  // namespace

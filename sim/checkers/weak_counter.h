@@ -19,13 +19,13 @@ class WeakCounter {
  public:
   struct Sum {
     uint64_t calls = 0;
-    int64_t plus = 0;
-    int64_t minus = 0;                // at most 0
+    int64_t positive = 0;
+    int64_t negative = 0;                // at most 0
     uint64_t oldest_ms = UINT64_MAX;  // lowest timestamp of the increments
 
     void add(int64_t amount, uint64_t timestamp_ms) {
       ++calls;
-      (amount < 0 ? minus : plus) += amount;
+      (amount < 0 ? negative : positive) += amount;
       oldest_ms = std::min(oldest_ms, timestamp_ms);
     }
     bool operator<(const Sum& other) const { return calls < other.calls; }
@@ -35,7 +35,7 @@ class WeakCounter {
   void on_add_rejected(int64_t amount);
   // See WeakElement::on_acknowledged() for `node`, `nodes` and `is_retained`.
   void on_add_acknowledged(int64_t amount, Span span, uint32_t node, uint32_t nodes,
-                           uint64_t timestamp_ms, bool retained);
+                           uint64_t timestamp_ms, bool is_retained);
 
   void on_reset_begin(uint64_t call, uint32_t node);
   void on_reset_acknowledged(uint64_t call, Span span, uint32_t node);
@@ -50,13 +50,13 @@ class WeakCounter {
   Sum added_before(Step begin) const;
   Sum added_before(Step begin, uint32_t node) const;
   // Whether no reset can have cleared an acknowledged increment that began at `begin`.
-  bool survives_resets(Step begin) const { return open_resets_.empty() && begin > last_reset_end_; }
+  bool survives_resets(Step begin) const { return resets_in_flight_.empty() && begin > last_reset_end_; }
 
   // Whether a read that must include all of `floor` may return `value`, or find no counter.
   // `has_converged` means that all writes have propagated.
-  bool may_return(int64_t value, const Sum& floor, bool converged) const;
+  bool may_return(int64_t value, const Sum& floor, bool has_converged) const;
   bool may_be_missing(const Sum& floor) const { return floor.calls == 0; }
-  bool ever_added() const { return all_.calls > 0; }
+  bool was_ever_added() const { return issued_sum_.calls > 0; }
   // Whether resets have cleared every increment.
   bool is_certainly_cleared() const;
 
@@ -64,10 +64,10 @@ class WeakCounter {
 
  private:
   struct Node {
-    RunningMax<Sum> acked;  // running sums since the last reset
+    RunningMax<Sum> acked_sums;  // running sums since the last reset
     Sum sum;
     Sum total;    // since the start of the run
-    Sum cleared;  // the part of `total` that resets cleared
+    Sum cleared_sum;  // the part of `total` that resets cleared
   };
   struct Reset {
     uint64_t call;
@@ -75,14 +75,14 @@ class WeakCounter {
     Sum total;  // its node's total when it began
   };
 
-  Reset take(uint64_t call);
-  bool is_open(uint64_t call) const;
+  Reset take_reset(uint64_t call);
+  bool is_in_flight(uint64_t call) const;
 
-  Sum all_;  // all increments that were not rejected
+  Sum issued_sum_;  // all increments that were not rejected
   Sum sum_;  // acknowledged since the last reset
-  RunningMax<Sum> acked_;
+  RunningMax<Sum> acked_sums_;
   std::vector<Node> nodes_;
-  std::vector<Reset> open_resets_;
+  std::vector<Reset> resets_in_flight_;
   Step last_reset_end_ = 0;
 };
 

@@ -18,14 +18,14 @@ int64_t amount_of(const Call& call) {
 }  // namespace
 
 WeakCounterOracle::WeakCounterOracle(OracleContext& context) : context_(context) {
-  for (const BucketPlan& plan : context.catalogue.buckets())
+  for (const WorkloadBucket& plan : context.keyspace.buckets())
     keys_.emplace_back(plan.config.type == BucketType::kPnCounter ? plan.keys : 0);
 }
 
 void WeakCounterOracle::on_begin(const Call& call) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.on_mutation_begin(call.id);
+  key.expiry.on_mutation_begin(call.id);
   if (call.operation == Operation::kDelete) {
     key.model.on_reset_begin(call.id, call.node);
   } else {
@@ -46,14 +46,14 @@ void WeakCounterOracle::acknowledge(const Call& call, const ClientReply& reply) 
   const uint64_t ttl = context_->ttl_ms(call);
   const uint32_t node = context_->executing_node(call);
   key.model.prune_before(context_->horizon);
-  key.deadline.on_mutation_end(call.id);
-  key.deadline.on_possible_renewal(call.span.end, reply.timestamp_ms + ttl + 1);
+  key.expiry.on_mutation_end(call.id);
+  key.expiry.on_possible_renewal(call.span.end, reply.timestamp_ms + ttl + 1);
   if (call.operation == Operation::kDelete) {
     key.model.on_reset_acknowledged(call.id, call.span, node);
     return;
   }
   // An owner that has not received a renewal purges the increments that it has so far.
-  if (ttl > 0 && key.oldest_ms != UINT64_MAX && key.oldest_ms + ttl <= call.now.high_ms) {
+  if (ttl > 0 && key.oldest_ms != UINT64_MAX && key.oldest_ms + ttl <= call.clock_bounds.high_ms) {
     key.model.on_possible_loss(call.span.begin - 1);
     key.oldest_ms = UINT64_MAX;
   }
@@ -67,7 +67,7 @@ void WeakCounterOracle::acknowledge(const Call& call, const ClientReply& reply) 
 Sum WeakCounterOracle::session_floor(const Call& call) const {
   Sum sum;
   const WeakCounter& model = keys_[call.bucket][call.key].model;
-  for (const SessionGuarantee::Part& part : call.guarantee->parts) {
+  for (const SessionGuarantee::RequiredWrite& part : call.guarantee->required_writes) {
     if (model.survives_resets(part.begin)) sum.add(part.amount, part.timestamp_ms);
   }
   return sum;
@@ -78,24 +78,24 @@ void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   key.model.prune_before(context_->horizon);
   if (reply.kind == ClientReply::Kind::kCounter && context_->ttl_ms(call) > 0) {
-    findings.record_check(Property::kWeakExpiredHidden, true);
-    if (key.deadline.is_certainly_expired(call.now) && key.deadline.last_end() < call.span.begin)
+    findings.record_check(Property::kWeakExpiry, true);
+    if (key.expiry.is_certainly_expired(call.clock_bounds) && key.expiry.last_renewal_step() < call.span.begin)
       return findings.record_violation(
-          Property::kWeakExpiredHidden,
+          Property::kWeakExpiry,
           "counter: " + name_of(call) + " was returned after it expired");
   }
-  check(call, reply, {}, Property::kWeakValueWritten);
+  check(call, reply, {}, Property::kWeakNoPhantomValues);
   const uint32_t node = context_->executing_node(call);
-  check(call, reply, key.model.added_before(call.span.begin, node), Property::kNodeReadsOwn);
+  check(call, reply, key.model.added_before(call.span.begin, node), Property::kNodeReadYourWrites);
   if (call.guarantee != nullptr)
-    check(call, reply, session_floor(call), Property::kSessionReadsOwn);
+    check(call, reply, session_floor(call), Property::kSessionReadYourWrites);
   if (!call.is_audit) return;
-  check(call, reply, key.model.added_before(call.span.begin), Property::kAuditKeepsAcked);
+  check(call, reply, key.model.added_before(call.span.begin), Property::kFinalNoLostWrites);
   const bool found = reply.kind == ClientReply::Kind::kCounter;
-  const bool gone = key.dropped > 0 && key.last_add_end < key.dropped;
+  const bool gone = key.last_drop_step > 0 && key.last_add_end < key.last_drop_step;
   if (gone && found)
     findings.record_violation(
-        Property::kBucketDroppedStays,
+        Property::kBucketNoResurrection,
         "counter: " + name_of(call) + " was returned, but its bucket was dropped");
 }
 
@@ -103,25 +103,25 @@ void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum fl
                               Property property) {
   const Key& key = key_of(call);
   const uint64_t ttl = context_->ttl_ms(call);
-  if (ttl > 0 && floor.calls > 0 && floor.oldest_ms + ttl <= call.now.high_ms) floor = Sum{};
+  if (ttl > 0 && floor.calls > 0 && floor.oldest_ms + ttl <= call.clock_bounds.high_ms) floor = Sum{};
   const bool found = reply.kind == ClientReply::Kind::kCounter;
   context_->findings->record_check(
-      property, floor.calls > 0 || (found && property == Property::kWeakValueWritten));
+      property, floor.calls > 0 || (found && property == Property::kWeakNoPhantomValues));
   const bool fits = found ? key.model.may_return(reply.counter, floor, call.is_audit)
                           : key.model.may_be_missing(floor);
   if (fits) return;
   context_->findings->record_violation(
       property, "counter: " + name_of(call) +
                     (found ? " returned " + std::to_string(reply.counter) : " found nothing") +
-                    "; it must include +" + std::to_string(floor.plus) + " and " +
-                    std::to_string(floor.minus) + " from " + std::to_string(floor.calls) +
+                    "; it must include +" + std::to_string(floor.positive) + " and " +
+                    std::to_string(floor.negative) + " from " + std::to_string(floor.calls) +
                     " acknowledged calls");
 }
 
 void WeakCounterOracle::on_rejected(const Call& call) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.on_mutation_end(call.id);
+  key.expiry.on_mutation_end(call.id);
   if (call.operation == Operation::kDelete) {
     key.model.on_reset_rejected(call.id);
   } else {
@@ -130,7 +130,7 @@ void WeakCounterOracle::on_rejected(const Call& call) {
 }
 
 void WeakCounterOracle::on_indeterminate(const Call& call, Step end) {
-  if (call.is_mutation() && !call.drained) on_drained(call, end);
+  if (call.is_mutation() && !call.is_drained) on_drained(call, end);
   if (call.is_mutation() && call.operation != Operation::kDelete)
     key_of(call).last_add_end = std::max(key_of(call).last_add_end, end);
 }
@@ -138,7 +138,7 @@ void WeakCounterOracle::on_indeterminate(const Call& call, Step end) {
 void WeakCounterOracle::on_drained(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.on_unknown_outcome(call.id, end, call.now.high_ms + context_->ttl_ms(call));
+  key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
   if (call.operation == Operation::kDelete) key.model.on_reset_drained(call.id, end);
 }
 
@@ -148,18 +148,18 @@ std::shared_ptr<const SessionGuarantee> WeakCounterOracle::guarantee_of(const Ca
   auto guarantee = std::make_shared<SessionGuarantee>();
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   if (!call.is_mutation()) return guarantee;
-  std::vector<SessionGuarantee::Part>& parts = guarantee->parts;
+  std::vector<SessionGuarantee::RequiredWrite>& parts = guarantee->required_writes;
   if (call.operation == Operation::kDelete) {
     parts.clear();
     return guarantee;
   }
   parts.push_back({call.span.begin, reply.timestamp_ms, amount_of(call), 0});
-  if (parts.size() > SessionGuarantee::kPartsMax) parts.erase(parts.begin());
+  if (parts.size() > SessionGuarantee::kMaxRequiredWrites) parts.erase(parts.begin());
   return guarantee;
 }
 
 void WeakCounterOracle::on_possible_loss(uint32_t bucket) {
-  for (Key& key : keys_[bucket]) key.model.on_possible_loss(context_->losses[bucket].disks_lost_at);
+  for (Key& key : keys_[bucket]) key.model.on_possible_loss(context_->losses[bucket].last_disk_loss);
 }
 
 void WeakCounterOracle::on_drop_begin(const Call& call) {
@@ -176,7 +176,7 @@ void WeakCounterOracle::on_drop_end(const Call& call, bool rejected) {
     if (rejected) {
       key.model.on_reset_rejected(call.id);
     } else {
-      key.dropped = std::max(key.dropped, call.span.begin);
+      key.last_drop_step = std::max(key.last_drop_step, call.span.begin);
     }
   }
 }
@@ -186,14 +186,14 @@ void WeakCounterOracle::on_drop_indeterminate(const Call& call, Step end) {
 }
 
 bool WeakCounterOracle::may_list(const Call& call, uint32_t key_index) const {
-  return key_index < keys_[call.bucket].size() && keys_[call.bucket][key_index].model.ever_added();
+  return key_index < keys_[call.bucket].size() && keys_[call.bucket][key_index].model.was_ever_added();
 }
 
 bool WeakCounterOracle::may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   const Sum floor = key.model.added_before(call.span.begin);
   const uint64_t ttl = context_->ttl_ms(call);
-  return floor.calls == 0 || (ttl > 0 && floor.oldest_ms + ttl <= call.now.high_ms);
+  return floor.calls == 0 || (ttl > 0 && floor.oldest_ms + ttl <= call.clock_bounds.high_ms);
 }
 
 }  // namespace vordb::sim

@@ -35,11 +35,11 @@ class WeakCounterOracle : public Oracle {
  private:
   struct Key {
     WeakCounter model;
-    KeyDeadline deadline;
+    KeyExpiry expiry;
     // Lowest timestamp acknowledged since the last possible expiry.
     uint64_t oldest_ms = UINT64_MAX;
     Step last_add_end = 0;
-    Step dropped = 0;
+    Step last_drop_step = 0;
   };
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }

@@ -6,105 +6,105 @@
 
 namespace vordb::sim {
 
-void WeakElement::on_begin(uint64_t call, bool adds, Step) {
-  if (adds) {
-    ++unrejected_;
-    ++open_adds_;
+void WeakElement::on_begin(uint64_t call, bool is_add, Step) {
+  if (is_add) {
+    ++unrejected_adds_;
+    ++adds_in_flight_;
   } else {
-    open_removes_.push_back(call);
+    removes_in_flight_.push_back(call);
   }
 }
 
 // Returns whether the remove was still open.
-bool WeakElement::close(uint64_t call) {
-  const auto found = std::find(open_removes_.begin(), open_removes_.end(), call);
-  if (found == open_removes_.end()) return false;
-  open_removes_.erase(found);
+bool WeakElement::end_remove(uint64_t call) {
+  const auto found = std::find(removes_in_flight_.begin(), removes_in_flight_.end(), call);
+  if (found == removes_in_flight_.end()) return false;
+  removes_in_flight_.erase(found);
   return true;
 }
 
-void WeakElement::on_acknowledged(uint64_t call, bool adds, Span span, Step reach, uint32_t node,
-                                  uint32_t nodes, uint64_t timestamp_ms, bool retained) {
+void WeakElement::on_acknowledged(uint64_t call, bool is_add, Span span, Step scope_end, uint32_t node,
+                                  uint32_t nodes, uint64_t timestamp_ms, bool is_retained) {
   const bool node_known = node < nodes;
   if (node_known && nodes_.empty()) nodes_.resize(nodes);
-  if (!adds) {
-    close(call);
-    last_remove_end_ = std::max(last_remove_end_, reach);
+  if (!is_add) {
+    end_remove(call);
+    last_remove_end_ = std::max(last_remove_end_, scope_end);
     if (!node_known) return;
-    nodes_[node].removed.record(span.end, span.begin);
+    nodes_[node].remove_steps.record(span.end, span.begin);
     nodes_[node].last_remove_begin = std::max(nodes_[node].last_remove_begin, span.begin);
     return;
   }
-  --open_adds_;
+  --adds_in_flight_;
   last_add_end_ = std::max(last_add_end_, span.end);
   const Add add{span.begin, timestamp_ms};
-  if (retained) acked_.record(span.end, add);
+  if (is_retained) acked_adds_.record(span.end, add);
   if (!node_known) return;
-  ++attributed_;
+  ++attributed_adds_;
   ++nodes_[node].adds;
   nodes_[node].last_add_end = std::max(nodes_[node].last_add_end, span.end);
-  if (retained) nodes_[node].acked.record(span.end, add);
+  if (is_retained) nodes_[node].acked_adds.record(span.end, add);
 }
 
-void WeakElement::on_rejected(uint64_t call, bool adds) {
-  if (!adds) {
-    close(call);
+void WeakElement::on_rejected(uint64_t call, bool is_add) {
+  if (!is_add) {
+    end_remove(call);
     return;
   }
-  VORDB_ASSERT(unrejected_ > 0 && open_adds_ > 0, "rejected add never began");
-  --unrejected_;
-  --open_adds_;
+  VORDB_ASSERT(unrejected_adds_ > 0 && adds_in_flight_ > 0, "rejected add never began");
+  --unrejected_adds_;
+  --adds_in_flight_;
 }
 
-void WeakElement::on_drained(uint64_t call, bool adds, Step end) {
-  if (!adds && close(call)) last_remove_end_ = std::max(last_remove_end_, end);
+void WeakElement::on_drained(uint64_t call, bool is_add, Step end) {
+  if (!is_add && end_remove(call)) last_remove_end_ = std::max(last_remove_end_, end);
 }
 
-void WeakElement::on_indeterminate(uint64_t call, bool adds, Step end) {
-  if (!adds) return on_drained(call, adds, end);
+void WeakElement::on_indeterminate(uint64_t call, bool is_add, Step end) {
+  if (!is_add) return on_drained(call, is_add, end);
   // The add may have taken effect as late as `end`, and is not attributed to a node.
-  --open_adds_;
+  --adds_in_flight_;
   last_add_end_ = std::max(last_add_end_, end);
 }
 
 void WeakElement::on_dropped(Step begin) {
-  dropped_ = std::max(dropped_, begin);
+  last_drop_step_ = std::max(last_drop_step_, begin);
   on_possible_loss();
 }
 
 void WeakElement::on_possible_loss() {
-  acked_.clear();
-  for (Node& node : nodes_) node.acked.clear();
+  acked_adds_.clear();
+  for (Node& node : nodes_) node.acked_adds.clear();
 }
 
 WeakElement::Add WeakElement::added_before(Step begin, uint32_t node) const {
-  return node < nodes_.size() ? nodes_[node].acked.max_before(begin) : Add{};
+  return node < nodes_.size() ? nodes_[node].acked_adds.max_before(begin) : Add{};
 }
 
 bool WeakElement::may_be_missing(const Add& floor, uint64_t ttl_ms, ClockBounds now) const {
-  if (floor.begin == 0 || !open_removes_.empty() || last_remove_end_ >= floor.begin) return true;
+  if (floor.begin == 0 || !removes_in_flight_.empty() || last_remove_end_ >= floor.begin) return true;
   return ttl_ms > 0 && floor.timestamp_ms + ttl_ms <= now.high_ms;
 }
 
 bool WeakElement::may_be_present_at_end() const {
-  if (unrejected_ > attributed_) return true;
+  if (unrejected_adds_ > attributed_adds_) return true;
   return std::any_of(nodes_.begin(), nodes_.end(), [](const Node& node) {
     return node.adds > 0 && node.last_add_end >= node.last_remove_begin;
   });
 }
 
 bool WeakElement::may_be_present(Step begin, uint32_t node) const {
-  if (node >= nodes_.size()) return unrejected_ > 0;
+  if (node >= nodes_.size()) return unrejected_adds_ > 0;
   const Node& own = nodes_[node];
-  return unrejected_ > own.adds ||
-         (own.adds > 0 && own.last_add_end >= own.removed.max_before(begin));
+  return unrejected_adds_ > own.adds ||
+         (own.adds > 0 && own.last_add_end >= own.remove_steps.max_before(begin));
 }
 
 void WeakElement::prune_before(Step horizon) {
-  acked_.prune_before(horizon);
+  acked_adds_.prune_before(horizon);
   for (Node& node : nodes_) {
-    node.acked.prune_before(horizon);
-    node.removed.prune_before(horizon);
+    node.acked_adds.prune_before(horizon);
+    node.remove_steps.prune_before(horizon);
   }
 }
 

@@ -20,15 +20,15 @@ class WeakElement {
     bool operator<(const Add& other) const { return begin < other.begin; }
   };
 
-  void on_begin(uint64_t call, bool adds, Step begin);
+  void on_begin(uint64_t call, bool is_add, Step begin);
   // `node` is the node that certainly executed the call (less than `nodes`), or kNodeUnknown. A
   // removal affects no add that began after `scope_end`. `is_retained` is false if the add may have
   // been lost with a dropped bucket or a lost disk.
-  void on_acknowledged(uint64_t call, bool adds, Span span, Step reach, uint32_t node,
-                       uint32_t nodes, uint64_t timestamp_ms, bool retained);
-  void on_rejected(uint64_t call, bool adds);
-  void on_drained(uint64_t call, bool adds, Step end);  // no response, but no longer queued
-  void on_indeterminate(uint64_t call, bool adds, Step end);
+  void on_acknowledged(uint64_t call, bool is_add, Span span, Step scope_end, uint32_t node,
+                       uint32_t nodes, uint64_t timestamp_ms, bool is_retained);
+  void on_rejected(uint64_t call, bool is_add);
+  void on_drained(uint64_t call, bool is_add, Step end);  // no response, but no longer queued
+  void on_indeterminate(uint64_t call, bool is_add, Step end);
   // The bucket was dropped: the adds acknowledged before `begin` no longer exist.
   void on_dropped(Step begin);
   // The adds acknowledged so far may have been lost.
@@ -36,7 +36,7 @@ class WeakElement {
 
   // The floor of a read that began at `begin`, that is, the add that it must reflect: the latest
   // one acknowledged earlier, by any node or by `node`.
-  Add added_before(Step begin) const { return acked_.max_before(begin); }
+  Add added_before(Step begin) const { return acked_adds_.max_before(begin); }
   Add added_before(Step begin, uint32_t node) const;
 
   // Whether the element may be missing although the add `floor` was acknowledged. A `ttl_ms` of 0
@@ -44,39 +44,39 @@ class WeakElement {
   bool may_be_missing(const Add& floor, uint64_t ttl_ms, ClockBounds now) const;
   // Whether the element may be present: at any time; after all writes have propagated; or in a read
   // through `node` that began at `begin`.
-  bool may_be_present() const { return unrejected_ > 0; }
+  bool may_be_present() const { return unrejected_adds_ > 0; }
   bool may_be_present_at_end() const;
   bool may_be_present(Step begin, uint32_t node) const;
   // Whether a remove was acknowledged: by any node, or by `node` before `begin`.
-  bool ever_removed() const { return last_remove_end_ > 0; }
-  bool removed_before(Step begin, uint32_t node) const {
-    return node < nodes_.size() && nodes_[node].removed.max_before(begin) > 0;
+  bool was_ever_removed() const { return last_remove_end_ > 0; }
+  bool was_removed_before(Step begin, uint32_t node) const {
+    return node < nodes_.size() && nodes_[node].remove_steps.max_before(begin) > 0;
   }
   // Whether a bucket drop removed all adds.
-  bool is_certainly_dropped() const { return dropped_ > 0 && last_add_end_ < dropped_; }
+  bool is_certainly_dropped() const { return last_drop_step_ > 0 && last_add_end_ < last_drop_step_; }
 
   void prune_before(Step horizon);  // discards history that no call since `horizon` needs
 
  private:
   struct Node {
-    RunningMax<Add> acked;
-    RunningMax<Step> removed;  // begin steps of the removes that it executed
+    RunningMax<Add> acked_adds;
+    RunningMax<Step> remove_steps;  // begin steps of the removes that it executed
     Step last_add_end = 0;
     Step last_remove_begin = 0;
     uint32_t adds = 0;
   };
 
-  bool close(uint64_t call);
+  bool end_remove(uint64_t call);
 
-  RunningMax<Add> acked_;
+  RunningMax<Add> acked_adds_;
   std::vector<Node> nodes_;
-  std::vector<uint64_t> open_removes_;
+  std::vector<uint64_t> removes_in_flight_;
   Step last_remove_end_ = 0;  // no completed remove observed an add that began later
   Step last_add_end_ = 0;     // latest end of an acknowledged or indeterminate add
-  Step dropped_ = 0;
-  uint32_t unrejected_ = 0;
-  uint32_t attributed_ = 0;  // acknowledged adds with a known executing node
-  uint32_t open_adds_ = 0;
+  Step last_drop_step_ = 0;
+  uint32_t unrejected_adds_ = 0;
+  uint32_t attributed_adds_ = 0;  // acknowledged adds with a known executing node
+  uint32_t adds_in_flight_ = 0;
 };
 
 }  // namespace vordb::sim

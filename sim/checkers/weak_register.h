@@ -18,33 +18,33 @@ class WeakRegister {
   enum class Verdict : uint8_t {
     kOk,
     kNeverWritten,  // also if the write was rejected
-    kOlder,  // older than a write that the read must reflect
+    kStale,  // older than a write that the read must reflect
     kExpired,
     kMissing,  // not found, although a value must exist
     kDropped,  // written before its bucket was dropped
   };
 
-  void on_begin(uint64_t call, bool value, Step begin);
+  void on_begin(uint64_t call, bool is_put, Step begin);
   void on_acknowledged(uint64_t call, Step end, uint64_t timestamp_ms);
   // Returns false if a read has already returned the write.
   bool on_rejected(uint64_t call);
   void on_indeterminate(uint64_t call, uint64_t high_ms);
   // The bucket was dropped: the writes acknowledged before `begin` no longer exist.
-  void on_dropped(Step begin) { dropped_ = std::max(dropped_, begin); }
+  void on_dropped(Step begin) { last_drop_step_ = std::max(last_drop_step_, begin); }
 
   // Check a read that returned the value of `put`, or nothing, and that must reflect a write at
   // `floor_ms` or later (0 means no constraint). A `ttl_ms` of 0 means that values do not expire.
   // `drops_propagated` means that every node has applied all bucket drops.
-  Verdict read_value(uint64_t put, uint64_t floor_ms, uint64_t ttl_ms, ClockBounds now,
+  Verdict check_read(uint64_t put, uint64_t floor_ms, uint64_t ttl_ms, ClockBounds now,
                      bool drops_propagated);
-  Verdict read_absent(uint64_t floor_ms, uint64_t ttl_ms, ClockBounds now) const;
+  Verdict check_absent(uint64_t floor_ms, uint64_t ttl_ms, ClockBounds now) const;
 
   // Returns the timestamp of an acknowledged write, or 0 if it is unknown.
   uint64_t timestamp_of(uint64_t call) const;
-  bool ever_written() const { return unrejected_ > 0; }
+  bool has_unrejected_write() const { return unrejected_writes_ > 0; }
   // Whether every delete certainly has an earlier timestamp.
   bool is_after_all_deletes(uint64_t timestamp_ms) const {
-    return open_deletes_ == 0 && deleted_ms_ < timestamp_ms;
+    return deletes_in_flight_ == 0 && last_delete_ms_ < timestamp_ms;
   }
 
  private:
@@ -53,21 +53,21 @@ class WeakRegister {
     Step end;         // kNever: not acknowledged
     uint64_t low_ms;  // bounds on its HLC timestamp
     uint64_t high_ms;
-    bool value;
-    bool open;
-    bool rejected;
-    bool observed;
+    bool is_put;
+    bool is_in_flight;
+    bool is_rejected;
+    bool was_observed;
   };
 
   Write* find(uint64_t call);
   const Write* find(uint64_t call) const { return const_cast<WeakRegister*>(this)->find(call); }
-  void close(Write& write, uint64_t low_ms, uint64_t high_ms);
+  void end_write(Write& write, uint64_t low_ms, uint64_t high_ms);
 
   std::vector<Write> writes_;  // sorted by call
-  uint64_t deleted_ms_ = 0;  // upper bound on the timestamps of completed deletes
-  uint32_t open_deletes_ = 0;
-  uint32_t unrejected_ = 0;
-  Step dropped_ = 0;
+  uint64_t last_delete_ms_ = 0;  // upper bound on the timestamps of completed deletes
+  uint32_t deletes_in_flight_ = 0;
+  uint32_t unrejected_writes_ = 0;
+  Step last_drop_step_ = 0;
 };
 
 }  // namespace vordb::sim

@@ -9,7 +9,7 @@ namespace vordb::sim {
 using Verdict = WeakRegister::Verdict;
 
 WeakRegisterOracle::WeakRegisterOracle(OracleContext& context) : context_(context) {
-  for (const BucketPlan& plan : context.catalogue.buckets())
+  for (const WorkloadBucket& plan : context.keyspace.buckets())
     keys_.emplace_back(plan.config.type == BucketType::kLww ? plan.keys : 0);
 }
 
@@ -20,7 +20,7 @@ void WeakRegisterOracle::on_begin(const Call& call) {
 
 void WeakRegisterOracle::on_response(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
-  key.acked.prune_before(context_->horizon);
+  key.acked_writes.prune_before(context_->horizon);
   for (RunningMax<Floor>& node : key.by_node) node.prune_before(context_->horizon);
   if (call.is_mutation()) {
     acknowledge(call, reply);
@@ -34,7 +34,7 @@ void WeakRegisterOracle::acknowledge(const Call& call, const ClientReply& reply)
   key.model.on_acknowledged(call.id, call.span.end, reply.timestamp_ms);
   if (context_->may_be_lost(call)) return;
   const Floor floor{reply.timestamp_ms, call.operation == Operation::kDelete};
-  key.acked.record(call.span.end, floor);
+  key.acked_writes.record(call.span.end, floor);
   const uint32_t node = context_->executing_node(call);
   if (node == kNodeUnknown) return;
   if (key.by_node.empty()) key.by_node.resize(context_->shape.nodes);
@@ -46,24 +46,24 @@ void WeakRegisterOracle::read(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   std::optional<uint64_t> writer;
   if (reply.kind == ClientReply::Kind::kValue) {
-    writer = context_->catalogue.writer_of(call.bucket, call.key, reply.value);
-    findings.record_check(Property::kRegisterValueWritten, true);
+    writer = context_->keyspace.writer_of(call.bucket, call.key, reply.value);
+    findings.record_check(Property::kRegisterNoPhantomValues, true);
     if (!writer.has_value()) {
-      findings.record_violation(Property::kRegisterValueWritten,
+      findings.record_violation(Property::kRegisterNoPhantomValues,
                                 name_of(call) + " returned a value that no client wrote");
       return;
     }
   }
-  check(call, writer, {}, Property::kWeakValueWritten);
+  check(call, writer, {}, Property::kWeakNoPhantomValues);
   if (call.guarantee != nullptr)
-    check(call, writer, {call.guarantee->timestamp_ms, false}, Property::kSessionReadsOwn);
+    check(call, writer, {call.guarantee->timestamp_ms, false}, Property::kSessionReadYourWrites);
   const uint32_t node = context_->executing_node(call);
   if (node < key.by_node.size())
-    check(call, writer, key.by_node[node].max_before(call.span.begin), Property::kNodeReadsOwn);
+    check(call, writer, key.by_node[node].max_before(call.span.begin), Property::kNodeReadYourWrites);
   if (!call.is_audit) return;
-  const Floor newest = key.acked.max_before(call.span.begin);
+  const Floor newest = key.acked_writes.max_before(call.span.begin);
   check(call, writer, newest,
-        newest.deletes ? Property::kAuditRemovedStays : Property::kAuditKeepsAcked);
+        newest.is_delete ? Property::kFinalNoResurrection : Property::kFinalNoLostWrites);
 }
 
 void WeakRegisterOracle::check(const Call& call, std::optional<uint64_t> writer, Floor floor,
@@ -71,18 +71,18 @@ void WeakRegisterOracle::check(const Call& call, std::optional<uint64_t> writer,
   Findings& findings = context_->findings;
   Key& key = key_of(call);
   const uint64_t ttl = context_->ttl_ms(call);
-  findings.record_check(property, writer.has_value() ? property == Property::kWeakValueWritten ||
+  findings.record_check(property, writer.has_value() ? property == Property::kWeakNoPhantomValues ||
                                                            floor.timestamp_ms > 0
                                                      : floor.timestamp_ms > 0);
-  if (ttl > 0 && writer.has_value()) findings.record_check(Property::kWeakExpiredHidden, true);
+  if (ttl > 0 && writer.has_value()) findings.record_check(Property::kWeakExpiry, true);
   const Verdict verdict =
       writer.has_value()
-          ? key.model.read_value(*writer, floor.timestamp_ms, ttl, call.now, call.is_audit)
-          : key.model.read_absent(floor.timestamp_ms, ttl, call.now);
+          ? key.model.check_read(*writer, floor.timestamp_ms, ttl, call.clock_bounds, call.is_audit)
+          : key.model.check_absent(floor.timestamp_ms, ttl, call.clock_bounds);
   if (verdict == Verdict::kOk) return;
-  if (verdict == Verdict::kExpired) property = Property::kWeakExpiredHidden;
-  if (verdict == Verdict::kDropped) property = Property::kBucketDroppedStays;
-  if (verdict == Verdict::kNeverWritten) property = Property::kWeakValueWritten;
+  if (verdict == Verdict::kExpired) property = Property::kWeakExpiry;
+  if (verdict == Verdict::kDropped) property = Property::kBucketNoResurrection;
+  if (verdict == Verdict::kNeverWritten) property = Property::kWeakNoPhantomValues;
   static constexpr const char* kReasons[] = {"",
                                              "was rejected or never written",
                                              "is too old",
@@ -99,16 +99,16 @@ void WeakRegisterOracle::check(const Call& call, std::optional<uint64_t> writer,
 
 void WeakRegisterOracle::on_rejected(const Call& call) {
   if (call.is_mutation() && !key_of(call).model.on_rejected(call.id))
-    context_->findings->record_violation(Property::kWeakValueWritten,
+    context_->findings->record_violation(Property::kWeakNoPhantomValues,
                                          name_of(call) + " was rejected, but its value was read");
 }
 
 void WeakRegisterOracle::on_indeterminate(const Call& call, Step) {
-  if (call.is_mutation()) key_of(call).model.on_indeterminate(call.id, call.now.high_ms);
+  if (call.is_mutation()) key_of(call).model.on_indeterminate(call.id, call.clock_bounds.high_ms);
 }
 
 void WeakRegisterOracle::on_drained(const Call& call, Step) {
-  if (call.is_mutation()) key_of(call).model.on_indeterminate(call.id, call.now.high_ms);
+  if (call.is_mutation()) key_of(call).model.on_indeterminate(call.id, call.clock_bounds.high_ms);
 }
 
 std::shared_ptr<const SessionGuarantee> WeakRegisterOracle::guarantee_of(const Call& call,
@@ -117,7 +117,7 @@ std::shared_ptr<const SessionGuarantee> WeakRegisterOracle::guarantee_of(const C
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   uint64_t seen = call.is_mutation() ? reply.timestamp_ms : 0;
   if (reply.kind == ClientReply::Kind::kValue) {
-    const auto writer = context_->catalogue.writer_of(call.bucket, call.key, reply.value);
+    const auto writer = context_->keyspace.writer_of(call.bucket, call.key, reply.value);
     if (writer.has_value()) seen = key_of(call).model.timestamp_of(*writer);
   }
   guarantee->timestamp_ms = std::max(guarantee->timestamp_ms, seen);
@@ -126,7 +126,7 @@ std::shared_ptr<const SessionGuarantee> WeakRegisterOracle::guarantee_of(const C
 
 void WeakRegisterOracle::clear_floors(uint32_t bucket) {
   for (Key& key : keys_[bucket]) {
-    key.acked.clear();
+    key.acked_writes.clear();
     key.by_node.clear();
   }
 }
@@ -146,19 +146,19 @@ void WeakRegisterOracle::on_drop_indeterminate(const Call& call, Step) {
 }
 
 bool WeakRegisterOracle::may_list(const Call& call, uint32_t key) const {
-  return key < keys_[call.bucket].size() && keys_[call.bucket][key].model.ever_written();
+  return key < keys_[call.bucket].size() && keys_[call.bucket][key].model.has_unrejected_write();
 }
 
 bool WeakRegisterOracle::may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
-  const Floor newest = key.acked.max_before(call.span.begin);
-  return newest.deletes || key.model.read_absent(newest.timestamp_ms, context_->ttl_ms(call),
-                                                 call.now) == Verdict::kOk;
+  const Floor newest = key.acked_writes.max_before(call.span.begin);
+  return newest.is_delete || key.model.check_absent(newest.timestamp_ms, context_->ttl_ms(call),
+                                                 call.clock_bounds) == Verdict::kOk;
 }
 
 bool WeakRegisterOracle::is_certainly_present(uint32_t bucket, uint32_t key_index) const {
   const Key& key = keys_[bucket][key_index];
-  const Floor newest = key.acked.max_before(kNever);
+  const Floor newest = key.acked_writes.max_before(kNever);
   return newest.timestamp_ms > 0 && key.model.is_after_all_deletes(newest.timestamp_ms);
 }
 

@@ -38,12 +38,12 @@ class WeakRegisterOracle : public Oracle {
  private:
   struct Floor {  // an acknowledged write that later reads must reflect
     uint64_t timestamp_ms = 0;
-    bool deletes = false;
+    bool is_delete = false;
     bool operator<(const Floor& other) const { return timestamp_ms < other.timestamp_ms; }
   };
   struct Key {
     WeakRegister model;
-    RunningMax<Floor> acked;
+    RunningMax<Floor> acked_writes;
     std::vector<RunningMax<Floor>> by_node;
   };
 

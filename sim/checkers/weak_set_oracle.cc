@@ -8,7 +8,7 @@
 namespace vordb::sim {
 
 WeakSetOracle::WeakSetOracle(OracleContext& context) : context_(context) {
-  for (const BucketPlan& plan : context.catalogue.buckets()) {
+  for (const WorkloadBucket& plan : context.keyspace.buckets()) {
     keys_.emplace_back(plan.config.type == BucketType::kOrswot ? plan.keys : 0);
     for (Key& key : keys_.back()) key.elements.resize(plan.elements);
   }
@@ -17,9 +17,9 @@ WeakSetOracle::WeakSetOracle(OracleContext& context) : context_(context) {
 void WeakSetOracle::on_begin(const Call& call) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.on_mutation_begin(call.id);
+  key.expiry.on_mutation_begin(call.id);
   const bool adds = call.operation == Operation::kSetAdd;
-  for_each_named(call, key.elements,
+  for_each_affected(call, key.elements,
                  [&](WeakElement& element) { element.on_begin(call.id, adds, call.span.begin); });
 }
 
@@ -40,13 +40,13 @@ void WeakSetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   const Step reach = by_context ? std::min(call.span.end, call.context_origin.end) : call.span.end;
   const uint32_t node = context_->executing_node(call);
   const bool retained = !context_->may_be_lost(call);
-  for_each_named(call, key.elements, [&](WeakElement& element) {
+  for_each_affected(call, key.elements, [&](WeakElement& element) {
     element.prune_before(context_->horizon);
     element.on_acknowledged(call.id, adds, call.span, reach, node, context_->shape.nodes,
                             reply.timestamp_ms, retained);
   });
-  key.deadline.on_mutation_end(call.id);
-  key.deadline.on_possible_renewal(call.span.end, reply.timestamp_ms + context_->ttl_ms(call) + 1);
+  key.expiry.on_mutation_end(call.id);
+  key.expiry.on_possible_renewal(call.span.end, reply.timestamp_ms + context_->ttl_ms(call) + 1);
 }
 
 void WeakSetOracle::observe(const Call& call, uint32_t element_index, bool present) {
@@ -55,14 +55,14 @@ void WeakSetOracle::observe(const Call& call, uint32_t element_index, bool prese
   if (present) return check_present(call, element_index);
   const uint32_t node = context_->executing_node(call);
   const Step begin = call.span.begin;
-  check_missing(call, element_index, element.added_before(begin, node), Property::kNodeReadsOwn);
+  check_missing(call, element_index, element.added_before(begin, node), Property::kNodeReadYourWrites);
   if (call.is_audit)
-    check_missing(call, element_index, element.added_before(begin), Property::kAuditKeepsAcked);
+    check_missing(call, element_index, element.added_before(begin), Property::kFinalNoLostWrites);
   if (call.guarantee == nullptr) return;
-  for (const SessionGuarantee::Part& part : call.guarantee->parts) {
+  for (const SessionGuarantee::RequiredWrite& part : call.guarantee->required_writes) {
     if (part.element == element_index)
       check_missing(call, element_index, {part.begin, part.timestamp_ms},
-                    Property::kSessionReadsOwn);
+                    Property::kSessionReadYourWrites);
   }
 }
 
@@ -71,28 +71,28 @@ void WeakSetOracle::check_present(const Call& call, uint32_t element_index) {
   const Key& key = key_of(call);
   const WeakElement& element = key.elements[element_index];
   const std::string name = name_of_element(call, element_index);
-  findings.record_check(Property::kWeakValueWritten, true);
+  findings.record_check(Property::kWeakNoPhantomValues, true);
   if (!element.may_be_present())
-    return findings.record_violation(Property::kWeakValueWritten,
+    return findings.record_violation(Property::kWeakNoPhantomValues,
                                      name + " was returned, but it was never added");
   if (context_->ttl_ms(call) > 0) {
-    findings.record_check(Property::kWeakExpiredHidden, true);
-    if (key.deadline.is_certainly_expired(call.now) && key.deadline.last_end() < call.span.begin)
-      return findings.record_violation(Property::kWeakExpiredHidden,
+    findings.record_check(Property::kWeakExpiry, true);
+    if (key.expiry.is_certainly_expired(call.clock_bounds) && key.expiry.last_renewal_step() < call.span.begin)
+      return findings.record_violation(Property::kWeakExpiry,
                                        name + " was returned after it expired");
   }
   const uint32_t node = context_->executing_node(call);
-  findings.record_check(Property::kNodeReadsOwn, element.removed_before(call.span.begin, node));
+  findings.record_check(Property::kNodeReadYourWrites, element.was_removed_before(call.span.begin, node));
   if (!element.may_be_present(call.span.begin, node))
-    return findings.record_violation(Property::kNodeReadsOwn,
+    return findings.record_violation(Property::kNodeReadYourWrites,
                                      name + " was returned, but this node has removed it");
   if (!call.is_audit) return;
-  findings.record_check(Property::kAuditRemovedStays, element.ever_removed());
+  findings.record_check(Property::kFinalNoResurrection, element.was_ever_removed());
   if (element.is_certainly_dropped())
-    return findings.record_violation(Property::kBucketDroppedStays,
+    return findings.record_violation(Property::kBucketNoResurrection,
                                      name + " was returned, but its bucket was dropped");
   if (!element.may_be_present_at_end())
-    findings.record_violation(Property::kAuditRemovedStays,
+    findings.record_violation(Property::kFinalNoResurrection,
                               name + " was returned, but it was removed");
 }
 
@@ -100,7 +100,7 @@ void WeakSetOracle::check_missing(const Call& call, uint32_t element_index,
                                   const WeakElement::Add& floor, Property property) {
   context_->findings->record_check(property, floor.begin > 0);
   const WeakElement& element = key_of(call).elements[element_index];
-  if (element.may_be_missing(floor, context_->ttl_ms(call), call.now)) return;
+  if (element.may_be_missing(floor, context_->ttl_ms(call), call.clock_bounds)) return;
   context_->findings->record_violation(
       property, name_of_element(call, element_index) + " is missing, but it was added at step " +
                     std::to_string(floor.begin) + " and not removed since");
@@ -109,28 +109,28 @@ void WeakSetOracle::check_missing(const Call& call, uint32_t element_index,
 void WeakSetOracle::on_rejected(const Call& call) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.on_mutation_end(call.id);
+  key.expiry.on_mutation_end(call.id);
   const bool adds = call.operation == Operation::kSetAdd;
-  for_each_named(call, key.elements,
+  for_each_affected(call, key.elements,
                  [&](WeakElement& element) { element.on_rejected(call.id, adds); });
 }
 
 void WeakSetOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  if (!call.drained)
-    key.deadline.on_unknown_outcome(call.id, end, call.now.high_ms + context_->ttl_ms(call));
+  if (!call.is_drained)
+    key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
   const bool adds = call.operation == Operation::kSetAdd;
-  for_each_named(call, key.elements,
+  for_each_affected(call, key.elements,
                  [&](WeakElement& element) { element.on_indeterminate(call.id, adds, end); });
 }
 
 void WeakSetOracle::on_drained(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.deadline.on_unknown_outcome(call.id, end, call.now.high_ms + context_->ttl_ms(call));
+  key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
   const bool adds = call.operation == Operation::kSetAdd;
-  for_each_named(call, key.elements,
+  for_each_affected(call, key.elements,
                  [&](WeakElement& element) { element.on_drained(call.id, adds, end); });
 }
 
@@ -140,8 +140,8 @@ std::shared_ptr<const SessionGuarantee> WeakSetOracle::guarantee_of(const Call& 
   auto guarantee = std::make_shared<SessionGuarantee>();
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   if (!call.is_mutation()) return guarantee;
-  std::vector<SessionGuarantee::Part>& parts = guarantee->parts;
-  std::erase_if(parts, [&](const SessionGuarantee::Part& part) {
+  std::vector<SessionGuarantee::RequiredWrite>& parts = guarantee->required_writes;
+  std::erase_if(parts, [&](const SessionGuarantee::RequiredWrite& part) {
     return call.operation == Operation::kDelete ||
            std::find(call.elements.begin(), call.elements.end(), part.element) !=
                call.elements.end();
@@ -149,8 +149,8 @@ std::shared_ptr<const SessionGuarantee> WeakSetOracle::guarantee_of(const Call& 
   if (call.operation != Operation::kSetAdd) return guarantee;
   for (const uint32_t element : call.elements)
     parts.push_back({call.span.begin, reply.timestamp_ms, 0, element});
-  if (parts.size() > SessionGuarantee::kPartsMax)
-    parts.erase(parts.begin(), parts.end() - long(SessionGuarantee::kPartsMax));
+  if (parts.size() > SessionGuarantee::kMaxRequiredWrites)
+    parts.erase(parts.begin(), parts.end() - long(SessionGuarantee::kMaxRequiredWrites));
   return guarantee;
 }
 
@@ -182,7 +182,7 @@ bool WeakSetOracle::may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   return std::all_of(key.elements.begin(), key.elements.end(), [&](const WeakElement& element) {
     return element.may_be_missing(element.added_before(call.span.begin), context_->ttl_ms(call),
-                                  call.now);
+                                  call.clock_bounds);
   });
 }
 

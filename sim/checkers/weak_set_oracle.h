@@ -35,7 +35,7 @@ class WeakSetOracle : public Oracle {
  private:
   struct Key {
     std::vector<WeakElement> elements;
-    KeyDeadline deadline;
+    KeyExpiry expiry;
   };
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }

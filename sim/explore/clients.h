@@ -18,10 +18,10 @@ namespace vordb::sim::explore {
 // Returns a request for the single key that all models use.
 ClientRequest request_of(Operation operation);
 
-class Clients {
+class ClientWorkload {
  public:
   // If `is_strict` (W + R > N), reads must include all writes acknowledged before they started.
-  explicit Clients(bool strict) : strict_(strict) {}
+  explicit ClientWorkload(bool is_strict) : is_strict_(is_strict) {}
 
   // Adds the next element ('a', then 'b', ...) through `node`.
   void write(size_t node, SmallCluster& cluster, PathReport& report);
@@ -30,17 +30,17 @@ class Clients {
   // Advances time until the read completes.
   void final_read(size_t node, SmallCluster& cluster, PathReport& report);
   // Checks the responses that have arrived. `latest_epoch` is that of the newest configuration.
-  void poll(SmallCluster& cluster, uint64_t newest, PathReport& report);
+  void poll(SmallCluster& cluster, uint64_t latest_epoch, PathReport& report);
 
   // Stops waiting for the requests submitted through `node`, which has crashed.
   void abandon_requests(size_t node) {
-    std::erase_if(waiting_, [&](const PendingRequest& waiting) { return waiting.node == node; });
+    std::erase_if(pending_, [&](const PendingRequest& pending) { return pending.node == node; });
   }
 
-  size_t waiting() const { return waiting_.size(); }
+  size_t pending_requests() const { return pending_.size(); }
   size_t writes() const { return writes_; }
   size_t reads() const { return reads_; }
-  size_t acknowledged() const { return acknowledged_; }
+  size_t acknowledged_writes() const { return acknowledged_writes_; }
   // Coverage counters: successful reads; those that had to return at least one element; and those
   // coordinated by a node with a stale configuration.
   size_t completed_reads() const { return completed_reads_; }
@@ -50,29 +50,29 @@ class Clients {
   void add_to(Fingerprint& fingerprint) const;
 
  private:
-  using Elements = uint32_t;  // one bit per element
+  using ElementMask = uint32_t;  // one bit per element
 
   struct PendingRequest {
     ClientId client = 0;
     size_t node = 0;
-    Elements elements = 0;  // write: the element added; read: the required elements
+    ElementMask elements = 0;  // write: the element added; read: the required elements
     bool is_write = false;
   };
 
-  void check_reply(const PendingRequest& waiting, const ClientReply& reply, PathReport& report);
+  void check_reply(const PendingRequest& pending, const ClientReply& reply, PathReport& report);
   void check_read(const PendingRequest& read, const std::vector<std::string>& items,
                   PathReport& report);
 
-  bool strict_;
+  bool is_strict_;
   size_t writes_ = 0;
   size_t reads_ = 0;
-  size_t acknowledged_ = 0;
+  size_t acknowledged_writes_ = 0;
   size_t completed_reads_ = 0;
   size_t checked_reads_ = 0;
   size_t stale_config_reads_ = 0;
-  std::vector<PendingRequest> waiting_;
-  Elements known_ = 0;  // acknowledged or observed
-  Elements rejected_ = 0;
+  std::vector<PendingRequest> pending_;
+  ElementMask required_elements_ = 0;  // acknowledged or observed
+  ElementMask rejected_elements_ = 0;
 };
 
 }  // namespace vordb::sim::explore

@@ -15,10 +15,10 @@ constexpr uint16_t kPartition = 0;
 }  // namespace
 
 bool ConfigLog::can_cut_over(const SmallCluster& cluster) const {
-  const uint64_t move = newest().partitions[kPartition].move;
+  const uint64_t move = newest().partitions[kPartition].move_epoch;
   const auto is_caught_up = [&](NodeNumber node, PlacementId placement) {
-    const auto report = cluster.reports().find(node - 1);
-    if (report == cluster.reports().end()) return false;
+    const auto report = cluster.move_reports().find(node - 1);
+    if (report == cluster.move_reports().end()) return false;
     const auto& counted = report->second.caught_up();
     return std::any_of(counted.begin(), counted.end(), [&](const pb::MoveReport::CaughtUp& c) {
       return c.replication_n() == placement.n && c.partition() == placement.partition &&
@@ -47,23 +47,23 @@ std::optional<Configuration> ConfigLog::next_with(const ConfigEntry& entry,
       if (cluster::has_role_in_ring(next, node)) return std::nullopt;
       cluster::remove_member(next, node);
       break;
-    case ConfigEntry::Kind::kLost:
+    case ConfigEntry::Kind::kRemoveLost:
       cluster::remove_member(next, node);
       break;
   }
   return next;
 }
 
-std::optional<Configuration> ConfigLog::next_with_drained(const SmallCluster& cluster) const {
+std::optional<Configuration> ConfigLog::next_with_handoffs(const SmallCluster& cluster) const {
   cluster::ConfigOperation operation;
   operation.kind = cluster::ConfigOperation::Kind::kProgress;
-  for (const auto& [node, report] : cluster.reports()) {
+  for (const auto& [node, report] : cluster.move_reports()) {
     if (report.drained().empty()) continue;
-    operation.drained.push_back({SmallCluster::number(node), kPartition, report.epoch()});
+    operation.completed_handoffs.push_back({SmallCluster::number(node), kPartition, report.epoch()});
   }
   // Node 0 receives the move reports and sends none, so inspect it directly.
   if (cluster.config_of(0).epoch == newest().epoch && cluster.draining_vnodes(0) == 0) {
-    operation.drained.push_back({SmallCluster::number(0), kPartition, newest().epoch});
+    operation.completed_handoffs.push_back({SmallCluster::number(0), kPartition, newest().epoch});
   }
   absl::StatusOr<Configuration> next = cluster::apply(operation, newest());
   if (!next.ok()) return std::nullopt;

@@ -20,39 +20,39 @@ struct ConfigEntry {
     kMove,  // starts moving the partition to `owners`; aborts if they are the current owners
     kCutOver,  // completes the move once enough new owners have the data
     kLeave,    // removes `node` after it has handed off all its data
-    kLost,     // removes `node`, whose disk is lost
+    kRemoveLost,     // removes `node`, whose disk is lost
   };
   Kind kind = Kind::kMove;
   std::vector<size_t> owners;
   size_t node = 0;
 
-  bool removes_node() const { return kind == Kind::kLeave || kind == Kind::kLost; }
+  bool removes_node() const { return kind == Kind::kLeave || kind == Kind::kRemoveLost; }
 };
 
 class ConfigLog {
  public:
-  explicit ConfigLog(const Configuration& first) : chosen_(std::vector{first}) {}
+  explicit ConfigLog(const Configuration& first) : configurations_(std::vector{first}) {}
 
-  const Configuration& newest() const { return chosen_->back(); }
+  const Configuration& newest() const { return configurations_->back(); }
   const Configuration& at(uint64_t epoch) const {
-    return (*chosen_)[epoch - chosen_->front().epoch];
+    return (*configurations_)[epoch - configurations_->front().epoch];
   }
 
-  void append(Configuration next) { chosen_.edit().push_back(std::move(next)); }
+  void append(Configuration next) { configurations_.edit().push_back(std::move(next)); }
   // Returns the configuration that results from `entry`, or nullopt if the entry is not yet
   // enabled.
   std::optional<Configuration> next_with(const ConfigEntry& entry,
                                          const SmallCluster& cluster) const;
   // Returns the configuration that records the handoffs completed by former owners, or nullopt if
   // there are none.
-  std::optional<Configuration> next_with_drained(const SmallCluster& cluster) const;
+  std::optional<Configuration> next_with_handoffs(const SmallCluster& cluster) const;
   // Appends `next`, or returns false if it is nullopt.
   bool try_append(std::optional<Configuration> next);
 
  private:
   bool can_cut_over(const SmallCluster& cluster) const;
 
-  Cow<std::vector<Configuration>> chosen_;  // consecutive epochs
+  Cow<std::vector<Configuration>> configurations_;  // consecutive epochs
 };
 
 }  // namespace vordb::sim::explore

@@ -36,20 +36,20 @@ EventKind event_kind(Step::Kind kind) {
   switch (kind) {
     case Step::Kind::kDeliver:
       return EventKind::kPeerMessage;
-    case Step::Kind::kDurable:
+    case Step::Kind::kMakeDurable:
       return EventKind::kDisk;
     case Step::Kind::kCrash:
       return EventKind::kBoot;
     case Step::Kind::kTick:
       return EventKind::kTick;
-    case Step::Kind::kNotify:
+    case Step::Kind::kSendConfig:
       return EventKind::kLocalMessage;
     case Step::Kind::kWrite:
     case Step::Kind::kRead:
     case Step::Kind::kAdmin:
       return EventKind::kRequest;
-    case Step::Kind::kEntry:
-    case Step::Kind::kDrained:
+    case Step::Kind::kCommitEntry:
+    case Step::Kind::kCommitHandoffs:
       return EventKind::kOperator;
     case Step::Kind::kLose:
     case Step::Kind::kDelay:
@@ -70,7 +70,7 @@ CounterexampleReplay::CounterexampleReplay(const Exploration& exploration, Choos
 }
 
 bool CounterexampleReplay::advance() {
-  if (finished_) return false;
+  if (is_finished_) return false;
   step_log_.clear();
   if (const std::optional<Step> step = next_step()) {
     take(*step);
@@ -79,20 +79,20 @@ bool CounterexampleReplay::advance() {
     state_.check_final_state(end);
     begin_event(EventKind::kCheck, std::nullopt);
     trace_report(end);
-    finished_ = true;
+    is_finished_ = true;
   } else {
-    finished_ = true;
+    is_finished_ = true;
   }
-  finished_ = finished_ || !violation_.empty();
-  return !finished_;
+  is_finished_ = is_finished_ || !violation_.empty();
+  return !is_finished_;
 }
 
 // The choice steps.size() means "follow the default schedule from here on".
 std::optional<Step> CounterexampleReplay::next_step() {
   if (!on_default_schedule_) {
-    const std::vector<Step> steps = state_.choices().steps;
-    chooser_.set_event(trace_.events(), now_us_);
-    const uint64_t choice = chooser_.draw(kStepStream, Decision::kNext, steps.size() + 1);
+    const std::vector<Step> steps = state_.enabled_steps().steps;
+    chooser_.set_event(trace_.event_count(), now_us_);
+    const uint64_t choice = chooser_.draw(kStepStream, Decision::kModelCheckerStep, steps.size() + 1);
     if (chooser_.divergence()) return std::nullopt;
     if (choice < steps.size()) return steps[choice];
     on_default_schedule_ = true;
@@ -111,7 +111,7 @@ void CounterexampleReplay::take(const Step& step) {
   now_us_ += step.kind == Step::Kind::kTick ? kTickMs * 1000 : 1;
   trace_step(step, description, before);
   for (const SmallCluster::Packet& packet : state_.system().cluster().packets())
-    sent_by_.emplace(packet.message, last_event_[packet.from]);
+    send_events_.emplace(packet.message, last_event_[packet.from]);
   trace_report(report);
 }
 
@@ -127,27 +127,27 @@ void CounterexampleReplay::trace_step(const Step& step, const std::string& descr
     return;
   }
   if (kind == EventKind::kFault || kind == EventKind::kOperator) {
-    begin_event(kind, std::nullopt, last_entry_);
+    begin_event(kind, std::nullopt, last_config_event_);
     if (step.kind == Step::Kind::kLose)
       trace_delivery(before.packets()[step.arg], DeliveryResult::kLost);
-    if (kind == EventKind::kOperator) last_entry_ = trace_.events();
+    if (kind == EventKind::kOperator) last_config_event_ = trace_.event_count();
     if (kind == EventKind::kFault)
       trace_.note(now_us_, {EventSource::Kind::kFault, 0, name_of(step.kind)}, description);
     return;
   }
   const bool is_delivery = step.kind == Step::Kind::kDeliver;
-  const uint64_t cause = is_delivery ? sent_by_[before.packets()[step.arg].message]
-                         : step.kind == Step::Kind::kNotify ? last_entry_
+  const uint64_t cause = is_delivery ? send_events_[before.packets()[step.arg].message]
+                         : step.kind == Step::Kind::kSendConfig ? last_config_event_
                                                             : last_event_[step.node];
   begin_event(kind, step.node, cause);
   if (is_delivery) trace_delivery(before.packets()[step.arg], DeliveryResult::kArrived);
   if (kind == EventKind::kDisk)
     trace_.report_input(now_us_, uint32_t(step.node), "a durable batch");
-  if (step.kind == Step::Kind::kNotify)
+  if (step.kind == Step::Kind::kSendConfig)
     trace_.report_input(now_us_, uint32_t(step.node), "an ownership change");
   if (step.kind == Step::Kind::kCrash) {
-    trace_.note(now_us_, {EventSource::Kind::kNode, uint32_t(step.node), kStops}, "crashes");
-    trace_.comment(now_us_, {EventSource::Kind::kNode, uint32_t(step.node), kStarts}, "is up");
+    trace_.note(now_us_, {EventSource::Kind::kNode, uint32_t(step.node), kNodeStop}, "crashes");
+    trace_.comment(now_us_, {EventSource::Kind::kNode, uint32_t(step.node), kNodeStart}, "is up");
   }
   trace_changes(step.node, before);
 }
@@ -159,8 +159,8 @@ void CounterexampleReplay::begin_event(EventKind kind, std::optional<size_t> nod
   event.actor = uint32_t(node.value_or(0));
   event.cause = cause;
   event.digest = state_.key();
-  trace_.event(event, chooser_.draws());
-  if (node) last_event_[*node] = trace_.events();
+  trace_.record_event(event, chooser_.draws());
+  if (node) last_event_[*node] = trace_.event_count();
 }
 
 void CounterexampleReplay::trace_delivery(const SmallCluster::Packet& packet,
@@ -183,16 +183,16 @@ void CounterexampleReplay::trace_report(const PathReport& report) {
     trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "model"}, line);
   if (report.violation.empty()) return;
   violation_ = report.violation;
-  violated_ = report.property;
+  violated_property_ = report.property;
   trace_.note(now_us_, {EventSource::Kind::kProperty, 0, to_string(report.property)}, violation_);
 }
 
-void CounterexampleReplay::choose_default_schedule() { choose(state_.choices().steps.size()); }
+void CounterexampleReplay::choose_default_schedule() { choose(state_.enabled_steps().steps.size()); }
 
 CounterexampleReplay::Verdict CounterexampleReplay::verdict(const Recording& recording) const {
   if (const auto& divergence = chooser_.divergence())
     return {false, "diverges from the recording at " + text_of(*divergence)};
-  if (!finished_) return {true, "matches the recording so far"};
+  if (!is_finished_) return {true, "matches the recording so far"};
   if (recording.end && recording.end->hash == trace_.hash())
     return {true, "identical to the recording"};
   return {false, "all decisions match the recording, but the events differ"};
@@ -220,7 +220,7 @@ RecordedCounterexample record_counterexample(const Exploration& exploration,
   VORDB_ASSERT(replay.violation() == counterexample.violation,
                "replaying the counterexample did not reproduce its violation");
   const Trace& trace = replay.trace();
-  writer.finish({trace.events(), replay.decisions().draws(), trace.hash(), RunOutcome::kViolation});
+  writer.finish({trace.event_count(), replay.decisions().draws(), trace.hash(), RunOutcome::kViolation});
   return recorded;
 }
 
@@ -253,17 +253,17 @@ Timeline build_timeline(const Recording& recording, const Exploration& explorati
   timeline.shards = 1;
   TimelineWriter writer(timeline, bounds);
   Chooser chooser(0);
-  chooser.follow(recording.script);
+  chooser.replay_script(recording.script);
   CounterexampleReplay replay(exploration, std::move(chooser), &writer);
   bool more = true;
-  while (more && replay.trace().events() < bounds.until) more = replay.advance();
-  timeline.complete = !more;
+  while (more && replay.trace().event_count() < bounds.until) more = replay.advance();
+  timeline.is_complete = !more;
   const CounterexampleReplay::Verdict verdict = replay.verdict(recording);
-  if (!verdict.same) timeline.divergence = verdict.text;
+  if (!verdict.matches) timeline.divergence = verdict.text;
   if (replay.violation().empty()) return timeline;
   timeline.outcome = RunOutcome::kViolation;
   timeline.violations.push_back(
-      {replay.violated(), replay.trace().events(), replay.now_us(), replay.violation()});
+      {replay.violated_property(), replay.trace().event_count(), replay.now_us(), replay.violation()});
   return timeline;
 }
 

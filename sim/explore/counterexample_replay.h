@@ -36,7 +36,7 @@ class CounterexampleReplay {
   bool advance();
   // Overrides the chooser's next decision: take the enabled step with index `choice`, or follow the
   // default schedule from now on.
-  void choose(uint64_t choice) { chooser_.force_next(Decision::kNext, choice); }
+  void choose(uint64_t choice) { chooser_.force_next(Decision::kModelCheckerStep, choice); }
   void choose_default_schedule();
 
   // A human-readable description of the last step.
@@ -45,11 +45,11 @@ class CounterexampleReplay {
   const Trace& trace() const { return trace_; }
   // Empty if no violation has occurred.
   const std::string& violation() const { return violation_; }
-  Property violated() const { return violated_; }
+  Property violated_property() const { return violated_property_; }
   uint64_t now_us() const { return now_us_; }
   // The result of comparing the replay with the recording that the chooser follows.
   struct Verdict {
-    bool same = false;
+    bool matches = false;
     std::string text;
   };
   Verdict verdict(const Recording& recording) const;
@@ -65,21 +65,21 @@ class CounterexampleReplay {
   void trace_delivery(const SmallCluster::Packet& packet, DeliveryResult result);
   void trace_report(const PathReport& report);
 
-  const ScopedThrowOnAssert thrown_;
+  const ScopedThrowOnAssert throw_on_assert_;
   Chooser chooser_;
   Trace trace_;
   SearchState state_;
   bool on_default_schedule_ = false;
-  bool finished_ = false;
+  bool is_finished_ = false;
   std::vector<std::string> step_log_;
   std::string violation_;
-  Property violated_ = Property::kClusterSettles;
+  Property violated_property_ = Property::kClusterConvergence;
   uint64_t now_us_ = 0;
   std::map<size_t, uint64_t> last_event_;  // per node: its last event
-  uint64_t last_entry_ = 0;                // the event that last changed the configuration
+  uint64_t last_config_event_ = 0;                // the event that last changed the configuration
   // The event that sent each message. The key keeps the message alive so that its address is not
   // reused.
-  std::map<std::shared_ptr<const pb::PeerMessage>, uint64_t> sent_by_;
+  std::map<std::shared_ptr<const pb::PeerMessage>, uint64_t> send_events_;
 };
 
 struct RecordedCounterexample {

@@ -35,7 +35,7 @@ Exploration one_deviation(std::string_view name, std::string_view model,
   exploration.exhaustive = false;
   exploration.deviations = 1;
   // Subsets of nodes 1 to 4: the outgoing or the incoming owner, alone or with others.
-  exploration.groups = {0b00010, 0b00110, 0b01010, 0b01110, 0b10000, 0b11000, 0b10100};
+  exploration.isolation_groups = {0b00010, 0b00110, 0b01010, 0b01110, 0b10000, 0b11000, 0b10100};
   return exploration;
 }
 
@@ -60,7 +60,7 @@ Exploration one_owner(std::string_view name, std::string_view description, size_
   model.reads = reads;
   exploration.exhaustive = false;
   exploration.deviations = deviations;
-  exploration.groups = {0b010, 0b100};
+  exploration.isolation_groups = {0b010, 0b100};
   exploration.writers = exploration.readers = {1, 2};
   return exploration;
 }
@@ -89,7 +89,7 @@ Exploration one_of_two(std::string_view name, std::string_view description, uint
   model.entries[0].owners = {2, 3};
   exploration.deviations = 1;
   exploration.deviation_kinds = {reads > 0 ? Step::Kind::kIsolate : Step::Kind::kCrash};
-  exploration.groups = {0b0010};
+  exploration.isolation_groups = {0b0010};
   exploration.writers = {1};
   exploration.readers = {3};
   return exploration;
@@ -108,7 +108,7 @@ Exploration admin_exploration(std::string_view name, std::string_view model,
   exploration.deviations = 1;
   exploration.deviation_kinds = {Step::Kind::kLose, Step::Kind::kDelay, Step::Kind::kCrash,
                                  Step::Kind::kIsolate};
-  exploration.groups = {0b0001, 0b0010};
+  exploration.isolation_groups = {0b0001, 0b0010};
   return exploration;
 }
 
@@ -125,7 +125,7 @@ Exploration exhaustive_admin_exploration(std::string_view name, std::string_view
 
 Model canary() {
   Model model = three_owners(1, 1, 0, 1, 1);
-  model.canary = true;
+  model.is_canary = true;
   return model;
 }
 

@@ -31,7 +31,7 @@ struct Exploration {
   bool exhaustive = true;
   size_t deviations = 0;
   std::vector<Step::Kind> deviation_kinds;  // allowed kinds; empty: all
-  std::vector<uint64_t> groups;             // node groups that may be isolated, as bit masks
+  std::vector<uint64_t> isolation_groups;             // node groups that may be isolated, as bit masks
   std::vector<size_t> writers;  // nodes through which clients write or read
   std::vector<size_t> readers;
 };

@@ -9,7 +9,7 @@ ConfigEntry move(std::vector<size_t> owners) {
 }
 ConfigEntry cut_over() { return {ConfigEntry::Kind::kCutOver, {}, 0}; }
 ConfigEntry leave(size_t node) { return {ConfigEntry::Kind::kLeave, {}, node}; }
-ConfigEntry lose(size_t node) { return {ConfigEntry::Kind::kLost, {}, node}; }
+ConfigEntry lose(size_t node) { return {ConfigEntry::Kind::kRemoveLost, {}, node}; }
 
 AdminCommand join(size_t via) { return {AdminCommand::Kind::kJoin, via, 0, ""}; }
 AdminCommand leave(size_t via, size_t node) { return {AdminCommand::Kind::kLeave, via, node, ""}; }

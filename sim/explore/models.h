@@ -29,10 +29,10 @@ struct Model {
   size_t writes = 8;  // maximum numbers of writes, reads and restarts
   size_t reads = 12;
   size_t restarts = 0;
-  bool canary = false;  // self-test: require up-to-date reads even if W + R <= N
+  bool is_canary = false;  // self-test: require up-to-date reads even if W + R <= N
 
   // Whether reads must include all writes acknowledged before they started.
-  bool has_strict_reads() const { return canary || quorums_overlap(w, r, n); }
+  bool has_strict_reads() const { return is_canary || quorums_overlap(w, r, n); }
 };
 
 const std::vector<Model>& models();
@@ -40,9 +40,9 @@ const std::vector<Model>& models();
 const std::vector<Model>& paxos_models();
 
 // Returns the element of `all` with the given name, which must exist.
-template <typename Any>
-const Any& find_by_name(const std::vector<Any>& all, std::string_view name) {
-  for (const Any& each : all) {
+template <typename Item>
+const Item& find_by_name(const std::vector<Item>& all, std::string_view name) {
+  for (const Item& each : all) {
     if (each.name == name) return each;
   }
   VORDB_ASSERT(false, "no model has this name");

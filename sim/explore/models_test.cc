@@ -43,7 +43,7 @@ void walk(std::string_view name) {
   size_t acknowledged = 0, reads = 0, stale_config_reads = 0;
   const uint64_t walks = run_walks([&](uint64_t seed) { return RandomWalk(initial, seed).run(); },
                                    [&](const RandomWalkResult& result) {
-                                     acknowledged += result.acknowledged;
+                                     acknowledged += result.acknowledged_writes;
                                      reads += result.completed_reads;
                                      stale_config_reads += result.stale_config_reads;
                                    });
@@ -58,7 +58,7 @@ void walk_paxos(std::string_view name) {
   size_t succeeded = 0, epochs = 0;
   const uint64_t walks = run_walks([&](uint64_t seed) { return PaxosWalk(initial, seed).run(); },
                                    [&](const PaxosWalkResult& result) {
-                                     succeeded += result.succeeded;
+                                     succeeded += result.successes;
                                      epochs += result.epochs;
                                    });
   CHECK(succeeded > walks / 2);

@@ -47,53 +47,53 @@ const Member* as_member(const SmallCluster& cluster, size_t node) {
 
 }  // namespace
 
-void Operators::issue_next(SmallCluster& cluster, PathReport& report) {
+void AdminWorkload::issue_next(SmallCluster& cluster, PathReport& report) {
   const AdminCommand& command = next();
-  Issued& issued = issued_.emplace_back();
-  if (!cluster.is_up(command.via)) {
-    issued.finished = true;
+  IssuedCommand& issued = issued_commands_.emplace_back();
+  if (!cluster.is_up(command.receiver)) {
+    issued.is_finished = true;
     return;
   }
-  report.log(SmallCluster::name(command.via) + " receives admin command: " + text_of(command));
+  report.log(SmallCluster::name(command.receiver) + " receives admin command: " + text_of(command));
   if (command.kind == AdminCommand::Kind::kJoin) {
-    issued.joiner = cluster.nodes();
-    cluster.add_node(command.via);
+    issued.joining_node = cluster.nodes();
+    cluster.add_node(command.receiver);
   } else if (command.kind == AdminCommand::Kind::kCreateBucket) {
-    issued.request = cluster.submit(command.via, create_bucket_request(command.bucket));
+    issued.request = cluster.submit(command.receiver, create_bucket_request(command.bucket));
   } else {
     ClusterChange change;
     const bool leaves = command.kind == AdminCommand::Kind::kLeave;
     change.kind = leaves ? ClusterChange::Kind::kLeave : ClusterChange::Kind::kRemove;
     change.node = SmallCluster::name(command.node);
     change.accept_loss = true;
-    issued.request = cluster.change(command.via, std::move(change));
+    issued.request = cluster.submit_change(command.receiver, std::move(change));
   }
 }
 
-void Operators::poll(SmallCluster& cluster, PathReport& report) {
-  for (size_t index = 0; index < issued_.size(); ++index) {
-    if (!issued_[index].finished) poll_command(index, cluster, report);
+void AdminWorkload::poll(SmallCluster& cluster, PathReport& report) {
+  for (size_t index = 0; index < issued_commands_.size(); ++index) {
+    if (!issued_commands_[index].is_finished) poll_command(index, cluster, report);
   }
   check_agreement(cluster, report);
 }
 
-void Operators::poll_command(size_t command_index, SmallCluster& cluster, PathReport& report) {
+void AdminWorkload::poll_command(size_t command_index, SmallCluster& cluster, PathReport& report) {
   const AdminCommand& command = (*commands_)[command_index];
-  Issued& issued = issued_[command_index];
+  IssuedCommand& issued = issued_commands_[command_index];
   if (command.kind == AdminCommand::Kind::kJoin) {
-    const Member* self = as_member(cluster, issued.joiner);
-    issued.finished = issued.succeeded = self && self->status == MemberStatus::kUp;
+    const Member* self = as_member(cluster, issued.joining_node);
+    issued.is_finished = issued.has_succeeded = self && self->status == MemberStatus::kUp;
   } else if (command.kind == AdminCommand::Kind::kCreateBucket) {
     const ClientReply* reply = cluster.reply(issued.request);
-    issued.finished = reply != nullptr;
-    issued.succeeded = reply && reply->kind != ClientReply::Kind::kError;
+    issued.is_finished = reply != nullptr;
+    issued.has_succeeded = reply && reply->kind != ClientReply::Kind::kError;
   } else {
     const std::optional<ClientError>* result = cluster.change_result(issued.request);
-    issued.finished = result != nullptr;
-    issued.succeeded = result && !*result;
+    issued.is_finished = result != nullptr;
+    issued.has_succeeded = result && !*result;
   }
-  if (!issued.succeeded) return;
-  ++succeeded_;
+  if (!issued.has_succeeded) return;
+  ++successes_;
   report.log("admin command succeeded: " + text_of(command));
   if (!is_applied_anywhere(command_index, cluster))
     report.fail(Property::kAdminResponseValid, "admin command reported success before it took effect: " + text_of(command));
@@ -102,35 +102,35 @@ void Operators::poll_command(size_t command_index, SmallCluster& cluster, PathRe
     cluster.destroy(command.node);
 }
 
-void Operators::check_agreement(const SmallCluster& cluster, PathReport& report) {
+void AdminWorkload::check_agreement(const SmallCluster& cluster, PathReport& report) {
   checked_epoch_.resize(cluster.nodes());
   for (size_t node = 0; node < cluster.nodes(); ++node) {
     if (!cluster.is_up(node)) continue;
     const Configuration& config = cluster.config_of(node);
     if (config.epoch == checked_epoch_[node]) continue;
     checked_epoch_[node] = config.epoch;
-    const auto [at, inserted] = chosen_.try_emplace(config.epoch, checksum(config));
+    const auto [at, inserted] = checksums_.try_emplace(config.epoch, checksum(config));
     if (inserted)
       report.log(SmallCluster::name(node) + " uses epoch " + std::to_string(config.epoch));
-    compared_ += !inserted;
+    comparisons_ += !inserted;
     if (at->second != checksum(config)) {
-      report.fail(Property::kOneConfiguration,
+      report.fail(Property::kConfigurationAgreement,
                   "epoch " + std::to_string(config.epoch) + " has two configurations");
     }
   }
 }
 
-void Operators::abandon_requests(size_t node) {
-  for (size_t index = 0; index < issued_.size(); ++index) {
+void AdminWorkload::abandon_requests(size_t node) {
+  for (size_t index = 0; index < issued_commands_.size(); ++index) {
     const AdminCommand& command = (*commands_)[index];
-    if (command.kind != AdminCommand::Kind::kJoin && command.via == node)
-      issued_[index].finished = true;
+    if (command.kind != AdminCommand::Kind::kJoin && command.receiver == node)
+      issued_commands_[index].is_finished = true;
   }
 }
 
-std::string Operators::unsettled_reason(const SmallCluster& cluster) const {
-  for (size_t index = 0; index < issued_.size(); ++index) {
-    if (!issued_[index].finished)
+std::string AdminWorkload::unsettled_reason(const SmallCluster& cluster) const {
+  for (size_t index = 0; index < issued_commands_.size(); ++index) {
+    if (!issued_commands_[index].is_finished)
       return "admin command does not finish: " + text_of((*commands_)[index]);
   }
   uint64_t epoch = 0;
@@ -150,11 +150,11 @@ std::string Operators::unsettled_reason(const SmallCluster& cluster) const {
 }
 
 // Returns whether `configuration` reflects the command at `command_index`.
-bool Operators::is_applied(size_t command_index, const Configuration& configuration) const {
+bool AdminWorkload::is_applied(size_t command_index, const Configuration& configuration) const {
   const AdminCommand& command = (*commands_)[command_index];
   switch (command.kind) {
     case AdminCommand::Kind::kJoin:
-      return member_named(configuration, SmallCluster::name(issued_[command_index].joiner)) !=
+      return member_named(configuration, SmallCluster::name(issued_commands_[command_index].joining_node)) !=
              nullptr;
     case AdminCommand::Kind::kLeave:
     case AdminCommand::Kind::kRemove:
@@ -165,18 +165,18 @@ bool Operators::is_applied(size_t command_index, const Configuration& configurat
   return false;
 }
 
-bool Operators::is_applied_anywhere(size_t command_index, const SmallCluster& cluster) const {
+bool AdminWorkload::is_applied_anywhere(size_t command_index, const SmallCluster& cluster) const {
   for (size_t node = 0; node < cluster.nodes(); ++node) {
     if (cluster.is_up(node) && is_applied(command_index, cluster.config_of(node))) return true;
   }
   return false;
 }
 
-void Operators::check_final_state(SmallCluster& cluster, PathReport& report) const {
+void AdminWorkload::check_final_state(SmallCluster& cluster, PathReport& report) const {
   size_t member = 0;
   while (!as_member(cluster, member)) ++member;
-  for (size_t index = 0; index < issued_.size(); ++index) {
-    if (issued_[index].succeeded && !is_applied(index, cluster.config_of(member))) {
+  for (size_t index = 0; index < issued_commands_.size(); ++index) {
+    if (issued_commands_[index].has_succeeded && !is_applied(index, cluster.config_of(member))) {
       report.fail(Property::kAdminResponseValid,
                   "successful admin command was undone: " + text_of((*commands_)[index]));
     }
@@ -184,17 +184,17 @@ void Operators::check_final_state(SmallCluster& cluster, PathReport& report) con
   const ClientReply* reply =
       cluster.await(cluster.submit(member, create_bucket_request("last")), kChangeTimeoutTicks);
   if (!reply || reply->kind == ClientReply::Kind::kError) {
-    report.fail(Property::kClusterSettles, "remaining members cannot change the configuration: " +
+    report.fail(Property::kClusterConvergence, "remaining members cannot change the configuration: " +
                                                (reply ? reply->error.message : "no response"));
   }
 }
 
-void Operators::add_to(Fingerprint& fingerprint) const {
-  for (const Issued& issued : issued_) {
-    fingerprint.add(issued.joiner);
-    fingerprint.add(uint64_t(issued.finished) << 1 | uint64_t(issued.succeeded));
+void AdminWorkload::add_to(Fingerprint& fingerprint) const {
+  for (const IssuedCommand& issued : issued_commands_) {
+    fingerprint.add(issued.joining_node);
+    fingerprint.add(uint64_t(issued.is_finished) << 1 | uint64_t(issued.has_succeeded));
   }
-  for (const auto& [epoch, digest] : chosen_) {
+  for (const auto& [epoch, digest] : checksums_) {
     fingerprint.add(epoch);
     fingerprint.add(digest);
   }

@@ -18,18 +18,18 @@ namespace vordb::sim::explore {
 struct AdminCommand {
   enum class Kind : uint8_t { kJoin, kLeave, kRemove, kCreateBucket };
   Kind kind = Kind::kJoin;
-  size_t via = 0;   // the member that receives the command
+  size_t receiver = 0;   // the member that receives the command
   size_t node = 0;  // the node that leaves or is removed
   std::string bucket;
 };
 
-class Operators {
+class AdminWorkload {
  public:
   // `commands` must outlive this object.
-  explicit Operators(const std::vector<AdminCommand>& commands) : commands_(&commands) {}
+  explicit AdminWorkload(const std::vector<AdminCommand>& commands) : commands_(&commands) {}
 
-  bool has_commands() const { return issued_.size() < commands_->size(); }
-  const AdminCommand& next() const { return (*commands_)[issued_.size()]; }
+  bool has_commands() const { return issued_commands_.size() < commands_->size(); }
+  const AdminCommand& next() const { return (*commands_)[issued_commands_.size()]; }
   // Issues the next command. It is dropped if the target member is down.
   void issue_next(SmallCluster& cluster, PathReport& report);
   // Checks the responses that have arrived and the configurations that the members use.
@@ -44,18 +44,18 @@ class Operators {
   // change. Requires a settled cluster. Advances time.
   void check_final_state(SmallCluster& cluster, PathReport& report) const;
 
-  size_t succeeded() const { return succeeded_; }
-  size_t epochs() const { return chosen_.size(); }
+  size_t successes() const { return successes_; }
+  size_t epochs() const { return checksums_.size(); }
   // How often a node's configuration was compared with that of another node for the same epoch.
-  size_t compared() const { return compared_; }
+  size_t comparisons() const { return comparisons_; }
   void add_to(Fingerprint& fingerprint) const;
 
  private:
-  struct Issued {
+  struct IssuedCommand {
     uint64_t request = 0;  // ID of the cluster change, or the client ID for kCreateBucket
-    size_t joiner = 0;
-    bool finished = false;
-    bool succeeded = false;
+    size_t joining_node = 0;
+    bool is_finished = false;
+    bool has_succeeded = false;
   };
 
   void poll_command(size_t command_index, SmallCluster& cluster, PathReport& report);
@@ -64,10 +64,10 @@ class Operators {
   bool is_applied_anywhere(size_t command_index, const SmallCluster& cluster) const;
 
   const std::vector<AdminCommand>* commands_;
-  std::vector<Issued> issued_;  // parallel to a prefix of commands_
-  size_t succeeded_ = 0;
-  size_t compared_ = 0;
-  std::map<uint64_t, uint64_t> chosen_;  // configuration checksum by epoch
+  std::vector<IssuedCommand> issued_commands_;  // parallel to a prefix of commands_
+  size_t successes_ = 0;
+  size_t comparisons_ = 0;
+  std::map<uint64_t, uint64_t> checksums_;  // configuration checksum by epoch
   std::vector<uint64_t> checked_epoch_;  // per node: the last epoch checked
 };
 

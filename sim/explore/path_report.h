@@ -11,14 +11,14 @@ namespace vordb::sim::explore {
 
 struct PathReport {
   std::string violation;                          // empty if there is none
-  Property property = Property::kClusterSettles;  // the violated property
+  Property property = Property::kClusterConvergence;  // the violated property
   std::vector<std::string> timeline;
 
   void log(std::string line) { timeline.push_back(std::move(line)); }
-  void fail(Property violated, std::string message) {
+  void fail(Property violated_property, std::string message) {
     if (!violation.empty()) return;
     violation = std::move(message);
-    property = violated;
+    property = violated_property;
   }
 };
 

@@ -25,42 +25,42 @@ void PaxosWalk::step() {
     if (cluster.packets().empty()) return;
     const size_t index = chooser_.below(cluster.packets().size());
     const SmallCluster::Packet& packet = cluster.packets()[index];
-    if (chooser_.below(100) < link_speed_[packet.from * kNodesMax + packet.to])
+    if (chooser_.below(100) < delivery_percent_[packet.from * kNodesMax + packet.to])
       take(Step::Kind::kDeliver, packet.to, index);
   } else if (roll < 85) {
-    take(Step::Kind::kDurable, node);
+    take(Step::Kind::kMakeDurable, node);
   } else if (roll < 94) {
     take(Step::Kind::kTick);
   } else if (roll < 99) {
-    if (state_.operators().has_commands()) take(Step::Kind::kAdmin);
+    if (state_.admin_workload().has_commands()) take(Step::Kind::kAdmin);
   } else if (state_.crashes() < state_.model().restarts && cluster.is_up(node)) {
     take(Step::Kind::kCrash, node, Crash(0, false).encoded());
   }
 }
 
 void PaxosWalk::finish() {
-  while (state_.operators().has_commands()) take(Step::Kind::kAdmin);
+  while (state_.admin_workload().has_commands()) take(Step::Kind::kAdmin);
   for (int ticks = 0; ticks < kSettleTicksMax && result_.violation.empty(); ++ticks) {
     state_.run_tick(result_);
     if (ticks > kSettleTicksMin && state_.nonterminal_reason().empty()) break;
   }
   if (const std::string why = state_.nonterminal_reason(); !why.empty())
-    return result_.fail(Property::kClusterSettles, why);
+    return result_.fail(Property::kClusterConvergence, why);
   state_.check_final_state(result_);
 }
 
 PaxosWalkResult PaxosWalk::run() {
   for (int i = 0; i < kPaxosWalkSteps && result_.violation.empty(); ++i) {
     if (i % kStepsPerLinkSpeed == 0) {
-      link_speed_.clear();
+      delivery_percent_.clear();
       for (size_t link = 0; link < kNodesMax * kNodesMax; ++link)
-        link_speed_.push_back(chooser_.below(4) == 0 ? 3 : 100);
+        delivery_percent_.push_back(chooser_.below(4) == 0 ? 3 : 100);
     }
     step();
   }
   if (result_.violation.empty()) finish();
-  result_.succeeded = state_.operators().succeeded();
-  result_.epochs = state_.operators().epochs();
+  result_.successes = state_.admin_workload().successes();
+  result_.epochs = state_.admin_workload().epochs();
   return std::move(result_);
 }
 

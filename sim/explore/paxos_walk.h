@@ -12,7 +12,7 @@
 namespace vordb::sim::explore {
 
 struct PaxosWalkResult : PathReport {
-  size_t succeeded = 0;  // successful admin commands
+  size_t successes = 0;  // successful admin commands
   size_t epochs = 0;     // distinct configuration epochs observed
 };
 
@@ -31,7 +31,7 @@ class PaxosWalk {
   SystemState state_;
   Chooser chooser_;
   PaxosWalkResult result_;
-  std::vector<uint32_t> link_speed_;  // per link: the probability of delivery
+  std::vector<uint32_t> delivery_percent_;  // per link: the probability of delivery
 };
 
 }  // namespace vordb::sim::explore

@@ -18,7 +18,7 @@ RandomWalk::RandomWalk(SystemState initial, uint64_t seed)
     : state_(std::move(initial)),
       chooser_(seed),
       group_(state_.cluster().nodes()),
-      slow_disk_(state_.cluster().nodes()) {
+      has_slow_disk_(state_.cluster().nodes()) {
   // All lagging nodes stop at the same epoch, so that they can keep operating together.
   const uint64_t last =
       state_.config_log().newest().epoch + chooser_.below(state_.model().entries.size() + 1);
@@ -42,23 +42,23 @@ void RandomWalk::choose_faults() {
   for (size_t node = 0; node < state_.cluster().nodes(); ++node) {
     const size_t drawn = chooser_.below(2);
     group_[node] = !partitioned ? 0 : at_random ? drawn : size_t(max_epoch_[node] == UINT64_MAX);
-    slow_disk_[node] = chooser_.below(5) == 0;
+    has_slow_disk_[node] = chooser_.below(5) == 0;
   }
-  one_way_ = chooser_.below(3) == 0;
+  is_one_way_ = chooser_.below(3) == 0;
   if (chooser_.below(2) == 0) {
     lose_packets([&](size_t from, size_t to) { return is_blocked(from, to); });
   }
 }
 
 bool RandomWalk::is_blocked(size_t from, size_t to) const {
-  return group_[from] != group_[to] && (!one_way_ || group_[from] == 0);
+  return group_[from] != group_[to] && (!is_one_way_ || group_[from] == 0);
 }
 
-template <typename Lost>
-void RandomWalk::lose_packets(Lost lost) {
+template <typename Predicate>
+void RandomWalk::lose_packets(Predicate should_drop) {
   for (size_t i = 0; i < state_.cluster().packets().size();) {
-    if (lost(state_.cluster().packets()[i].from, state_.cluster().packets()[i].to)) {
-      state_.cluster().lose(i);
+    if (should_drop(state_.cluster().packets()[i].from, state_.cluster().packets()[i].to)) {
+      state_.cluster().drop(i);
     } else {
       ++i;
     }
@@ -85,20 +85,20 @@ void RandomWalk::deliver() {
 
 void RandomWalk::make_durable() {
   const size_t node = chooser_.below(state_.cluster().nodes());
-  if (!slow_disk_[node]) take(Step::Kind::kDurable, node);
+  if (!has_slow_disk_[node]) take(Step::Kind::kMakeDurable, node);
 }
 
-void RandomWalk::notify() {
+void RandomWalk::send_config() {
   const size_t node = any_node();
   const uint64_t newest = std::min(state_.config_log().newest().epoch, max_epoch_[node]);
   const uint64_t current = state_.cluster().config_of(node).epoch;
-  if (newest > current) take(Step::Kind::kNotify, node, chooser_.between(current + 1, newest));
+  if (newest > current) take(Step::Kind::kSendConfig, node, chooser_.between(current + 1, newest));
 }
 
 void RandomWalk::next_entry() {
-  if (!state_.has_entries()) return;
-  const ConfigEntry& entry = state_.model().entries[state_.entries()];
-  if (!state_.take({Step::Kind::kEntry}, result_) || !entry.removes_node()) return;
+  if (!state_.has_remaining_entries()) return;
+  const ConfigEntry& entry = state_.model().entries[state_.committed_entries()];
+  if (!state_.take({Step::Kind::kCommitEntry}, result_) || !entry.removes_node()) return;
   if (chooser_.below(2) == 0) return;
   lose_packets([&](size_t from, size_t) { return from == entry.node; });
   result_.log("in-flight messages from " + SmallCluster::name(entry.node) + " are lost");
@@ -117,30 +117,30 @@ void RandomWalk::step() {
   if (roll < 47) return deliver();
   if (roll < 79) return make_durable();
   if (roll < 83) return take(Step::Kind::kTick);
-  if (roll < 90) return notify();
+  if (roll < 90) return send_config();
   if (roll < 92) return next_entry();
   if (roll < 95) return read();
   if (roll < 97) return write();
-  if (roll < 98) return take(Step::Kind::kDrained);
+  if (roll < 98) return take(Step::Kind::kCommitHandoffs);
   if (roll < 99 && state_.crashes() < state_.model().restarts) take(Step::Kind::kCrash, any_node());
 }
 
 void RandomWalk::finish() {
-  while (state_.has_entries() && result_.violation.empty()) {
-    const size_t before = state_.entries();
-    for (int ticks = 0; ticks < kTicksToEnd && state_.entries() == before; ++ticks) {
+  while (state_.has_remaining_entries() && result_.violation.empty()) {
+    const size_t before = state_.committed_entries();
+    for (int ticks = 0; ticks < kMaxTicksToFinish && state_.committed_entries() == before; ++ticks) {
       next_entry();
       if (chooser_.below(10) == 0) write();
       if (chooser_.below(10) == 0) read();
       state_.run_tick(result_);
     }
-    if (state_.entries() == before)
-      result_.fail(Property::kClusterSettles,
+    if (state_.committed_entries() == before)
+      result_.fail(Property::kClusterConvergence,
                    "no progress: the next configuration entry never becomes enabled");
   }
   if (!state_.run_until_stable())
-    result_.fail(Property::kClusterSettles, "former owners never complete their handoff");
-  for (int ticks = 0; ticks < kQuietTicks; ++ticks) state_.run_tick(result_);
+    result_.fail(Property::kClusterConvergence, "former owners never complete their handoff");
+  for (int ticks = 0; ticks < kPropagationTicks; ++ticks) state_.run_tick(result_);
   state_.check_final_state(result_);
 }
 
@@ -150,7 +150,7 @@ RandomWalkResult RandomWalk::run() {
     step();
   }
   if (result_.violation.empty()) finish();
-  result_.acknowledged = state_.clients().acknowledged();
+  result_.acknowledged_writes = state_.clients().acknowledged_writes();
   result_.completed_reads = state_.clients().completed_reads();
   result_.stale_config_reads = state_.clients().stale_config_reads();
   return std::move(result_);

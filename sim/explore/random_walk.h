@@ -15,7 +15,7 @@
 namespace vordb::sim::explore {
 
 struct RandomWalkResult : PathReport {
-  size_t acknowledged = 0;
+  size_t acknowledged_writes = 0;
   size_t completed_reads = 0;     // reads that succeeded
   size_t stale_config_reads = 0;  // of those, reads via a node with a stale configuration
 };
@@ -28,12 +28,12 @@ class RandomWalk {
  private:
   void choose_faults();
   bool is_blocked(size_t from, size_t to) const;
-  template <typename Lost>
-  void lose_packets(Lost lost);
+  template <typename Predicate>
+  void lose_packets(Predicate should_drop);
   void step();
   void deliver();
   void make_durable();
-  void notify();
+  void send_config();
   void next_entry();
   void write();
   void read();
@@ -47,8 +47,8 @@ class RandomWalk {
   Chooser chooser_;
   RandomWalkResult result_;
   std::vector<size_t> group_;  // per node: its side of the network partition
-  bool one_way_ = false;       // only messages from group 0 are blocked
-  std::vector<bool> slow_disk_;
+  bool is_one_way_ = false;       // only messages from group 0 are blocked
+  std::vector<bool> has_slow_disk_;
   std::vector<uint64_t> max_epoch_;  // per node: the last epoch that it may receive
 };
 

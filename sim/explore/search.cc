@@ -16,21 +16,21 @@ constexpr size_t kStopPollInterval = 256;
 void SearchStats::add(const SearchStats& other) {
   states += other.states;
   steps += other.steps;
-  for (size_t kind = 0; kind < taken.size(); ++kind) taken[kind] += other.taken[kind];
-  for (size_t p = 0; p < relevant.size(); ++p) relevant[p] += other.relevant[p];
+  for (size_t kind = 0; kind < step_counts.size(); ++kind) step_counts[kind] += other.step_counts[kind];
+  for (size_t p = 0; p < relevant_checks.size(); ++p) relevant_checks[p] += other.relevant_checks[p];
 }
 
 std::vector<std::string> coverage_gaps(const Exploration& exploration, const SearchStats& stats,
                                        bool check_termination) {
   std::vector<std::string> missing;
   for (const Step::Kind kind : expected_steps(exploration)) {
-    if (stats.taken[size_t(kind)] == 0)
+    if (stats.step_counts[size_t(kind)] == 0)
       missing.push_back("step kind " + std::string(name_of(kind)) + " was never taken");
   }
   const std::vector<CheckedProperty> properties =
       checked_properties(exploration, check_termination);
   for (const CheckedProperty property : properties) {
-    if (stats.relevant[size_t(property)] == 0)
+    if (stats.relevant_checks[size_t(property)] == 0)
       missing.push_back("property was never checked: " + std::string(text_of(property)));
   }
   if (properties.empty()) missing.emplace_back("no property was checked");
@@ -44,32 +44,32 @@ Search::Search(const SearchState& initial, VisitedStates& visited) : visited_(vi
 }
 
 void Search::keep_share(size_t share, size_t shares) {
-  std::vector<Reached> kept;
+  std::vector<FrontierState> kept;
   for (size_t i = share; i < frontier_.size(); i += shares) kept.push_back(std::move(frontier_[i]));
   frontier_ = std::move(kept);
   if (share > 0) stats_ = {};
 }
 
-void Search::record_violation(const Reached& from, const PathReport& report) {
+void Search::record_violation(const FrontierState& from, const PathReport& report) {
   counterexample_.violation = report.violation;
   counterexample_.choices = visited_.path(initial_slot_, from.slot);
 }
 
-void Search::expand(VisitedStates* terminating, const std::function<bool()>& stop) {
+void Search::expand(VisitedStates* termination_cache, const std::function<bool()>& stop) {
   const ScopedThrowOnAssert thrown;
-  std::vector<Reached> next;
+  std::vector<FrontierState> next;
   for (size_t i = 0; i < frontier_.size(); ++i) {
     if (i % kStopPollInterval == 0 && stop()) return;
-    const Reached from = std::move(frontier_[i]);  // freed at the end of this iteration
-    if (terminating && !check_terminates(from, *terminating)) return;
+    const FrontierState from = std::move(frontier_[i]);  // freed at the end of this iteration
+    if (termination_cache && !check_terminates(from, *termination_cache)) return;
     if (!expand(from, next)) return;
   }
   frontier_ = std::move(next);
 }
 
 // Returns false on a violation.
-bool Search::expand(const Reached& from, std::vector<Reached>& next) {
-  const auto [steps, terminal] = from.state.choices();
+bool Search::expand(const FrontierState& from, std::vector<FrontierState>& next) {
+  const auto [steps, terminal] = from.state.enabled_steps();
   if (terminal && from.state.on_default_schedule() && !check_terminal(from, from.state))
     return false;
   for (size_t choice = 0; choice < steps.size(); ++choice) {
@@ -77,11 +77,11 @@ bool Search::expand(const Reached& from, std::vector<Reached>& next) {
     PathReport report;
     state.take(steps[choice], report);
     ++stats_.steps;
-    ++stats_.taken[size_t(steps[choice].kind)];
-    stats_.relevant[size_t(CheckedProperty::kReadSeesAcked)] +=
+    ++stats_.step_counts[size_t(steps[choice].kind)];
+    stats_.relevant_checks[size_t(CheckedProperty::kReadYourWrites)] +=
         state.system().clients().checked_reads() > from.state.system().clients().checked_reads();
-    stats_.relevant[size_t(CheckedProperty::kOneConfiguration)] +=
-        state.system().operators().compared() > from.state.system().operators().compared();
+    stats_.relevant_checks[size_t(CheckedProperty::kOneConfiguration)] +=
+        state.system().admin_workload().comparisons() > from.state.system().admin_workload().comparisons();
     if (!report.violation.empty()) {
       record_violation(from, report);
       counterexample_.choices.push_back(choice);
@@ -97,30 +97,30 @@ bool Search::expand(const Reached& from, std::vector<Reached>& next) {
 
 // Follows the default schedule from `from` and returns false on a violation. States on the path are
 // added to `terminating`, so later paths can stop as soon as they reach one.
-bool Search::check_terminates(const Reached& from, VisitedStates& terminating) {
+bool Search::check_terminates(const FrontierState& from, VisitedStates& termination_cache) {
   SearchState state = from.state;
   state.use_default_schedule();
   PathReport report;
-  while (terminating.add(state.key(), 0, 0)) {
+  while (termination_cache.add(state.key(), 0, 0)) {
     const std::optional<Step> step = state.default_step();
     if (!step) return check_terminal(from, state);
     state.take(*step, report);
     if (report.violation.empty()) continue;
     record_violation(from, report);
-    counterexample_.then_default = true;
+    counterexample_.ends_with_default_schedule = true;
     return false;
   }
   return true;
 }
 
 // `end` is the terminal state that the default schedule reaches from `from`.
-bool Search::check_terminal(const Reached& from, const SearchState& end) {
-  ++stats_.relevant[size_t(terminal_property(end.exploration()))];
+bool Search::check_terminal(const FrontierState& from, const SearchState& end) {
+  ++stats_.relevant_checks[size_t(terminal_property(end.exploration()))];
   PathReport report;
   end.check_final_state(report);
   if (report.violation.empty()) return true;
   record_violation(from, report);
-  counterexample_.then_default = true;
+  counterexample_.ends_with_default_schedule = true;
   return false;
 }
 

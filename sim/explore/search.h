@@ -19,8 +19,8 @@ namespace vordb::sim::explore {
 struct SearchStats {
   uint64_t states = 0;
   uint64_t steps = 0;
-  std::array<uint64_t, kStepKinds> taken = {};             // transitions per step kind
-  std::array<uint64_t, kCheckedProperties> relevant = {};  // non-vacuous checks per property
+  std::array<uint64_t, kStepKinds> step_counts = {};             // transitions per step kind
+  std::array<uint64_t, kCheckedProperties> relevant_checks = {};  // non-vacuous checks per property
 
   void add(const SearchStats& other);
 };
@@ -34,7 +34,7 @@ std::vector<std::string> coverage_gaps(const Exploration& exploration, const Sea
 struct Counterexample {
   std::string violation;
   std::vector<size_t> choices;
-  bool then_default = false;  // the path continues with the default schedule
+  bool ends_with_default_schedule = false;  // the path continues with the default schedule
 };
 
 class Search {
@@ -47,7 +47,7 @@ class Search {
   //
   // If `termination_cache` is not null, also checks that the default (fault-free) schedule leads
   // from each state to a valid terminal state. The cache holds the states already checked.
-  void expand(VisitedStates* terminating, const std::function<bool()>& stop);
+  void expand(VisitedStates* termination_cache, const std::function<bool()>& stop);
   // Splits the frontier into `shares` parts and keeps part `share`. Other workers take the rest.
   void keep_share(size_t share, size_t shares);
 
@@ -58,19 +58,19 @@ class Search {
   Counterexample counterexample() const { return counterexample_; }
 
  private:
-  struct Reached {
+  struct FrontierState {
     SearchState state;
     uint32_t slot = 0;
   };
 
-  bool expand(const Reached& from, std::vector<Reached>& next);
-  bool check_terminates(const Reached& from, VisitedStates& terminating);
-  bool check_terminal(const Reached& from, const SearchState& end);
-  void record_violation(const Reached& from, const PathReport& report);
+  bool expand(const FrontierState& from, std::vector<FrontierState>& next);
+  bool check_terminates(const FrontierState& from, VisitedStates& termination_cache);
+  bool check_terminal(const FrontierState& from, const SearchState& end);
+  void record_violation(const FrontierState& from, const PathReport& report);
 
   VisitedStates& visited_;
   uint32_t initial_slot_ = 0;
-  std::vector<Reached> frontier_;
+  std::vector<FrontierState> frontier_;
   SearchStats stats_;
   Counterexample counterexample_;
 };

@@ -55,20 +55,20 @@ bool allows_deviation(const Exploration& exploration, Step::Kind kind) {
 SearchState::SearchState(const Exploration& exploration)
     : exploration_(&exploration),
       system_(exploration.model),
-      default_schedule_(!exploration.exhaustive) {
+      on_default_schedule_(!exploration.exhaustive) {
   if (exploration.model.commands.empty()) system_.add_first_element();
   initial_writes_ = system_.clients().writes();
 }
 
 const char* text_of(CheckedProperty property) {
   switch (property) {
-    case CheckedProperty::kReadSeesAcked:
+    case CheckedProperty::kReadYourWrites:
       return "a read returns every element acknowledged or observed before it started";
-    case CheckedProperty::kConverges:
+    case CheckedProperty::kConvergence:
       return "the cluster quiesces with byte-identical owners, and all members return all data";
     case CheckedProperty::kOneConfiguration:
       return "each epoch has exactly one configuration";
-    case CheckedProperty::kSettles:
+    case CheckedProperty::kAdminCompletion:
       return "admin commands finish, successful ones take effect, and all members agree";
   }
   return "";
@@ -105,10 +105,10 @@ std::vector<Step::Kind> expected_steps(const Exploration& exploration) {
   const auto deviates = [&](Kind kind) {
     return exploration.deviations > 0 && allows_deviation(exploration, kind);
   };
-  const bool isolates = deviates(Kind::kIsolate) && !exploration.groups.empty();
+  const bool isolates = deviates(Kind::kIsolate) && !exploration.isolation_groups.empty();
   const std::pair<Kind, bool> kinds[] = {
       {Kind::kDeliver, true},
-      {Kind::kDurable, true},
+      {Kind::kMakeDurable, true},
       {Kind::kWrite, model.writes > 0},
       {Kind::kRead, model.reads > 0},
       {Kind::kAdmin, !model.commands.empty()},
@@ -119,8 +119,8 @@ std::vector<Step::Kind> expected_steps(const Exploration& exploration) {
       {Kind::kWithhold, deviates(Kind::kWithhold)},
       {Kind::kHeal, isolates || deviates(Kind::kWithhold)},
       {Kind::kTick, !exploration.exhaustive || exploration.ticks > 0},
-      {Kind::kEntry, !model.entries.empty()},
-      {Kind::kNotify, !model.entries.empty()},
+      {Kind::kCommitEntry, !model.entries.empty()},
+      {Kind::kSendConfig, !model.entries.empty()},
   };
   std::vector<Kind> expected;
   for (const auto& [kind, possible] : kinds) {
@@ -130,8 +130,8 @@ std::vector<Step::Kind> expected_steps(const Exploration& exploration) {
 }
 
 CheckedProperty terminal_property(const Exploration& exploration) {
-  return exploration.model.commands.empty() ? CheckedProperty::kConverges
-                                            : CheckedProperty::kSettles;
+  return exploration.model.commands.empty() ? CheckedProperty::kConvergence
+                                            : CheckedProperty::kAdminCompletion;
 }
 
 std::vector<CheckedProperty> checked_properties(const Exploration& exploration,
@@ -140,7 +140,7 @@ std::vector<CheckedProperty> checked_properties(const Exploration& exploration,
   const Model& model = exploration.model;
   // Even without writes, reads must return the initial element.
   if (model.reads > 0 && model.has_strict_reads())
-    properties.push_back(CheckedProperty::kReadSeesAcked);
+    properties.push_back(CheckedProperty::kReadYourWrites);
   if (!model.commands.empty()) properties.push_back(CheckedProperty::kOneConfiguration);
   if (check_termination || !exploration.exhaustive)
     properties.push_back(terminal_property(exploration));
@@ -149,13 +149,13 @@ std::vector<CheckedProperty> checked_properties(const Exploration& exploration,
 
 void SearchState::add_requests(std::vector<Step>& steps) const {
   const Model& model = exploration_->model;
-  if (system_.operators().has_commands())
-    steps.push_back({Step::Kind::kAdmin, system_.operators().next().via});
+  if (system_.admin_workload().has_commands())
+    steps.push_back({Step::Kind::kAdmin, system_.admin_workload().next().receiver});
   const size_t writes = system_.clients().writes() - initial_writes_;
   if (writes < model.writes) {
     for (const size_t node : exploration_->writers) steps.push_back({Step::Kind::kWrite, node});
   }
-  const bool writes_done = writes == model.writes && system_.clients().waiting() == 0;
+  const bool writes_done = writes == model.writes && system_.clients().pending_requests() == 0;
   if (system_.clients().reads() < model.reads && (exploration_->exhaustive || writes_done)) {
     for (const size_t node : exploration_->readers) steps.push_back({Step::Kind::kRead, node});
   }
@@ -169,7 +169,7 @@ void SearchState::add_crashes(size_t node, std::vector<Step>& steps) const {
   const bool in_flight = std::any_of(packets.begin(), packets.end(), [&](const auto& packet) {
     return packet.from == node || packet.to == node;
   });
-  for (size_t kept = 0; kept <= system_.cluster().pending(node); ++kept) {
+  for (size_t kept = 0; kept <= system_.cluster().pending_batches(node); ++kept) {
     for (const bool loses : {false, true}) {
       if (in_flight || !loses)
         steps.push_back({Step::Kind::kCrash, node, Crash(kept, loses).encoded()});
@@ -185,7 +185,7 @@ void SearchState::add_enabled_steps(std::vector<Step>& steps) const {
     if (losses_ < exploration_->losses) steps.push_back({Step::Kind::kLose, to, index});
   });
   for (size_t node = 0; node < cluster.nodes(); ++node) {
-    if (cluster.pending(node) > 0) steps.push_back({Step::Kind::kDurable, node});
+    if (cluster.pending_batches(node) > 0) steps.push_back({Step::Kind::kMakeDurable, node});
     if (system_.crashes() < exploration_->model.restarts) add_crashes(node, steps);
   }
   if (ticks_ < exploration_->ticks) steps.push_back({Step::Kind::kTick});
@@ -207,7 +207,7 @@ void SearchState::add_deviations(std::vector<Step>& steps) const {
   }
   if (system_.has_active_fault()) return;
   if (allows(Step::Kind::kIsolate)) {
-    for (const uint64_t group : exploration_->groups)
+    for (const uint64_t group : exploration_->isolation_groups)
       steps.push_back({Step::Kind::kIsolate, 0, group});
   }
   if (allows(Step::Kind::kWithhold)) {
@@ -229,7 +229,7 @@ std::optional<size_t> SearchState::next_packet() const {
 std::optional<Step> SearchState::default_step() const {
   const SmallCluster& cluster = system_.cluster();
   for (size_t node = 0; node < cluster.nodes(); ++node) {
-    if (cluster.pending(node) > 0) return Step{Step::Kind::kDurable, node};
+    if (cluster.pending_batches(node) > 0) return Step{Step::Kind::kMakeDurable, node};
   }
   if (const std::optional<size_t> packet = next_packet())
     return Step{Step::Kind::kDeliver, cluster.packets()[*packet].to, *packet};
@@ -240,14 +240,14 @@ std::optional<Step> SearchState::default_step() const {
   return Step{Step::Kind::kTick};
 }
 
-SearchState::Choices SearchState::choices() const {
-  Choices choices;
-  if (!default_schedule_) {
+SearchState::EnabledSteps SearchState::enabled_steps() const {
+  EnabledSteps choices;
+  if (!on_default_schedule_) {
     add_enabled_steps(choices.steps);
-    choices.terminal = choices.steps.empty();
+    choices.is_terminal = choices.steps.empty();
   } else {
     const std::optional<Step> step = default_step();
-    choices.terminal = !step;
+    choices.is_terminal = !step;
     if (step) choices.steps.push_back(*step);
     if (deviations_ < exploration_->deviations) add_deviations(choices.steps);
   }
@@ -265,36 +265,36 @@ void SearchState::take(const Step& step, PathReport& report) {
   losses_ += step.kind == Kind::kLose;
   ticks_ += step.kind == Kind::kTick;
   fault_ticks_ = !system_.has_active_fault() ? 0 : fault_ticks_ + (step.kind == Kind::kTick);
-  if (default_schedule_) {
+  if (on_default_schedule_) {
     deviations_ += is_deviation(step.kind);
-    if (ticks_ > size_t(kTicksToEnd))
-      report.fail(Property::kClusterSettles,
+    if (ticks_ > size_t(kMaxTicksToFinish))
+      report.fail(Property::kClusterConvergence,
                   "cluster does not quiesce: " + system_.nonterminal_reason());
   }
   report_broken_assertions(report, [&] { system_.take(step, report); });
 }
 
 void SearchState::use_default_schedule() {
-  default_schedule_ = true;
+  on_default_schedule_ = true;
   losses_ = ticks_ = fault_ticks_ = deviations_ = 0;
 }
 
 uint64_t SearchState::key() const {
   Fingerprint all;
   using Order = SmallCluster::PacketOrder;
-  const Order order = default_schedule_                   ? Order::kTotal
+  const Order order = on_default_schedule_                   ? Order::kTotal
                       : exploration_->reorder_within_link ? Order::kIgnored
                                                           : Order::kPerLink;
   const auto [high, low] = system_.cluster().fingerprint(order);
   all.add(high);
   all.add(low);
   system_.clients().add_to(all);
-  system_.operators().add_to(all);
+  system_.admin_workload().add_to(all);
   for (const size_t number :
-       {system_.entries(), system_.crashes(), losses_, ticks_, fault_ticks_, deviations_})
+       {system_.committed_entries(), system_.crashes(), losses_, ticks_, fault_ticks_, deviations_})
     all.add(number);
   all.add(system_.config_log().newest().epoch);
-  all.add(system_.isolated());
+  all.add(system_.isolated_nodes());
   all.add(system_.stale_node());
   return all.digest().first;
 }

@@ -16,12 +16,12 @@ namespace vordb::sim::explore {
 
 // The safety and liveness properties that the model checker verifies.
 enum class CheckedProperty : uint8_t {
-  kReadSeesAcked,     // with overlapping quorums, reads see acknowledged or observed writes
-  kConverges,         // the cluster quiesces, owners are identical, and all members return the data
+  kReadYourWrites,     // with overlapping quorums, reads see acknowledged or observed writes
+  kConvergence,         // the cluster quiesces, owners are identical, and all members return the data
   kOneConfiguration,  // each epoch has exactly one configuration
-  kSettles,           // admin commands finish and take effect; members converge
+  kAdminCompletion,           // admin commands finish and take effect; members converge
 };
-inline constexpr size_t kCheckedProperties = size_t(CheckedProperty::kSettles) + 1;
+inline constexpr size_t kCheckedProperties = size_t(CheckedProperty::kAdminCompletion) + 1;
 const char* text_of(CheckedProperty property);
 
 // Describes the search mode and bounds in one line.
@@ -41,11 +41,11 @@ class SearchState {
   explicit SearchState(Exploration&& exploration) = delete;
 
   // The enabled steps, in a deterministic order.
-  struct Choices {
+  struct EnabledSteps {
     std::vector<Step> steps;
-    bool terminal = false;  // only client requests and deviations remain enabled
+    bool is_terminal = false;  // only client requests and deviations remain enabled
   };
-  Choices choices() const;
+  EnabledSteps enabled_steps() const;
   // The next step of the default schedule, or nullopt in a terminal state.
   std::optional<Step> default_step() const;
   // A failed assertion is reported as a violation if assertions are set to throw
@@ -56,7 +56,7 @@ class SearchState {
 
   // Switches to the default schedule and resets the counters of losses, ticks and deviations.
   void use_default_schedule();
-  bool on_default_schedule() const { return default_schedule_; }
+  bool on_default_schedule() const { return on_default_schedule_; }
   // The 64-bit fingerprint that identifies this state in the visited set.
   uint64_t key() const;
   const SystemState& system() const { return system_; }
@@ -72,7 +72,7 @@ class SearchState {
   const Exploration* exploration_;
   SystemState system_;
   size_t initial_writes_;  // writes completed before the search started
-  bool default_schedule_;  // follows the default schedule, except for deviations
+  bool on_default_schedule_;  // follows the default schedule, except for deviations
   size_t losses_ = 0;
   size_t ticks_ = 0;
   size_t fault_ticks_ = 0;

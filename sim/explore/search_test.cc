@@ -92,7 +92,7 @@ size_t count_abstract_states(int losses) {
 // Returns the fingerprints of a state's successors.
 std::multiset<std::pair<Step::Kind, uint64_t>> successor_keys(const SearchState& state) {
   std::multiset<std::pair<Step::Kind, uint64_t>> keys;
-  for (const Step& step : state.choices().steps) {
+  for (const Step& step : state.enabled_steps().steps) {
     SearchState next = state;
     PathReport report;
     next.take(step, report);
@@ -127,7 +127,7 @@ TEST_CASE("search: states with the same fingerprint have the same successors" *
     while (!frontier.empty() && seen.size() < 3000) {
       std::vector<SearchState> next;
       for (const SearchState& state : frontier) {
-        for (const Step& step : state.choices().steps) {
+        for (const Step& step : state.enabled_steps().steps) {
           SearchState reached = state;
           PathReport report;
           reached.take(step, report);
@@ -156,7 +156,7 @@ TEST_CASE("search: a counterexample is minimal and can be replayed") {
   PathReport report;
   for (const size_t choice : found.choices) {
     CHECK(report.violation.empty());
-    state.take(state.choices().steps[choice], report);
+    state.take(state.enabled_steps().steps[choice], report);
   }
   CHECK(report.violation == found.violation);
 }
@@ -165,7 +165,7 @@ TEST_CASE("search: a path is recorded with its default-schedule suffix and repla
   const Exploration move = exploration("move-write");
   Counterexample path;  // a path without a violation
   path.choices = {0, 0, 0};
-  path.then_default = true;
+  path.ends_with_default_schedule = true;
   const RecordedCounterexample recorded = record_counterexample(move, path);
   CHECK(recorded.timeline.find("\n   4  switching to the default schedule\n") != std::string::npos);
   const auto recording = vordb::sim::read_recording(recorded.bytes);
@@ -175,7 +175,7 @@ TEST_CASE("search: a path is recorded with its default-schedule suffix and repla
   REQUIRE(decoded->has_value());
   const vordb::sim::Timeline timeline = build_timeline(*recording, **decoded, {});
   CHECK(timeline.divergence == "");
-  CHECK(timeline.complete);
+  CHECK(timeline.is_complete);
   CHECK(timeline.events.size() > 150);
   CHECK(recording->end->events == timeline.events.size());
   // A different bound enables different steps.
@@ -190,9 +190,9 @@ TEST_CASE("search: a full visited table marks the search as incomplete") {
   VisitedStates visited(slots);
   const Exploration all = exploration("write-crash");
   Search search(SearchState(all), visited);
-  while (search.frontier_size() > 0 && !visited.overflowed())
+  while (search.frontier_size() > 0 && !visited.has_overflowed())
     search.expand(nullptr, [] { return false; });
-  CHECK(visited.overflowed());
+  CHECK(visited.has_overflowed());
   CHECK(search.stats().states == 16);
 }
 
@@ -200,15 +200,15 @@ TEST_CASE(
     "search: every state leads to a terminal state in which all owners hold acknowledged writes") {
   const CompletedSearch searched(exploration("write-crash"));
   CHECK(searched.search.violation() == "");
-  CHECK(searched.search.stats().relevant[size_t(CheckedProperty::kConverges)] > 10);
+  CHECK(searched.search.stats().relevant_checks[size_t(CheckedProperty::kConvergence)] > 10);
 
   // The final check fails if the only disk that held an acknowledged element is lost.
   const Exploration canary = exploration("canary");
   SystemState lost(canary.model);
   PathReport report;
   lost.take({Step::Kind::kWrite, 0}, report);
-  lost.take({Step::Kind::kDurable, 0}, report);
-  CHECK(lost.clients().acknowledged() == 1);
+  lost.take({Step::Kind::kMakeDurable, 0}, report);
+  CHECK(lost.clients().acknowledged_writes() == 1);
   while (!lost.cluster().packets().empty()) lost.take({Step::Kind::kLose, 0, 0}, report);
   lost.cluster().destroy(0);
   lost.check_final_state(report);

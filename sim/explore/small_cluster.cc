@@ -24,7 +24,7 @@ Knobs eager_knobs() {
   Knobs knobs;
   knobs.report_ticks = knobs.report_check_ticks = 1;
   knobs.move_report_us = 0;
-  knobs.hold_intervals = 0;
+  knobs.start_wait_intervals = 0;
   knobs.move_failover_us = UINT64_MAX;
   return knobs;
 }
@@ -34,12 +34,12 @@ const Knobs kKnobs = eager_knobs();
 }  // namespace
 
 // A node's environment, except for its disk, for the duration of one call.
-class SmallCluster::Interfaces final : public Clock,
+class SmallCluster::NodeEnvironment final : public Clock,
                                        public Network,
                                        public Random,
                                        public Telemetry {
  public:
-  Interfaces(SmallCluster& cluster, size_t node) : cluster_(cluster), node_(node) {}
+  NodeEnvironment(SmallCluster& cluster, size_t node) : cluster_(cluster), node_(node) {}
 
   Env env() { return {*this, *this, cluster_.nodes_[node_].edit().disk, *this, *this, kKnobs}; }
 
@@ -55,7 +55,7 @@ class SmallCluster::Interfaces final : public Clock,
   void send_to(std::string_view address, const pb::PeerMessage& message) override {
     cluster_.enqueue(node_, address, 0, message);
   }
-  void set_peers(const Peers& peers) override {
+  void set_peers(const PeerDirectory& peers) override {
     cluster_.nodes_[node_].edit().addresses = peers.addresses;
   }
   void send_local(Envelope&&) override {
@@ -72,10 +72,10 @@ class SmallCluster::Interfaces final : public Clock,
     VORDB_ASSERT(first, "duplicate reply to an admin request");
   }
 
-  void received(ActorKind, uint8_t) override {}
-  void sent(ActorKind, uint8_t) override {}
-  void transition(ActorKind, uint8_t) override {}
-  void violated(std::string_view) override {
+  void record_received(ActorKind, uint8_t) override {}
+  void record_sent(ActorKind, uint8_t) override {}
+  void record_transition(ActorKind, uint8_t) override {}
+  void record_violation(std::string_view) override {
     VORDB_ASSERT(false, "a node received a malformed peer message");
   }
   void log(LogLevel, std::string_view) override {}
@@ -85,12 +85,12 @@ class SmallCluster::Interfaces final : public Clock,
   size_t node_;
 };
 
-template <typename Use>
-void SmallCluster::with_shard(size_t node, Use use) {
+template <typename Callback>
+void SmallCluster::with_shard(size_t node, Callback callback) {
   if (!is_up(node)) return;
-  Interfaces interfaces(*this, node);
+  NodeEnvironment interfaces(*this, node);
   Env env = interfaces.env();
-  use(*nodes_[node].edit().shard, env);
+  callback(*nodes_[node].edit().shard, env);
   nodes_[node].edit().shard->end_turn(env);
 }
 
@@ -130,15 +130,15 @@ void SmallCluster::create_node(std::vector<std::string> members, std::vector<std
 
 void SmallCluster::start(size_t node) {
   nodes_[node].edit().shard.emplace(0, *nodes_[node]->options);
-  Interfaces interfaces(*this, node);
+  NodeEnvironment interfaces(*this, node);
   Env env = interfaces.env();
   const absl::Status started = nodes_[node].edit().shard->start(env);
   VORDB_ASSERT(started.ok(), "a node failed to start from its own disk");
 }
 
-void SmallCluster::restart(size_t node, size_t kept, bool loses_packets) {
+void SmallCluster::restart(size_t node, size_t surviving_batches, bool loses_packets) {
   if (!is_up(node)) return;
-  for (; kept > 0; --kept) nodes_[node].edit().disk.make_durable();
+  for (; surviving_batches > 0; --surviving_batches) nodes_[node].edit().disk.make_durable();
   if (loses_packets)
     std::erase_if(packets_, [&](const Packet& l) { return l.from == node || l.to == node; });
   nodes_[node].edit().disk.crash();
@@ -187,7 +187,7 @@ void SmallCluster::enqueue(size_t from, std::string_view address, NodeNumber mem
   if (to == nodes_.size()) return;
   if (external_config_log_ && message.has_cluster_message()) {
     const pb::ClusterMessage& body = message.cluster_message();
-    if (body.has_moves()) reports_.edit()[from] = body.moves();
+    if (body.has_moves()) move_reports_.edit()[from] = body.moves();
     if (!body.has_heartbeat()) return;
   }
   Fingerprint digest;
@@ -198,7 +198,7 @@ void SmallCluster::enqueue(size_t from, std::string_view address, NodeNumber mem
 
 void SmallCluster::deliver(size_t packet) {
   const Packet taken = std::move(packets_[packet]);
-  lose(packet);
+  drop(packet);
   with_shard(taken.to, [&](Shard& shard, Env& env) {
     shard.on_peer_message({taken.member}, *taken.message, env);
   });
@@ -242,7 +242,7 @@ std::pair<uint64_t, uint64_t> SmallCluster::fingerprint(PacketOrder order) const
   };
   all.add(now_ms_);
   for (const Cow<Node>& node : nodes_) add(node.digest(digest_of));
-  add(reports_.digest([](const auto& reports) { return digest_of_fields(reports); }));
+  add(move_reports_.digest([](const auto& reports) { return digest_of_fields(reports); }));
   std::vector<const Packet*> sorted;
   for (const Packet& packet : packets_) sorted.push_back(&packet);
   if (order != PacketOrder::kTotal) {
@@ -277,7 +277,7 @@ void SmallCluster::settle() {
     VORDB_ASSERT(rounds < kSettleRoundsMax, "livelock: the cluster does not quiesce");
     bool progressed = false;
     for (size_t node = 0; node < nodes_.size(); ++node) {
-      for (; pending(node) > 0; progressed = true) make_durable(node);
+      for (; pending_batches(node) > 0; progressed = true) make_durable(node);
     }
     for (; !packets_.empty(); progressed = true) deliver(0);
     if (!progressed) return;
@@ -299,7 +299,7 @@ ClientId SmallCluster::submit(size_t node, ClientRequest request) {
   return client;
 }
 
-uint64_t SmallCluster::change(size_t node, ClusterChange change) {
+uint64_t SmallCluster::submit_change(size_t node, ClusterChange change) {
   change.request = ++last_request_;
   with_shard(node, [&](Shard& shard, Env& env) { shard.change_cluster(change, env); });
   return last_request_;

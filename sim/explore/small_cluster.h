@@ -59,13 +59,13 @@ class SmallCluster {
   };
   const std::vector<Packet>& packets() const { return packets_; }
   void deliver(size_t packet);
-  void lose(size_t packet) { packets_.erase(packets_.begin() + ptrdiff_t(packet)); }
+  void drop(size_t packet) { packets_.erase(packets_.begin() + ptrdiff_t(packet)); }
   // Moves the message behind all other in-flight messages.
   void delay(size_t packet) {
     std::rotate(packets_.begin() + ptrdiff_t(packet), packets_.begin() + ptrdiff_t(packet) + 1,
                 packets_.end());
   }
-  size_t pending(size_t node) const { return nodes_[node]->disk.pending(); }
+  size_t pending_batches(size_t node) const { return nodes_[node]->disk.pending_batches(); }
   // Makes the node's oldest pending batch durable.
   void make_durable(size_t node);
   // Advances all nodes by one timer tick and delivers heartbeats immediately, so that no node is
@@ -75,7 +75,7 @@ class SmallCluster {
   void send_config(size_t node, const Configuration& configuration);
   // Crashes the process and restarts it from its durable state. The oldest `surviving_batches`
   // pending batches are kept. If `loses_packets`, in-flight messages to and from it are dropped.
-  void restart(size_t node, size_t kept = 0, bool loses_packets = false);
+  void restart(size_t node, size_t surviving_batches = 0, bool loses_packets = false);
   // Permanently stops the node and wipes its disk.
   void destroy(size_t node);
   // Runs until no message is in flight and all batches are durable.
@@ -97,10 +97,10 @@ class SmallCluster {
   void forget_reply(ClientId client) { replies_.erase(client); }
   // Submits an admin request and returns its ID. change_result() returns null while the request is
   // pending, and afterwards a pointer to its error (nullopt on success).
-  uint64_t change(size_t node, ClusterChange change);
+  uint64_t submit_change(size_t node, ClusterChange change);
   const std::optional<ClientError>* change_result(uint64_t request) const;
 
-  const std::map<size_t, pb::MoveReport>& reports() const { return *reports_; }
+  const std::map<size_t, pb::MoveReport>& move_reports() const { return *move_reports_; }
 
  private:
   struct Node {
@@ -110,12 +110,12 @@ class SmallCluster {
     uint64_t random = 0;
     std::map<NodeNumber, std::string> addresses;  // this node's view of the members' addresses
   };
-  class Interfaces;
+  class NodeEnvironment;
 
   bool are_owners_identical(const Configuration& configuration, PlacementId placement) const;
   static std::pair<uint64_t, uint64_t> digest_of(const Node& node);
-  template <typename Use>
-  void with_shard(size_t node, Use use);
+  template <typename Callback>
+  void with_shard(size_t node, Callback callback);
   void create_node(std::vector<std::string> members, std::vector<std::string> seeds);
   void start(size_t node);
   void enqueue(size_t from, std::string_view address, NodeNumber member,
@@ -123,7 +123,7 @@ class SmallCluster {
 
   std::vector<Cow<Node>> nodes_;
   std::vector<Packet> packets_;
-  Cow<std::map<size_t, pb::MoveReport>> reports_;
+  Cow<std::map<size_t, pb::MoveReport>> move_reports_;
   std::vector<ClientId> pending_clients_;
   std::map<ClientId, ClientReply> replies_;
   ClientId next_client_ = 1;

@@ -20,14 +20,14 @@ void settle_among(SmallCluster& cluster, const std::set<size_t>& nodes) {
   for (bool progressed = true; progressed;) {
     progressed = false;
     for (const size_t node : nodes) {
-      for (; cluster.pending(node) > 0; progressed = true) cluster.make_durable(node);
+      for (; cluster.pending_batches(node) > 0; progressed = true) cluster.make_durable(node);
     }
     for (; !cluster.packets().empty(); progressed = true) {
       const auto& packet = cluster.packets().front();
       if (nodes.contains(packet.from) && nodes.contains(packet.to)) {
         cluster.deliver(0);
       } else {
-        cluster.lose(0);
+        cluster.drop(0);
       }
     }
   }
@@ -52,7 +52,7 @@ TEST_CASE(
        ++ticks) {
     cluster.run(1);
   }
-  REQUIRE(config_log.newest().partitions[0].move == 0);
+  REQUIRE(config_log.newest().partitions[0].move_epoch == 0);
   for (const size_t node : {3, 4}) cluster.send_config(node, config_log.newest());
   settle_among(cluster, {3, 4});
 

@@ -23,8 +23,8 @@ std::string text_of(const Partition& partition) {
     return text + "}";
   };
   std::string text = list(partition.owners);
-  if (partition.move != 0) text += "->" + list(partition.next);
-  if (!partition.draining.empty()) text += ", draining: " + list(partition.draining);
+  if (partition.move_epoch != 0) text += "->" + list(partition.next_owners);
+  if (!partition.draining_owners.empty()) text += ", draining: " + list(partition.draining_owners);
   return text;
 }
 
@@ -60,17 +60,17 @@ const char* name_of(Step::Kind kind) {
       return "lose";
     case Step::Kind::kDelay:
       return "delay";
-    case Step::Kind::kDurable:
+    case Step::Kind::kMakeDurable:
       return "durable";
     case Step::Kind::kCrash:
       return "crash";
     case Step::Kind::kTick:
       return "tick";
-    case Step::Kind::kNotify:
+    case Step::Kind::kSendConfig:
       return "notify";
-    case Step::Kind::kEntry:
+    case Step::Kind::kCommitEntry:
       return "entry";
-    case Step::Kind::kDrained:
+    case Step::Kind::kCommitHandoffs:
       return "drained";
     case Step::Kind::kWrite:
       return "write";
@@ -93,7 +93,7 @@ SystemState::SystemState(const Model& model)
       cluster_(model.nodes, model.commands.empty() ? kRequestTimeoutMs : kAdminTimeoutMs),
       config_log_(initial_config_log(model, cluster_.config_of(0))),
       clients_(model.has_strict_reads()),
-      operators_(model.commands) {
+      admin_workload_(model.commands) {
   if (runs_paxos()) return;
   cluster_.use_external_config_log();
   Model to_owners;
@@ -103,9 +103,9 @@ SystemState::SystemState(const Model& model)
   model_ = &to_owners;
   const bool reached = run_until_stable();
   VORDB_ASSERT(reached, "the empty partition did not move to the model's initial owners");
-  cluster_.run(kQuietTicks);
+  cluster_.run(kPropagationTicks);
   model_ = &model;
-  entries_ = 0;
+  committed_entries_ = 0;
 }
 
 bool SystemState::take(const Step& step, PathReport& report) {
@@ -114,37 +114,37 @@ bool SystemState::take(const Step& step, PathReport& report) {
       cluster_.deliver(step.arg);
       break;
     case Step::Kind::kLose:
-      cluster_.lose(step.arg);
+      cluster_.drop(step.arg);
       break;
     case Step::Kind::kDelay:
       cluster_.delay(step.arg);
       break;
-    case Step::Kind::kDurable:
-      if (cluster_.pending(step.node) == 0) return false;
+    case Step::Kind::kMakeDurable:
+      if (cluster_.pending_batches(step.node) == 0) return false;
       cluster_.make_durable(step.node);
       break;
     case Step::Kind::kCrash: {
       const Crash crash(step.arg);
       ++crashes_;
       clients_.abandon_requests(step.node);
-      operators_.abandon_requests(step.node);
+      admin_workload_.abandon_requests(step.node);
       report.log(SmallCluster::name(step.node) + " crashes" +
-                 (crash.kept > 0 ? " just after a batch became durable" : "") +
+                 (crash.surviving_batches > 0 ? " just after a batch became durable" : "") +
                  (crash.loses_packets ? ", loses its in-flight messages," : "") + " and restarts");
-      cluster_.restart(step.node, crash.kept, crash.loses_packets);
+      cluster_.restart(step.node, crash.surviving_batches, crash.loses_packets);
       break;
     }
     case Step::Kind::kTick:
       cluster_.tick();
       break;
-    case Step::Kind::kNotify:
+    case Step::Kind::kSendConfig:
       if (!notify(step.node, step.arg, report)) return false;
       break;
-    case Step::Kind::kEntry:
+    case Step::Kind::kCommitEntry:
       if (!commit_next_entry(report)) return false;
       break;
-    case Step::Kind::kDrained:
-      if (!config_log_.try_append(config_log_.next_with_drained(cluster_))) return false;
+    case Step::Kind::kCommitHandoffs:
+      if (!config_log_.try_append(config_log_.next_with_handoffs(cluster_))) return false;
       break;
     case Step::Kind::kWrite:
       clients_.write(step.node, cluster_, report);
@@ -153,16 +153,16 @@ bool SystemState::take(const Step& step, PathReport& report) {
       clients_.read(step.node, cluster_, report);
       break;
     case Step::Kind::kAdmin:
-      operators_.issue_next(cluster_, report);
+      admin_workload_.issue_next(cluster_, report);
       break;
     case Step::Kind::kIsolate:
-      isolated_ = step.arg;
+      isolated_nodes_ = step.arg;
       break;
     case Step::Kind::kWithhold:
       stale_node_ = step.node;
       break;
     case Step::Kind::kHeal:
-      isolated_ = 0;
+      isolated_nodes_ = 0;
       stale_node_ = 0;
       break;
   }
@@ -172,7 +172,7 @@ bool SystemState::take(const Step& step, PathReport& report) {
 
 void SystemState::poll(PathReport& report) {
   clients_.poll(cluster_, config_log_.newest().epoch, report);
-  if (runs_paxos()) operators_.poll(cluster_, report);
+  if (runs_paxos()) admin_workload_.poll(cluster_, report);
 }
 
 std::string SystemState::describe(const Step& step) const {
@@ -188,11 +188,11 @@ std::string SystemState::describe(const Step& step) const {
       return packet() + " is lost";
     case Step::Kind::kDelay:
       return packet() + " is delayed behind all other messages";
-    case Step::Kind::kDurable:
+    case Step::Kind::kMakeDurable:
       return "a batch of " + SmallCluster::name(step.node) + " becomes durable";
     case Step::Kind::kTick:
       return "the clock ticks";
-    case Step::Kind::kDrained:
+    case Step::Kind::kCommitHandoffs:
       return "committed: former owners have completed their handoff";
     case Step::Kind::kIsolate: {
       std::string nodes;
@@ -219,10 +219,10 @@ bool SystemState::notify(size_t node, uint64_t epoch, PathReport& report) {
 }
 
 bool SystemState::commit_next_entry(PathReport& report) {
-  if (!has_entries()) return false;
-  const ConfigEntry& entry = model_->entries[entries_];
+  if (!has_remaining_entries()) return false;
+  const ConfigEntry& entry = model_->entries[committed_entries_];
   if (!config_log_.try_append(config_log_.next_with(entry, cluster_))) return false;
-  ++entries_;
+  ++committed_entries_;
   if (entry.removes_node()) {
     cluster_.destroy(entry.node);
     report.log(SmallCluster::name(entry.node) + " is removed and its disk is destroyed");
@@ -233,31 +233,31 @@ bool SystemState::commit_next_entry(PathReport& report) {
 
 std::optional<Step> SystemState::config_step() const {
   if (runs_paxos()) return std::nullopt;
-  if (has_entries() && config_log_.next_with(model_->entries[entries_], cluster_))
-    return Step{Step::Kind::kEntry};
-  if (config_log_.next_with_drained(cluster_)) return Step{Step::Kind::kDrained};
+  if (has_remaining_entries() && config_log_.next_with(model_->entries[committed_entries_], cluster_))
+    return Step{Step::Kind::kCommitEntry};
+  if (config_log_.next_with_handoffs(cluster_)) return Step{Step::Kind::kCommitHandoffs};
   const uint64_t newest = config_log_.newest().epoch;
   for (size_t node = 0; node < cluster_.nodes(); ++node) {
     const bool reachable = !is_isolated(node) && (node == 0 || node != stale_node_);
     if (reachable && cluster_.is_up(node) && cluster_.config_of(node).epoch < newest)
-      return Step{Step::Kind::kNotify, node, newest};
+      return Step{Step::Kind::kSendConfig, node, newest};
   }
   return std::nullopt;
 }
 
 std::string SystemState::nonterminal_reason() const {
-  if (runs_paxos()) return operators_.unsettled_reason(cluster_);
-  if (has_entries()) return "a configuration entry of the model never becomes enabled";
-  if (config_log_.newest().partitions[0].move != 0)
+  if (runs_paxos()) return admin_workload_.unsettled_reason(cluster_);
+  if (has_remaining_entries()) return "a configuration entry of the model never becomes enabled";
+  if (config_log_.newest().partitions[0].move_epoch != 0)
     return "the partition move is still in progress";
   if (!is_config_stable()) return "former owners have not completed their handoff";
-  if (clients_.waiting() > 0) return "a client request is still pending";
+  if (clients_.pending_requests() > 0) return "a client request is still pending";
   return cluster_.owner_difference(config_log_.newest());
 }
 
 bool SystemState::is_config_stable() const {
   const Partition& partition = config_log_.newest().partitions[0];
-  return !has_entries() && partition.move == 0 && partition.draining.empty();
+  return !has_remaining_entries() && partition.move_epoch == 0 && partition.draining_owners.empty();
 }
 
 void SystemState::notify_all() {
@@ -271,7 +271,7 @@ void SystemState::notify_all() {
 
 void SystemState::run_tick(PathReport& report) {
   if (!runs_paxos()) {
-    config_log_.try_append(config_log_.next_with_drained(cluster_));
+    config_log_.try_append(config_log_.next_with_handoffs(cluster_));
     notify_all();
   }
   cluster_.run(1);
@@ -280,9 +280,9 @@ void SystemState::run_tick(PathReport& report) {
 
 bool SystemState::run_until_stable() {
   PathReport ignored;
-  for (int ticks = 0; ticks < kTicksToEnd; ++ticks) {
+  for (int ticks = 0; ticks < kMaxTicksToFinish; ++ticks) {
     commit_next_entry(ignored);
-    config_log_.try_append(config_log_.next_with_drained(cluster_));
+    config_log_.try_append(config_log_.next_with_handoffs(cluster_));
     notify_all();
     if (is_config_stable()) return true;
     cluster_.run(1);
@@ -293,15 +293,15 @@ bool SystemState::run_until_stable() {
 void SystemState::add_first_element() {
   PathReport report;
   clients_.write(0, cluster_, report);
-  cluster_.run(kQuietTicks);
+  cluster_.run(kPropagationTicks);
   clients_.poll(cluster_, config_log_.newest().epoch, report);
   VORDB_ASSERT(
-      clients_.acknowledged() == 1 && cluster_.owner_difference(config_log_.newest()).empty(),
+      clients_.acknowledged_writes() == 1 && cluster_.owner_difference(config_log_.newest()).empty(),
       "a fault-free write did not reach all owners");
 }
 
 void SystemState::check_final_state(PathReport& report) {
-  if (runs_paxos()) return operators_.check_final_state(cluster_, report);
+  if (runs_paxos()) return admin_workload_.check_final_state(cluster_, report);
   for (size_t node = 0; node < cluster_.nodes(); ++node) {
     if (cluster_.is_up(node) && cluster_.config_of(node).is_member(SmallCluster::number(node)))
       clients_.final_read(node, cluster_, report);

@@ -19,21 +19,21 @@ namespace vordb::sim::explore {
 
 // The time limit for committing all entries of a model and for the owners to converge. It is 40
 // seconds because a node may wait 30 seconds for a response from a peer (see VnodeKnobs).
-inline constexpr int kTicksToEnd = 800;
+inline constexpr int kMaxTicksToFinish = 800;
 // The time allowed for a change to propagate to all nodes.
-inline constexpr int kQuietTicks = 40;
+inline constexpr int kPropagationTicks = 40;
 
 struct Step {
   enum class Kind : uint8_t {
     kDeliver,   // delivers a message
     kLose,      // drops a message
     kDelay,     // moves a message behind all other in-flight messages
-    kDurable,   // makes the oldest pending batch of `node` durable
+    kMakeDurable,   // makes the oldest pending batch of `node` durable
     kCrash,     // crashes and restarts `node` (see Crash)
     kTick,      // advances time by one tick
-    kNotify,    // sends the configuration of an epoch to `node`
-    kEntry,     // commits the model's next configuration entry
-    kDrained,  // commits the data handoffs that former owners have completed
+    kSendConfig,    // sends the configuration of an epoch to `node`
+    kCommitEntry,     // commits the model's next configuration entry
+    kCommitHandoffs,  // commits the data handoffs that former owners have completed
     kWrite,     // a client adds an element through `node`
     kRead,      // a client reads the set through `node`
     kAdmin,  // sends the model's next admin command to `node`
@@ -51,12 +51,12 @@ struct Step {
 // The parameters of a kCrash step: how many pending batches become durable before the crash, and
 // whether in-flight messages to and from the node are lost.
 struct Crash {
-  size_t kept = 0;
+  size_t surviving_batches = 0;
   bool loses_packets = false;
 
-  explicit Crash(uint64_t encoded) : kept(encoded >> 1), loses_packets((encoded & 1) != 0) {}
-  Crash(size_t batches, bool loses) : kept(batches), loses_packets(loses) {}
-  uint64_t encoded() const { return kept << 1 | uint64_t(loses_packets); }
+  explicit Crash(uint64_t encoded) : surviving_batches(encoded >> 1), loses_packets((encoded & 1) != 0) {}
+  Crash(size_t batches, bool drops_packets) : surviving_batches(batches), loses_packets(drops_packets) {}
+  uint64_t encoded() const { return surviving_batches << 1 | uint64_t(loses_packets); }
 };
 
 const char* name_of(Step::Kind kind);
@@ -72,21 +72,21 @@ class SystemState {
   const SmallCluster& cluster() const { return cluster_; }
   SmallCluster& cluster() { return cluster_; }
   const ConfigLog& config_log() const { return config_log_; }
-  const Clients& clients() const { return clients_; }
-  const Operators& operators() const { return operators_; }
+  const ClientWorkload& clients() const { return clients_; }
+  const AdminWorkload& admin_workload() const { return admin_workload_; }
   size_t crashes() const { return crashes_; }
-  bool is_isolated(size_t node) const { return (isolated_ >> node & 1) != 0; }
-  uint64_t isolated() const { return isolated_; }
+  bool is_isolated(size_t node) const { return (isolated_nodes_ >> node & 1) != 0; }
+  uint64_t isolated_nodes() const { return isolated_nodes_; }
   // If true, the model issues admin commands and the ConfigLog is not used.
   bool runs_paxos() const { return !model_->commands.empty(); }
   size_t stale_node() const { return stale_node_; }
-  bool has_active_fault() const { return isolated_ != 0 || stale_node_ != 0; }
+  bool has_active_fault() const { return isolated_nodes_ != 0 || stale_node_ != 0; }
 
   // Returns false, without changing the state, if the step is not enabled.
   bool take(const Step& step, PathReport& report);
   // The number of the model's entries committed so far, and whether any remain.
-  size_t entries() const { return entries_; }
-  bool has_entries() const { return entries_ < model_->entries.size(); }
+  size_t committed_entries() const { return committed_entries_; }
+  bool has_remaining_entries() const { return committed_entries_ < model_->entries.size(); }
   // The next configuration step of a fault-free run: committing an entry or sending it to a node.
   // Returns nullopt if none is enabled or the members run Paxos.
   std::optional<Step> config_step() const;
@@ -119,11 +119,11 @@ class SystemState {
   const Model* model_;
   SmallCluster cluster_;
   ConfigLog config_log_;
-  Clients clients_;
-  Operators operators_;
-  size_t entries_ = 0;
+  ClientWorkload clients_;
+  AdminWorkload admin_workload_;
+  size_t committed_entries_ = 0;
   size_t crashes_ = 0;
-  uint64_t isolated_ = 0;
+  uint64_t isolated_nodes_ = 0;
   size_t stale_node_ = 0;  // the target of kWithhold; 0: none
 };
 

@@ -26,7 +26,7 @@ std::optional<uint32_t> VisitedStates::add(uint64_t key, uint32_t parent, size_t
     if (found == key) return std::nullopt;
     at = (at + 1) & (slots_.size() - 1);
   }
-  overflowed_ = true;
+  has_overflowed_ = true;
   return std::nullopt;
 }
 

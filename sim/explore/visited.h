@@ -27,13 +27,13 @@ class VisitedStates {
   // states, the probability of a fingerprint collision is about n^2 / 2^65.
   std::optional<uint32_t> add(uint64_t key, uint32_t parent, size_t choice);
   // Whether a state was dropped because the table was full. If so, the search is incomplete.
-  bool overflowed() const { return overflowed_; }
+  bool has_overflowed() const { return has_overflowed_; }
   // Returns the choices that lead from the initial state, in slot `first`, to the state in `slot`.
   std::vector<size_t> path(uint32_t first, uint32_t slot) const;
 
  private:
   std::span<Slot> slots_;
-  bool overflowed_ = false;
+  bool has_overflowed_ = false;
 };
 
 }  // namespace vordb::sim::explore

@@ -39,18 +39,18 @@ TEST_CASE("export: the sample timeline in Mermaid format") {
 TEST_CASE("export: non-text bytes do not break any format") {
   Timeline timeline = sample_timeline();
   timeline.events[5].input = "a\xff\x01\n{b";
-  timeline.events[5].arrived[0].name = "a\xff\x01\n;b";
+  timeline.events[5].received_messages[0].name = "a\xff\x01\n;b";
   CHECK_FALSE(nlohmann::json::parse(to_perfetto(timeline), nullptr, false).is_discarded());
   CHECK(to_mermaid(timeline)->find("n0->>n1: [6] 0.001201 s a???#59;b\n") != std::string::npos);
 }
 
 TEST_CASE("export: an oversized diagram is rejected with a remedy") {
   Timeline timeline = sample_timeline();
-  const std::vector<TimelineMessage> lost(kMermaidArrowsMax - 4, timeline.events[5].lost[0]);
-  timeline.events[5].lost = lost;
-  timeline.events[5].lost.push_back(lost[0]);
+  const std::vector<TimelineMessage> lost(kMermaidArrowsMax - 4, timeline.events[5].lost_messages[0]);
+  timeline.events[5].lost_messages = lost;
+  timeline.events[5].lost_messages.push_back(lost[0]);
   CHECK(to_mermaid(timeline).ok());
-  timeline.events[5].lost.push_back(lost[0]);
+  timeline.events[5].lost_messages.push_back(lost[0]);
   const absl::Status status = to_mermaid(timeline).status();
   CHECK(status.code() == absl::StatusCode::kInvalidArgument);
   CHECK(status.message().find("has 401 messages") == 0);

@@ -18,7 +18,7 @@ constexpr size_t kTextMax = 120;
 // separators, entities, tags, directives and formulas).
 std::string escaped(std::string_view text) {
   std::string result;
-  for (const char c : one_line(text.substr(0, kTextMax))) {
+  for (const char c : to_single_line(text.substr(0, kTextMax))) {
     if (std::string_view(";#%<>&$\\{}`").find(c) == std::string_view::npos)
       result += c;
     else
@@ -33,9 +33,9 @@ class Diagram {
   explicit Diagram(const Timeline& timeline) : timeline_(timeline), arrows_(arrows_of(timeline)) {
     for (const Arrow& arrow : arrows_) {
       if (arrow.kind == Arrow::Kind::kRequest)
-        arrow_labels_.emplace(arrow.sent->number, arrow.label);
+        arrow_labels_.emplace(arrow.send_event->number, arrow.label);
       if (arrow.kind == Arrow::Kind::kResponse)
-        arrow_labels_.emplace(arrow.ended->number, arrow.label);
+        arrow_labels_.emplace(arrow.end_event->number, arrow.label);
     }
   }
 
@@ -46,8 +46,8 @@ class Diagram {
     name_participants();
     for (const TimelineFault* fault : faults_within(timeline_)) {
       if (fault->event < timeline_.events.front().number)
-        note_all(absl::StrCat("since ", seconds_text(fault->begin_us), ", until ",
-                              seconds_text(fault->end_us), ": ", fault->kind, ", ", fault->text));
+        note_all(absl::StrCat("since ", format_seconds(fault->begin_us), ", until ",
+                              format_seconds(fault->end_us), ": ", fault->kind, ", ", fault->text));
     }
     for (const TimelineEvent& event : timeline_.events) add_event(event);
     while (violation_ < timeline_.violations.size()) add_violation();
@@ -78,10 +78,10 @@ class Diagram {
       note_all("phase " + phase_);
     }
     if (event.kind == EventKind::kBoot) note(event.lane.name(), event, "boot");
-    while (arrow_ < arrows_.size() && arrows_[arrow_].ended == &event) add_arrow(arrows_[arrow_++]);
+    while (arrow_ < arrows_.size() && arrows_[arrow_].end_event == &event) add_arrow(arrows_[arrow_++]);
     for (const TimelineNote& entry : event.notes) {
       if (entry.source.kind == EventSource::Kind::kFault)
-        note_all(absl::StrCat("[", event.number, "] ", seconds_text(event.time_us),
+        note_all(absl::StrCat("[", event.number, "] ", format_seconds(event.time_us),
                               " fault: ", entry.source.name, ", ", entry.text));
       const bool is_client = entry.source.kind == EventSource::Kind::kClient;
       if (is_client && !arrow_labels_.contains({event.number, entry.text}))
@@ -96,8 +96,8 @@ class Diagram {
     const char* const line = arrow.result != DeliveryResult::kArrived ? "--x"
                              : arrow.kind == Arrow::Kind::kResponse   ? "-->>"
                                                                       : "->>";
-    std::string label = absl::StrCat("[", arrow.ended->number, "] ",
-                                     seconds_text(arrow.ended->time_us), " ", arrow.label);
+    std::string label = absl::StrCat("[", arrow.end_event->number, "] ",
+                                     format_seconds(arrow.end_event->time_us), " ", arrow.label);
     if (arrow.result != DeliveryResult::kArrived)
       absl::StrAppend(&label, " (", to_string(arrow.result), ")");
     absl::StrAppend(&text_, "    ", arrow.from.name(), line, arrow.to.name(), ": ", escaped(label),
@@ -106,7 +106,7 @@ class Diagram {
 
   void add_violation() {
     const Violation& violation = timeline_.violations[violation_++];
-    note_all(absl::StrCat("[", violation.step, "] ", seconds_text(violation.time_us),
+    note_all(absl::StrCat("[", violation.step, "] ", format_seconds(violation.time_us),
                           " VIOLATION: ", to_string(violation.property), ", ", violation.text));
   }
 

@@ -118,16 +118,16 @@ class Document {
         sent_(timeline.events.size()),
         ended_(timeline.events.size()) {
     for (const Arrow& arrow : arrows_) {
-      ended_[index_of(timeline, *arrow.ended)].push_back(&arrow);
-      if (arrow.sent && arrow.result == DeliveryResult::kArrived)
-        sent_[index_of(timeline, *arrow.sent)].push_back(&arrow);
+      ended_[index_of(timeline, *arrow.end_event)].push_back(&arrow);
+      if (arrow.send_event && arrow.result == DeliveryResult::kArrived)
+        sent_[index_of(timeline, *arrow.send_event)].push_back(&arrow);
     }
   }
 
   std::string text() {
     name_tracks();
     for (const TimelinePhase& phase : phases_of(timeline_))
-      add_slice({phase.first->time_us * kNsPerUs, (phase.end_us - phase.first->time_us) * kNsPerUs},
+      add_slice({phase.first_event->time_us * kNsPerUs, (phase.end_us - phase.first_event->time_us) * kNsPerUs},
                 kPhases, {{"cat", "phase"}, {"name", phase.name}});
     add_faults();
     const std::vector<Slice> slices = slices_of(timeline_);
@@ -217,7 +217,7 @@ class Document {
                  {"draws", event.draws},
                  {"start_id", event.start_id}};
     if (!event.input.empty()) args["input"] = event.input;
-    if (!event.arrived.empty()) args["message"] = event.arrived[0].body;
+    if (!event.received_messages.empty()) args["message"] = event.received_messages[0].body;
     if (!event.notes.empty()) args["notes"] = notes_of(event.notes);
     const std::string kind = to_string(event.kind);
     add_slice(slice, track,
@@ -234,7 +234,7 @@ class Document {
         // Place it inside the slice: viewers do not draw an instant event at a slice's start.
         const uint64_t offset_ns = slice.length_ns * ++lost_index / (lost + 1);
         add_lost(*arrow, track, slice.begin_ns + std::max<uint64_t>(offset_ns, 1));
-      } else if (arrow->sent) {
+      } else if (arrow->send_event) {
         Json flow = flow_of(*arrow);
         flow["bp"] = "e";
         add("f", slice.begin_ns, track, std::move(flow));
@@ -247,14 +247,14 @@ class Document {
   static Json flow_of(const Arrow& arrow) {
     return {{"cat", to_string(arrow.kind)},
             {"name", to_string(arrow.kind)},
-            {"id", arrow.ended->number}};
+            {"id", arrow.end_event->number}};
   }
 
   void add_lost(const Arrow& arrow, const Track& track, uint64_t time_ns) {
     Json args = {
         {"from", arrow.from.name()}, {"to", arrow.to.name()}, {"why", to_string(arrow.result)}};
     if (arrow.message) args["message"] = arrow.message->body;
-    if (arrow.sent) args["sent"] = arrow.sent->number;
+    if (arrow.send_event) args["sent"] = arrow.send_event->number;
     add("i", time_ns, track,
         {{"cat", "lost"},
          {"name", absl::StrCat("lost: ", arrow.label)},

@@ -36,19 +36,19 @@ inline Timeline sample_timeline() {
   TimelineEvent boot = sample_event(timeline, EventKind::kBoot, n0, 0, 0);
   boot.phase = "form";
   add(boot);
-  TimelineEvent think = sample_event(timeline, EventKind::kThink, c0, 1000, 0);
-  think.notes = {{EventSource::client(0), "call 1 register_put 1/1 via node 0 sent, attempt 1"}};
-  add(think);
+  TimelineEvent client_send = sample_event(timeline, EventKind::kThink, c0, 1000, 0);
+  client_send.notes = {{EventSource::client(0), "call 1 register_put 1/1 via node 0 sent, attempt 1"}};
+  add(client_send);
   TimelineEvent request = sample_event(timeline, EventKind::kRequest, n0, 1100, 2);
   request.start_id = 1;
   request.shard = 1;
   request.input = "register_put of client 0";
   add(request);
-  TimelineEvent turn = sample_event(timeline, EventKind::kEndTurn, n0, 1101, 3);
-  turn.start_id = 1;
-  turn.shard = 1;
-  turn.notes = {{EventSource::node(0), "vnode 1/1 changed: log next_op"}};
-  add(turn);
+  TimelineEvent commit = sample_event(timeline, EventKind::kEndTurn, n0, 1101, 3);
+  commit.start_id = 1;
+  commit.shard = 1;
+  commit.notes = {{EventSource::node(0), "vnode 1/1 changed: log next_op"}};
+  add(commit);
   TimelineEvent fault = sample_event(timeline, EventKind::kFault, {}, 1200, 0);
   fault.notes = {{{EventSource::Kind::kFault, 0, "partition"}, "n0 | n1 for 5000 us"}};
   add(fault);
@@ -57,14 +57,14 @@ inline Timeline sample_timeline() {
   arrival.start_id = 1;
   arrival.shard = 1;
   arrival.input = "replicate";
-  arrival.arrived = {{0, 1, DeliveryResult::kArrived, "replicate", "key: \"k;1\" # 100%", 42}};
-  arrival.lost = {{1, 0, DeliveryResult::kCut, "replicated", "ok: true", 9}};
+  arrival.received_messages = {{0, 1, DeliveryResult::kArrived, "replicate", "key: \"k;1\" # 100%", 42}};
+  arrival.lost_messages = {{1, 0, DeliveryResult::kLinkCut, "replicated", "ok: true", 9}};
   add(arrival);
   // A second event with the same timestamp.
-  TimelineEvent turn_1 = sample_event(timeline, EventKind::kEndTurn, n1, 1201, 6);
-  turn_1.start_id = 1;
-  turn_1.shard = 1;
-  add(turn_1);
+  TimelineEvent second_commit = sample_event(timeline, EventKind::kEndTurn, n1, 1201, 6);
+  second_commit.start_id = 1;
+  second_commit.shard = 1;
+  add(second_commit);
   TimelineEvent response = sample_event(timeline, EventKind::kReply, c0, 1300, 4);
   response.notes = {
       {EventSource::client(0), "call 1 register_put 1/1 via node 0 ok at 5 \xc3\xa4\n<b>"}};
@@ -73,9 +73,9 @@ inline Timeline sample_timeline() {
   check.phase = "settle";
   check.notes = {{{EventSource::Kind::kProperty, 0, "acked_durable"}, "k1 is not on the disk"}};
   add(check);
-  timeline.complete = true;
+  timeline.is_complete = true;
   timeline.outcome = RunOutcome::kViolation;
-  timeline.violations = {{Property::kAckedDurable, 9, 2000, "k1 is not on the disk"}};
+  timeline.violations = {{Property::kWriteDurability, 9, 2000, "k1 is not on the disk"}};
   return timeline;
 }
 

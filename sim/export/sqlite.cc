@@ -57,39 +57,39 @@ CREATE INDEX violations_time ON violations(time_us);
 using Database = std::unique_ptr<sqlite3, CloseDatabase>;
 
 void write_run(SqliteStatement& run, const Timeline& timeline) {
-  run.text(timeline.scenario).text(absl::StrCat(timeline.seed));
-  timeline.complete ? run.text(to_string(timeline.outcome)) : run.null();
-  run.number(timeline.nodes).number(timeline.clients).number(timeline.shards);
-  if (timeline.events.empty()) return run.null().null().write();
-  run.number(timeline.events.front().number).number(timeline.events.back().number).write();
+  run.bind_text(timeline.scenario).bind_text(absl::StrCat(timeline.seed));
+  timeline.is_complete ? run.bind_text(to_string(timeline.outcome)) : run.bind_null();
+  run.bind_number(timeline.nodes).bind_number(timeline.clients).bind_number(timeline.shards);
+  if (timeline.events.empty()) return run.bind_null().bind_null().write();
+  run.bind_number(timeline.events.front().number).bind_number(timeline.events.back().number).write();
 }
 
 void write_event(SqliteStatement& events, const TimelineEvent& event) {
   char digest[17];
   std::snprintf(digest, sizeof digest, "%016llx", static_cast<unsigned long long>(event.digest));
-  events.number(event.number).number(event.cause).number(event.time_us);
-  events.text(event.lane.name()).number(event.shard).number(event.start_id);
-  events.text(to_string(event.kind)).text(event.phase);
-  event.input.empty() ? events.null() : events.text(event.input);
-  events.number(event.draws).text(digest).write();
+  events.bind_number(event.number).bind_number(event.cause).bind_number(event.time_us);
+  events.bind_text(event.lane.name()).bind_number(event.shard).bind_number(event.start_id);
+  events.bind_text(to_string(event.kind)).bind_text(event.phase);
+  event.input.empty() ? events.bind_null() : events.bind_text(event.input);
+  events.bind_number(event.draws).bind_text(digest).write();
 }
 
 void write_notes(SqliteStatement& rows, const std::vector<TimelineNote>& notes,
                  std::optional<uint64_t> event) {
   for (const TimelineNote& note : notes)
-    rows.null().number(event).text(note.source.text()).text(note.text).write();
+    rows.bind_null().bind_number(event).bind_text(note.source.text()).bind_text(note.text).write();
 }
 
 void write_arrow(SqliteStatement& messages, const Arrow& arrow) {
   const bool arrived = arrow.result == DeliveryResult::kArrived;
-  messages.null().text(to_string(arrow.kind)).text(arrow.from.name()).text(arrow.to.name());
-  messages.text(arrow.label);
-  arrow.sent ? messages.number(arrow.sent->number) : messages.null();
-  arrived ? messages.number(arrow.ended->number) : messages.null();
-  arrived ? messages.null() : messages.number(arrow.ended->number);
-  messages.text(to_string(arrow.result));
-  if (!arrow.message) return messages.null().null().write();
-  messages.number(arrow.message->bytes).text(arrow.message->body).write();
+  messages.bind_null().bind_text(to_string(arrow.kind)).bind_text(arrow.from.name()).bind_text(arrow.to.name());
+  messages.bind_text(arrow.label);
+  arrow.send_event ? messages.bind_number(arrow.send_event->number) : messages.bind_null();
+  arrived ? messages.bind_number(arrow.end_event->number) : messages.bind_null();
+  arrived ? messages.bind_null() : messages.bind_number(arrow.end_event->number);
+  messages.bind_text(to_string(arrow.result));
+  if (!arrow.message) return messages.bind_null().bind_null().write();
+  messages.bind_number(arrow.message->bytes).bind_text(arrow.message->body).write();
 }
 
 bool write_all(sqlite3* database, const Timeline& timeline) {
@@ -104,12 +104,12 @@ bool write_all(sqlite3* database, const Timeline& timeline) {
   }
   for (const Arrow& arrow : arrows_of(timeline)) write_arrow(messages, arrow);
   for (const TimelineFault& fault : timeline.faults) {
-    faults.null().text(fault.kind).text(fault.text).number(fault.event);
-    faults.number(fault.begin_us).number(fault.end_us).write();
+    faults.bind_null().bind_text(fault.kind).bind_text(fault.text).bind_number(fault.event);
+    faults.bind_number(fault.begin_us).bind_number(fault.end_us).write();
   }
   for (const Violation& violation : timeline.violations) {
-    violations.null().text(to_string(violation.property)).text(violation.text);
-    violations.number(violation.step).number(violation.time_us).write();
+    violations.bind_null().bind_text(to_string(violation.property)).bind_text(violation.text);
+    violations.bind_number(violation.step).bind_number(violation.time_us).write();
   }
   return run.ok() && events.ok() && notes.ok() && messages.ok() && faults.ok() && violations.ok();
 }

@@ -20,20 +20,20 @@ class SqliteStatement {
   }
   // Prepares an INSERT of one row with `columns` values.
   SqliteStatement(sqlite3* database, const std::string& table, int columns)
-      : SqliteStatement(database, insert_of(table, columns)) {}
+      : SqliteStatement(database, insert_sql(table, columns)) {}
   ~SqliteStatement() { sqlite3_finalize(statement_); }
   SqliteStatement(const SqliteStatement&) = delete;
   SqliteStatement& operator=(const SqliteStatement&) = delete;
 
-  SqliteStatement& number(uint64_t value) {
+  SqliteStatement& bind_number(uint64_t value) {
     return check_bind(sqlite3_bind_int64(statement_, ++parameter_index_, sqlite3_int64(value)));
   }
-  SqliteStatement& number(std::optional<uint64_t> value) { return value ? number(*value) : null(); }
-  SqliteStatement& text(std::string_view value) {
+  SqliteStatement& bind_number(std::optional<uint64_t> value) { return value ? bind_number(*value) : bind_null(); }
+  SqliteStatement& bind_text(std::string_view value) {
     return check_bind(sqlite3_bind_text64(statement_, ++parameter_index_, value.data(),
                                           value.size(), SQLITE_TRANSIENT, SQLITE_UTF8));
   }
-  SqliteStatement& null() { return check_bind(sqlite3_bind_null(statement_, ++parameter_index_)); }
+  SqliteStatement& bind_null() { return check_bind(sqlite3_bind_null(statement_, ++parameter_index_)); }
 
   // Executes the statement and resets it for new bindings.
   void write() {
@@ -58,7 +58,7 @@ class SqliteStatement {
   bool ok() const { return ok_; }
 
  private:
-  static std::string insert_of(const std::string& table, int columns) {
+  static std::string insert_sql(const std::string& table, int columns) {
     std::string sql = absl::StrCat("INSERT INTO ", table, " VALUES(?");
     for (int i = 1; i < columns; ++i) sql += ",?";
     return sql + ")";

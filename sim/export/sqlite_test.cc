@@ -75,7 +75,7 @@ TEST_CASE("export: the SQLite output is deterministic") {
 
 TEST_CASE("export: a partial run has no outcome") {
   Timeline timeline = sample_timeline();
-  timeline.complete = false;
+  timeline.is_complete = false;
   CHECK(TestDatabase(*to_sqlite(timeline))("SELECT outcome FROM run") == Rows{"NULL"});
 }
 

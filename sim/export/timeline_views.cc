@@ -69,7 +69,7 @@ Arrow request_arrow(const TimelineEvent& sent, const TimelineEvent& ended,
   const std::string* text = client_note(sent);
   arrow.label = text ? *text : ended.input.empty() ? "request" : ended.input;
   // A node that is down, or has restarted since the request was sent, does not receive it.
-  if (ended.input.empty() && !consequence.any) arrow.result = DeliveryResult::kNoListener;
+  if (ended.input.empty() && !consequence.any) arrow.result = DeliveryResult::kReceiverDown;
   return arrow;
 }
 
@@ -93,12 +93,12 @@ std::vector<Arrow> arrows_of(const Timeline& timeline) {
   for (const TimelineEvent& event : timeline.events) {
     const Consequence& consequence = consequences[index_of(timeline, event)];
     const TimelineEvent* sent = sender_of(timeline, event);
-    for (const TimelineMessage& message : event.arrived)
+    for (const TimelineMessage& message : event.received_messages)
       arrows.push_back(message_arrow(message, sent, event));
     if (sent && event.kind == EventKind::kRequest && !consequence.deferred)
       arrows.push_back(request_arrow(*sent, event, consequence));
     if (sent && event.kind == EventKind::kReply) arrows.push_back(response_arrow(*sent, event));
-    for (const TimelineMessage& message : event.lost)
+    for (const TimelineMessage& message : event.lost_messages)
       arrows.push_back(message_arrow(message, &event, event));
   }
   return arrows;
@@ -119,7 +119,7 @@ std::vector<TimelinePhase> phases_of(const Timeline& timeline) {
   for (const TimelineEvent& event : timeline.events) {
     if (phases.empty() || phases.back().name != event.phase)
       phases.push_back({event.phase, &event, event.time_us});
-    if (phases.size() > 1) phases[phases.size() - 2].end_us = phases.back().first->time_us;
+    if (phases.size() > 1) phases[phases.size() - 2].end_us = phases.back().first_event->time_us;
     phases.back().end_us = event.time_us;
   }
   return phases;
@@ -130,11 +130,11 @@ std::string title_of(const Timeline& timeline) {
   if (!timeline.events.empty())
     absl::StrAppend(&title, ", events ", timeline.events.front().number, " to ",
                     timeline.events.back().number);
-  if (timeline.complete) absl::StrAppend(&title, ": ", to_string(timeline.outcome));
+  if (timeline.is_complete) absl::StrAppend(&title, ": ", to_string(timeline.outcome));
   return title;
 }
 
-std::string seconds_text(uint64_t time_us) {
+std::string format_seconds(uint64_t time_us) {
   char text[40];
   std::snprintf(text, sizeof text, "%llu.%06llu s",
                 static_cast<unsigned long long>(time_us / 1'000'000),
@@ -142,7 +142,7 @@ std::string seconds_text(uint64_t time_us) {
   return text;
 }
 
-std::string one_line(std::string_view text) {
+std::string to_single_line(std::string_view text) {
   std::string line(text);
   std::replace_if(
       line.begin(), line.end(), [](char c) { return c < ' ' || c > '~'; }, '?');

@@ -18,8 +18,8 @@ struct Arrow {
   Kind kind = Kind::kMessage;
   Lane from;
   Lane to;
-  const TimelineEvent* sent = nullptr;   // null: sent before the timeline starts
-  const TimelineEvent* ended = nullptr;  // the event of its arrival or loss; never null
+  const TimelineEvent* send_event = nullptr;   // null: sent before the timeline starts
+  const TimelineEvent* end_event = nullptr;  // the event of its arrival or loss; never null
   DeliveryResult result = DeliveryResult::kArrived;
   std::string label;
   const TimelineMessage* message = nullptr;  // null unless it is a peer message
@@ -35,7 +35,7 @@ std::vector<const TimelineFault*> faults_within(const Timeline& timeline);
 
 struct TimelinePhase {
   std::string name;
-  const TimelineEvent* first = nullptr;
+  const TimelineEvent* first_event = nullptr;
   uint64_t end_us = 0;  // the start of the next phase, or the end of the timeline
 };
 std::vector<TimelinePhase> phases_of(const Timeline& timeline);
@@ -50,9 +50,9 @@ inline size_t index_of(const Timeline& timeline, const TimelineEvent& event) {
 std::string title_of(const Timeline& timeline);
 
 // Formats a time such as "12.000345 s".
-std::string seconds_text(uint64_t time_us);
+std::string format_seconds(uint64_t time_us);
 
 // For line-based formats: replaces control and non-ASCII characters with question marks.
-std::string one_line(std::string_view text);
+std::string to_single_line(std::string_view text);
 
 }  // namespace vordb::sim

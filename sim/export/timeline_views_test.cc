@@ -13,15 +13,15 @@ TEST_CASE("export: arrows have their senders and are ordered by their end") {
   const std::vector<Arrow> arrows = arrows_of(timeline);
   REQUIRE(arrows.size() == 4);
   CHECK(arrows[0].kind == Arrow::Kind::kRequest);
-  CHECK(arrows[0].sent->number == 2);
+  CHECK(arrows[0].send_event->number == 2);
   CHECK(arrows[0].from.name() == "c0");
   CHECK(arrows[1].kind == Arrow::Kind::kMessage);
-  CHECK(arrows[1].sent->number == 4);
+  CHECK(arrows[1].send_event->number == 4);
   CHECK(arrows[1].message->bytes == 42);
-  CHECK(arrows[2].result == DeliveryResult::kCut);
-  CHECK(arrows[2].sent == arrows[2].ended);
+  CHECK(arrows[2].result == DeliveryResult::kLinkCut);
+  CHECK(arrows[2].send_event == arrows[2].end_event);
   CHECK(arrows[3].kind == Arrow::Kind::kResponse);
-  CHECK(arrows[3].ended->number == 8);
+  CHECK(arrows[3].end_event->number == 8);
 }
 
 TEST_CASE("export: a request deferred by a paused machine arrives once, from its original sender") {
@@ -36,8 +36,8 @@ TEST_CASE("export: a request deferred by a paused machine arrives once, from its
   const std::vector<Arrow> arrows = arrows_of(timeline);
   REQUIRE(arrows.size() == 4);
   CHECK(arrows[3].kind == Arrow::Kind::kRequest);
-  CHECK(arrows[3].sent->number == 2);
-  CHECK(arrows[3].ended->number == 10);
+  CHECK(arrows[3].send_event->number == 2);
+  CHECK(arrows[3].end_event->number == 10);
   CHECK(arrows[3].result == DeliveryResult::kArrived);
 }
 
@@ -45,7 +45,7 @@ TEST_CASE("export: a request that the node does not process counts as lost") {
   Timeline timeline = sample_timeline();
   timeline.events[2].input.clear();
   timeline.events[3].cause = 0;
-  CHECK(arrows_of(timeline)[0].result == DeliveryResult::kNoListener);
+  CHECK(arrows_of(timeline)[0].result == DeliveryResult::kReceiverDown);
 }
 
 TEST_CASE("export: a fault belongs to every timeline that it overlaps") {
@@ -62,7 +62,7 @@ TEST_CASE("export: phases are contiguous") {
   const std::vector<TimelinePhase> phases = phases_of(timeline);
   REQUIRE(phases.size() == 3);
   CHECK(phases[1].name == "load");
-  CHECK(phases[1].first->number == 2);
+  CHECK(phases[1].first_event->number == 2);
   CHECK(phases[1].end_us == 2000);
 }
 

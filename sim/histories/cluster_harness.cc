@@ -20,16 +20,16 @@ std::string address_of_node(size_t index) { return "n" + std::to_string(index + 
 }  // namespace
 
 // The environment that the shards of one node share, except for the disk.
-class ClusterHarness::Interfaces : public Clock, public Network, public Random, public Telemetry {
+class ClusterHarness::NodeEnvironment : public Clock, public Network, public Random, public Telemetry {
  public:
-  Interfaces(ClusterHarness& harness, Node& node);
+  NodeEnvironment(ClusterHarness& harness, Node& node);
 
   uint64_t wall_ms() override { return harness_.now_ms_; }
   uint64_t monotonic_us() override { return harness_.now_ms_ * 1000; }
 
   void send(NodeNumber to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
-  void set_peers(const Peers& peers) override { addresses_ = peers.addresses; }
+  void set_peers(const PeerDirectory& peers) override { addresses_ = peers.addresses; }
   void reply_to_operator(ClusterChangeReply&&) override {}
   void send_local(Envelope&& envelope) override;
   void reply(ClientId client, ClientReply&& reply) override {
@@ -40,10 +40,10 @@ class ClusterHarness::Interfaces : public Clock, public Network, public Random, 
 
   uint64_t next() override { return last_ += 0x9e3779b97f4a7c15; }
 
-  void received(ActorKind, uint8_t) override {}
-  void sent(ActorKind, uint8_t) override {}
-  void transition(ActorKind, uint8_t) override {}
-  void violated(std::string_view constraint) override;
+  void record_received(ActorKind, uint8_t) override {}
+  void record_sent(ActorKind, uint8_t) override {}
+  void record_transition(ActorKind, uint8_t) override {}
+  void record_violation(std::string_view constraint) override;
   void log(LogLevel, std::string_view) override {}
 
  private:
@@ -57,7 +57,7 @@ struct ClusterHarness::Node {
   size_t index = 0;
   NodeOptions options;
   MemoryDisk disk;
-  std::unique_ptr<Interfaces> interfaces;
+  std::unique_ptr<NodeEnvironment> interfaces;
   std::vector<Shard> shards;
   std::deque<std::pair<ActorId, Message>> local;
   uint64_t rejected = 0;
@@ -79,23 +79,23 @@ struct ClusterHarness::Node {
 };
 
 // Each node has its own random sequence.
-ClusterHarness::Interfaces::Interfaces(ClusterHarness& harness, Node& node)
+ClusterHarness::NodeEnvironment::NodeEnvironment(ClusterHarness& harness, Node& node)
     : harness_(harness), node_(node), last_(uint64_t(node.index) << 32) {}
 
-void ClusterHarness::Interfaces::send(NodeNumber to, const pb::PeerMessage& message) {
+void ClusterHarness::NodeEnvironment::send(NodeNumber to, const pb::PeerMessage& message) {
   const auto at = addresses_.find(to);
   if (at != addresses_.end()) harness_.send(node_.index, at->second, to, in_full_form(message));
 }
 
-void ClusterHarness::Interfaces::send_to(std::string_view address, const pb::PeerMessage& message) {
+void ClusterHarness::NodeEnvironment::send_to(std::string_view address, const pb::PeerMessage& message) {
   harness_.send(node_.index, std::string(address), 0, message);
 }
 
-void ClusterHarness::Interfaces::send_local(Envelope&& envelope) {
+void ClusterHarness::NodeEnvironment::send_local(Envelope&& envelope) {
   node_.local.emplace_back(envelope.to, std::move(envelope.message));
 }
 
-void ClusterHarness::Interfaces::violated(std::string_view constraint) {
+void ClusterHarness::NodeEnvironment::record_violation(std::string_view constraint) {
   ++node_.rejected;
   node_.last_rejection = constraint;
 }
@@ -114,7 +114,7 @@ ClusterHarness::~ClusterHarness() = default;
 void ClusterHarness::add_node() {
   auto node = std::make_unique<Node>();
   node->index = nodes_.size();
-  node->interfaces = std::make_unique<Interfaces>(*this, *node);
+  node->interfaces = std::make_unique<NodeEnvironment>(*this, *node);
   node->options = options;
   NodeOptions& own = node->options;
   own.node_id = "n" + std::to_string(node->index + 1);
@@ -145,7 +145,7 @@ Shard& ClusterHarness::shard(size_t node, uint16_t index) {
   return nodes_.at(node)->shards.at(index);
 }
 MemoryDisk& ClusterHarness::disk(size_t node) { return nodes_.at(node)->disk; }
-uint64_t ClusterHarness::rejected(size_t node) const { return nodes_.at(node)->rejected; }
+uint64_t ClusterHarness::rejected_messages(size_t node) const { return nodes_.at(node)->rejected; }
 const std::string& ClusterHarness::last_rejection(size_t node) const {
   return nodes_.at(node)->last_rejection;
 }
@@ -169,13 +169,13 @@ const ClientReply* ClusterHarness::execute(size_t node, ClientRequest request) {
   return reply(client);
 }
 
-void ClusterHarness::full_sync(size_t node) {
+void ClusterHarness::start_scrub(size_t node) {
   Env env = nodes_.at(node)->env();
-  for (Shard& shard : nodes_.at(node)->shards) shard.full_sync(env);
+  for (Shard& shard : nodes_.at(node)->shards) shard.start_scrub(env);
   settle();
 }
 
-void ClusterHarness::change(size_t node, const ClusterChange& change) {
+void ClusterHarness::change_cluster(size_t node, const ClusterChange& change) {
   Env env = nodes_.at(node)->env();
   nodes_.at(node)->shards[0].change_cluster(change, env);
   settle();
@@ -185,8 +185,8 @@ void ClusterHarness::send(size_t from, const std::string& address, NodeNumber me
                           const pb::PeerMessage& message) {
   for (size_t to = 0; to < nodes_.size(); ++to) {
     if (address_of_node(to) != address) continue;
-    sent.push_back({from, to, message.SerializeAsString(), member});
-    if (!drop_filter || !drop_filter(message)) in_flight_.push_back(sent.back());
+    sent_messages.push_back({from, to, message.SerializeAsString(), member});
+    if (!drop_filter || !drop_filter(message)) in_flight_.push_back(sent_messages.back());
   }
 }
 
@@ -220,7 +220,7 @@ bool ClusterHarness::settle(Node& node) {
   for (;;) {
     for (Shard& shard : node.shards) shard.end_turn(env);
     std::vector<DiskEvent> events = node.disk.take_reads();
-    while (node.disk.pending() > 0) events.push_back(node.disk.make_durable());
+    while (node.disk.pending_batches() > 0) events.push_back(node.disk.make_durable());
     if (events.empty() && node.local.empty()) return progressed;
     progressed = true;
     for (DiskEvent& event : events) {
@@ -241,7 +241,7 @@ void ClusterHarness::settle() {
     progressed = false;
     for (const auto& node : nodes_) progressed |= settle(*node);
     for (; !in_flight_.empty(); progressed = true) {
-      const Sent next = std::move(in_flight_.front());
+      const SentMessage next = std::move(in_flight_.front());
       in_flight_.pop_front();
       pb::PeerMessage message;
       VORDB_ASSERT(message.ParseFromString(next.bytes), "an encoded peer message failed to decode");

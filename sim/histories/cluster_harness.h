@@ -47,17 +47,17 @@ class ClusterHarness {
   const ClientReply* execute(size_t node, ClientRequest request);
 
   // Admin requests. Both call settle() afterwards. The result of a membership change is discarded.
-  void full_sync(size_t node);
-  void change(size_t node, const ClusterChange& change);
+  void start_scrub(size_t node);
+  void change_cluster(size_t node, const ClusterChange& change);
 
   // ---- peers
-  struct Sent {
+  struct SentMessage {
     size_t from = 0;
     size_t to = 0;
     std::string bytes;
     NodeNumber member = 0;  // the addressee; 0: any node at the destination address
   };
-  std::vector<Sent> sent;  // all peer messages since a test last cleared it
+  std::vector<SentMessage> sent_messages;  // all peer messages since a test last cleared it
   // If set, messages for which it returns true are dropped.
   std::function<bool(const pb::PeerMessage&)> drop_filter;
   // From now on, drops all data-carrying messages from this node.
@@ -68,7 +68,7 @@ class ClusterHarness {
     return inject(node, number(node), message);
   }
   // The number of messages rejected as malformed, over all shards, and the latest error text.
-  uint64_t rejected(size_t node) const;
+  uint64_t rejected_messages(size_t node) const;
   const std::string& last_rejection(size_t node) const;
 
   // ---- time
@@ -79,7 +79,7 @@ class ClusterHarness {
 
  private:
   struct Node;
-  class Interfaces;
+  class NodeEnvironment;
 
   absl::Status start(Node& node);
   bool settle(Node& node);
@@ -89,7 +89,7 @@ class ClusterHarness {
 
   uint64_t now_ms_ = 1'700'000'000'000;
   std::vector<std::unique_ptr<Node>> nodes_;
-  std::deque<Sent> in_flight_;
+  std::deque<SentMessage> in_flight_;
   std::map<ClientId, ClientReply> replies_;
   ClientId next_client_ = 1;
 };

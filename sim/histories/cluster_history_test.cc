@@ -29,11 +29,11 @@ enum class Bug {
 
 constexpr uint32_t kNodes = 3, kKeys = 2, kElements = 2;
 
-Catalogue make_catalogue() {
-  std::vector<BucketPlan> plans;
+WorkloadKeyspace make_catalogue() {
+  std::vector<WorkloadBucket> plans;
   for (const uint8_t quorum : {uint8_t{1}, uint8_t{2}}) {
     for (const BucketType type : {BucketType::kLww, BucketType::kOrswot, BucketType::kPnCounter}) {
-      BucketPlan plan;
+      WorkloadBucket plan;
       plan.config = {"b" + std::to_string(plans.size()), type, 0, kNodes, quorum, quorum};
       plan.is_default = true;
       plan.keys = kKeys;
@@ -41,7 +41,7 @@ Catalogue make_catalogue() {
       plans.push_back(plan);
     }
   }
-  return Catalogue(plans);
+  return WorkloadKeyspace(plans);
 }
 
 // The effect of an executed mutation. It is state-based, so it can be delivered to any node, in any
@@ -68,15 +68,15 @@ class AbstractCluster {
   AbstractCluster(uint64_t seed, Bug bug)
       : chooser_(seed),
         bug_(bug),
-        catalogue_(make_catalogue()),
-        oracles_(catalogue_, findings_, {kNodes, true}) {
+        keyspace_(make_catalogue()),
+        oracles_(keyspace_, findings_, {kNodes, true}) {
     for (View& view : views_) {
       const uint64_t skew_ms = chooser_.below(5'000);
       view.hlc_ms = 1'000'000 + skew_ms;
     }
   }
 
-  bool clean() const { return findings_.clean(); }
+  bool clean() const { return findings_.has_no_violations(); }
   const Findings& findings() const { return findings_; }
 
   void run() {
@@ -85,7 +85,7 @@ class AbstractCluster {
     for (View& view : views_) deliver_all(view);
     ++step_;
     for (Call& call : lost_) {
-      call.now.high_ms = kFarMs;
+      call.clock_bounds.high_ms = kFarMs;
       oracles_.on_indeterminate(call, step_);
     }
     oracles_.on_converged(step_);
@@ -125,9 +125,9 @@ class AbstractCluster {
     if (roll == 9) return gossip();
     if (roll == 8 && !lost_.empty()) {
       Call& call = lost_[size_t(chooser_.below(lost_.size()))];
-      if (call.drained) return;
-      call.drained = true;
-      call.now.high_ms = kFarMs;
+      if (call.is_drained) return;
+      call.is_drained = true;
+      call.clock_bounds.high_ms = kFarMs;
       return oracles_.on_drained(call, step_);
     }
     if (pending_.empty()) return;
@@ -164,7 +164,7 @@ class AbstractCluster {
     call.key = uint32_t(chooser_.below(kKeys));
     const uint64_t kind = chooser_.below(100);
     const bool reads = kind < 45, removes = kind >= 85;
-    switch (catalogue_.bucket(call.bucket).config.type) {
+    switch (keyspace_.bucket(call.bucket).config.type) {
       case BucketType::kLww:
         call.operation = reads ? Operation::kGet : removes ? Operation::kDelete : Operation::kPut;
         break;
@@ -191,7 +191,7 @@ class AbstractCluster {
     }
     call.attempts = 1;
     call.span.begin = step_;
-    call.now = {0, UINT64_MAX};
+    call.clock_bounds = {0, UINT64_MAX};
     oracles_.on_begin(call);
     pending_.push_back(std::move(pending));
   }
@@ -222,7 +222,7 @@ class AbstractCluster {
                         : int64_t(pending.call.amount);
     const bool removes = pending.call.operation == Operation::kDelete ||
                          pending.call.operation == Operation::kSetRemove;
-    if (removes && catalogue_.bucket(effect.bucket).config.type != BucketType::kLww) {
+    if (removes && keyspace_.bucket(effect.bucket).config.type != BucketType::kLww) {
       for (const size_t other : view.has) {
         if (is_same_key(effects_[other], effect) && effects_[other].element == effect.element)
           effect.removed.insert(other);
@@ -231,7 +231,7 @@ class AbstractCluster {
     // The request may be rejected, since no view contains its effect yet.
     if (chooser_.chance(60'000)) {
       effect.rejected = true;
-      pending.reply = ClientReply::failed({ErrorCode::kUnavailable, Outcome::kRejected, "no", ""});
+      pending.reply = ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected, "no", ""});
     }
     pending.effect = effects_.size();
     pending.reply.timestamp_ms = effect.timestamp_ms;
@@ -239,7 +239,7 @@ class AbstractCluster {
     if (effect.rejected && bug_ != Bug::kAppliesRejected) return;
     // The response may be lost. The effect then reaches other nodes late or never.
     if (chooser_.chance(80'000) && !effect.rejected) {
-      pending.call.crossed_crash = true;
+      pending.call.spans_crash = true;
       if (is_strict(effect.bucket)) late_.push_back(pending.effect);
       if (chooser_.chance(300'000)) return;
       if (is_strict(effect.bucket)) return;
@@ -252,7 +252,7 @@ class AbstractCluster {
   }
 
   ClientReply read_view(const Call& call, const View& view) {
-    const BucketType type = catalogue_.bucket(call.bucket).config.type;
+    const BucketType type = keyspace_.bucket(call.bucket).config.type;
     std::set<size_t> gone;
     const bool resurrects = bug_ == Bug::kResurrects && call.is_audit;
     for (const size_t i : view.has) {
@@ -272,7 +272,7 @@ class AbstractCluster {
         if (resurrects && deletes) continue;
         if (newest == nullptr || newest->timestamp_ms <= effect.timestamp_ms) newest = &effect;
       } else if (effect.operation == Operation::kSetAdd) {
-        members.insert(Catalogue::element_name(effect.element));
+        members.insert(WorkloadKeyspace::element_name(effect.element));
       } else if (type == BucketType::kPnCounter && effect.operation != Operation::kDelete) {
         reply.kind = ClientReply::Kind::kCounter;
         const bool twice = bug_ == Bug::kCountsTwice && effect.call % 3 == 0;
@@ -281,7 +281,7 @@ class AbstractCluster {
     }
     if (newest != nullptr && newest->operation == Operation::kPut) {
       reply.kind = ClientReply::Kind::kValue;
-      reply.value = catalogue_.value_of(call.bucket, call.key, newest->call);
+      reply.value = keyspace_.value_of(call.bucket, call.key, newest->call);
     }
     if (!members.empty()) {
       reply.kind = ClientReply::Kind::kMembers;
@@ -313,7 +313,7 @@ class AbstractCluster {
     pending_.erase(pending_.begin() + long(at));
     ++step_;
     Call& call = pending.call;
-    if (call.crossed_crash) {
+    if (call.spans_crash) {
       lost_.push_back(call);
       return;
     }
@@ -324,7 +324,7 @@ class AbstractCluster {
         views_[0].has.insert(pending.effect);
     }
     ErrorCauses causes;
-    causes.unreachable = true;
+    causes.node_unreachable = true;
     oracles_.on_response(call, pending.reply, causes);
     if (pending.reply.kind != ClientReply::Kind::kError && !is_strict(call.bucket)) {
       std::set<size_t> seen;
@@ -349,13 +349,13 @@ class AbstractCluster {
           call.key = key;
           call.node = node;
           call.is_audit = true;
-          const BucketType type = catalogue_.bucket(bucket).config.type;
+          const BucketType type = keyspace_.bucket(bucket).config.type;
           call.operation = type == BucketType::kLww      ? Operation::kGet
                            : type == BucketType::kOrswot ? Operation::kSetMembers
                                                          : Operation::kCounterValue;
           call.span = {step_ + 1, step_ + 2};
           step_ += 2;
-          call.now = {0, UINT64_MAX};
+          call.clock_bounds = {0, UINT64_MAX};
           oracles_.on_begin(call);
           oracles_.on_response(call, read_view(call, views_[0]), {});
         }
@@ -366,8 +366,8 @@ class AbstractCluster {
   Chooser chooser_;
   const Bug bug_;
   Findings findings_;
-  Catalogue catalogue_;
-  Oracles oracles_;
+  WorkloadKeyspace keyspace_;
+  OracleDispatcher oracles_;
   std::vector<Effect> effects_;
   std::array<View, kNodes> views_;
   std::vector<size_t> late_;  // effects on strict buckets that have not been delivered
@@ -385,18 +385,18 @@ std::string first_violation(const AbstractCluster& history) {
 }
 
 TEST_CASE("cluster histories: 1,000 correct histories pass, and every property is exercised") {
-  std::array<uint64_t, kProperties> relevant{};
+  std::array<uint64_t, kPropertyCount> relevant{};
   for (uint64_t seed = 1; seed <= 1000; ++seed) {
     AbstractCluster history(seed, Bug::kNone);
     history.run();
     REQUIRE_MESSAGE(history.clean(), "seed " << seed << ": " << first_violation(history));
-    for (int i = 0; i < kProperties; ++i)
-      relevant[size_t(i)] += history.findings().count(Property(i)).relevant;
+    for (int i = 0; i < kPropertyCount; ++i)
+      relevant[size_t(i)] += history.findings().count(Property(i)).relevant_checks;
   }
   for (const Property property :
-       {Property::kQuorumReadSeesAck, Property::kWeakValueWritten, Property::kSessionReadsOwn,
-        Property::kNodeReadsOwn, Property::kAuditAgrees, Property::kAuditKeepsAcked,
-        Property::kAuditRemovedStays})
+       {Property::kQuorumReadYourWrites, Property::kWeakNoPhantomValues, Property::kSessionReadYourWrites,
+        Property::kNodeReadYourWrites, Property::kFinalReadAgreement, Property::kFinalNoLostWrites,
+        Property::kFinalNoResurrection})
     CHECK_MESSAGE(relevant[size_t(property)] > 1'000, std::string(to_string(property)));
 }
 
@@ -408,14 +408,14 @@ TEST_CASE("cluster histories: injected bugs are detected") {
     std::vector<Property> detected_by;  // each must be the first violation in some history
   };
   const Kind kinds[] = {
-      {Bug::kLosesAcked, "loses", 195, {Property::kAuditKeepsAcked}},
-      {Bug::kForgetsOwn, "forgets", 150, {Property::kNodeReadsOwn}},
-      {Bug::kIgnoresTokens, "ignores tokens", 110, {Property::kSessionReadsOwn}},
-      {Bug::kCountsTwice, "counts twice", 195, {Property::kAuditKeepsAcked}},
-      {Bug::kResurrects, "revives", 150, {Property::kAuditRemovedStays}},
-      {Bug::kDisagrees, "disagrees", 195, {Property::kAuditAgrees}},
-      {Bug::kStaleQuorum, "stale", 180, {Property::kQuorumReadSeesAck}},
-      {Bug::kAppliesRejected, "invents", 140, {Property::kWeakValueWritten}},
+      {Bug::kLosesAcked, "loses", 195, {Property::kFinalNoLostWrites}},
+      {Bug::kForgetsOwn, "forgets", 150, {Property::kNodeReadYourWrites}},
+      {Bug::kIgnoresTokens, "ignores tokens", 110, {Property::kSessionReadYourWrites}},
+      {Bug::kCountsTwice, "counts twice", 195, {Property::kFinalNoLostWrites}},
+      {Bug::kResurrects, "revives", 150, {Property::kFinalNoResurrection}},
+      {Bug::kDisagrees, "disagrees", 195, {Property::kFinalReadAgreement}},
+      {Bug::kStaleQuorum, "stale", 180, {Property::kQuorumReadYourWrites}},
+      {Bug::kAppliesRejected, "invents", 140, {Property::kWeakNoPhantomValues}},
   };
   for (const Kind& kind : kinds) {
     int found = 0;

@@ -33,7 +33,7 @@ namespace hostile_peer_test {
 using namespace vordb;
 using vordb::sim::ClusterHarness;
 using vordb::sim::PeerMessageFuzzer;
-using vordb::sim::VictimChecker;
+using vordb::sim::FuzzTargetChecker;
 using Kind = ClientReply::Kind;
 
 namespace {
@@ -106,7 +106,7 @@ class Cluster {
     harness.run_for(40'000);
     run_workload("c");
     harness.run_for(2'000);
-    for (size_t node = 0; node < harness.nodes(); ++node) harness.full_sync(node);
+    for (size_t node = 0; node < harness.nodes(); ++node) harness.start_scrub(node);
     collect_samples();
     make_bootstrap_samples();
     make_handshake_sample();
@@ -174,9 +174,9 @@ class Cluster {
 
   void collect_samples() {
     const NodeNumber own = harness.number(kVictim);
-    for (size_t i = harness.sent.size(); i > 0; --i) {  // newest first: current configuration
+    for (size_t i = harness.sent_messages.size(); i > 0; --i) {  // newest first: current configuration
       pb::PeerMessage message;
-      REQUIRE(message.ParseFromString(harness.sent[i - 1].bytes));
+      REQUIRE(message.ParseFromString(harness.sent_messages[i - 1].bytes));
       if (message.from_node() == own) {
         if (message.has_from_replica()) {
           own_generations.insert(generation_key(message, message.from_replica()));
@@ -186,7 +186,7 @@ class Cluster {
       auto& kept = samples[body_name(message)];
       if (kept.size() < kSamplesMax) kept.push_back(std::move(message));
     }
-    harness.sent.clear();
+    harness.sent_messages.clear();
   }
 
   // No member was ever unreachable, so the workload produced no handshake.
@@ -293,7 +293,7 @@ FuzzStats run_fuzzer(uint64_t seed, Forgery forgery, int mutations) {
   const google::protobuf::LogSilencer silence;  // suppresses invalid UTF-8 errors
   Cluster cluster;
   ClusterHarness& harness = cluster.harness;
-  CHECK(harness.rejected(kVictim) == 0);  // correct peers violate no constraint
+  CHECK(harness.rejected_messages(kVictim) == 0);  // correct peers violate no constraint
   PeerMessageFuzzer fuzzer(seed);
   std::vector<std::string> bodies;
   for (const auto& [body, messages] : cluster.samples) {
@@ -302,7 +302,7 @@ FuzzStats run_fuzzer(uint64_t seed, Forgery forgery, int mutations) {
         all_bodies().contains(body) && messages.front().has_cluster_message();
     if (forgery == Forgery::kAny || !is_cluster_message) bodies.push_back(body);
   }
-  VictimChecker checker(harness, kVictim);
+  FuzzTargetChecker checker(harness, kVictim);
   FuzzStats stats;
   std::vector<ClientId> waiting;
   for (int i = 0; i < mutations; ++i) {
@@ -316,9 +316,9 @@ FuzzStats run_fuzzer(uint64_t seed, Forgery forgery, int mutations) {
     if (forgery == Forgery::kDataOnly &&
         (message.has_cluster_message() || fences_victim(message, cluster)))
       continue;
-    const uint64_t before = harness.rejected(kVictim);
+    const uint64_t before = harness.rejected_messages(kVictim);
     stats.injected += harness.inject(kVictim, message);
-    stats.rejected += harness.rejected(kVictim) != before;
+    stats.rejected += harness.rejected_messages(kVictim) != before;
     if (i % kCheckInterval != 0) continue;
     // Start requests that wait for peers, so that forged responses can match their operation IDs.
     std::vector<uint64_t> operations;
@@ -329,7 +329,7 @@ FuzzStats run_fuzzer(uint64_t seed, Forgery forgery, int mutations) {
                                                         {Operation::kGet, "strict"}}) {
       waiting.push_back(harness.submit(kVictim, request_of(operation, bucket, "w")));
     }
-    for (const ClusterHarness::Sent& sent : harness.sent) {
+    for (const ClusterHarness::SentMessage& sent : harness.sent_messages) {
       pb::PeerMessage request;
       if (sent.from != kVictim || !request.ParseFromString(sent.bytes)) continue;
       if (request.has_list()) operations.push_back(request.list().origin().op());
@@ -369,7 +369,7 @@ TEST_CASE("hostile peer: the samples cover every message type") {
     CAPTURE(body);
     CHECK(cluster.samples[body].size() > 0);
   }
-  CHECK(cluster.harness.rejected(kVictim) == 0);
+  CHECK(cluster.harness.rejected_messages(kVictim) == 0);
 }
 
 TEST_CASE("hostile peer: fuzzed data messages neither break a node nor stop its service") {

@@ -151,21 +151,21 @@ TEST_CASE(
   harness.set_idempotency_owner(2);
   for (const NodeNumber node : {1, 2, 3}) {
     harness.apply_configuration(node);
-    harness.pulse(node);
+    harness.poll(node);
     harness.tick(node);
   }
   while (!harness.packets.empty()) {
     const NodeNumber to = harness.packets[0].to;
     harness.deliver(0);
-    if (to != 1) harness.settle(to);
+    if (to != 1) harness.run_until_idle(to);
   }
   const OpId early = harness.increment_idempotent(2, "c", "token");
-  harness.settle(2);
-  CHECK_FALSE(harness.acknowledged(early));
+  harness.run_until_idle(2);
+  CHECK_FALSE(harness.ack_timestamp(early));
   harness.quiesce();
   const OpId late = harness.increment_idempotent(2, "c", "token");
-  harness.settle(2);
-  CHECK(harness.acknowledged(late));
+  harness.run_until_idle(2);
+  CHECK(harness.ack_timestamp(late));
   harness.quiesce();
   for (const NodeNumber node : {1, 2, 3}) CHECK(harness.counter_value(node, "c") == 1);
 }

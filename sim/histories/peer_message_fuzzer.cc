@@ -167,10 +167,10 @@ void PeerMessageFuzzer::mutate_list(AnyMessage* message, const FieldDescriptor* 
 }
 
 // Appends `by` elements: copies of the last one, corpus entries or mutated numbers.
-void PeerMessageFuzzer::grow_list(AnyMessage* message, const FieldDescriptor* field, size_t by) {
+void PeerMessageFuzzer::grow_list(AnyMessage* message, const FieldDescriptor* field, size_t count) {
   const Reflection& reflection = *message->GetReflection();
   const int size = reflection.FieldSize(*message, field);
-  for (size_t i = 0; i < by; ++i) {
+  for (size_t i = 0; i < count; ++i) {
     switch (field->cpp_type()) {
       case FieldDescriptor::CPPTYPE_MESSAGE: {
         const AnyMessage* part = size == 0 || chooser_.below(2) == 0
@@ -231,15 +231,15 @@ void PeerMessageFuzzer::set_number(AnyMessage* message, const FieldDescriptor* f
   }
 }
 
-uint64_t PeerMessageFuzzer::mutated_number(const FieldDescriptor* field, uint64_t before) {
+uint64_t PeerMessageFuzzer::mutated_number(const FieldDescriptor* field, uint64_t original) {
   if (field->name() == "op" && !operations_.empty() && chooser_.below(2) == 0) {
     return operations_[chooser_.below(operations_.size())];
   }
   switch (chooser_.below(8)) {
     case 0:
-      return before + 1;
+      return original + 1;
     case 1:
-      return before - 1;
+      return original - 1;
     case 2:
       return chooser_.below(20);
     case 3:
@@ -249,26 +249,26 @@ uint64_t PeerMessageFuzzer::mutated_number(const FieldDescriptor* field, uint64_
   }
 }
 
-std::string PeerMessageFuzzer::mutated_bytes(std::string before) {
+std::string PeerMessageFuzzer::mutated_bytes(std::string original) {
   switch (chooser_.below(7)) {
     case 0:
       return "";
     case 1:
       return std::string(chooser_.below(4) == 0 ? kHugeBytes * 16 : kHugeBytes, 'x');
     case 2:
-      return before + before;
+      return original + original;
     case 3:
       return std::string(1, char(chooser_.below(4)));
     case 4:
-      return std::string(1, char(chooser_.below(4))) + before;
+      return std::string(1, char(chooser_.below(4))) + original;
     case 5:
-      return before.substr(0, before.size() / 2);
+      return original.substr(0, original.size() / 2);
     default: {
-      if (before.empty()) return std::string(1, '\xff');
+      if (original.empty()) return std::string(1, '\xff');
       const uint64_t mask = 1 + chooser_.below(255);
-      char& byte = before[chooser_.below(before.size())];
+      char& byte = original[chooser_.below(original.size())];
       byte = char(uint8_t(byte) ^ mask);
-      return before;
+      return original;
     }
   }
 }

@@ -40,10 +40,10 @@ class PeerMessageFuzzer {
   void mutate_field(Message* message);
   void mutate_submessage(Message* message, const Field* field);
   void mutate_list(Message* message, const Field* field);
-  void grow_list(Message* message, const Field* field, size_t by);
+  void grow_list(Message* message, const Field* field, size_t count);
   void set_number(Message* message, const Field* field, int index);
-  uint64_t mutated_number(const Field* field, uint64_t before);
-  std::string mutated_bytes(std::string before);
+  uint64_t mutated_number(const Field* field, uint64_t original);
+  std::string mutated_bytes(std::string original);
   const Message* pick_from_corpus(const google::protobuf::Descriptor* type);
 
   Chooser chooser_;

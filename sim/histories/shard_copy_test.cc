@@ -80,7 +80,7 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
   }
   void make_one_durable() {
     Env env = interfaces();
-    if (disk.pending() > 0) shard.on_disk(disk.make_durable(), env);
+    if (disk.pending_batches() > 0) shard.on_disk(disk.make_durable(), env);
   }
   void complete_reads() {
     Env env = interfaces();
@@ -94,7 +94,7 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
     disk.effects.emplace_back('p', digest_of(message.SerializeAsString()) + to);
   }
   void send_to(std::string_view, const pb::PeerMessage& message) override { send(0, message); }
-  void set_peers(const Peers& peers) override { disk.effects.emplace_back('c', peers.epoch); }
+  void set_peers(const PeerDirectory& peers) override { disk.effects.emplace_back('c', peers.epoch); }
   void send_local(Envelope&& envelope) override {
     disk.effects.emplace_back('l', digest_of(envelope.message));
   }
@@ -105,12 +105,12 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
     disk.effects.emplace_back('a', digest_of(text) + uint64_t(reply.kind) + client);
   }
   void reply_to_operator(ClusterChangeReply&&) override {}
-  void received(ActorKind kind, uint8_t tag) override {
+  void record_received(ActorKind kind, uint8_t tag) override {
     disk.effects.emplace_back('e', uint64_t(kind) << 8 | tag);
   }
-  void sent(ActorKind, uint8_t) override {}
-  void transition(ActorKind, uint8_t) override {}
-  void violated(std::string_view) override {}
+  void record_sent(ActorKind, uint8_t) override {}
+  void record_transition(ActorKind, uint8_t) override {}
+  void record_violation(std::string_view) override {}
   void log(LogLevel, std::string_view) override {}
 
   Shard shard;
@@ -258,7 +258,7 @@ std::pair<std::vector<uint64_t>, std::vector<std::pair<uint64_t, uint64_t>>> clu
   }
   harness.run_for(20'000);
   std::vector<uint64_t> sent;
-  for (const ClusterHarness::Sent& message : harness.sent) sent.push_back(digest_of(message.bytes));
+  for (const ClusterHarness::SentMessage& message : harness.sent_messages) sent.push_back(digest_of(message.bytes));
   std::vector<std::pair<uint64_t, uint64_t>> fingerprints;
   for (size_t node = 0; node < harness.nodes(); ++node) {
     for (uint16_t index = 0; index < ClusterHarness::kShards; ++index) {

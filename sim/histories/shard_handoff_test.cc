@@ -43,9 +43,9 @@ std::map<uint16_t, uint64_t> generations(ClusterHarness& harness, size_t node) {
   std::map<uint16_t, uint64_t> found;
   for (uint16_t partition = 0; partition < 8; ++partition) {
     const PlacementId id{3, partition};
-    const ReadResult rows = harness.disk(node).read_at_start(vnode::read_stored(id));
+    const ReadResult rows = harness.disk(node).read_at_start(vnode::stored_vnode_request(id));
     vnode::StoredVnode stored;
-    REQUIRE(vnode::decode_stored(id, rows.records, &stored).ok());
+    REQUIRE(vnode::decode_stored_vnode(id, rows.records, &stored).ok());
     if (stored.exists)
       found[partition] = stored.record.dropped() ? 0 : stored.record.self().generation();
   }
@@ -156,7 +156,7 @@ TEST_CASE("handoff: an owner that was never complete hands off the writes that o
   ClusterChange leave;
   leave.kind = ClusterChange::Kind::kLeave;
   leave.request = 1;
-  harness.change(3, leave);
+  harness.change_cluster(3, leave);
   harness.run_for(20'000);
   CHECK(draining(harness, 3) > 0);
   harness.drop_filter = nullptr;
@@ -183,7 +183,7 @@ TEST_CASE("handoff: an old owner finishes as soon as the new owner reports that 
   const auto left = [&] {
     uint64_t count = 0;
     for (const Partition& p : harness.shard(0).configuration()->partitions)
-      count += p.draining.size() + (p.move != 0);
+      count += p.draining_owners.size() + (p.move_epoch != 0);
     handoff_started = handoff_started || count > 0;
     return count;
   };
@@ -209,7 +209,7 @@ TEST_CASE("handoff: a partition that returns to a node starts a higher generatio
   leave.kind = ClusterChange::Kind::kLeave;
   leave.request = 1;
   leave.node = "n4";
-  harness.change(0, leave);
+  harness.change_cluster(0, leave);
   harness.run_for(60'000);
   int returned = 0;
   for (const auto& [partition, generation] : generations(harness, 0)) {
@@ -235,7 +235,7 @@ TEST_CASE("handoff: a W=1 write completes without delay while partitions move") 
   const auto moving = [&] {
     const auto& partitions = harness.shard(0).configuration()->partitions;
     return std::count_if(partitions.begin(), partitions.end(),
-                         [](const Partition& p) { return p.move != 0; });
+                         [](const Partition& p) { return p.move_epoch != 0; });
   };
   for (int waited_ms = 0; waited_ms < 5'000 && moving() == 0; waited_ms += 100)
     harness.run_for(100);
@@ -257,7 +257,7 @@ TEST_CASE("corruption: a member hands off its intact data, rejoins and is rebuil
   REQUIRE(lost > 0);
   REQUIRE(lost < kKeys / 2);
   REQUIRE(harness.restart(0).ok());  // clears the cache
-  harness.full_sync(0);
+  harness.start_scrub(0);
   harness.run_for(2'000);
   CHECK(status_of(harness, harness.number(0)) == MemberStatus::kLeaving);
   harness.drop_filter = nullptr;
@@ -270,7 +270,7 @@ TEST_CASE("corruption: a member hands off its intact data, rejoins and is rebuil
     CHECK(harness.shard(0, shard).stats(0).corrupt_vnodes == 0);
   const auto& partitions = harness.shard(1).configuration()->partitions;
   CHECK(std::all_of(partitions.begin(), partitions.end(),
-                    [](const Partition& p) { return p.owners.size() == 3 && p.move == 0; }));
+                    [](const Partition& p) { return p.owners.size() == 3 && p.move_epoch == 0; }));
 }
 
 // With R=1, a successor must have everything that any owner had, including writes that were neither
@@ -288,7 +288,7 @@ TEST_CASE("corruption: if writes need all owners, only an operator can discard u
     REQUIRE(corrupt_one_entry(harness, 0) > 0);
     REQUIRE(harness.restart(0).ok());
     harness.run_for(1'000);  // until it serves
-    harness.full_sync(0);
+    harness.start_scrub(0);
     harness.drop_filter = nullptr;
     harness.run_for(30'000);
     CHECK((status_of(harness, harness.number(0)) == MemberStatus::kLeaving) == alone);
@@ -298,7 +298,7 @@ TEST_CASE("corruption: if writes need all owners, only an operator can discard u
       removal.request = 1;
       removal.node = "n1";
       removal.accept_loss = true;
-      harness.change(1, removal);
+      harness.change_cluster(1, removal);
       harness.run_for(30'000);
     }
     CHECK(status_of(harness, harness.number(0)) == MemberStatus::kRemoved);

@@ -71,7 +71,7 @@ struct Idle {
 
   uint64_t bytes_sent() const {
     uint64_t bytes = 0;
-    for (const ClusterHarness::Sent& sent : harness.sent) bytes += sent.bytes.size();
+    for (const ClusterHarness::SentMessage& sent : harness.sent_messages) bytes += sent.bytes.size();
     return bytes;
   }
 
@@ -92,7 +92,7 @@ TEST_CASE("idle: three nodes commit nothing and each send less than 2 KB per sec
   const uint64_t sampled = std::accumulate(lags.buckets.begin(), lags.buckets.end(), uint64_t{0});
   CHECK(sampled > 20);
   CHECK(lags.sum_ms < sampled * 2500);
-  idle.harness.sent.clear();
+  idle.harness.sent_messages.clear();
   idle.harness.run_for(120'000);
   CHECK(idle.sum(&ShardStats::commits) == commits);
   CHECK(idle.sum(&ShardStats::stable_lag_ms) == 0);
@@ -110,11 +110,11 @@ TEST_CASE("idle: all owners purge a deleted key and then stop writing") {
   }
   CHECK(idle.sum(&ShardStats::keys_purged) == 0);
   idle.harness.run_for(65'000);
-  CHECK(idle.sum(&ShardStats::due_entries) == 10 * kNodes);
+  CHECK(idle.sum(&ShardStats::uncollected_entries) == 10 * kNodes);
   idle.harness.run_for(65'000);
   CHECK(idle.sum(&ShardStats::keys_purged) == 10 * kNodes);
   idle.harness.run_for(65'000);
-  CHECK(idle.sum(&ShardStats::due_entries) == 0);
+  CHECK(idle.sum(&ShardStats::uncollected_entries) == 0);
   const uint64_t commits = idle.sum(&ShardStats::commits);
   idle.harness.run_for(120'000);
   CHECK(idle.sum(&ShardStats::commits) == commits);
@@ -171,7 +171,7 @@ TEST_CASE("idle: divergence between two owners is detected without any traffic")
   idle.execute(0, Operation::kPut, "k");
   idle.harness.run_for(30'000);
   sim::corrupt_register(idle.harness.disk(1), "value", "eulav");
-  idle.harness.full_sync(0);
+  idle.harness.start_scrub(0);
   CHECK(idle.sum(&ShardStats::scrub_differences) == 0);
   idle.harness.run_for(15'000);
   CHECK(idle.sum(&ShardStats::scrub_differences) == 1);

@@ -31,7 +31,7 @@ bool is_stable(ClusterHarness& harness) {
   }
   return first.members.size() == harness.nodes() &&
          std::all_of(first.partitions.begin(), first.partitions.end(),
-                     [](const Partition& p) { return p.move == 0 && p.draining.empty(); });
+                     [](const Partition& p) { return p.move_epoch == 0 && p.draining_owners.empty(); });
 }
 
 void grow(ClusterHarness& harness, size_t nodes) {
@@ -45,11 +45,11 @@ void grow(ClusterHarness& harness, size_t nodes) {
 
 uint64_t idle_bytes_per_s(ClusterHarness& harness) {
   harness.run_for(5'000);
-  harness.sent.clear();
+  harness.sent_messages.clear();
   harness.run_for(10'000);
   uint64_t bytes = 0;
-  for (const ClusterHarness::Sent& sent : harness.sent) bytes += sent.bytes.size();
-  harness.sent.clear();
+  for (const ClusterHarness::SentMessage& sent : harness.sent_messages) bytes += sent.bytes.size();
+  harness.sent_messages.clear();
   return bytes / harness.nodes() / 10;
 }
 

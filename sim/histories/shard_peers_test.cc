@@ -138,17 +138,17 @@ TEST_CASE("shard: a message from another cluster has no effect and gets no respo
     put.mutable_mutate()->set_operation(uint32_t(Operation::kPut));
     put.mutable_mutate()->set_key("k");
     put.mutable_mutate()->set_value("theirs");
-    harness.sent.clear();
+    harness.sent_messages.clear();
     harness.inject(0, put);
     harness.settle();
     return harness.execute(0, request_of(Operation::kGet, "k", ""));
   };
   CHECK(has_kind(harness, inject_put(true), Kind::kNotFound));
-  CHECK(harness.sent.empty());
+  CHECK(harness.sent_messages.empty());
   const uint16_t at = partition % ClusterHarness::kShards;
-  CHECK(harness.shard(0, at).stats(0).rejected_messages.at(ReceiverState::kForeign) == 1);
+  CHECK(harness.shard(0, at).stats(0).rejected_messages.at(ReceiverState::kWrongCluster) == 1);
   CHECK(has_kind(harness, inject_put(false), Kind::kValue));
-  CHECK_FALSE(harness.sent.empty());
+  CHECK_FALSE(harness.sent_messages.empty());
 }
 
 TEST_CASE("shard: a request for a placement that is not served here creates no vnode") {
@@ -156,7 +156,7 @@ TEST_CASE("shard: a request for a placement that is not served here creates no v
   ClusterHarness& harness = three.harness;
   const uint32_t before = vnodes(harness, 0);
   REQUIRE(before == 8);
-  harness.sent.clear();
+  harness.sent_messages.clear();
   pb::PeerMessage mutate = three.from(1);
   mutate.set_replication_n(5);  // no bucket has this replication factor
   mutate.mutable_mutate()->mutable_origin()->set_op(9);
@@ -182,7 +182,7 @@ TEST_CASE("shard: a request for a placement that is not served here creates no v
   CHECK(vnodes(harness, 0) == before);
   // Each request gets an error response.
   int errors = 0;
-  for (const ClusterHarness::Sent& sent : harness.sent) {
+  for (const ClusterHarness::SentMessage& sent : harness.sent_messages) {
     pb::PeerMessage response;
     REQUIRE(response.ParseFromString(sent.bytes));
     if (sent.from != 0 || sent.to != 1) continue;
@@ -202,11 +202,11 @@ TEST_CASE("shard: a message that violates a constraint is rejected and counted b
   digest.mutable_digest()->set_replication_n(3);
   digest.mutable_digest()->set_step(1);
   digest.mutable_digest()->set_hlc(UINT64_MAX);
-  const uint64_t before = harness.rejected(0);
+  const uint64_t before = harness.rejected_messages(0);
   harness.inject(0, digest);
-  CHECK(harness.rejected(0) == before + ClusterHarness::kShards);
+  CHECK(harness.rejected_messages(0) == before + ClusterHarness::kShards);
   CHECK(harness.last_rejection(0) == "AnnouncementDigest.hlc: must be at most 9223372036854775807");
-  CHECK(harness.rejected(1) == 0);
+  CHECK(harness.rejected_messages(1) == 0);
 }
 
 // The difference between two clocks must fit in 64 bits.

@@ -47,7 +47,7 @@ struct Storm {
   // The size of all messages that carried entries since `sent` was cleared.
   uint64_t data_bytes() const {
     uint64_t bytes = 0;
-    for (const ClusterHarness::Sent& sent : harness.sent) {
+    for (const ClusterHarness::SentMessage& sent : harness.sent_messages) {
       pb::PeerMessage message;
       REQUIRE(message.ParseFromString(sent.bytes));
       if (carries_data(message)) bytes += sent.bytes.size();
@@ -65,16 +65,16 @@ TEST_CASE("storm: nodes that all restart at once exchange no data") {
   storm.write();
   storm.harness.run_for(5'000);
   CHECK(storm.data_bytes() > 0);
-  storm.harness.sent.clear();
+  storm.harness.sent_messages.clear();
   for (size_t node = 0; node < 3; ++node) REQUIRE(storm.harness.restart(node).ok());
   storm.harness.run_for(20'000);
-  CHECK(storm.harness.sent.size() > 0);
+  CHECK(storm.harness.sent_messages.size() > 0);
   CHECK(storm.data_bytes() == 0);
 }
 
 TEST_CASE("storm: owners that all miss writes receive each about once") {
   Storm quiet;
-  quiet.harness.sent.clear();
+  quiet.harness.sent_messages.clear();
   quiet.write();
   quiet.harness.run_for(5'000);
 
@@ -82,7 +82,7 @@ TEST_CASE("storm: owners that all miss writes receive each about once") {
   storm.harness.drop_filter = carries_data;
   storm.write();
   storm.harness.drop_filter = nullptr;
-  storm.harness.sent.clear();
+  storm.harness.sent_messages.clear();
   storm.harness.run_for(20'000);
   const uint64_t unacknowledged = storm.harness.shard(0).stats(0).unacknowledged_dots;
   CHECK(unacknowledged == 0);
@@ -110,7 +110,7 @@ TEST_CASE("storm: a shard receives eight snapshots at a time") {
   CHECK(received > 0);
   const Configuration& configuration = *storm.harness.shard(0).configuration();
   CHECK(std::all_of(configuration.partitions.begin(), configuration.partitions.end(),
-                    [](const Partition& p) { return p.move == 0 && p.draining.empty(); }));
+                    [](const Partition& p) { return p.move_epoch == 0 && p.draining_owners.empty(); }));
 }
 
 }  // namespace shard_storm_test

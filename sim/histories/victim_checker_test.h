@@ -20,26 +20,26 @@
 
 namespace vordb::sim {
 
-class VictimChecker {
+class FuzzTargetChecker {
  public:
-  VictimChecker(ClusterHarness& harness, size_t victim) : harness_(harness), victim_(victim) {}
+  FuzzTargetChecker(ClusterHarness& harness, size_t target_node) : harness_(harness), target_node_(target_node) {}
 
   // A vnode count above the limit would mean that a fuzzed message created a vnode.
   void check(uint32_t vnodes_max) {
     check_disk();
     uint32_t vnodes = 0;
     for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard) {
-      vnodes += harness_.shard(victim_, shard).stats(0).vnodes;
+      vnodes += harness_.shard(target_node_, shard).stats(0).vnodes;
     }
     CHECK(vnodes <= vnodes_max);
-    harness_.sent.clear();
+    harness_.sent_messages.clear();
   }
 
  private:
   void check_disk() {
     check_identity();
     std::map<PlacementId, vnode::StoredVnode> stored;
-    for (const auto& [at, value] : harness_.disk(victim_).records()) {
+    for (const auto& [at, value] : harness_.disk(target_node_).records()) {
       const auto& [family, key] = at;
       PlacementId id;
       if (family == kMetaFamily && vnode::parse_vnode_key(key, &id)) {
@@ -62,11 +62,11 @@ class VictimChecker {
   // bound may then decrease once.
   void check_identity() {
     const std::string key = vnode::node_record_key();
-    const std::string& value = harness_.disk(victim_).records().at({kMetaFamily, key});
+    const std::string& value = harness_.disk(target_node_).records().at({kMetaFamily, key});
     pb::NodeRecord record;
     REQUIRE(decode_record(key, value, &record).ok());
     if (std::exchange(node_, record.node()) == record.node()) return;
-    for (const auto& [hlc_upper_bound, time] : upper_bounds_) resettable_.insert(hlc_upper_bound);
+    for (const auto& [hlc_upper_bound, time] : upper_bounds_) resettable_bounds_.insert(hlc_upper_bound);
   }
 
   // HLC upper bounds stay in range and never decrease.
@@ -75,7 +75,7 @@ class VictimChecker {
     REQUIRE(vnode::decode_hlc_upper_bounds({{key, value}}, &now).ok());
     CHECK(now.word <= Hlc::kWordMax);
     Hlc& before = upper_bounds_[key];
-    CHECK((now >= before || resettable_.erase(key) == 1));
+    CHECK((now >= before || resettable_bounds_.erase(key) == 1));
     before = now;
   }
 
@@ -85,17 +85,17 @@ class VictimChecker {
     pb::DotRecord record;
     REQUIRE(decode_record(key, value, &record).ok());
     REQUIRE(vnode::parse_dot_name(std::string_view(key).substr(vnode::kTablePrefixBytes), &dot));
-    if (dot.replica.node != harness_.number(victim_)) return;
+    if (dot.replica.node != harness_.number(target_node_)) return;
     const std::string target = std::to_string(record.bucket_id()) + " " + record.key();
-    const auto [known, fresh] = dot_targets_.try_emplace(key, target);
-    CHECK(known->second == target);
+    const auto [entry, inserted] = dot_targets_.try_emplace(key, target);
+    CHECK(entry->second == target);
   }
 
   ClusterHarness& harness_;
-  size_t victim_;
+  size_t target_node_;
   NodeNumber node_ = 0;
   std::map<std::string, Hlc> upper_bounds_;
-  std::set<std::string> resettable_;  // keys of upper_bounds_ that may decrease once
+  std::set<std::string> resettable_bounds_;  // keys of upper_bounds_ that may decrease once
   std::map<std::string, std::string>
       dot_targets_;  // the bucket and key of each dot that the node issued
 };

@@ -59,11 +59,11 @@ std::string VnodeHistory::run(uint32_t steps) {
   return error_;
 }
 
-void VnodeHistory::step(bool mutates) {
+void VnodeHistory::step(bool allow_mutations) {
   const HistoryAction action = HistoryProfile::pick(profile_.actions, chooser_);
   const NodeNumber at = any_node();
   if (action == HistoryAction::kMutate) {
-    if (mutates) {
+    if (allow_mutations) {
       mutate(at);
     } else {
       network_step();
@@ -82,7 +82,7 @@ void VnodeHistory::step(bool mutates) {
   // A delta or gossip message that renews a set must also carry the removals that preceded the
   // renewal.
   const auto live = harness_.live_elements(at, "u", VnodeHarness::kTtlSet);
-  error_ = record_.check_expiry({live.begin(), live.end()});
+  error_ = checker_.check_expiry({live.begin(), live.end()});
 }
 
 void VnodeHistory::perform(HistoryAction action, NodeNumber at) {
@@ -90,23 +90,23 @@ void VnodeHistory::perform(HistoryAction action, NodeNumber at) {
     case HistoryAction::kMutate:
       return;
     case HistoryAction::kSettle:
-      return harness_.settle(at);
+      return harness_.run_until_idle(at);
     case HistoryAction::kFlush:
       harness_.flush(at);
       if (chooser_.below(2) == 0) harness_.make_one_durable(at);
       return;
-    case HistoryAction::kNetwork:
+    case HistoryAction::kNetworkStep:
       return network_step();
     case HistoryAction::kDropEntry:
       return drop_entry();
     case HistoryAction::kAdvance:
       return advance_and_tick(at);
     case HistoryAction::kAdvancePastTtl:
-      return harness_.advance(VnodeHarness::kTtlMs + chooser_.below(60'000));
+      return harness_.advance_time(VnodeHarness::kTtlMs + chooser_.below(60'000));
     case HistoryAction::kStepClock:
-      return harness_.skew(at, int64_t(chooser_.below(4000)) - 2000);
+      return harness_.skew_wall_clock(at, int64_t(chooser_.below(4000)) - 2000);
     case HistoryAction::kStepClockFar:
-      return harness_.skew(at, int64_t(chooser_.below(2 * kHourMs)) - kHourMs);
+      return harness_.skew_wall_clock(at, int64_t(chooser_.below(2 * kHourMs)) - kHourMs);
     case HistoryAction::kRestart:
       return restart(at);
     case HistoryAction::kRepair:
@@ -115,8 +115,8 @@ void VnodeHistory::perform(HistoryAction action, NodeNumber at) {
       harness_.quiesce();
       harness_.sweep_all();
       return;
-    case HistoryAction::kSyncWithLaggard:
-      return sync_with_laggard(at);
+    case HistoryAction::kSyncWithSlowOwner:
+      return sync_with_slow_owner(at);
     case HistoryAction::kSweep:
       return harness_.sweep(at);
     case HistoryAction::kPurge:
@@ -127,7 +127,7 @@ void VnodeHistory::perform(HistoryAction action, NodeNumber at) {
       harness_.disk(at).async_reads = chooser_.below(2) == 0;
       return;
     case HistoryAction::kFailReads:
-      harness_.disk(at).fail_reads = 1 + uint32_t(chooser_.below(6));
+      harness_.disk(at).reads_to_fail = 1 + uint32_t(chooser_.below(6));
       return;
     case HistoryAction::kWipe:
       if (are_others_healthy(at)) wipe(at);
@@ -143,7 +143,7 @@ void VnodeHistory::perform(HistoryAction action, NodeNumber at) {
       return create_bucket();
     case HistoryAction::kDropBucket:
       return drop_bucket();
-    case HistoryAction::kLearnConfig:
+    case HistoryAction::kApplyConfig:
       return harness_.apply_configuration(at);
     case HistoryAction::kSaveMessage:
       return save_message();
@@ -155,8 +155,8 @@ void VnodeHistory::perform(HistoryAction action, NodeNumber at) {
 }
 
 void VnodeHistory::advance_and_tick(NodeNumber at) {
-  harness_.advance(chooser_.below(3000));
-  harness_.pulse(at);
+  harness_.advance_time(chooser_.below(3000));
+  harness_.poll(at);
   harness_.tick(at);
 }
 
@@ -173,7 +173,7 @@ void VnodeHistory::restore_disk() {
   if (clones_.empty()) return;
   const size_t index = chooser_.below(clones_.size());
   if (!are_others_healthy(clones_[index].node)) return;
-  ++stats_.disks;
+  ++stats_.lost_disks;
   // Drop all messages of earlier generations: an old disk has no record of later retirements.
   harness_.drop_packets();
   harness_.restore(clones_[index].node, clones_[index].records);
@@ -182,10 +182,10 @@ void VnodeHistory::restore_disk() {
 
 void VnodeHistory::save_message() {
   if (harness_.packets.empty()) return;
-  if (saved_.size() == kSavedMax) {
-    saved_.erase(saved_.begin() + std::ptrdiff_t(chooser_.below(kSavedMax)));
+  if (saved_packets_.size() == kSavedMax) {
+    saved_packets_.erase(saved_packets_.begin() + std::ptrdiff_t(chooser_.below(kSavedMax)));
   }
-  saved_.push_back(harness_.packets[chooser_.below(harness_.packets.size())]);
+  saved_packets_.push_back(harness_.packets[chooser_.below(harness_.packets.size())]);
 }
 
 void VnodeHistory::network_step() {
@@ -225,7 +225,7 @@ void VnodeHistory::restart(NodeNumber node) {
   harness_.flush(node);
   for (uint64_t kept = chooser_.below(3); kept > 0; --kept) harness_.make_one_durable(node);
   harness_.restart(node);
-  purged_.erase(node);
+  purged_elements_.erase(node);
 }
 
 // Returns whether the owner is fenced, synced and complete, so that the others can recover from it
@@ -233,7 +233,7 @@ void VnodeHistory::restart(NodeNumber node) {
 // operator can repair (D16).
 bool VnodeHistory::is_healthy(NodeNumber node) {
   const vnode::ReplicaStatus& status = harness_.vnode(node).state().status;
-  return status.fenced && status.synced && status.complete;
+  return status.has_fence && status.is_synced && status.is_complete;
 }
 
 bool VnodeHistory::are_others_healthy(NodeNumber node) {
@@ -244,37 +244,37 @@ bool VnodeHistory::are_others_healthy(NodeNumber node) {
 }
 
 void VnodeHistory::wipe(NodeNumber node) {
-  ++stats_.disks;
+  ++stats_.lost_disks;
   const NodeNumber other = any_node();
   // Choose a concurrent fault for the other owner, if any.
   const uint64_t roll = other == node ? 0 : chooser_.below(8);
-  const bool reads_wait = roll == 1 || roll == 2;
-  const bool writes_wait = roll == 3 || roll == 4;
+  const bool stall_reads = roll == 1 || roll == 2;
+  const bool stall_writes = roll == 3 || roll == 4;
   const bool is_only_source = roll == 5;
-  if (reads_wait) harness_.disk(other).async_reads = true;
+  if (stall_reads) harness_.disk(other).async_reads = true;
   // Peers may receive only the last few messages that the node sent.
   if (chooser_.below(2) == 0) {
     harness_.drop_packets_from(node, chooser_.below(3));
     for (size_t left = kDeliveriesMax; left > 0; --left) network_step();
   }
   std::vector<VnodeHarness::Packet> undelivered;
-  if (writes_wait) {
+  if (stall_writes) {
     mutate(node);
-    harness_.settle(node);
+    harness_.run_until_idle(node);
     for (const VnodeHarness::Packet& packet : harness_.packets) {
       if (packet.from == node && packet.to == other) undelivered.push_back(packet);
     }
     harness_.drop_packets_from(node, 0);
   }
-  harness_.wipe(node, !profile_.has(HistoryAction::kLearnConfig) || chooser_.below(2) == 0);
+  harness_.wipe(node, !profile_.has(HistoryAction::kApplyConfig) || chooser_.below(2) == 0);
   // One owner's reads stall, so it processes the lost generation's messages only after the others
   // have finished with that generation.
-  if (reads_wait) run_sync({.laggard = other, .receives = Receives::kAll, .reads_wait = true});
+  if (stall_reads) run_sync({.slow_owner = other, .received_messages = ReceivedMessages::kAll, .stall_reads = true});
   if (is_only_source) rebuild_from(node, other);
-  if (!writes_wait) return;
+  if (!stall_writes) return;
   // One owner restarts before it has persisted the disk loss, and only then receives the last
   // messages of the lost generation.
-  run_sync({.laggard = other, .receives = Receives::kAll, .writes_wait = true});
+  run_sync({.slow_owner = other, .received_messages = ReceivedMessages::kAll, .stall_writes = true});
   harness_.restart(other);
   harness_.packets.insert(harness_.packets.begin(), undelivered.begin(), undelivered.end());
   for (size_t left = undelivered.size(); left > 0; --left) harness_.deliver(0);
@@ -293,11 +293,11 @@ void VnodeHistory::repair(NodeNumber from) {
   harness_.repair(from, to, key, bucket);
 }
 
-void VnodeHistory::deliver_saved(bool fuzzed) {
-  if (saved_.empty()) return;
-  const size_t index = chooser_.below(saved_.size());
-  VnodeHarness::Packet packet = saved_[index];
-  if (fuzzed) {
+void VnodeHistory::deliver_saved(bool should_fuzz) {
+  if (saved_packets_.empty()) return;
+  const size_t index = chooser_.below(saved_packets_.size());
+  VnodeHarness::Packet packet = saved_packets_[index];
+  if (should_fuzz) {
     // A forged message from a trusted owner can do arbitrary harm, but one from a retired replica
     // ID must have no effect.
     pb::PeerMessage message = parse_packet(packet);
@@ -309,11 +309,11 @@ void VnodeHistory::deliver_saved(bool fuzzed) {
     message.set_from_node(NodeNumber(from.node()));
     packet.bytes = message.SerializeAsString();
     if (!message.ParseFromString(packet.bytes)) return;
-    ++stats_.fuzzed;
+    ++stats_.fuzzed_messages;
   } else if (chooser_.below(3) == 0) {
-    saved_.erase(saved_.begin() + std::ptrdiff_t(index));
+    saved_packets_.erase(saved_packets_.begin() + std::ptrdiff_t(index));
   }
-  ++stats_.late;
+  ++stats_.late_messages;
   harness_.packets.push_back(std::move(packet));
   harness_.deliver(harness_.packets.size() - 1);
 }
@@ -328,7 +328,7 @@ void VnodeHistory::drop_bucket() {
   const size_t index = chooser_.below(buckets_.size());
   ++stats_.dropped_buckets;
   harness_.drop_bucket(buckets_[index]);
-  dropped_.push_back(buckets_[index]);
+  dropped_buckets_.push_back(buckets_[index]);
   buckets_.erase(buckets_.begin() + std::ptrdiff_t(index));
 }
 
@@ -350,52 +350,52 @@ std::string run_history(const HistoryProfile& profile, uint64_t seed, HistorySta
 
 // Exposes rules that discard state or rely on it too early: the error shows when the laggard
 // resumes.
-void VnodeHistory::sync_with_laggard(NodeNumber laggard) {
-  const SyncRound round{.laggard = laggard,
-                        .receives = Receives(chooser_.below(3)),
-                        .writes_wait = chooser_.below(2) == 0,
-                        .reads_wait = chooser_.below(4) == 0};
+void VnodeHistory::sync_with_slow_owner(NodeNumber slow_owner) {
+  const SyncRound round{.slow_owner = slow_owner,
+                        .received_messages = ReceivedMessages(chooser_.below(3)),
+                        .stall_writes = chooser_.below(2) == 0,
+                        .stall_reads = chooser_.below(4) == 0};
   if (chooser_.below(2) == 0) harness_.drop_packets();
   if (chooser_.below(4) == 0) {
     // Only the node's next generation can propagate its last mutation.
     const NodeNumber other = any_node();
     if (chooser_.below(2) == 0) {
       mutate(other);
-      harness_.settle(other);
+      harness_.run_until_idle(other);
       harness_.drop_packets_from(other, 0);
     }
     restart(other);
   }
   if (chooser_.below(2) == 0) {
-    mutate(laggard);
-    harness_.advance(1 + chooser_.below(10));
+    mutate(slow_owner);
+    harness_.advance_time(1 + chooser_.below(10));
     mutate(any_node());
   }
-  if (round.reads_wait) harness_.disk(laggard).async_reads = true;
+  if (round.stall_reads) harness_.disk(slow_owner).async_reads = true;
   run_sync(round);
   if (chooser_.below(4) == 0) {
-    if (chooser_.below(2) == 0) harness_.skew(laggard, -int64_t(chooser_.below(kHourMs)));
-    restart(laggard);
-    if (chooser_.below(2) == 0) mutate(laggard);
+    if (chooser_.below(2) == 0) harness_.skew_wall_clock(slow_owner, -int64_t(chooser_.below(kHourMs)));
+    restart(slow_owner);
+    if (chooser_.below(2) == 0) mutate(slow_owner);
   }
 }
 
 void VnodeHistory::run_sync(const SyncRound& round) {
-  const NodeNumber laggard = round.laggard;
+  const NodeNumber slow_owner = round.slow_owner;
   const auto drain = [&](NodeNumber node) {
-    if (node != laggard || !(round.writes_wait || round.reads_wait)) return harness_.settle(node);
+    if (node != slow_owner || !(round.stall_writes || round.stall_reads)) return harness_.run_until_idle(node);
     harness_.flush(node);
-    while (!round.writes_wait && harness_.disk(node).pending() > 0) harness_.make_one_durable(node);
+    while (!round.stall_writes && harness_.disk(node).pending_batches() > 0) harness_.make_one_durable(node);
   };
   for (uint64_t rounds = 1 + chooser_.below(4); rounds > 0; --rounds) {
-    harness_.advance(1000);
+    harness_.advance_time(1000);
     for (NodeNumber node = 1; node <= kOwners; ++node) {
       harness_.tick(node);
       drain(node);
     }
     for (size_t left = kDeliveriesMax; left > 0; --left) {
-      if (round.receives == Receives::kNothing) harness_.drop_packets_to(laggard);
-      if (round.receives == Receives::kAnnouncements) harness_.drop_data_to(laggard);
+      if (round.received_messages == ReceivedMessages::kNothing) harness_.drop_packets_to(slow_owner);
+      if (round.received_messages == ReceivedMessages::kAnnouncements) harness_.drop_data_to(slow_owner);
       if (harness_.packets.empty()) break;
       const NodeNumber to = harness_.packets[0].to;
       harness_.deliver(0);
@@ -415,7 +415,7 @@ void VnodeHistory::rebuild_from(NodeNumber node, NodeNumber source) {
   const std::string key = chooser_.below(2) == 0 ? "s" : "w";
   for (uint64_t left = 1 + chooser_.below(4); left > 0; --left) {
     remove_observed(source, key, kDefaultSet);
-    harness_.settle(source);
+    harness_.run_until_idle(source);
   }
   harness_.drop_packets();
   harness_.run_rounds(
@@ -429,11 +429,11 @@ void VnodeHistory::rebuild_from(NodeNumber node, NodeNumber source) {
 
 // Exchanges only announcements (times and clocks) and drops all data.
 void VnodeHistory::announce() {
-  harness_.advance(1000);
+  harness_.advance_time(1000);
   for (NodeNumber node = 1; node <= kOwners; ++node) harness_.tick(node);
   for (;;) {
     for (NodeNumber node = 1; node <= kOwners; ++node) {
-      harness_.settle(node);
+      harness_.run_until_idle(node);
       harness_.drop_data_to(node);
     }
     if (harness_.packets.empty()) return;
@@ -449,8 +449,8 @@ void VnodeHistory::purge_alone(NodeNumber at) {
   const std::string key = chooser_.below(2) == 0 ? "t" : "u";
   const BucketId bucket = VnodeHarness::kTtlSet;
   const auto add = [&](NodeNumber node) {
-    add_new(node, key, bucket);
-    harness_.settle(node);
+    add_new_element(node, key, bucket);
+    harness_.run_until_idle(node);
   };
   if (chooser_.below(2) == 0) {
     add(first);
@@ -460,7 +460,7 @@ void VnodeHistory::purge_alone(NodeNumber at) {
     harness_.deliver_all();
   }
   if (chooser_.below(2) == 0) harness_.quiesce();
-  harness_.advance(VnodeHarness::kTtlMs + chooser_.below(60'000));
+  harness_.advance_time(VnodeHarness::kTtlMs + chooser_.below(60'000));
   for (uint64_t left = 1 + chooser_.below(4); left > 0; --left) {
     purge(at);
     if (chooser_.below(2) == 0) {
@@ -485,40 +485,40 @@ void VnodeHistory::mutate(NodeNumber at) {
     case HistoryTarget::kRegister:
       put(at, "q", kDefaultLww);
       break;
-    case HistoryTarget::kErasedRegister: {
+    case HistoryTarget::kDeletedRegister: {
       const std::optional<std::string> observed = harness_.value(at, "r");
       if (chooser_.below(2) == 0) {
         put(at, "r", kDefaultLww);
       } else {
         const OpId op = harness_.erase(at, "r", kDefaultLww);
-        record_.erase_value({kDefaultLww, "r"}, op);
-        if (observed) record_.record_overwrite({kDefaultLww, "r"}, op, *observed);
+        checker_.record_delete({kDefaultLww, "r"}, op);
+        if (observed) checker_.record_overwrite({kDefaultLww, "r"}, op, *observed);
       }
       break;
     }
     case HistoryTarget::kSet:
       if (chooser_.below(3) < 2) {
-        add_new(at, "s", kDefaultSet);
+        add_new_element(at, "s", kDefaultSet);
       } else {
         remove_observed(at, "s", kDefaultSet);
       }
       break;
-    case HistoryTarget::kBusySet:
-      change_busy_set(at, "w", kDefaultSet);
+    case HistoryTarget::kContendedSet:
+      change_contended_set(at, "w", kDefaultSet);
       break;
     case HistoryTarget::kCounter: {
       const int64_t by = int64_t(chooser_.below(9)) - 4;
-      if (by != 0) record_.increment({kDefaultCounter, "c"}, by, harness_.increment(at, "c", by));
+      if (by != 0) checker_.record_increment({kDefaultCounter, "c"}, by, harness_.increment(at, "c", by));
       break;
     }
     case HistoryTarget::kResetCounter: {
       const HistoryChecker::Key key{kDefaultCounter, "d"};
       if (chooser_.below(3) == 0) {
         const int64_t observed = harness_.counter_value(at, "d");
-        record_.reset(key, harness_.erase(at, "d", kDefaultCounter), observed);
-      } else if (bits_ < kBitsMax) {
-        const int64_t bit = int64_t{1} << bits_++;
-        record_.increment(key, bit, harness_.increment(at, "d", bit));
+        checker_.record_reset(key, harness_.erase(at, "d", kDefaultCounter), observed);
+      } else if (used_bits_ < kBitsMax) {
+        const int64_t bit = int64_t{1} << used_bits_++;
+        checker_.record_increment(key, bit, harness_.increment(at, "d", bit));
       }
       break;
     }
@@ -526,11 +526,11 @@ void VnodeHistory::mutate(NodeNumber at) {
       if (chooser_.below(4) == 0) {
         harness_.erase(at, "k", VnodeHarness::kTtlRegister);
       } else {
-        harness_.put(at, "k", "v" + std::to_string(++serial_), VnodeHarness::kTtlRegister);
+        harness_.put(at, "k", "v" + std::to_string(++last_value_id_), VnodeHarness::kTtlRegister);
       }
       break;
     case HistoryTarget::kTtlSet:
-      change_busy_set(at, "t", VnodeHarness::kTtlSet);
+      change_contended_set(at, "t", VnodeHarness::kTtlSet);
       break;
     case HistoryTarget::kRenewedSet:
       renew(at);
@@ -550,60 +550,60 @@ void VnodeHistory::mutate(NodeNumber at) {
 
 void VnodeHistory::change_transient_bucket(NodeNumber at) {
   // Also write to dropped buckets, since an owner may have a stale configuration.
-  const auto& from = dropped_.empty() || chooser_.below(3) > 0 ? buckets_ : dropped_;
+  const auto& from = dropped_buckets_.empty() || chooser_.below(3) > 0 ? buckets_ : dropped_buckets_;
   if (from.empty()) return;
   const BucketId bucket = from[chooser_.below(from.size())];
   if (chooser_.below(4) > 0) {
-    add_new(at, "b", bucket);
+    add_new_element(at, "b", bucket);
   } else {
-    change_busy_set(at, "b", bucket);
+    change_contended_set(at, "b", bucket);
   }
 }
 
 void VnodeHistory::put(NodeNumber at, const std::string& key, BucketId bucket) {
   std::set<std::string> known;
-  if (key == "q") known = known_puts(at);
+  if (key == "q") known = observed_puts(at);
   const std::optional<std::string> observed = harness_.value(at, key, bucket);
   if (observed) known.insert(*observed);
-  const std::string value = "v" + std::to_string(++serial_);
+  const std::string value = "v" + std::to_string(++last_value_id_);
   const OpId op = harness_.put(at, key, value, bucket);
-  record_.put({bucket, key}, value, op);
-  for (const std::string& earlier : known) record_.record_overwrite({bucket, key}, op, earlier);
+  checker_.record_put({bucket, key}, value, op);
+  for (const std::string& earlier : known) checker_.record_overwrite({bucket, key}, op, earlier);
 }
 
 // Returns the puts that causally precede this client's next one, even if this owner has not
 // received them: the client observes elements that were added after those puts.
-std::set<std::string> VnodeHistory::known_puts(NodeNumber at) {
+std::set<std::string> VnodeHistory::observed_puts(NodeNumber at) {
   std::set<std::string> known;
   for (const std::string& element : harness_.members(at, "s", kDefaultSet)) {
-    if (const auto put = put_before_.find(element); put != put_before_.end())
+    if (const auto put = observed_values_.find(element); put != observed_values_.end())
       known.insert(put->second);
   }
   return known;
 }
 
-void VnodeHistory::add_new(NodeNumber at, const std::string& key, BucketId bucket) {
+void VnodeHistory::add_new_element(NodeNumber at, const std::string& key, BucketId bucket) {
   std::vector<std::string> elements;
   for (uint64_t left = 1 + chooser_.below(3); left > 0; --left) {
-    elements.push_back("e" + std::to_string(++serial_));
+    elements.push_back("e" + std::to_string(++last_value_id_));
   }
   stats_.additions += elements.size();
   const std::optional<std::string> value = harness_.value(at, "q");
   const OpId op = harness_.add(at, key, elements, bucket);
   for (const std::string& element : elements) {
-    record_.add({bucket, key}, element, op);
-    if (value) put_before_[element] = *value;
+    checker_.record_add({bucket, key}, element, op);
+    if (value) observed_values_[element] = *value;
   }
 }
 
-void VnodeHistory::change_busy_set(NodeNumber at, const std::string& key, BucketId bucket) {
+void VnodeHistory::change_contended_set(NodeNumber at, const std::string& key, BucketId bucket) {
   const uint64_t roll = chooser_.below(10);
   if (roll < 6) {
     std::vector<std::string> elements{"w" + std::to_string(chooser_.below(4))};
     if (chooser_.below(2) == 0) elements.emplace_back("w4");
     stats_.additions += elements.size();
     const OpId op = harness_.add(at, key, elements, bucket);
-    for (const std::string& element : elements) record_.add({bucket, key}, element, op);
+    for (const std::string& element : elements) checker_.record_add({bucket, key}, element, op);
   } else if (roll < 9) {
     remove_observed(at, key, bucket);
   } else {
@@ -615,7 +615,7 @@ void VnodeHistory::save_context(NodeNumber at, const std::string& key, BucketId 
   VnodeHarness::TokenPtr seen = harness_.causal_token(at, key, bucket);
   if (!seen) return;
   if (contexts_.size() == kSavedContextsMax) contexts_.erase(contexts_.begin());
-  contexts_.push_back({key, bucket, std::move(seen), record_.now()});
+  contexts_.push_back({key, bucket, std::move(seen), checker_.next_time()});
 }
 
 // Sometimes uses the causal context of an earlier read, at this or another owner.
@@ -626,19 +626,19 @@ void VnodeHistory::remove_observed(NodeNumber at, const std::string& key, Bucket
   std::vector<std::string> victims{observed[chooser_.below(observed.size())]};
   if (chooser_.below(3) == 0) victims.push_back(observed[chooser_.below(observed.size())]);
   VnodeHarness::TokenPtr seen;
-  uint64_t time = record_.now();
+  uint64_t time = checker_.next_time();
   const auto by = std::find_if(contexts_.begin(), contexts_.end(), [&](const SavedContext& l) {
     return l.key == key && l.bucket == bucket;
   });
   if (by != contexts_.end() && chooser_.below(2) == 0) {
-    seen = by->seen;
+    seen = by->causal_context;
     time = by->time;
   }
   const bool uses_current_state = seen == nullptr;
   const OpId op = harness_.remove(at, key, victims, bucket, std::move(seen));
   for (const std::string& victim : victims) {
-    record_.remove({bucket, key}, victim, time);
-    if (uses_current_state) record_.record_observed_removal({bucket, key}, op, victim);
+    checker_.record_remove({bucket, key}, victim, time);
+    if (uses_current_state) checker_.record_observed_removal({bucket, key}, op, victim);
   }
 }
 
@@ -646,45 +646,45 @@ void VnodeHistory::erase_collection(NodeNumber at, const std::string& key, Bucke
   const std::vector<std::string> observed = harness_.members(at, key, bucket);
   const bool with_context = chooser_.below(3) == 0;
   VnodeHarness::TokenPtr seen = with_context ? harness_.causal_token(at, key, bucket) : nullptr;
-  record_.erase({bucket, key}, record_.now());
+  checker_.record_set_delete({bucket, key}, checker_.next_time());
   const OpId op = harness_.erase(at, key, bucket, std::move(seen));
   for (const std::string& member : observed)
-    record_.record_observed_removal({bucket, key}, op, member);
+    checker_.record_observed_removal({bucket, key}, op, member);
 }
 
 // Adds to a set whose elements are each added once. On any owner that has the renewing addition,
 // the elements that the set held when it expired must be gone permanently.
 void VnodeHistory::renew(NodeNumber at) {
-  harness_.disk(at).fail_reads = 0;
-  harness_.settle(at);
+  harness_.disk(at).reads_to_fail = 0;
+  harness_.run_until_idle(at);
   const BucketId bucket = VnodeHarness::kTtlSet;
-  const std::string element = "e" + std::to_string(++serial_);
-  std::set<std::string> purged = purged_[at];
+  const std::string element = "e" + std::to_string(++last_value_id_);
+  std::set<std::string> purged = purged_elements_[at];
   if (harness_.is_expired(at, "u", bucket)) {
     for (const std::string& gone : harness_.live_elements(at, "u", bucket)) purged.insert(gone);
   }
   if (chooser_.below(2) == 0) harness_.drop_packets_from(at, 0);
   const OpId op = harness_.add(at, "u", {element}, bucket);
-  harness_.settle(at);
-  if (purged.empty() || !harness_.acknowledged(op)) return;
-  purged_[at] = purged;
+  harness_.run_until_idle(at);
+  if (purged.empty() || !harness_.ack_timestamp(op)) return;
+  purged_elements_[at] = purged;
   ++stats_.renewals;
-  record_.record_renewal(element, {purged.begin(), purged.end()});
+  checker_.record_renewal(element, {purged.begin(), purged.end()});
 }
 
 // Elements that were live before the sweep and are not afterwards were purged by this owner.
 void VnodeHistory::purge(NodeNumber at) {
-  harness_.settle(at);
+  harness_.run_until_idle(at);
   const BucketId bucket = VnodeHarness::kTtlSet;
   const bool expired = harness_.is_expired(at, "u", bucket);
   const std::vector<std::string> before = harness_.live_elements(at, "u", bucket);
   harness_.sweep(at);
-  harness_.settle(at);
+  harness_.run_until_idle(at);
   if (!expired) return;
   const std::vector<std::string> after = harness_.live_elements(at, "u", bucket);
   const std::set<std::string> left(after.begin(), after.end());
   for (const std::string& element : before) {
-    if (!left.contains(element)) purged_[at].insert(element);
+    if (!left.contains(element)) purged_elements_[at].insert(element);
   }
 }
 
@@ -703,12 +703,12 @@ std::string VnodeHistory::heal() {
   if (chooser_.below(4) == 0) harness_.quiesce(1);
   for (NodeNumber node = 1; node <= kOwners; ++node) {
     harness_.disk(node).async_reads = false;
-    harness_.disk(node).fail_reads = 0;
+    harness_.disk(node).reads_to_fail = 0;
     harness_.apply_configuration(node);
-    harness_.settle(node);
+    harness_.run_until_idle(node);
   }
   harness_.align_clocks();
-  for (int pass = 0; pass < (saved_.empty() ? 1 : 2); ++pass) {
+  for (int pass = 0; pass < (saved_packets_.empty() ? 1 : 2); ++pass) {
     deliver_all_saved();
     std::string error = converge();
     if (!error.empty()) return error;
@@ -725,7 +725,7 @@ std::string VnodeHistory::heal() {
 }
 
 std::string VnodeHistory::converge() {
-  harness_.advance(2 * VnodeHarness::kTtlMs + 200'000);
+  harness_.advance_time(2 * VnodeHarness::kTtlMs + 200'000);
   std::string error;
   for (int round = 0; round < kRounds; ++round) {
     harness_.quiesce(3);
@@ -741,29 +741,29 @@ void VnodeHistory::mutate_after_convergence() {
   for (uint64_t left = 2 + chooser_.below(4); left > 0; --left) {
     const NodeNumber at = any_node();
     mutate(at);
-    harness_.settle(at);
+    harness_.run_until_idle(at);
   }
   while (!harness_.packets.empty()) {
     const size_t index = chooser_.below(harness_.packets.size());
     const NodeNumber to = harness_.packets[index].to;
-    harness_.disk(to).fail_reads = uint32_t(chooser_.below(2));
+    harness_.disk(to).reads_to_fail = uint32_t(chooser_.below(2));
     harness_.deliver(index);
-    harness_.settle(to);
-    harness_.disk(to).fail_reads = 0;
+    harness_.run_until_idle(to);
+    harness_.disk(to).reads_to_fail = 0;
   }
 }
 
 // Delivers the saved messages, including those sent before convergence. The responses are dropped;
 // later rounds retransmit their contents.
 void VnodeHistory::deliver_all_saved() {
-  for (const VnodeHarness::Packet& packet : saved_) harness_.packets.push_back(packet);
+  for (const VnodeHarness::Packet& packet : saved_packets_) harness_.packets.push_back(packet);
   for (size_t left = harness_.packets.size(); left > 0; --left) {
     const NodeNumber to = harness_.packets[0].to;
     harness_.deliver(0);
-    if (chooser_.below(3) == 0) harness_.settle(to);
+    if (chooser_.below(3) == 0) harness_.run_until_idle(to);
   }
   harness_.drop_packets();
-  for (NodeNumber node = 1; node <= kOwners; ++node) harness_.settle(node);
+  for (NodeNumber node = 1; node <= kOwners; ++node) harness_.run_until_idle(node);
 }
 
 std::string VnodeHistory::check_final_state() {
@@ -774,16 +774,16 @@ std::string VnodeHistory::check_final_state() {
       error += "; node " + std::to_string(node) + " has " + std::to_string(left) +
                " entries with an unstripped context";
     }
-    if (!harness_.vnode(node).synced())
+    if (!harness_.vnode(node).is_synced())
       error += "; node " + std::to_string(node) + " is not synced";
   }
   if (error.empty()) error = find_garbage();
   if (!error.empty()) return error;
   const bool no_disk_loss = !profile_.loses_disks();
-  const auto acknowledged = [&](OpId op) { return harness_.acknowledged(op); };
+  const auto acknowledged = [&](OpId op) { return harness_.ack_timestamp(op); };
   for (const char* key : {"q", "r"}) {
     const std::optional<std::string> value = harness_.value(1, key);
-    error = record_.check_register({kDefaultLww, key}, value ? &*value : nullptr, no_disk_loss,
+    error = checker_.check_register({kDefaultLww, key}, value ? &*value : nullptr, no_disk_loss,
                                    acknowledged);
     if (!error.empty()) return error;
   }
@@ -791,14 +791,14 @@ std::string VnodeHistory::check_final_state() {
   for (const BucketId bucket : buckets_) sets.emplace_back(bucket, "b");
   for (const HistoryChecker::Key& set : sets) {
     const std::vector<std::string> members = harness_.members(1, set.second, set.first);
-    error = record_.check_set(set, {members.begin(), members.end()}, no_disk_loss, acknowledged);
+    error = checker_.check_set(set, {members.begin(), members.end()}, no_disk_loss, acknowledged);
     if (!error.empty()) return error;
   }
   if (!no_disk_loss) return {};
   error =
-      record_.check_counter({kDefaultCounter, "c"}, harness_.counter_value(1, "c"), acknowledged);
+      checker_.check_counter({kDefaultCounter, "c"}, harness_.counter_value(1, "c"), acknowledged);
   if (!error.empty()) return error;
-  return record_.check_bit_counter({kDefaultCounter, "d"}, harness_.counter_value(1, "d"),
+  return checker_.check_bit_counter({kDefaultCounter, "d"}, harness_.counter_value(1, "d"),
                                    acknowledged);
 }
 
@@ -806,24 +806,24 @@ std::string VnodeHistory::check_final_state() {
 std::string VnodeHistory::find_garbage() {
   for (NodeNumber node = 1; node <= kOwners; ++node) {
     const std::string prefix = "node " + std::to_string(node) + ": ";
-    if (!harness_.vnode(node).fenced()) return prefix + "the table of current replica IDs (fence) is not established";
-    if (!harness_.vnode(node).synced()) return prefix + "the vnode is not synchronized";
+    if (!harness_.vnode(node).has_fence()) return prefix + "the table of current replica IDs (fence) is not established";
+    if (!harness_.vnode(node).is_synced()) return prefix + "the vnode is not synchronized";
     if (harness_.vnode(node).unstripped_entries() != 0) return prefix + "some causal contexts were not compacted";
-    if (harness_.logged_dots(node) != 0) return prefix + "the dot log is not empty";
+    if (harness_.logged_dot_count(node) != 0) return prefix + "the dot log is not empty";
     for (const BucketId bucket :
          {VnodeHarness::kTtlRegister, VnodeHarness::kTtlSet, VnodeHarness::kTtlCounter}) {
-      if (harness_.entries_of(node, bucket) != 0)
+      if (harness_.bucket_entry_count(node, bucket) != 0)
         return prefix + "expired entries remain in bucket " + std::to_string(bucket);
     }
-    for (const BucketId bucket : dropped_) {
-      if (harness_.entries_of(node, bucket) != 0) return prefix + "entries of a dropped bucket remain";
+    for (const BucketId bucket : dropped_buckets_) {
+      if (harness_.bucket_entry_count(node, bucket) != 0) return prefix + "entries of a dropped bucket remain";
     }
     size_t values = 0;
     for (const char* key : {"q", "r"}) values += harness_.value(node, key).has_value();
-    if (harness_.entries_of(node, kDefaultLww) != values) return prefix + "tombstones remain";
+    if (harness_.bucket_entry_count(node, kDefaultLww) != values) return prefix + "tombstones remain";
     size_t elements = 0;
     for (const char* key : {"s", "w"}) elements += harness_.members(node, key).size();
-    if (harness_.entries_of(node, kDefaultSet) != elements)
+    if (harness_.bucket_entry_count(node, kDefaultSet) != elements)
       return prefix + "entries of removed set elements remain";
   }
   return {};

@@ -23,7 +23,7 @@ enum class HistoryAction : uint8_t {
   kMutate,
   kSettle,  // completes one owner's disk operations
   kFlush,           // submits a batch; may make one durable
-  kNetwork,         // delivers, duplicates or drops a message
+  kNetworkStep,         // delivers, duplicates or drops a message
   kDropEntry,       // removes one entry from an in-flight message
   kAdvance,         // advances time briefly and ticks one owner
   kAdvancePastTtl,  // advances time past the TTL
@@ -32,7 +32,7 @@ enum class HistoryAction : uint8_t {
   kRestart,         // may lose pending batches
   kRepair,  // sends one key from one owner to another
   kSync,             // all owners synchronize and collect garbage
-  kSyncWithLaggard,  // likewise, but one misses messages or has a slow disk
+  kSyncWithSlowOwner,  // likewise, but one misses messages or has a slow disk
   kSweep,  // one owner collects garbage
   kPurge,  // one owner removes expired keys once its writes are durable
   kPurgeAlone,  // likewise, repeatedly, while the others do not
@@ -44,7 +44,7 @@ enum class HistoryAction : uint8_t {
   kRestoreDisk,
   kCreateBucket,
   kDropBucket,
-  kLearnConfig,    // an owner receives the newest configuration
+  kApplyConfig,    // an owner receives the newest configuration
   kSaveMessage,    // saves a message for late delivery
   kDeliverSaved,   // delivers a saved message
   kDeliverFuzzed,  // delivers a fuzzed saved message from an obsolete replica ID
@@ -52,9 +52,9 @@ enum class HistoryAction : uint8_t {
 
 enum class HistoryTarget : uint8_t {
   kRegister,        // never deleted
-  kErasedRegister,  // written and deleted
+  kDeletedRegister,  // written and deleted
   kSet,             // each element is added once and may be removed
-  kBusySet,         // a few elements are added and removed repeatedly; the set may be deleted
+  kContendedSet,         // a few elements are added and removed repeatedly; the set may be deleted
   kCounter,         // never reset
   kResetCounter,
   kTtlRegister,
@@ -76,9 +76,9 @@ struct HistoryProfile {
   static Item pick(const Weights<Item>& weights, Chooser& chooser) {
     uint64_t sum = 0;
     for (const auto& [item, weight] : weights) sum += weight;
-    uint64_t drawn = chooser.below(sum);
+    uint64_t remainder = chooser.below(sum);
     size_t at = 0;
-    for (; drawn >= weights[at].second; ++at) drawn -= weights[at].second;
+    for (; remainder >= weights[at].second; ++at) remainder -= weights[at].second;
     return weights[at].first;
   }
 
@@ -93,11 +93,11 @@ struct HistoryStats {
   uint64_t additions = 0;
   uint64_t lost_packets = 0;
   uint64_t restarts = 0;
-  uint64_t disks = 0;
+  uint64_t lost_disks = 0;
   uint64_t snapshots = 0;
   uint64_t dropped_buckets = 0;
-  uint64_t late = 0;  // saved messages that were delivered
-  uint64_t fuzzed = 0;    // of those, the fuzzed ones
+  uint64_t late_messages = 0;  // saved messages that were delivered
+  uint64_t fuzzed_messages = 0;    // of those, the fuzzed ones
   uint64_t renewals = 0;  // writes to expired sets
 };
 
@@ -118,19 +118,19 @@ class VnodeHistory {
   static constexpr size_t kDeliveriesMax = 500;  // per all-to-all round
   static constexpr int64_t kHourMs = 3'600'000;
 
-  enum class Receives : uint8_t { kNothing, kAnnouncements, kAll };
+  enum class ReceivedMessages : uint8_t { kNothing, kAnnouncements, kAll };
   struct SyncRound {
-    NodeNumber laggard;
-    Receives receives;
-    bool writes_wait = false;
-    bool reads_wait = false;
+    NodeNumber slow_owner;
+    ReceivedMessages received_messages;
+    bool stall_writes = false;
+    bool stall_reads = false;
   };
 
   NodeNumber any_node() { return NodeNumber(1 + chooser_.below(kOwners)); }
   bool is_healthy(NodeNumber node);
   bool are_others_healthy(NodeNumber node);
 
-  void step(bool mutates);
+  void step(bool allow_mutations);
   void perform(HistoryAction action, NodeNumber at);
   void advance_and_tick(NodeNumber at);
   void wipe_others(NodeNumber at);
@@ -141,11 +141,11 @@ class VnodeHistory {
   void wipe(NodeNumber node);
   void restart(NodeNumber node);
   void repair(NodeNumber from);
-  void deliver_saved(bool fuzzed);
+  void deliver_saved(bool should_fuzz);
   void create_bucket();
   void drop_bucket();
 
-  void sync_with_laggard(NodeNumber laggard);
+  void sync_with_slow_owner(NodeNumber slow_owner);
   void run_sync(const SyncRound& round);
   void rebuild_from(NodeNumber node, NodeNumber source);
   void announce();
@@ -155,9 +155,9 @@ class VnodeHistory {
   void mutate(NodeNumber at);
   void change_transient_bucket(NodeNumber at);
   void put(NodeNumber at, const std::string& key, BucketId bucket);
-  std::set<std::string> known_puts(NodeNumber at);
-  void add_new(NodeNumber at, const std::string& key, BucketId bucket);
-  void change_busy_set(NodeNumber at, const std::string& key, BucketId bucket);
+  std::set<std::string> observed_puts(NodeNumber at);
+  void add_new_element(NodeNumber at, const std::string& key, BucketId bucket);
+  void change_contended_set(NodeNumber at, const std::string& key, BucketId bucket);
   void remove_observed(NodeNumber at, const std::string& key, BucketId bucket);
   void erase_collection(NodeNumber at, const std::string& key, BucketId bucket);
   void renew(NodeNumber at);
@@ -177,9 +177,9 @@ class VnodeHistory {
   const std::shared_ptr<const Knobs> knobs_;
   VnodeHarness harness_;
   std::unique_ptr<PeerMessageFuzzer> fuzzer_;
-  HistoryChecker record_;
+  HistoryChecker checker_;
   HistoryStats stats_;
-  std::vector<VnodeHarness::Packet> saved_;
+  std::vector<VnodeHarness::Packet> saved_packets_;
   struct DiskClone {
     NodeNumber node;
     MemoryDisk::Records records;
@@ -189,18 +189,18 @@ class VnodeHistory {
   struct SavedContext {
     std::string key;
     BucketId bucket;
-    VnodeHarness::TokenPtr seen;
+    VnodeHarness::TokenPtr causal_context;
     uint64_t time;
   };
   std::vector<SavedContext> contexts_;
   // Per element: the register value that the client had observed when it added the element.
-  std::map<std::string, std::string> put_before_;
+  std::map<std::string, std::string> observed_values_;
   // Per node: the expired elements of the kRenewedSet target that it has removed since it started.
-  std::map<NodeNumber, std::set<std::string>> purged_;
+  std::map<NodeNumber, std::set<std::string>> purged_elements_;
   std::vector<BucketId> buckets_;  // created and not dropped
-  std::vector<BucketId> dropped_;
-  uint64_t serial_ = 0;
-  uint32_t bits_ = 0;  // each increment of kResetCounter uses its own bit
+  std::vector<BucketId> dropped_buckets_;
+  uint64_t last_value_id_ = 0;
+  uint32_t used_bits_ = 0;  // each increment of kResetCounter uses its own bit
   std::string error_;
 };
 

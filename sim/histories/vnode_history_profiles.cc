@@ -13,7 +13,7 @@ using Targets = HistoryProfile::Weights<HistoryTarget>;
 // The weights common to all profiles, which total about 1000, plus `more`.
 Actions actions(Actions more) {
   Actions all{{Action::kMutate, 400},   {Action::kSettle, 150},   {Action::kFlush, 50},
-              {Action::kNetwork, 200},  {Action::kAdvance, 100},  {Action::kAdvancePastTtl, 5},
+              {Action::kNetworkStep, 200},  {Action::kAdvance, 100},  {Action::kAdvancePastTtl, 5},
               {Action::kStepClock, 17}, {Action::kRestart, 17},   {Action::kRepair, 17},
               {Action::kSweep, 20},     {Action::kSlowReads, 30}, {Action::kFailReads, 20}};
   all.insert(all.end(), more.begin(), more.end());
@@ -21,8 +21,8 @@ Actions actions(Actions more) {
 }
 
 Targets targets(Targets more) {
-  Targets all{{Target::kRegister, 10},   {Target::kErasedRegister, 10}, {Target::kSet, 20},
-              {Target::kBusySet, 15},    {Target::kCounter, 10},        {Target::kResetCounter, 10},
+  Targets all{{Target::kRegister, 10},   {Target::kDeletedRegister, 10}, {Target::kSet, 20},
+              {Target::kContendedSet, 15},    {Target::kCounter, 10},        {Target::kResetCounter, 10},
               {Target::kTtlRegister, 5}, {Target::kTtlSet, 10},         {Target::kTtlCounter, 5},
               {Target::kRenewedSet, 5}};
   all.insert(all.end(), more.begin(), more.end());
@@ -35,33 +35,33 @@ std::vector<HistoryProfile> make_profiles() {
       {"wipes",
        actions({{Action::kWipe, 10},
                 {Action::kWipeTwo, 5},
-                {Action::kLearnConfig, 10},
+                {Action::kApplyConfig, 10},
                 {Action::kSync, 10},
                 {Action::kAdvancePastTtl, 5},
                 {Action::kPurge, 10},
                 {Action::kPurgeAlone, 10},
-                {Action::kSyncWithLaggard, 20}}),
+                {Action::kSyncWithSlowOwner, 20}}),
        targets({{Target::kTtlSet, 20}})},
       {"restores", actions({{Action::kCloneDisk, 15}, {Action::kRestoreDisk, 12}}), targets({})},
       {"skews",
        actions({{Action::kStepClock, 30}, {Action::kStepClockFar, 20}, {Action::kSweep, 30}}),
-       targets({{Target::kErasedRegister, 20},
+       targets({{Target::kDeletedRegister, 20},
                 {Target::kResetCounter, 20},
                 {Target::kTtlRegister, 20},
                 {Target::kTtlCounter, 20}})},
-      {"laggard", actions({{Action::kSyncWithLaggard, 60}, {Action::kDropEntry, 20}}),
-       targets({{Target::kErasedRegister, 40},
+      {"laggard", actions({{Action::kSyncWithSlowOwner, 60}, {Action::kDropEntry, 20}}),
+       targets({{Target::kDeletedRegister, 40},
                 {Target::kResetCounter, 40},
                 {Target::kTtlRegister, 10},
                 {Target::kTtlCounter, 10}})},
       {"drops",
        actions(
-           {{Action::kCreateBucket, 20}, {Action::kDropBucket, 15}, {Action::kLearnConfig, 60}}),
+           {{Action::kCreateBucket, 20}, {Action::kDropBucket, 15}, {Action::kApplyConfig, 60}}),
        targets({{Target::kTransientBucket, 60}})},
       {"drops_wipes",
        actions({{Action::kCreateBucket, 20},
                 {Action::kDropBucket, 15},
-                {Action::kLearnConfig, 60},
+                {Action::kApplyConfig, 60},
                 {Action::kWipe, 10}}),
        targets({{Target::kTransientBucket, 60}})},
       {"late",
@@ -69,8 +69,8 @@ std::vector<HistoryProfile> make_profiles() {
                 {Action::kDeliverSaved, 40},
                 {Action::kDeliverFuzzed, 20},
                 {Action::kWipe, 6},
-                {Action::kLearnConfig, 10},
-                {Action::kSyncWithLaggard, 15},
+                {Action::kApplyConfig, 10},
+                {Action::kSyncWithSlowOwner, 15},
                 {Action::kRestart, 15}}),
        targets({})},
       {"purges",
@@ -78,7 +78,7 @@ std::vector<HistoryProfile> make_profiles() {
                 {Action::kSweep, 20},
                 {Action::kPurge, 40},
                 {Action::kPurgeAlone, 10},
-                {Action::kSyncWithLaggard, 20}}),
+                {Action::kSyncWithSlowOwner, 20}}),
        targets({{Target::kTtlSet, 60}, {Target::kRenewedSet, 60}, {Target::kTtlCounter, 30}})},
   };
 }

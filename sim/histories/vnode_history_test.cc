@@ -36,11 +36,11 @@ HistoryStats run(const HistoryProfile& profile, uint64_t first, uint64_t seeds,
     sum.additions += one.additions;
     sum.lost_packets += one.lost_packets;
     sum.restarts += one.restarts;
-    sum.disks += one.disks;
+    sum.lost_disks += one.lost_disks;
     sum.snapshots += one.snapshots;
     sum.dropped_buckets += one.dropped_buckets;
-    sum.late += one.late;
-    sum.fuzzed += one.fuzzed;
+    sum.late_messages += one.late_messages;
+    sum.fuzzed_messages += one.fuzzed_messages;
     sum.renewals += one.renewals;
     if (failed == failures_max) break;
   }
@@ -71,13 +71,13 @@ TEST_CASE("histories of three owners: plain") { run_profile("plain"); }
 
 TEST_CASE("histories of three owners: wiped disks" * doctest::test_suite("long")) {
   const HistoryStats stats = run_profile("wipes");
-  CHECK(stats.disks > kFixedSeeds);
+  CHECK(stats.lost_disks > kFixedSeeds);
   CHECK(stats.snapshots > kFixedSeeds / 2);
 }
 
 TEST_CASE("histories of three owners: disks restored from stale clones" *
           doctest::test_suite("long")) {
-  CHECK(run_profile("restores").disks > kFixedSeeds / 2);
+  CHECK(run_profile("restores").lost_disks > kFixedSeeds / 2);
 }
 
 TEST_CASE("histories of three owners: large clock skew" * doctest::test_suite("long")) {
@@ -97,14 +97,14 @@ TEST_CASE("histories of three owners: buckets are created and dropped, with wipe
           doctest::test_suite("long")) {
   const HistoryStats stats = run_profile("drops_wipes");
   CHECK(stats.dropped_buckets > kFixedSeeds);
-  CHECK(stats.disks > kFixedSeeds / 2);
+  CHECK(stats.lost_disks > kFixedSeeds / 2);
 }
 
 TEST_CASE("histories of three owners: very late messages" * doctest::test_suite("long")) {
   const HistoryStats stats = run_profile("late");
-  CHECK(stats.late > kFixedSeeds);
-  CHECK(stats.fuzzed > kFixedSeeds / 2);
-  CHECK(stats.disks > kFixedSeeds / 4);
+  CHECK(stats.late_messages > kFixedSeeds);
+  CHECK(stats.fuzzed_messages > kFixedSeeds / 2);
+  CHECK(stats.lost_disks > kFixedSeeds / 4);
 }
 
 TEST_CASE("histories of three owners: purges and renewals" * doctest::test_suite("long")) {

@@ -9,11 +9,11 @@
 namespace vordb::sim {
 
 struct CpuCost {
-  uint32_t step_us = 0;  // per event that a shard handles
+  uint32_t event_us = 0;  // per event that a shard handles
   uint32_t record_us = 0;  // per record read from disk; an empty read counts as one
   uint32_t byte_ns = 0;    // per byte sent to another node
 
-  VORDB_FIELDS(CpuCost, step_us, record_us, byte_ns)
+  VORDB_FIELDS(CpuCost, event_us, record_us, byte_ns)
 };
 
 }  // namespace vordb::sim

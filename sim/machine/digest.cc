@@ -58,12 +58,12 @@ void add(Mixer& mixer, const KeyPush& m) {
 void add(Mixer& mixer, const KeyAck& m) {
   mixer.add(m.op);
   mixer.add(uint64_t{m.node} << 32 | m.source);
-  mixer.add(m.rejected);
+  mixer.add(m.is_rejected);
 }
 
 void add(Mixer& mixer, const BucketChange& m) {
   mixer.add(m.op);
-  mixer.add(m.create);
+  mixer.add(m.is_create);
   mixer.add(m.config.name);
 }
 
@@ -72,7 +72,7 @@ void add(Mixer& mixer, const KeyMutationReply& m) {
   mixer.add(m.error.has_value() ? uint64_t(m.error->code) + 1 : 0);
   mixer.add(m.timestamp_ms);
   mixer.add(m.context);
-  mixer.add(m.moved);
+  mixer.add(m.has_version_changed);
 }
 
 void add(Mixer& mixer, const KeyReadReply& m) {
@@ -93,8 +93,8 @@ void add(Mixer& mixer, const BucketChangeReply& m) {
   mixer.add(m.error.has_value() ? uint64_t(m.error->code) + 1 : 0);
 }
 
-void add(Mixer& mixer, const PeersSuspected& m) {
-  for (const NodeNumber node : m.nodes) mixer.add(node);
+void add(Mixer& mixer, const PeerHealth& m) {
+  for (const NodeNumber node : m.suspected_nodes) mixer.add(node);
 }
 
 void add(Mixer& mixer, const MemberEndpoints& m) {
@@ -105,17 +105,17 @@ void add(Mixer& mixer, const MemberEndpoints& m) {
   }
 }
 
-void add(Mixer& mixer, const ClockChecked& m) { mixer.add(m.ahead); }
+void add(Mixer& mixer, const ClockStatus& m) { mixer.add(m.is_ahead); }
 void add(Mixer& mixer, const NodeRejoined& m) { mixer.add(m.node); }
 void add(Mixer& mixer, const ServiceChanged& m) { mixer.add(uint64_t(m.service)); }
 
 void add(Mixer& mixer, const ShardReport& m) {
   mixer.add(m.shard);
   mixer.add(m.epoch);
-  mixer.add(m.paused);
-  for (const ShardReport::CaughtUp& counted : m.caught_up)
+  mixer.add(m.is_paused);
+  for (const ShardReport::CaughtUpVnode& counted : m.caught_up_vnodes)
     mixer.add(uint64_t{counted.placement.n} << 16 | counted.placement.partition);
-  for (const uint16_t partition : m.drained) mixer.add(partition);
+  for (const uint16_t partition : m.drained_partitions) mixer.add(partition);
   mixer.add(m.has_data);
 }
 

@@ -42,13 +42,13 @@ void DiskOracle::reset_node(uint32_t node) {
 
 void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
   std::map<PlacementId, vnode::StoredVnode> found;
-  for (const SimRecords::Shared& record : disk.records().family(kMetaFamily)) {
+  for (const SimRecordStore::RecordPtr& record : disk.records().family(kMetaFamily)) {
     PlacementId id;
     if (!vnode::parse_vnode_key(record->key, &id)) continue;
-    if (record->rot != Rot::kNone) {
+    if (record->corruption != RecordCorruption::kNone) {
       // The simulator corrupted this record, so the clock cannot be read.
       found.erase(id);
-      vnodes_[{node, id}].outdated = true;
+      vnodes_[{node, id}].is_clock_stale = true;
       continue;
     }
     if (record->key == vnode::vnode_state_key(id)) found.emplace(id, vnode::StoredVnode{});
@@ -67,13 +67,13 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
 }
 
 void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode stored) {
-  Vnode& before = vnodes_[{node, id}];
-  Vnode now{std::move(stored.clock), stored.record.self().node(), stored.record.self().generation(),
+  VnodeSummary& before = vnodes_[{node, id}];
+  VnodeSummary now{std::move(stored.clock), stored.record.self().node(), stored.record.self().generation(),
             stored.record.synced(), stored.record.dropped()};
   // A handoff erases the vnode. If it is created again, it starts with an empty clock and a new
   // generation.
-  const bool recreated = now.dropped || before.dropped || now.member != before.member ||
-                         (now.generation != before.generation && !now.synced);
+  const bool recreated = now.is_dropped || before.is_dropped || now.member != before.member ||
+                         (now.generation != before.generation && !now.is_synced);
   findings_->record_check(Property::kVnodeClockMonotonic, !recreated && !before.clock.empty());
   if (!recreated && !now.clock.covers(before.clock))
     findings_->record_violation(Property::kVnodeClockMonotonic,
@@ -82,12 +82,12 @@ void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode s
 }
 
 void DiskOracle::check_entries(uint32_t node, const SimDiskImage& disk) {
-  for (Family family = kMetaFamily + 1; family < disk.records().families(); ++family) {
-    for (const SimRecords::Shared& record : disk.records().family(family)) {
+  for (Family family = kMetaFamily + 1; family < disk.records().family_count(); ++family) {
+    for (const SimRecordStore::RecordPtr& record : disk.records().family(family)) {
       const std::string_view key = record->key;
       PlacementId id;
       vnode::Table table;
-      if (record->rot != Rot::kNone || !parse_prefix(key, &id, &table) ||
+      if (record->corruption != RecordCorruption::kNone || !parse_prefix(key, &id, &table) ||
           table != vnode::Table::kEntries)
         continue;
       vnode::EntryName name;
@@ -117,7 +117,7 @@ void DiskOracle::check_dot(const crdt::Dot& dot, uint32_t node, PlacementId plac
   const bool own = vnode != vnodes_.end() && vnode->second.member == dot.replica.node &&
                    vnode->second.generation == dot.replica.generation;
   if (vnode == vnodes_.end() ||
-      (own && !vnode->second.outdated && !vnode->second.clock.contains(dot)))
+      (own && !vnode->second.is_clock_stale && !vnode->second.clock.contains(dot)))
     findings_->record_violation(Property::kVnodeClockMonotonic,
                                 text + " is in a stored entry, but not in the vnode clock");
   const uint64_t key_hash = digest_of(key) ^ bucket * 0x9e3779b97f4a7c15u;
@@ -132,7 +132,7 @@ std::string DiskOracle::register_record_key(const SimDiskImage& disk, BucketId b
   const std::string node_key = vnode::configuration_record_key();
   const SimRecord* stored = disk.records().find(kMetaFamily, node_key);
   pb::Configuration configuration;
-  if (stored == nullptr || stored->rot != Rot::kNone ||
+  if (stored == nullptr || stored->corruption != RecordCorruption::kNone ||
       !decode_record(node_key, stored->value, &configuration).ok())
     return "";
   const absl::StatusOr<Configuration> parsed = from_pb(configuration);
@@ -149,12 +149,12 @@ DiskOracle::ValueStatus DiskOracle::find_value(const SimDiskImage& disk, BucketI
                                                uint64_t timestamp_ms) {
   const std::string record_key = register_record_key(disk, bucket, key);
   if (record_key.empty()) return ValueStatus::kUnreadable;
-  const SimRecords& records = disk.records();
-  for (Family family = kMetaFamily + 1; family < records.families(); ++family) {
+  const SimRecordStore& records = disk.records();
+  for (Family family = kMetaFamily + 1; family < records.family_count(); ++family) {
     const SimRecord* record = records.find(family, record_key);
     if (record == nullptr) continue;
     crdt::Entry entry;
-    if (record->rot != Rot::kNone || !decode_entry(record_key, record->value, &entry).ok())
+    if (record->corruption != RecordCorruption::kNone || !decode_entry(record_key, record->value, &entry).ok())
       return ValueStatus::kUnreadable;
     for (const crdt::LiveDot& live : entry.live) {
       if (live.payload.value == value || live.payload.hlc.ms() >= timestamp_ms)
@@ -164,7 +164,7 @@ DiskOracle::ValueStatus DiskOracle::find_value(const SimDiskImage& disk, BucketI
   return ValueStatus::kAbsent;
 }
 
-void DiskOracle::check_durable(std::span<const SimDiskImage* const> disks, uint32_t copies,
+void DiskOracle::check_durable(std::span<const SimDiskImage* const> disks, uint32_t min_replicas,
                                BucketId bucket, const std::string& key, const std::string& value,
                                uint64_t timestamp_ms) {
   uint32_t held = 0, unreadable = 0;
@@ -174,10 +174,10 @@ void DiskOracle::check_durable(std::span<const SimDiskImage* const> disks, uint3
     unreadable += presence == ValueStatus::kUnreadable;
   }
   if (unreadable == disks.size()) return;
-  findings_->record_check(Property::kAckedDurable, true);
-  if (held + unreadable >= copies) return;
-  findings_->record_violation(Property::kAckedDurable,
-                              "key " + key + " was acknowledged with W=" + std::to_string(copies) +
+  findings_->record_check(Property::kWriteDurability, true);
+  if (held + unreadable >= min_replicas) return;
+  findings_->record_violation(Property::kWriteDurability,
+                              "key " + key + " was acknowledged with W=" + std::to_string(min_replicas) +
                                   ", but the number of disks that store it is " + std::to_string(held));
 }
 

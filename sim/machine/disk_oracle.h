@@ -34,18 +34,18 @@ class DiskOracle {
   void reset_node(uint32_t node);
 
   // Checks that an acknowledged put to a default bucket is on at least `min_replicas` of `disks`.
-  void check_durable(std::span<const SimDiskImage* const> disks, uint32_t copies, BucketId bucket,
+  void check_durable(std::span<const SimDiskImage* const> disks, uint32_t min_replicas, BucketId bucket,
                      const std::string& key, const std::string& value, uint64_t timestamp_ms);
 
  private:
   enum class ValueStatus : uint8_t { kAbsent, kPresent, kUnreadable };
-  struct Vnode {  // as of the last inspection
+  struct VnodeSummary {  // as of the last inspection
     crdt::VnodeClock clock;
     NodeNumber member = 0;
     uint64_t generation = 0;
-    bool synced = false;
-    bool dropped = false;
-    bool outdated = false;  // the stored clock is corrupt, so `clock` is an earlier one
+    bool is_synced = false;
+    bool is_dropped = false;
+    bool is_clock_stale = false;  // the stored clock is corrupt, so `clock` is an earlier one
   };
 
   void check_states(uint32_t node, const SimDiskImage& disk);
@@ -59,7 +59,7 @@ class DiskOracle {
                                 const std::string& value, uint64_t timestamp_ms);
 
   BoundRef<Findings> findings_;
-  std::map<std::pair<uint32_t, PlacementId>, Vnode> vnodes_;
+  std::map<std::pair<uint32_t, PlacementId>, VnodeSummary> vnodes_;
   // The hash of each dot's bucket and key, without the subkey, because a mutation may change
   // several entries. Dots are unique only per placement (partition and replication factor).
   std::map<std::pair<PlacementId, crdt::Dot>, uint64_t> dot_keys_;

@@ -40,7 +40,7 @@ bool passes(const crdt::ReplicaId& issuer) {
   Findings findings;
   DiskOracle oracle(findings);
   oracle.inspect(0, image);
-  return findings.clean();
+  return findings.has_no_violations();
 }
 
 TEST_CASE("disk oracle: only dots issued in the current generation must be in the clock") {

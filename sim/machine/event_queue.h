@@ -63,7 +63,7 @@ class EventQueue {
     size_t at = heap_.size() - 1;
     while (at > 0) {
       const size_t parent = (at - 1) / 4;
-      if (!before(event, heap_[parent])) break;
+      if (!is_earlier(event, heap_[parent])) break;
       heap_[at] = heap_[parent];
       at = parent;
     }
@@ -82,9 +82,9 @@ class EventQueue {
       if (child >= heap_.size()) break;
       size_t least = child;
       for (size_t other = child + 1; other < child + 4 && other < heap_.size(); ++other) {
-        if (before(heap_[other], heap_[least])) least = other;
+        if (is_earlier(heap_[other], heap_[least])) least = other;
       }
-      if (!before(heap_[least], last)) break;
+      if (!is_earlier(heap_[least], last)) break;
       heap_[at] = heap_[least];
       at = least;
     }
@@ -100,12 +100,12 @@ class EventQueue {
   // All pending events, in delivery order.
   std::vector<Event> pending() const {
     std::vector<Event> events = heap_;
-    std::sort(events.begin(), events.end(), before);
+    std::sort(events.begin(), events.end(), is_earlier);
     return events;
   }
 
  private:
-  static bool before(const Event& a, const Event& b) {
+  static bool is_earlier(const Event& a, const Event& b) {
     return a.time_us != b.time_us ? a.time_us < b.time_us : a.sequence < b.sequence;
   }
 

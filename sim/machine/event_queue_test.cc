@@ -52,7 +52,7 @@ TEST_CASE("pool: slots are reused without mixing up values") {
 TEST_CASE("trace: the hash depends on the fields and the order of events") {
   const auto hash_of = [](const std::vector<Event>& events, uint64_t draws) {
     Trace trace;
-    for (const Event& event : events) trace.event(event, draws);
+    for (const Event& event : events) trace.record_event(event, draws);
     return trace.hash();
   };
   Event a, b;
@@ -86,7 +86,7 @@ TEST_CASE("trace: the sink receives one line per event") {
   event.time_us = 12;
   event.actor = 3;
   event.kind = EventKind::kTick;
-  trace.event(event, 4);
+  trace.record_event(event, 4);
   trace.note(13, EventSource::node(0), "crash");
   CHECK(text == "12 n3/0 tick start=0 digest=0000000000000000 draws=4\n13 n0: crash\n");
 }

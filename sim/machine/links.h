@@ -27,17 +27,17 @@ struct NetworkStats {
   uint64_t sent = 0;
   uint64_t bytes = 0;
   uint64_t arrived = 0;
-  uint64_t lost = 0;
-  uint64_t cut = 0;
-  uint64_t full = 0;
+  uint64_t random_drops = 0;
+  uint64_t cut_drops = 0;
+  uint64_t queue_full_drops = 0;
   uint64_t duplicated = 0;
   uint64_t reordered = 0;    // scheduled regardless of the send order
   uint64_t held = 0;  // waited for a cut to heal or a clog to clear
-  uint64_t slow = 0;         // delayed by a slow link
+  uint64_t delayed = 0;         // delayed by a slow link
   uint64_t resets = 0;
-  uint64_t broken = 0;  // in flight during a connection reset
-  uint64_t no_listener = 0;  // the receiver was down, or no machine has the address
-  uint64_t orphans = 0;  // arrived after the sending process had ended
+  uint64_t reset_drops = 0;  // in flight during a connection reset
+  uint64_t unreachable_drops = 0;  // the receiver was down, or no machine has the address
+  uint64_t after_sender_exit = 0;  // arrived after the sending process had ended
 };
 
 // Maps the fields of NetworkStats to their names in reports.
@@ -48,17 +48,17 @@ struct NetworkField {
 inline constexpr NetworkField kNetworkFields[] = {{"sent", &NetworkStats::sent},
                                                   {"bytes", &NetworkStats::bytes},
                                                   {"arrived", &NetworkStats::arrived},
-                                                  {"random_drops", &NetworkStats::lost},
-                                                  {"cut_drops", &NetworkStats::cut},
-                                                  {"queue_full_drops", &NetworkStats::full},
+                                                  {"random_drops", &NetworkStats::random_drops},
+                                                  {"cut_drops", &NetworkStats::cut_drops},
+                                                  {"queue_full_drops", &NetworkStats::queue_full_drops},
                                                   {"duplicated", &NetworkStats::duplicated},
                                                   {"reordered", &NetworkStats::reordered},
                                                   {"held", &NetworkStats::held},
-                                                  {"delayed", &NetworkStats::slow},
+                                                  {"delayed", &NetworkStats::delayed},
                                                   {"resets", &NetworkStats::resets},
-                                                  {"reset_drops", &NetworkStats::broken},
-                                                  {"unreachable_drops", &NetworkStats::no_listener},
-                                                  {"after_sender_exit", &NetworkStats::orphans}};
+                                                  {"reset_drops", &NetworkStats::reset_drops},
+                                                  {"unreachable_drops", &NetworkStats::unreachable_drops},
+                                                  {"after_sender_exit", &NetworkStats::after_sender_exit}};
 
 // The random faults of one link. Rates are per million messages.
 struct LinkFaultRates {
@@ -69,14 +69,14 @@ struct LinkFaultRates {
   uint32_t delay_us_max = 0;  // in addition to the normal delay
 };
 
-class Links {
+class LinkMatrix {
  public:
   // Several faults may cut a link at once, each identified by a `cause` below this limit.
-  static constexpr uint32_t kCauses = 32;
+  static constexpr uint32_t kMaxCutCauses = 32;
   static constexpr uint32_t kQueueMax = 512;  // messages in flight per link
 
   // `now_us` is the simulation's virtual time.
-  Links(uint32_t machines, Chooser& chooser, const uint64_t& now_us);
+  LinkMatrix(uint32_t machine_count, Chooser& chooser, const uint64_t& now_us);
 
   // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(Chooser& chooser, const uint64_t& now_us) {
@@ -84,14 +84,14 @@ class Links {
     now_us_.bind(now_us);
   }
 
-  uint32_t machines() const { return machines_; }
+  uint32_t machine_count() const { return machines_; }
 
   // The arrival times of the copies of one message: none if it is dropped, two if it is duplicated.
   struct SendResult {
     uint32_t copies = 0;
     DeliveryResult result = DeliveryResult::kArrived;  // the reason, if `copies` is 0
     uint32_t connection = 0;
-    std::array<uint64_t, 2> at_us{};
+    std::array<uint64_t, 2> arrival_us{};
   };
   SendResult send(uint32_t from, uint32_t to, uint64_t bytes);
   // Removes one copy from the link at its arrival time. Returns kResetInFlight if its connection
@@ -108,7 +108,7 @@ class Links {
   // The latest arrival time of all messages sent so far.
   uint64_t last_arrival_us() const { return last_arrival_us_; }
   // Clears all faults. Messages that are already held keep their arrival times.
-  void repair();
+  void clear_faults();
 
   NetworkStats& stats() { return stats_; }
   const NetworkStats& stats() const { return stats_; }
@@ -117,7 +117,7 @@ class Links {
   struct Link {
     uint32_t causes = 0;      // bit set of the causes that cut the link
     uint32_t connection = 0;  // incremented by each reset
-    uint32_t queued = 0;
+    uint32_t queue_length = 0;
     uint64_t held_until_us = 0;
     uint64_t last_us = 0;  // the arrival time of the last in-order message
     LinkFaultRates fault_rates;

@@ -21,10 +21,10 @@ struct Net {
     std::vector<uint64_t> arrivals;
     for (uint32_t i = 0; i < count; ++i) {
       now_us += 100;
-      const Links::SendResult sent = links.send(0, 1, 10);
+      const LinkMatrix::SendResult sent = links.send(0, 1, 10);
       for (uint32_t copy = 0; copy < sent.copies; ++copy)
         CHECK(links.deliver(0, 1, sent.connection) == DeliveryResult::kArrived);
-      if (sent.copies > 0) arrivals.push_back(sent.at_us[0]);
+      if (sent.copies > 0) arrivals.push_back(sent.arrival_us[0]);
     }
     return arrivals;
   }
@@ -32,7 +32,7 @@ struct Net {
 
   uint64_t now_us = 1;
   Chooser chooser;
-  Links links;
+  LinkMatrix links;
 };
 
 TEST_CASE("links: a healthy link delivers each message once, in order, after a delay") {
@@ -51,24 +51,24 @@ TEST_CASE("links: a slow link adds delay but keeps the order") {
   const std::vector<uint64_t> arrivals = net.send(1000);
   REQUIRE(arrivals.size() == 1000);
   CHECK(std::is_sorted(arrivals.begin(), arrivals.end()));
-  CHECK(net.links.stats().slow > 900);
+  CHECK(net.links.stats().delayed > 900);
   CHECK(arrivals[500] > 501 * 100 + 50'000);
   CHECK(arrivals[999] < 1001 * 100 + 130'000);
 }
 
 TEST_CASE("links: a connection reset drops the current message and those in flight") {
   Net net(5);
-  const Links::SendResult before = net.links.send(0, 1, 10);
-  const Links::SendResult back = net.links.send(1, 0, 10);
+  const LinkMatrix::SendResult before = net.links.send(0, 1, 10);
+  const LinkMatrix::SendResult back = net.links.send(1, 0, 10);
   net.links.fault_rates(0, 1).reset = 1'000'000;
   CHECK(net.links.send(0, 1, 10).copies == 0);
   net.links.fault_rates(0, 1).reset = 0;
-  const Links::SendResult after = net.links.send(0, 1, 10);
-  CHECK(net.links.deliver(0, 1, before.connection) == DeliveryResult::kBroken);
+  const LinkMatrix::SendResult after = net.links.send(0, 1, 10);
+  CHECK(net.links.deliver(0, 1, before.connection) == DeliveryResult::kResetInFlight);
   CHECK(net.links.deliver(0, 1, after.connection) == DeliveryResult::kArrived);
   CHECK(net.links.deliver(1, 0, back.connection) == DeliveryResult::kArrived);
   CHECK(net.links.stats().resets == 1);
-  CHECK(net.links.stats().broken == 1);
+  CHECK(net.links.stats().reset_drops == 1);
 }
 
 TEST_CASE("links: loss, duplication and reordering occur at the configured rates") {
@@ -79,10 +79,10 @@ TEST_CASE("links: loss, duplication and reordering occur at the configured rates
   CHECK(arrivals.size() < 8'300);
   CHECK_FALSE(std::is_sorted(arrivals.begin(), arrivals.end()));
   const NetworkStats& stats = net.links.stats();
-  CHECK(stats.lost == 10'000 - arrivals.size());
+  CHECK(stats.random_drops == 10'000 - arrivals.size());
   CHECK(stats.duplicated > 2'000);
   CHECK(stats.reordered > 3'000);
-  net.links.repair();
+  net.links.clear_faults();
   CHECK(net.send(1000).size() == 1000);
 }
 
@@ -100,21 +100,21 @@ TEST_CASE("links: a cut drops messages, or holds them in order up to the queue l
   net.links.cut(4, 0, 1, until_us);
   uint32_t queued = 0;
   uint64_t last_us = until_us;
-  for (uint32_t i = 0; i < Links::kQueueMax + 50; ++i) {
-    const Links::SendResult sent = net.links.send(0, 1, 1);
+  for (uint32_t i = 0; i < LinkMatrix::kQueueMax + 50; ++i) {
+    const LinkMatrix::SendResult sent = net.links.send(0, 1, 1);
     queued += sent.copies;
     if (sent.copies == 0) continue;
-    CHECK(sent.at_us[0] >= last_us);
-    last_us = sent.at_us[0];
+    CHECK(sent.arrival_us[0] >= last_us);
+    last_us = sent.arrival_us[0];
   }
-  CHECK(queued == Links::kQueueMax);
-  CHECK(net.links.stats().full == 50);
+  CHECK(queued == LinkMatrix::kQueueMax);
+  CHECK(net.links.stats().queue_full_drops == 50);
 }
 
 TEST_CASE("links: each partition shape leaves the expected connectivity") {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     Net net(seed);
-    NetworkFaults faults(net.links, net.chooser);
+    NetworkFaultInjector faults(net.links, net.chooser);
     const std::vector<uint32_t> all = {0, 1, 2, 3, 4};
     const auto inbound_links = [&](uint32_t machine) {
       uint32_t count = 0;
@@ -156,14 +156,14 @@ TEST_CASE("links: each partition shape leaves the expected connectivity") {
 
 TEST_CASE("links: random loss ends with its fault, and a clog holds all messages") {
   Net net(7);
-  NetworkFaults faults(net.links, net.chooser);
+  NetworkFaultInjector faults(net.links, net.chooser);
   CHECK_FALSE(faults.begin(FaultKind::kLoss, {0, 1}, 1000).empty());
   net.send(2000);
-  CHECK(net.links.stats().lost > 0);
+  CHECK(net.links.stats().random_drops > 0);
   faults.end(FaultKind::kLoss);
-  const uint64_t lost = net.links.stats().lost;
+  const uint64_t lost = net.links.stats().random_drops;
   net.send(2000);
-  CHECK(net.links.stats().lost == lost);
+  CHECK(net.links.stats().random_drops == lost);
   const uint64_t until_us = net.now_us + 500'000;
   net.links.clog(0, 1, until_us);
   for (const uint64_t at_us : net.send(100)) CHECK(at_us >= until_us);

@@ -14,25 +14,25 @@ void MessageCoverage::add(const MessageCoverage& other) {
   }
 }
 
-uint64_t MessageCoverage::seen(size_t row) const {
+uint64_t MessageCoverage::deliveries(size_t row) const {
   uint64_t sum = 0;
   for (const uint64_t count : counts_[row]) sum += count;
   return sum;
 }
 
-MessageCoverage::Cells MessageCoverage::cells(size_t row) const {
-  Cells cells;
+MessageCoverage::RowCoverage MessageCoverage::row_coverage(size_t row) const {
+  RowCoverage cells;
   for (size_t state = 0; state < kReceiverStates; ++state) {
-    if (!message_table()[row].possible(ReceiverState(state))) continue;
-    ++cells.possible;
-    cells.seen += counts_[row][state] > 0;
+    if (!message_table()[row].is_possible(ReceiverState(state))) continue;
+    ++cells.possible_states;
+    cells.covered_states += counts_[row][state] > 0;
   }
   return cells;
 }
 
 ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState before,
-                                   bool rejected) {
-  if (!rejected) return before;
+                                   bool was_rejected) {
+  if (!was_rejected) return before;
   if (!check_peer_message(message).ok()) return ReceiverState::kIllFormed;
   // A rejected message that passes schema validation either refers to a state that the receiving
   // vnode has not reached, or is a request or response that failed to decode.

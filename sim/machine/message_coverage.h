@@ -14,20 +14,20 @@ namespace vordb::sim {
 
 class MessageCoverage {
  public:
-  void count(size_t row, ReceiverState state, uint64_t times = 1) {
+  void record(size_t row, ReceiverState state, uint64_t times = 1) {
     counts_[row][size_t(state)] += times;
   }
   void add(const MessageCoverage& other);
 
-  uint64_t seen(size_t row, ReceiverState state) const { return counts_[row][size_t(state)]; }
-  uint64_t seen(size_t row) const;  // in any state
+  uint64_t deliveries(size_t row, ReceiverState state) const { return counts_[row][size_t(state)]; }
+  uint64_t deliveries(size_t row) const;  // in any state
 
   // The number of possible states in a row, and how many of them were covered.
-  struct Cells {
-    uint64_t possible = 0;
-    uint64_t seen = 0;
+  struct RowCoverage {
+    uint64_t possible_states = 0;
+    uint64_t covered_states = 0;
   };
-  Cells cells(size_t row) const;
+  RowCoverage row_coverage(size_t row) const;
 
  private:
   std::array<std::array<uint64_t, kReceiverStates>, kMessageRows> counts_{};
@@ -39,6 +39,6 @@ std::string name_of_message(std::string_view bytes);
 // Classifies a delivered message. `before` is the receiver's state before the delivery, and
 // `was_rejected` is true if the shard reported a constraint violation.
 ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState before,
-                                   bool rejected);
+                                   bool was_rejected);
 
 }  // namespace vordb::sim

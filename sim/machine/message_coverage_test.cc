@@ -91,19 +91,19 @@ TEST_CASE("messages: a few runs cover the important receiver states" *
     for (const uint64_t seed : {1, 2, 3}) {
       const RunResult result = std::make_unique<World>(scenario, seed)->run();
       for (const Violation& violation : result.findings.violations()) FAIL_CHECK(violation.text);
-      CHECK(result.findings.count(Property::kMessagesExpected).evaluated > 1000);
+      CHECK(result.findings.count(Property::kProtocolConformance).checks > 1000);
       all.add(result.messages);
     }
   }
   for (const Cell& cell : kRequiredCells) {
-    CHECK_MESSAGE(all.seen(row_of(cell.message), cell.state) > 0, std::string(cell.message),
+    CHECK_MESSAGE(all.deliveries(row_of(cell.message), cell.state) > 0, std::string(cell.message),
                   " was never received in state ", std::string(to_string(cell.state)));
   }
   // No impossible cell was reached.
   for (size_t row = 0; row < kMessageRows; ++row) {
     for (size_t state = 0; state < kReceiverStates; ++state) {
-      if (message_table()[row].possible(S(state))) continue;
-      CHECK_MESSAGE(all.seen(row, S(state)) == 0, message_table()[row].name(), " in ",
+      if (message_table()[row].is_possible(S(state))) continue;
+      CHECK_MESSAGE(all.deliveries(row, S(state)) == 0, message_table()[row].name(), " in ",
                     to_string(S(state)));
     }
   }
@@ -129,9 +129,9 @@ std::string first_violation(bool (*tamper)(pb::PeerMessage& message)) {
   auto world = std::make_unique<TamperingWorld>(scenario, 3);
   world->tamper = tamper;
   const RunResult result = world->run();
-  if (result.findings.clean()) return "";
+  if (result.findings.has_no_violations()) return "";
   const Violation& first = result.findings.violations()[0];
-  return first.property == Property::kMessagesExpected ? first.text : to_string(first.property);
+  return first.property == Property::kProtocolConformance ? first.text : to_string(first.property);
 }
 
 TEST_CASE("messages: a message in an impossible receiver state is a violation") {
@@ -163,9 +163,9 @@ TEST_CASE("messages: receiver_state() has no side effects") {
     harness.add_node();
     harness.run_for(3000);
   }
-  CHECK(harness.sent.size() > 50);
+  CHECK(harness.sent_messages.size() > 50);
   const auto before = harness.shard(0).fingerprint();
-  for (const ClusterHarness::Sent& sent : harness.sent) {
+  for (const ClusterHarness::SentMessage& sent : harness.sent_messages) {
     pb::PeerMessage message;
     REQUIRE(message.ParseFromString(sent.bytes));
     harness.shard(0).receiver_state({sent.member}, message);

@@ -26,7 +26,7 @@ constexpr uint64_t kTickJitterUsMax = 5'000;
 SimDiskOptions disk_options(const NodeOptions& options, uint32_t machine) {
   SimDiskOptions disk;
   disk.column_families = options.column_families;
-  disk.buffered = options.durability_buffered;
+  disk.is_buffered = options.durability_buffered;
   disk.machine = machine;
   return disk;
 }
@@ -44,11 +44,11 @@ std::optional<CrashPoint> crash_point_of(const pb::PeerMessage& message) {
   using Body = pb::PeerMessage::BodyCase;
   switch (message.body_case()) {
     case Body::kGossip:
-      return CrashPoint::kGossiped;
+      return CrashPoint::kGossipSent;
     case Body::kSnapshotPart:
-      return CrashPoint::kSnapshot;
+      return CrashPoint::kSnapshotPartSent;
     case Body::kPushRequest:
-      return CrashPoint::kRepaired;
+      return CrashPoint::kPushRequestSent;
     case Body::kClusterMessage:
       break;
     default:
@@ -56,15 +56,15 @@ std::optional<CrashPoint> crash_point_of(const pb::PeerMessage& message) {
   }
   switch (message.cluster_message().body_case()) {
     case pb::ClusterMessage::kPromise:
-      return CrashPoint::kPromised;
+      return CrashPoint::kPaxosPromiseSent;
     case pb::ClusterMessage::kAccepted:
-      return CrashPoint::kAccepted;
+      return CrashPoint::kPaxosAcceptedSent;
     case pb::ClusterMessage::kConfigUpdate:
       return message.cluster_message().config_update().has_configuration()
-                 ? std::optional(CrashPoint::kChosen)
+                 ? std::optional(CrashPoint::kPaxosChosenSent)
                  : std::nullopt;
     case pb::ClusterMessage::kMoves:
-      return CrashPoint::kReported;
+      return CrashPoint::kMoveReportSent;
     default:
       return std::nullopt;
   }
@@ -125,9 +125,9 @@ Event SimNode::make_event(EventKind kind, uint16_t shard, uint64_t delay_us) con
 }
 
 void SimNode::boot() {
-  VORDB_ASSERT(!up_, "boot() on a running node");
+  VORDB_ASSERT(!is_up_, "boot() on a running node");
   ++start_id_;
-  ++boots_;
+  ++boot_count_;
   const auto fail_start = [&](const absl::Status& status) {
     host_->trace().note(host_->now_us(), EventSource::node(number_),
                         "failed to start: " + status.ToString());
@@ -144,31 +144,31 @@ void SimNode::boot() {
          SimDisk(disk_, shard), SimRandom(host_->chooser(), stream_of(shard)),
          SimTelemetry(host_->trace(), telemetry_stats_, host_->now_us(), number_)});
   }
-  up_ = true;
+  is_up_ = true;
   booted_at_us_ = host_->now_us();
   for (uint16_t shard = 0; shard < options_.shards; ++shard) {
     Env env = this->env(shard);
     shards_.emplace_back(shard, options_);
     epochs_.push_back(0);
     if (const absl::Status started = shards_.back().start(env); !started.ok()) {
-      up_ = false;
+      is_up_ = false;
       return fail_start(started);
     }
     report_configuration(shard);
-    host_->on_crash_point(number_, CrashPoint::kStarting);
+    host_->on_crash_point(number_, CrashPoint::kStartup);
     schedule_tick(shard);
   }
   for (uint16_t shard = 0; shard < options_.shards; ++shard) end_turn(shard);
 }
 
-void SimNode::crash(SimDiskImage::Crash kind) {
-  if (up_) purged_before_ += std::exchange(purged_now_, 0);
-  up_ = false;
+void SimNode::crash(SimDiskImage::CrashKind kind) {
+  if (is_up_) purged_before_ += std::exchange(keys_purged_, 0);
+  is_up_ = false;
   ++start_id_;
   shards_.clear();
   epochs_.clear();
   interfaces_.clear();
-  open_.clear();
+  open_requests_.clear();
   last_request_us_.clear();
   std::fill(turn_end_scheduled_.begin(), turn_end_scheduled_.end(), false);
   std::fill(last_completion_us_.begin(), last_completion_us_.end(), 0);
@@ -178,8 +178,8 @@ void SimNode::crash(SimDiskImage::Crash kind) {
   disk_.crash(kind);
 }
 
-bool SimNode::request(uint32_t client, UserId user, std::string bytes) {
-  if (!up_) return false;
+bool SimNode::submit_request(uint32_t client, UserId user, std::string bytes) {
+  if (!is_up_) return false;
   // A connection stays on the shard that accepted it.
   const uint16_t shard = uint16_t(client % options_.shards);
   const uint64_t delay_us =
@@ -198,22 +198,22 @@ void SimNode::report_configuration(uint16_t shard) {
   const uint64_t before = std::exchange(epochs_[shard], configuration->epoch);
   if (before == configuration->epoch) return;
   host_->on_configuration_change(number_, before, *configuration);
-  for (auto& [id, open] : open_) {
+  for (auto& [id, open] : open_requests_) {
     if (open.access && open.shard == shard) open.access->on_configuration(configuration);
   }
 }
 
 bool SimNode::change_cluster(const ClusterChange& change) {
-  if (!up_) return false;
-  call(0, [&](Shard& shard, Env& env) { shard.change_cluster(change, env); });
+  if (!is_up_) return false;
+  call_shard(0, [&](Shard& shard, Env& env) { shard.change_cluster(change, env); });
   after_call(0);
   return true;
 }
 
-void SimNode::full_sync() {
+void SimNode::start_scrub() {
   for (size_t index = 0; index < shards_.size(); ++index) {
     const auto shard = uint16_t(index);
-    call(shard, [](Shard& target, Env& env) { target.full_sync(env); });
+    call_shard(shard, [](Shard& target, Env& env) { target.start_scrub(env); });
     after_call(shard);
   }
 }
@@ -228,14 +228,14 @@ void SimNode::deliver_local(Envelope&& envelope, uint64_t at_us) {
       make_event(EventKind::kLocalMessage, envelope.to.shard, at_us - host_->now_us());
   scheduled.digest = digest_of(envelope.message);
   const bool configuration = std::holds_alternative<ConfigurationChosen>(envelope.message);
-  scheduled.payload = local_.put(std::move(envelope));
+  scheduled.payload = local_messages_.put(std::move(envelope));
   host_->schedule(scheduled);
-  if (configuration) host_->on_crash_point(number_, CrashPoint::kBucketChanged);
+  if (configuration) host_->on_crash_point(number_, CrashPoint::kConfigurationChange);
 }
 
 void SimNode::on_send(const pb::PeerMessage& message) {
   const bool held = std::all_of(shards_.begin(), shards_.end(),
-                                [](const Shard& shard) { return is_held(shard.service()); });
+                                [](const Shard& shard) { return is_waiting_to_serve(shard.service()); });
   if (held && !message.has_cluster_message())
     host_->findings().record_violation(
         Property::kCloneRejected,
@@ -245,7 +245,7 @@ void SimNode::on_send(const pb::PeerMessage& message) {
 }
 
 void SimNode::deliver_remote(const std::string& address, PeerBytes message) {
-  charge(cost_.byte_ns * message.bytes.size());
+  charge_cpu(cpu_cost_.byte_ns * message.bytes.size());
   host_->send_to_peer(number_, address, std::move(message));
 }
 
@@ -254,16 +254,16 @@ void SimNode::deliver_operator_reply(ClusterChangeReply&& reply) {
 }
 
 void SimNode::deliver_reply(ClientId client, ClientReply reply) {
-  host_->findings().record_check(Property::kRespondsOnce, true);
-  const auto found = open_.find(client);
-  if (found == open_.end()) {
+  host_->findings().record_check(Property::kExactlyOneResponse, true);
+  const auto found = open_requests_.find(client);
+  if (found == open_requests_.end()) {
     host_->findings().record_violation(
-        Property::kRespondsOnce,
+        Property::kExactlyOneResponse,
         "client id " + std::to_string(client) + " received a response without a pending request");
     return;
   }
   OpenRequest open = std::move(found->second);
-  open_.erase(found);
+  open_requests_.erase(found);
   if (open.access) {
     // The shard may have switched configurations in the same call that produced the response.
     open.access->on_configuration(shards_[open.shard].configuration());
@@ -273,13 +273,13 @@ void SimNode::deliver_reply(ClientId client, ClientReply reply) {
   std::string frame;
   codec_->encode(open.request_id, open.key, std::move(reply), &frame);
   host_->send_to_client(number_, open.client, frame.substr(kFrameHeaderBytes));
-  if (acknowledges) host_->on_crash_point(number_, CrashPoint::kResponded);
+  if (acknowledges) host_->on_crash_point(number_, CrashPoint::kResponseSent);
 }
 
 void SimNode::trace_changes(uint16_t shard, const Shard& before) {
   std::map<ActorId, std::vector<StateChange>> changed;
   shards_[shard].diff_fields(before, [&](ActorId actor, std::string_view field, uint8_t index) {
-    interfaces_[shard].telemetry.transition(actor.kind, index);
+    interfaces_[shard].telemetry.record_transition(actor.kind, index);
     changed[actor].push_back({std::string(field), "", ""});
   });
   if (host_->trace().wants_values()) changed = changes_of(before, shards_[shard]);
@@ -300,14 +300,14 @@ void SimNode::schedule_disk() {
 void SimNode::schedule_tick(uint16_t shard) {
   host_->schedule(
       make_event(EventKind::kTick, shard,
-                 kTickMs * 1000 + shard_choices(shard).below(Decision::kTick, kTickJitterUsMax)));
+                 kTickMs * 1000 + shard_choices(shard).below(Decision::kTickDelay, kTickJitterUsMax)));
 }
 
 // A turn either ends immediately or also covers events that arrive shortly after, as in production.
 void SimNode::after_call(uint16_t shard) {
-  if (!up_) return;
+  if (!is_up_) return;
   if (turn_end_scheduled_[shard]) return schedule_disk();
-  if (shard_choices(shard).chance(Decision::kTurnEndsAtOnce, 500'000)) return end_turn(shard);
+  if (shard_choices(shard).chance(Decision::kEndTurnImmediately, 500'000)) return end_turn(shard);
   turn_end_scheduled_[shard] = true;
   host_->schedule(make_event(EventKind::kEndTurn, shard,
                              1 + shard_choices(shard).below(Decision::kTurnLength, kTurnUsMax)));
@@ -317,7 +317,7 @@ void SimNode::after_call(uint16_t shard) {
 void SimNode::end_turn(uint16_t shard) {
   turn_end_scheduled_[shard] = false;
   const bool was_writing = disk_.is_writing();
-  call(shard, [](Shard& target, Env& env) { target.end_turn(env); });
+  call_shard(shard, [](Shard& target, Env& env) { target.end_turn(env); });
   if (!was_writing && disk_.is_writing()) host_->on_crash_point(number_, CrashPoint::kCommitQueued);
   schedule_disk();
 }
@@ -341,12 +341,12 @@ void SimNode::advance_disk() {
     host_->schedule(scheduled);
   }
   schedule_disk();
-  if (!device_events_.empty()) host_->on_crash_point(number_, CrashPoint::kDurable);
+  if (!device_events_.empty()) host_->on_crash_point(number_, CrashPoint::kBatchDurable);
 }
 
-void SimNode::complete(uint16_t shard, DiskEvent event) {
+void SimNode::deliver_completion(uint16_t shard, DiskEvent event) {
   if (host_->trace().has_observers()) trace_input(text_of(event));
-  call(shard, [&](Shard& target, Env& env) { target.on_disk(std::move(event), env); });
+  call_shard(shard, [&](Shard& target, Env& env) { target.on_disk(std::move(event), env); });
 }
 
 void SimNode::trace_input(const std::string& description) const {
@@ -359,9 +359,9 @@ void SimNode::handle_request(uint16_t shard, uint64_t slot) {
   ClientRequest request;
   std::optional<ClientError> error = codec_->decode(bytes, &request_id, &request);
   const ClientId id = next_client_++;
-  open_[id] = {client, request_id, request.key, shard};
+  open_requests_[id] = {client, request_id, request.key, shard};
   if (error.has_value()) {
-    ClientReply rejection = ClientReply::failed(*std::move(error));
+    ClientReply rejection = ClientReply::from_error(*std::move(error));
     rejection.operation = request.operation;
     return deliver_reply(id, std::move(rejection));
   }
@@ -370,20 +370,20 @@ void SimNode::handle_request(uint16_t shard, uint64_t slot) {
   request.client = id;
   request.connection = client + 1;
   request.user = user;
-  if (user != kAdminUser) open_[id].access.emplace(request, shards_[shard].configuration());
-  call(shard, [&](Shard& target, Env& env) { target.submit(std::move(request), env); });
+  if (user != kAdminUser) open_requests_[id].access.emplace(request, shards_[shard].configuration());
+  call_shard(shard, [&](Shard& target, Env& env) { target.submit(std::move(request), env); });
 }
 
 void SimNode::tick(uint16_t shard) {
-  call(shard, [](Shard& target, Env& env) { target.tick(env); });
+  call_shard(shard, [](Shard& target, Env& env) { target.tick(env); });
   schedule_tick(shard);
   uint64_t purged = 0;
   for (const Shard& each : shards_) purged += each.keys_purged();
-  if (purged > purged_now_) host_->on_crash_point(number_, CrashPoint::kPurging);
-  purged_now_ = purged;
+  if (purged > keys_purged_) host_->on_crash_point(number_, CrashPoint::kExpiredDataPurge);
+  keys_purged_ = purged;
 }
 
-bool SimNode::idle() const {
+bool SimNode::is_idle() const {
   return std::all_of(shards_.begin(), shards_.end(),
                      [](const Shard& shard) { return shard.is_idle(); });
 }
@@ -391,7 +391,7 @@ bool SimNode::idle() const {
 std::string SimNode::describe_payload(const Event& scheduled) const {
   switch (scheduled.kind) {
     case EventKind::kLocalMessage: {
-      const Envelope& envelope = local_.peek(scheduled.payload);
+      const Envelope& envelope = local_messages_.peek(scheduled.payload);
       return text_of(envelope.to, envelope.message);
     }
     case EventKind::kCompletion:
@@ -404,9 +404,9 @@ std::string SimNode::describe_payload(const Event& scheduled) const {
 }
 
 void SimNode::handle(const Event& event) {
-  if (!up_ || event.start_id != start_id_) {
+  if (!is_up_ || event.start_id != start_id_) {
     // The event is for an earlier process: release its payload.
-    if (event.kind == EventKind::kLocalMessage) local_.take(event.payload);
+    if (event.kind == EventKind::kLocalMessage) local_messages_.take(event.payload);
     if (event.kind == EventKind::kCompletion) completions_.take(event.payload);
     if (event.kind == EventKind::kRequest) requests_.take(event.payload);
     if (event.kind == EventKind::kPeerMessage) host_->take_peer_message(event);
@@ -431,7 +431,7 @@ void SimNode::handle(const Event& event) {
   if (run_queue_.size() == 1) schedule_cpu_free();
 }
 
-void SimNode::charge(uint64_t ns) {
+void SimNode::charge_cpu(uint64_t ns) {
   if (ns == 0) return;
   cpu_ns_ += ns;
   busy_until_ns_ = std::max(busy_until_ns_, host_->now_us() * 1000) + ns;
@@ -451,9 +451,9 @@ void SimNode::dispatch(const Event& event) {
     case EventKind::kEndTurn:
       return end_turn(event.shard);
     case EventKind::kLocalMessage: {
-      Envelope envelope = local_.take(event.payload);
+      Envelope envelope = local_messages_.take(event.payload);
       if (host_->trace().has_observers()) trace_input(text_of(envelope.to, envelope.message));
-      call(event.shard,
+      call_shard(event.shard,
            [&](Shard& shard, Env& env) { shard.on_message(std::move(envelope), env); });
       break;
     }
@@ -462,7 +462,7 @@ void SimNode::dispatch(const Event& event) {
     case EventKind::kDisk:
       return advance_disk();
     case EventKind::kCompletion:
-      complete(event.shard, completions_.take(event.payload));
+      deliver_completion(event.shard, completions_.take(event.payload));
       break;
     case EventKind::kRequest:
       handle_request(event.shard, event.payload);
@@ -482,7 +482,7 @@ void SimNode::handle_peer_message(const Event& event) {
   pb::PeerMessage message;
   if (!arrived) return;
   if (const absl::Status read = read_peer_message(arrived->bytes, &message); !read.ok()) {
-    return host_->findings().record_violation(Property::kMessagesExpected,
+    return host_->findings().record_violation(Property::kProtocolConformance,
                                               name_ + ": " + std::string(read.message()));
   }
   const ActorKind kind = peer_target(message);
@@ -495,30 +495,30 @@ void SimNode::handle_peer_message(const Event& event) {
   } else if (kind == ActorKind::kCoordinator) {
     first = message.shard();
   }
-  if (first + shards > options_.shards) return record_coverage(message, ReceiverState::kMisplaced);
+  if (first + shards > options_.shards) return record_coverage(message, ReceiverState::kInvalidTarget);
   const uint32_t start_id = start_id_;
   for (uint32_t shard = first; shard < first + shards && start_id == start_id_; ++shard) {
-    deliver_to_shard(arrived->by, message, uint16_t(shard));
+    deliver_to_shard(arrived->addressing, message, uint16_t(shard));
     after_call(uint16_t(shard));
   }
 }
 
-void SimNode::deliver_to_shard(const Addressing& by, const pb::PeerMessage& message,
+void SimNode::deliver_to_shard(const Addressing& addressing, const pb::PeerMessage& message,
                                uint16_t shard) {
-  const ReceiverState before = shards_[shard].receiver_state(by, message);
-  const uint64_t violations_before = telemetry_stats_.violated;
-  call(shard, [&](Shard& target, Env& env) { target.on_peer_message(by, message, env); });
-  const bool rejected = telemetry_stats_.violated != violations_before;
+  const ReceiverState before = shards_[shard].receiver_state(addressing, message);
+  const uint64_t violations_before = telemetry_stats_.violations;
+  call_shard(shard, [&](Shard& target, Env& env) { target.on_peer_message(addressing, message, env); });
+  const bool rejected = telemetry_stats_.violations != violations_before;
   record_coverage(message, receiver_state_after(message, before, rejected));
 }
 
 void SimNode::record_coverage(const pb::PeerMessage& message, ReceiverState state) {
   const size_t row = message_row(message);
   const MessageRow& entry = message_table()[row];
-  messages_.count(row, state);
-  host_->findings().record_check(Property::kMessagesExpected, true);
-  if (entry.possible(state)) return;
-  host_->findings().record_violation(Property::kMessagesExpected,
+  message_coverage_.record(row, state);
+  host_->findings().record_check(Property::kProtocolConformance, true);
+  if (entry.is_possible(state)) return;
+  host_->findings().record_violation(Property::kProtocolConformance,
                                      name_ + " received " + entry.name() +
                                          " in an impossible receiver state: " + to_string(state));
 }

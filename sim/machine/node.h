@@ -50,7 +50,7 @@ class NodeHost {
   virtual void schedule(Event event) = 0;
   virtual void send_to_client(uint32_t node, uint32_t client, std::string bytes) = 0;
   // Reports that a shard has switched to `configuration` from the one of `previous_epoch`.
-  virtual void on_configuration_change(uint32_t node, uint64_t before,
+  virtual void on_configuration_change(uint32_t node, uint64_t previous_epoch,
                                        const Configuration& configuration) = 0;
   virtual void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) = 0;
   // Takes the payload of a kPeerMessage event; nullopt if it was lost. Call once per event.
@@ -76,7 +76,7 @@ class SimNode : public SimNetworkHost, private Buggify {
 
   void boot();
   // Ends the process and drops its pending events. `kind` determines which writes survive.
-  void crash(SimDiskImage::Crash kind);
+  void crash(SimDiskImage::CrashKind kind);
   // Suspends the process. Never shortens a pause, or new events would overtake the deferred ones.
   void pause(uint64_t until_us) { paused_until_us_ = std::max(paused_until_us_, until_us); }
 
@@ -86,17 +86,17 @@ class SimNode : public SimNetworkHost, private Buggify {
   std::string describe_payload(const Event& scheduled) const;
 
   // Schedules the arrival of a client request. Returns false if the node is down.
-  bool request(uint32_t client, UserId user, std::string bytes);
+  bool submit_request(uint32_t client, UserId user, std::string bytes);
   // Submits an administrative request to shard 0. Returns false if the node is down.
   bool change_cluster(const ClusterChange& change);
   // Starts a scrub, which compares all partitions with their other owners. The node must be up.
-  void full_sync();
+  void start_scrub();
 
-  bool up() const { return up_; }
+  bool is_up() const { return is_up_; }
   uint64_t booted_at_us() const { return booted_at_us_; }
   // Identifies the current process. Changes whenever a process starts or ends.
   uint32_t start_id() const { return start_id_; }
-  uint64_t boots() const { return boots_; }
+  uint64_t boot_count() const { return boot_count_; }
   uint32_t number() const { return number_; }
   NodeTime& time() { return time_; }
   const NodeTime& time() const { return time_; }
@@ -117,13 +117,13 @@ class SimNode : public SimNetworkHost, private Buggify {
   bool is_old_version() const { return options_.features != supported_features(); }
   void upgrade() { options_.features = supported_features(); }
   const TelemetryStats& telemetry() const { return telemetry_stats_; }
-  const MessageCoverage& messages() const { return messages_; }
+  const MessageCoverage& message_coverage() const { return message_coverage_; }
   const std::vector<Shard>& shards() const { return shards_; }
-  size_t open_requests() const { return open_.size(); }
-  bool idle() const;
-  uint64_t keys_purged() const { return purged_before_ + purged_now_; }
+  size_t open_requests() const { return open_requests_.size(); }
+  bool is_idle() const;
+  uint64_t keys_purged() const { return purged_before_ + keys_purged_; }
   uint64_t paused_until_us() const { return paused_until_us_; }
-  void set_cost(const CpuCost& cost) { cost_ = cost; }
+  void set_cpu_cost(const CpuCost& cost) { cpu_cost_ = cost; }
   // The CPU time of all processes that have run on this machine.
   uint64_t cpu_us() const { return cpu_ns_ / 1000; }
   // How long the oldest event in the run queue has waited.
@@ -155,7 +155,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   // ---- SimNetworkHost
   Chooser& chooser() override { return host_->chooser(); }
   uint32_t stream_of(uint16_t shard) const { return number_ * options_.shards + shard; }
-  Choices shard_choices(uint16_t shard) {
+  ChoiceStream shard_choices(uint16_t shard) {
     return host_->chooser().stream(StreamKind::kShard, stream_of(shard));
   }
   const uint64_t& now_us() const override { return host_->now_us(); }
@@ -181,7 +181,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   // Runs `body` on the shard with its interfaces. If the trace has observers, also reports the
   // state changes that the call made.
   template <typename Body>
-  void call(uint16_t shard, Body&& body) {
+  void call_shard(uint16_t shard, Body&& body) {
     Env env = this->env(shard);
     const uint64_t records_read = disk_.records_read();
     if (host_->trace().has_observers()) {
@@ -191,10 +191,10 @@ class SimNode : public SimNetworkHost, private Buggify {
     } else {
       body(shards_[shard], env);
     }
-    charge(1000 * (cost_.step_us + cost_.record_us * (disk_.records_read() - records_read)));
+    charge_cpu(1000 * (cpu_cost_.event_us + cpu_cost_.record_us * (disk_.records_read() - records_read)));
     report_configuration(shard);
   }
-  void charge(uint64_t ns);
+  void charge_cpu(uint64_t ns);
   void schedule_cpu_free();
   void dispatch(const Event& event);
   void report_configuration(uint16_t shard);
@@ -210,10 +210,10 @@ class SimNode : public SimNetworkHost, private Buggify {
   void after_call(uint16_t shard);
   void end_turn(uint16_t shard);
   void advance_disk();
-  void complete(uint16_t shard, DiskEvent event);
+  void deliver_completion(uint16_t shard, DiskEvent event);
   void handle_request(uint16_t shard, uint64_t slot);
   void handle_peer_message(const Event& event);
-  void deliver_to_shard(const Addressing& by, const pb::PeerMessage& message, uint16_t shard);
+  void deliver_to_shard(const Addressing& addressing, const pb::PeerMessage& message, uint16_t shard);
   void record_coverage(const pb::PeerMessage& message, ReceiverState state);
   void tick(uint16_t shard);
 
@@ -225,17 +225,17 @@ class SimNode : public SimNetworkHost, private Buggify {
   std::shared_ptr<const Knobs> knobs_;  // of the current process
   SimDiskImage disk_;
   TelemetryStats telemetry_stats_;
-  MessageCoverage messages_;
+  MessageCoverage message_coverage_;
   // Stateless between calls, so copies on one thread can share it.
   std::shared_ptr<ClientCodec> codec_ = std::make_shared<ClientCodec>();
   std::vector<ShardInterfaces> interfaces_;
   std::vector<Shard> shards_;
   std::vector<uint64_t> epochs_;  // the configuration epoch in use, by shard
 
-  Pool<Envelope> local_;
+  Pool<Envelope> local_messages_;
   Pool<DiskEvent> completions_;
   Pool<SentRequest> requests_;
-  std::map<ClientId, OpenRequest> open_;
+  std::map<ClientId, OpenRequest> open_requests_;
   ClientId next_client_ = 1;
   std::vector<uint64_t> last_completion_us_;      // by shard
   std::map<uint32_t, uint64_t> last_request_us_;  // by client; keeps each connection in order
@@ -243,16 +243,16 @@ class SimNode : public SimNetworkHost, private Buggify {
   std::vector<SimDiskEvent> device_events_;
   uint64_t disk_scheduled_us_ = SimDiskImage::kNever;
   uint64_t paused_until_us_ = 0;
-  CpuCost cost_;
+  CpuCost cpu_cost_;
   std::deque<Event> run_queue_;  // a kCpuFree is scheduled while it is not empty
   uint64_t busy_until_ns_ = 0;
   uint64_t cpu_ns_ = 0;
   uint64_t booted_at_us_ = 0;
   uint64_t purged_before_ = 0;
-  uint64_t purged_now_ = 0;
-  uint64_t boots_ = 0;
+  uint64_t keys_purged_ = 0;
+  uint64_t boot_count_ = 0;
   uint32_t start_id_ = 0;
-  bool up_ = false;
+  bool is_up_ = false;
 };
 
 }  // namespace vordb::sim

@@ -27,14 +27,14 @@ class NodeTime {
   uint64_t wall_ms() const { return uint64_t(int64_t(kEpochMs + local_us() / 1000) + offset_ms_); }
   uint64_t monotonic_us() const { return local_us(); }
 
-  void step(int64_t by_ms) {
+  void step(int64_t delta_ms) {
     highest_lead_ms_ = highest_lead_ms();
-    offset_ms_ += by_ms;
-    ++steps_;
+    offset_ms_ += delta_ms;
+    ++step_count_;
   }
 
   // From now on the clocks gain `ppm` microseconds per second (negative: lose).
-  void drift(int32_t ppm) {
+  void set_drift(int32_t ppm) {
     highest_lead_ms_ = highest_lead_ms();
     base_local_us_ = local_us();
     base_us_ = now_us_;
@@ -45,7 +45,7 @@ class NodeTime {
   int64_t highest_lead_ms() const {
     return std::max(highest_lead_ms_, int64_t(wall_ms()) - int64_t(true_ms(now_us_)));
   }
-  uint32_t steps() const { return steps_; }
+  uint32_t step_count() const { return step_count_; }
 
   // Injects a clock error beyond max_clock_drift_ms. SimClock includes it, but wall_ms(), which the
   // checkers use, does not: the node must keep it out of timestamps and expiry times (C33).
@@ -54,8 +54,8 @@ class NodeTime {
 
  private:
   uint64_t local_us() const {
-    const int64_t passed = int64_t(*now_us_ - base_us_);
-    return base_local_us_ + uint64_t(passed + passed * ppm_ / 1'000'000);
+    const int64_t elapsed_us = int64_t(*now_us_ - base_us_);
+    return base_local_us_ + uint64_t(elapsed_us + elapsed_us * ppm_ / 1'000'000);
   }
 
   BoundRef<const uint64_t> now_us_;
@@ -65,7 +65,7 @@ class NodeTime {
   int64_t error_ms_ = 0;
   int64_t highest_lead_ms_ = INT64_MIN;
   int32_t ppm_ = 0;
-  uint32_t steps_ = 0;
+  uint32_t step_count_ = 0;
 };
 
 class SimClock : public Clock {

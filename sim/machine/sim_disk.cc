@@ -16,13 +16,13 @@ SimDiskImage& SimDisk::checked_image() const {
 
 void SimDisk::commit(ActorId actor, OpId op, Batch batch) {
   checked_image();
-  turn_.push_back({shard_, actor, op, std::move(batch)});
+  pending_commits_.push_back({shard_, actor, op, std::move(batch)});
 }
 
 void SimDisk::end_turn() {
-  if (turn_.empty()) return;
-  checked_image().enqueue(std::move(turn_));
-  turn_.clear();
+  if (pending_commits_.empty()) return;
+  checked_image().enqueue(std::move(pending_commits_));
+  pending_commits_.clear();
 }
 
 std::optional<ReadResult> SimDisk::read(ActorId actor, OpId op, const ReadRequest& request) {

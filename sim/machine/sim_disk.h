@@ -38,7 +38,7 @@ class SimDisk : public Disk {
   BoundRef<SimDiskImage> image_;
   uint16_t shard_;
   uint64_t start_id_;
-  SimDiskImage::Group turn_;  // submitted since the last end_turn()
+  SimDiskImage::Group pending_commits_;  // submitted since the last end_turn()
 };
 
 }  // namespace vordb::sim

@@ -14,16 +14,16 @@ enum class DiskFault : uint8_t {
   kLostGroup,         // a crash lost the whole commit group in flight
   kTornGroup,         // a crash left part of a group in the log; recovery dropped it
   kKeptGroup,         // a group survived a crash before its completion was reported
-  kLostAcknowledged,  // `buffered`: a power loss dropped a group reported as durable
+  kLostAcknowledgedGroup,  // `buffered`: a power loss dropped a group reported as durable
   kSyncFailure,       // a write or sync failed and the process exited; its group may survive
   kNoSpace,           // free space fell below the reserve
   kReadError,         // a read failed: Unavailable
   kCorruption,  // corruption that the disk's checksum detects: DataLoss
-  kSilentRot,  // undetected corruption: wrong bytes are returned
+  kSilentCorruption,  // undetected corruption: wrong bytes are returned
   kStaleRead,         // an asynchronous read returned the data as of its request
-  kSlow,              // the device stalled
-  kRestored,          // the image was replaced by an older copy
-  kWiped,             // the image was replaced by an empty one
+  kStall,              // the device stalled
+  kRestore,          // the image was replaced by an older copy
+  kWipe,             // the image was replaced by an empty one
   kOpenCorruption,    // the store's own files are corrupt, so it cannot be opened
 };
 inline constexpr int kDiskFaults = int(DiskFault::kOpenCorruption) + 1;
@@ -35,7 +35,7 @@ const char* to_string(DiskFault fault);
 // an operation (kStall: its completion time).
 struct DiskFaultCount {
   uint64_t injected = 0;
-  uint64_t seen = 0;
+  uint64_t observed = 0;
   bool operator==(const DiskFaultCount&) const = default;
 };
 
@@ -47,7 +47,7 @@ struct DiskFaultCounts {
   void add(const DiskFaultCounts& other) {
     for (size_t i = 0; i < by_fault.size(); ++i) {
       by_fault[i].injected += other.by_fault[i].injected;
-      by_fault[i].seen += other.by_fault[i].seen;
+      by_fault[i].observed += other.by_fault[i].observed;
     }
   }
 };
@@ -63,8 +63,8 @@ struct SimDiskKnobs {
   uint32_t async_reads = 100'000;  // reads that complete asynchronously
   uint32_t read_errors = 0;        // reads that fail
   uint32_t sync_failures = 0;      // groups (`buffered`: and syncs) that fail
-  uint32_t rots = 0;               // groups after which a durable record is corrupted
-  uint32_t silent_rots = 10'000;   // corruptions that the disk's checksum misses
+  uint32_t corruptions = 0;               // groups after which a durable record is corrupted
+  uint32_t silent_corruptions = 10'000;   // corruptions that the disk's checksum misses
   uint32_t stalls = 0;             // groups and asynchronous reads that stall
   uint64_t stall_us_max = 2'000'000;
 };

@@ -47,7 +47,7 @@ bool SimDiskImage::advance(std::vector<SimDiskEvent>& events) {
 
 bool SimDiskImage::finish_write(std::vector<SimDiskEvent>& events) {
   VORDB_ASSERT(is_writing(), "no write is in flight");
-  if (write_fails()) return false;
+  if (should_fail_write()) return false;
   const Group group = std::move(in_flight_);
   in_flight_.clear();
   write_due_us_ = kNever;
@@ -55,12 +55,12 @@ bool SimDiskImage::finish_write(std::vector<SimDiskEvent>& events) {
   for (const Commit& commit : group) {
     events.push_back({commit.shard, {DiskEvent::Kind::kCommitted, commit.actor, commit.op, {}}});
   }
-  if (options_.buffered && sync_due_us_ == kNever) {
+  if (options_.is_buffered && sync_due_us_ == kNever) {
     sync_due_us_ = *now_us_ + options_.sync_interval_us;
   }
-  if (chance(Decision::kRots, knobs_.rots)) {
-    const bool silent = chance(Decision::kRotIsSilent, knobs_.silent_rots);
-    inject_rot(!silent);
+  if (chance(Decision::kCorruptRecord, knobs_.corruptions)) {
+    const bool silent = chance(Decision::kIsCorruptionSilent, knobs_.silent_corruptions);
+    inject_corruption(!silent);
   }
   begin_write();
   return true;
@@ -73,10 +73,10 @@ void SimDiskImage::finish_read(std::vector<SimDiskEvent>& events) {
   if (!read.result) {
     read.result = read_records(read.request);
   } else if (read.result->status.ok() && read.request.snapshot == 0 &&
-             read.groups != records_.groups()) {
+             read.groups != records_.group_count()) {
     const ReadResult now = records_.read(read.request);
     const bool stale = now.records != read.result->records || now.status != read.result->status;
-    if (stale) ++counts_[DiskFault::kStaleRead].seen;
+    if (stale) ++fault_counts_[DiskFault::kStaleRead].observed;
   }
   events.push_back(
       {read.shard, {DiskEvent::Kind::kRead, read.actor, read.op, std::move(*read.result)}});
@@ -97,15 +97,15 @@ void SimDiskImage::begin_write() {
 }
 
 void SimDiskImage::apply(const Group& group) {
-  std::vector<SimRecords::Undo>* undo = nullptr;
-  if (options_.buffered) undo = &unsynced_.emplace_back();
+  std::vector<SimRecordStore::Undo>* undo = nullptr;
+  if (options_.is_buffered) undo = &unsynced_groups_.emplace_back();
   for (const Commit& commit : group) apply(commit.batch, undo);
   records_.end_group();
 }
 
-void SimDiskImage::apply(const Batch& batch, std::vector<SimRecords::Undo>* undo) {
+void SimDiskImage::apply(const Batch& batch, std::vector<SimRecordStore::Undo>* undo) {
   batch.for_each([&](const Batch::Write& write) {
-    if (!marks_.empty()) unmark(write);
+    if (!unobserved_faults_.empty()) unmark(write);
     if (write.erases_family()) corruption_detected_ = false;
     records_.apply(write, undo);
   });
@@ -113,18 +113,18 @@ void SimDiskImage::apply(const Batch& batch, std::vector<SimRecords::Undo>* undo
 
 bool SimDiskImage::sync() {
   sync_due_us_ = kNever;
-  if (write_fails()) return false;
-  unsynced_.clear();
+  if (should_fail_write()) return false;
+  unsynced_groups_.clear();
   return true;
 }
 
 uint64_t SimDiskImage::draw_due_us(Decision decision, uint64_t min_us, uint64_t max_us) {
   uint64_t due_us = std::max(*now_us_, stalled_until_us_);
-  if (due_us != *now_us_) ++counts_[DiskFault::kSlow].seen;
+  if (due_us != *now_us_) ++fault_counts_[DiskFault::kStall].observed;
   due_us += choices_.between(decision, min_us, max_us);
-  if (chance(Decision::kDiskStalls, knobs_.stalls)) {
-    ++counts_[DiskFault::kSlow].injected;
-    ++counts_[DiskFault::kSlow].seen;
+  if (chance(Decision::kStallDisk, knobs_.stalls)) {
+    ++fault_counts_[DiskFault::kStall].injected;
+    ++fault_counts_[DiskFault::kStall].observed;
     due_us += choices_.between(Decision::kStallTime, 0, knobs_.stall_us_max);
   }
   return due_us;
@@ -134,17 +134,17 @@ uint64_t SimDiskImage::draw_due_us(Decision decision, uint64_t min_us, uint64_t 
 // so they are always reported asynchronously.
 std::optional<ReadResult> SimDiskImage::read(uint16_t shard, ActorId actor, OpId op,
                                              const ReadRequest& request) {
-  const bool is_async = chance(Decision::kReadIsAsync, knobs_.async_reads);
+  const bool is_async = chance(Decision::kIsReadAsync, knobs_.async_reads);
   ReadResult result = read_records(request);
   records_read_ += std::max<size_t>(result.records.size(), 1);
   if (!is_async && result.status.ok()) return result;
   const bool as_of_request = !result.status.ok() || request.snapshot != 0 ||
-                             choices_.below(Decision::kReadAsOfRequest, 2) == 0;
+                             choices_.below(Decision::kReadViewTime, 2) == 0;
   const uint64_t due_us = draw_due_us(Decision::kReadTime, knobs_.read_us_min, knobs_.read_us_max);
   AsyncRead& read = async_reads_.emplace_back(
-      AsyncRead{shard, actor, op, request, std::nullopt, records_.groups(), due_us, *now_us_});
+      AsyncRead{shard, actor, op, request, std::nullopt, records_.group_count(), due_us, *now_us_});
   if (as_of_request) {
-    if (result.status.ok()) ++counts_[DiskFault::kStaleRead].injected;
+    if (result.status.ok()) ++fault_counts_[DiskFault::kStaleRead].injected;
     read.result = std::move(result);
   }
   return std::nullopt;
@@ -153,33 +153,33 @@ std::optional<ReadResult> SimDiskImage::read(uint16_t shard, ActorId actor, OpId
 ReadResult SimDiskImage::read_at_start(const ReadRequest& request) { return read_records(request); }
 
 absl::Status SimDiskImage::commit_at_start(const Batch& batch) {
-  const bool fails = write_fails();
-  if (!fails || choices_.below(Decision::kStartCommitIsKept, 2) == 0) {
+  const bool fails = should_fail_write();
+  if (!fails || choices_.below(Decision::kKeepStartCommit, 2) == 0) {
     apply(batch, nullptr);
     records_.end_group();
   }
   if (fails) return absl::UnavailableError("simulated write failure");
   // This commit is synced even in `buffered` mode, which also syncs all earlier groups.
-  unsynced_.clear();
+  unsynced_groups_.clear();
   sync_due_us_ = kNever;
   return absl::OkStatus();
 }
 
 ReadResult SimDiskImage::read_records(const ReadRequest& request) {
-  if (read_fails()) {
+  if (should_fail_read()) {
     ReadResult result;
     result.status = absl::UnavailableError("column family " + std::to_string(request.family) +
                                            ": simulated I/O error");
     return result;
   }
-  const SimRecords* records = &records_;
+  const SimRecordStore* records = &records_;
   if (request.snapshot != 0) {
     const auto at = snapshots_.find(request.snapshot);
     VORDB_ASSERT(at != snapshots_.end(), "read from a snapshot that is not open");
     records = &at->second;
   }
   ReadResult result = records->read(request);
-  if (!marks_.empty() && request.snapshot == 0) count_seen_faults(request, result);
+  if (!unobserved_faults_.empty() && request.snapshot == 0) count_observed_faults(request, result);
   return result;
 }
 
@@ -205,14 +205,14 @@ DiskBacklog SimDiskImage::backlog() const {
 }
 
 FreeSpace SimDiskImage::free_space() {
-  if (space_ == Space::kPlenty) return FreeSpace::kEnough;
-  ++counts_[DiskFault::kNoSpace].seen;
-  return space_ == Space::kBelowReserve ? FreeSpace::kLow : FreeSpace::kCritical;
+  if (space_ == SpaceLevel::kSufficient) return FreeSpace::kEnough;
+  ++fault_counts_[DiskFault::kNoSpace].observed;
+  return space_ == SpaceLevel::kBelowReserve ? FreeSpace::kLow : FreeSpace::kCritical;
 }
 
 std::pair<uint64_t, uint64_t> SimDiskImage::fingerprint() const {
   Fingerprint all;
-  const auto add_records = [&all](const SimRecords& records) {
+  const auto add_records = [&all](const SimRecordStore& records) {
     all.add(records.digest().first);
     all.add(records.digest().second);
   };
@@ -249,7 +249,7 @@ std::pair<uint64_t, uint64_t> SimDiskImage::fingerprint() const {
     all.add(id);
     add_records(records);
   }
-  all.add(unsynced_.size());
+  all.add(unsynced_groups_.size());
   for (const bool flag : {fail_next_write_, fail_next_read_, store_corrupt_, corruption_detected_})
     all.add(flag);
   all.add(uint8_t(space_));
@@ -280,7 +280,7 @@ const char* to_string(DiskFault fault) {
       return "torn_group";
     case DiskFault::kKeptGroup:
       return "kept_group";
-    case DiskFault::kLostAcknowledged:
+    case DiskFault::kLostAcknowledgedGroup:
       return "lost_acknowledged";
     case DiskFault::kSyncFailure:
       return "sync_failure";
@@ -290,15 +290,15 @@ const char* to_string(DiskFault fault) {
       return "read_error";
     case DiskFault::kCorruption:
       return "corruption";
-    case DiskFault::kSilentRot:
+    case DiskFault::kSilentCorruption:
       return "silent_rot";
     case DiskFault::kStaleRead:
       return "stale_read";
-    case DiskFault::kSlow:
+    case DiskFault::kStall:
       return "slow";
-    case DiskFault::kRestored:
+    case DiskFault::kRestore:
       return "restored";
-    case DiskFault::kWiped:
+    case DiskFault::kWipe:
       return "wiped";
     case DiskFault::kOpenCorruption:
       return "open_corruption";
@@ -306,34 +306,34 @@ const char* to_string(DiskFault fault) {
   return "unknown";
 }
 
-bool SimDiskImage::write_fails() {
-  if (space_ == Space::kFull) {
-    ++counts_[DiskFault::kNoSpace].seen;
+bool SimDiskImage::should_fail_write() {
+  if (space_ == SpaceLevel::kFull) {
+    ++fault_counts_[DiskFault::kNoSpace].observed;
     fatal_fault_ = DiskFault::kNoSpace;
     return true;
   }
-  if (!fail_next_write_ && !chance(Decision::kWriteFails, knobs_.sync_failures)) return false;
+  if (!fail_next_write_ && !chance(Decision::kFailWrite, knobs_.sync_failures)) return false;
   fail_next_write_ = false;
-  ++counts_[DiskFault::kSyncFailure].injected;
+  ++fault_counts_[DiskFault::kSyncFailure].injected;
   fatal_fault_ = DiskFault::kSyncFailure;
   return true;
 }
 
-bool SimDiskImage::read_fails() {
-  if (!fail_next_read_ && !chance(Decision::kReadFails, knobs_.read_errors)) return false;
+bool SimDiskImage::should_fail_read() {
+  if (!fail_next_read_ && !chance(Decision::kFailRead, knobs_.read_errors)) return false;
   fail_next_read_ = false;
-  ++counts_[DiskFault::kReadError].injected;
-  ++counts_[DiskFault::kReadError].seen;
+  ++fault_counts_[DiskFault::kReadError].injected;
+  ++fault_counts_[DiskFault::kReadError].observed;
   return true;
 }
 
 absl::Status SimDiskImage::open() {
   if (store_corrupt_) {
-    ++counts_[DiskFault::kOpenCorruption].seen;
+    ++fault_counts_[DiskFault::kOpenCorruption].observed;
     return absl::DataLossError("cannot open the store: simulated corruption");
   }
-  if (space_ == Space::kFull) {
-    ++counts_[DiskFault::kNoSpace].seen;
+  if (space_ == SpaceLevel::kFull) {
+    ++fault_counts_[DiskFault::kNoSpace].observed;
     return absl::UnavailableError("cannot open the store: no space");
   }
   return absl::OkStatus();
@@ -341,50 +341,50 @@ absl::Status SimDiskImage::open() {
 
 // ---- Crashes
 
-size_t SimDiskImage::groups_at_risk(Crash kind) const {
+size_t SimDiskImage::groups_at_risk(CrashKind kind) const {
   // After a failed sync the kernel may have dropped the pages that it could not write.
-  const bool pages_lost = kind == Crash::kPowerLoss || fatal_fault_ == DiskFault::kSyncFailure;
-  const size_t unsynced = pages_lost ? unsynced_.size() : 0;
+  const bool pages_lost = kind == CrashKind::kPowerLoss || fatal_fault_ == DiskFault::kSyncFailure;
+  const size_t unsynced = pages_lost ? unsynced_groups_.size() : 0;
   return unsynced + (is_writing() ? 1 : 0);
 }
 
-void SimDiskImage::crash(Crash kind) {
+void SimDiskImage::crash(CrashKind kind) {
   const size_t at_risk = groups_at_risk(kind);
   size_t kept = 0;
   bool torn = false;
   if (at_risk != 0) {
-    kept = choices_.below(Decision::kGroupsKept, at_risk + 1);
-    torn = kept < at_risk && choices_.below(Decision::kGroupIsTorn, 2) == 0;
+    kept = choices_.below(Decision::kSurvivingGroups, at_risk + 1);
+    torn = kept < at_risk && choices_.below(Decision::kIsGroupTorn, 2) == 0;
   }
-  crash_keeping(kind, kept, torn);
+  crash_with_outcome(kind, kept, torn);
 }
 
-void SimDiskImage::crash_keeping(Crash kind, size_t kept, bool torn) {
+void SimDiskImage::crash_with_outcome(CrashKind kind, size_t surviving_groups, bool is_torn) {
   const size_t at_risk = groups_at_risk(kind);
-  VORDB_ASSERT(kept <= at_risk, "more groups kept than were at risk");
-  VORDB_ASSERT(!torn || kept < at_risk, "a torn group requires at least one lost group");
+  VORDB_ASSERT(surviving_groups <= at_risk, "more groups kept than were at risk");
+  VORDB_ASSERT(!is_torn || surviving_groups < at_risk, "a torn group requires at least one lost group");
   const size_t unsynced = at_risk - (is_writing() ? 1 : 0);
   if (is_writing()) {
-    const DiskFault lost = torn && kept == unsynced ? DiskFault::kTornGroup : DiskFault::kLostGroup;
-    if (kept == at_risk) {
+    const DiskFault lost = is_torn && surviving_groups == unsynced ? DiskFault::kTornGroup : DiskFault::kLostGroup;
+    if (surviving_groups == at_risk) {
       mark_kept(in_flight_);
     } else {
       mark_lost(in_flight_, fatal_fault_.value_or(lost));
     }
   }
-  for (size_t i = unsynced; i > kept; --i) {
-    ++counts_[DiskFault::kLostAcknowledged].injected;
-    if (torn && i == kept + 1) ++counts_[DiskFault::kTornGroup].injected;
-    records_.undo(unsynced_.back());
-    for (const SimRecords::Undo& undo : unsynced_.back()) {
-      mark(undo.family, undo.key, DiskFault::kLostAcknowledged);
+  for (size_t i = unsynced; i > surviving_groups; --i) {
+    ++fault_counts_[DiskFault::kLostAcknowledgedGroup].injected;
+    if (is_torn && i == surviving_groups + 1) ++fault_counts_[DiskFault::kTornGroup].injected;
+    records_.undo(unsynced_groups_.back());
+    for (const SimRecordStore::Undo& undo : unsynced_groups_.back()) {
+      mark(undo.family, undo.key, DiskFault::kLostAcknowledgedGroup);
     }
-    unsynced_.pop_back();
+    unsynced_groups_.pop_back();
   }
   queue_.clear();
   in_flight_.clear();
   write_due_us_ = kNever;
-  unsynced_.clear();
+  unsynced_groups_.clear();
   sync_due_us_ = kNever;
   async_reads_.clear();
   snapshots_.clear();
@@ -396,7 +396,7 @@ void SimDiskImage::crash_keeping(Crash kind, size_t kept, bool torn) {
 
 void SimDiskImage::mark_lost(const Group& group, DiskFault fault) {
   // A failed write was already counted by write_fails().
-  if (!fatal_fault_) ++counts_[fault].injected;
+  if (!fatal_fault_) ++fault_counts_[fault].injected;
   for (const Commit& commit : group) {
     commit.batch.for_each([&](const Batch::Write& write) {
       const SimRecord* now = records_.find(write.family, write.key);
@@ -411,7 +411,7 @@ void SimDiskImage::mark_lost(const Group& group, DiskFault fault) {
 void SimDiskImage::mark_kept(const Group& group) {
   apply(group);
   const DiskFault fault = fatal_fault_.value_or(DiskFault::kKeptGroup);
-  if (!fatal_fault_) ++counts_[fault].injected;
+  if (!fatal_fault_) ++fault_counts_[fault].injected;
   for (const Commit& commit : group) {
     commit.batch.for_each([&](const Batch::Write& write) { mark(write.family, write.key, fault); });
   }
@@ -419,29 +419,29 @@ void SimDiskImage::mark_kept(const Group& group) {
 
 // ---- Space, stalls and bit rot
 
-void SimDiskImage::set_space(Space space) {
-  if (space != Space::kPlenty && space_ == Space::kPlenty) ++counts_[DiskFault::kNoSpace].injected;
+void SimDiskImage::set_space(SpaceLevel space) {
+  if (space != SpaceLevel::kSufficient && space_ == SpaceLevel::kSufficient) ++fault_counts_[DiskFault::kNoSpace].injected;
   space_ = space;
 }
 
 void SimDiskImage::stall(uint64_t until_us) {
-  ++counts_[DiskFault::kSlow].injected;
+  ++fault_counts_[DiskFault::kStall].injected;
   stalled_until_us_ = std::max(stalled_until_us_, until_us);
   const auto delay = [&](uint64_t& due_us) {
     if (due_us == kNever || due_us >= until_us) return;
     due_us = until_us;
-    ++counts_[DiskFault::kSlow].seen;
+    ++fault_counts_[DiskFault::kStall].observed;
   };
   delay(write_due_us_);
   for (AsyncRead& read : async_reads_) delay(read.due_us);
 }
 
-bool SimDiskImage::inject_rot(bool detected, Family from_family) {
+bool SimDiskImage::inject_corruption(bool is_detectable, Family from_family) {
   uint64_t size = 0;
-  for (Family each = from_family; each < records_.families(); ++each)
+  for (Family each = from_family; each < records_.family_count(); ++each)
     size += records_.family(each).size();
   if (size == 0) return false;
-  uint64_t skip = choices_.below(Decision::kRotPlace, size);
+  uint64_t skip = choices_.below(Decision::kCorruptionPosition, size);
   Family family = from_family;
   for (; skip >= records_.family(family).size(); ++family) skip -= records_.family(family).size();
 
@@ -451,36 +451,36 @@ bool SimDiskImage::inject_rot(bool detected, Family from_family) {
       if (has_same_value(snapshot.second.find(family, to.key), from))
         snapshot.second.set(family, to);
     }
-    mark(family, to.key, to.rot == Rot::kSilent ? DiskFault::kSilentRot : DiskFault::kCorruption);
+    mark(family, to.key, to.corruption == RecordCorruption::kSilent ? DiskFault::kSilentCorruption : DiskFault::kCorruption);
     records_.set(family, std::move(to));
   };
   auto at = std::next(records_.family(family).begin(), ptrdiff_t(skip));
-  if (!detected && !(*at)->value.empty()) {
+  if (!is_detectable && !(*at)->value.empty()) {
     // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): outlives its replacement
-    const SimRecords::Shared from = *at;
-    SimRecord to{from->key, from->value, Rot::kSilent};
-    const uint64_t bit = choices_.below(Decision::kRotBit, to.value.size() * 8);
+    const SimRecordStore::RecordPtr from = *at;
+    SimRecord to{from->key, from->value, RecordCorruption::kSilent};
+    const uint64_t bit = choices_.below(Decision::kCorruptionBit, to.value.size() * 8);
     to.value[bit / 8] = char(uint8_t(to.value[bit / 8]) ^ uint8_t(1u << (bit % 8)));
     corrupt(*from, std::move(to));
-    ++counts_[DiskFault::kSilentRot].injected;
+    ++fault_counts_[DiskFault::kSilentCorruption].injected;
     return true;
   }
-  const uint64_t run = choices_.between(Decision::kRotLength, 1, kCorruptRecordsMax);
-  std::vector<SimRecords::Shared> block;
+  const uint64_t run = choices_.between(Decision::kCorruptionLength, 1, kCorruptRecordsMax);
+  std::vector<SimRecordStore::RecordPtr> block;
   for (; block.size() < run && at != records_.family(family).end(); ++at) block.push_back(*at);
-  for (const SimRecords::Shared& from : block) {
-    corrupt(*from, SimRecord{from->key, from->value, Rot::kDetected});
+  for (const SimRecordStore::RecordPtr& from : block) {
+    corrupt(*from, SimRecord{from->key, from->value, RecordCorruption::kDetectable});
   }
-  ++counts_[DiskFault::kCorruption].injected;
+  ++fault_counts_[DiskFault::kCorruption].injected;
   if (family != kMetaFamily)
-    corruption_detected_ |= choices_.chance(Decision::kStoreDetectsRot, 300'000);
+    corruption_detected_ |= choices_.chance(Decision::kDetectCorruption, 300'000);
   return true;
 }
 
-bool SimDiskImage::has_rot() const {
-  for (Family family = 0; family < records_.families(); ++family) {
-    for (const SimRecords::Shared& record : records_.family(family)) {
-      if (record->rot != Rot::kNone) return true;
+bool SimDiskImage::has_corrupt_record() const {
+  for (Family family = 0; family < records_.family_count(); ++family) {
+    for (const SimRecordStore::RecordPtr& record : records_.family(family)) {
+      if (record->corruption != RecordCorruption::kNone) return true;
     }
   }
   return false;
@@ -490,29 +490,29 @@ bool SimDiskImage::has_rot() const {
 
 void SimDiskImage::corrupt_store() {
   store_corrupt_ = true;
-  ++counts_[DiskFault::kOpenCorruption].injected;
+  ++fault_counts_[DiskFault::kOpenCorruption].injected;
 }
 
-void SimDiskImage::restore(SimRecords older) {
-  VORDB_ASSERT(older.families() == records_.families(),
+void SimDiskImage::restore(SimRecordStore backup) {
+  VORDB_ASSERT(backup.family_count() == records_.family_count(),
                "the copy has a different number of column families");
-  replace(std::move(older), DiskFault::kRestored);
+  replace(std::move(backup), DiskFault::kRestore);
 }
 
-void SimDiskImage::wipe() { replace(SimRecords(records_.families()), DiskFault::kWiped); }
+void SimDiskImage::wipe() { replace(SimRecordStore(records_.family_count()), DiskFault::kWipe); }
 
-void SimDiskImage::replace(SimRecords records, DiskFault fault) {
+void SimDiskImage::replace(SimRecordStore records, DiskFault fault) {
   VORDB_ASSERT(!is_writing() && queue_.empty() && async_reads_.empty(),
                "disk replaced while operations are pending");
-  ++counts_[fault].injected;
+  ++fault_counts_[fault].injected;
   store_corrupt_ = corruption_detected_ = false;
-  marks_.clear();
-  const SimRecords before = std::exchange(records_, std::move(records));
-  for (Family family = 0; family < records_.families(); ++family) {
-    for (const SimRecords::Shared& record : before.family(family)) {
+  unobserved_faults_.clear();
+  const SimRecordStore before = std::exchange(records_, std::move(records));
+  for (Family family = 0; family < records_.family_count(); ++family) {
+    for (const SimRecordStore::RecordPtr& record : before.family(family)) {
       const SimRecord* now = records_.find(family, record->key);
       if (now == nullptr || *now != *record) mark(family, record->key, fault);
-      if (marks_.size() >= kMarksMax) return;
+      if (unobserved_faults_.size() >= kMarksMax) return;
     }
   }
 }
@@ -520,37 +520,37 @@ void SimDiskImage::replace(SimRecords records, DiskFault fault) {
 // ---- Marks
 
 void SimDiskImage::mark(Family family, std::string_view key, DiskFault fault) {
-  if (marks_.size() >= kMarksMax) return;
-  marks_[{family, std::string(key)}] = fault;
+  if (unobserved_faults_.size() >= kMarksMax) return;
+  unobserved_faults_[{family, std::string(key)}] = fault;
 }
 
 void SimDiskImage::unmark(const Batch::Write& write) {
-  const auto at = marks_.lower_bound({write.family, std::string(write.key)});
+  const auto at = unobserved_faults_.lower_bound({write.family, std::string(write.key)});
   if (write.kind != Batch::Kind::kDeleteRange) {
-    if (at != marks_.end() && at->first.first == write.family && at->first.second == write.key) {
-      marks_.erase(at);
+    if (at != unobserved_faults_.end() && at->first.first == write.family && at->first.second == write.key) {
+      unobserved_faults_.erase(at);
     }
     return;
   }
   if (write.key >= write.value) return;
-  marks_.erase(at, marks_.lower_bound({write.family, std::string(write.value)}));
+  unobserved_faults_.erase(at, unobserved_faults_.lower_bound({write.family, std::string(write.value)}));
 }
 
-void SimDiskImage::count_seen_faults(const ReadRequest& request, const ReadResult& result) {
-  auto at = marks_.lower_bound({request.family, request.begin});
+void SimDiskImage::count_observed_faults(const ReadRequest& request, const ReadResult& result) {
+  auto at = unobserved_faults_.lower_bound({request.family, request.begin});
   if (request.is_point()) {
-    if (at == marks_.end() || at->first != std::make_pair(request.family, request.begin)) return;
-    ++counts_[at->second].seen;
-    marks_.erase(at);
+    if (at == unobserved_faults_.end() || at->first != std::make_pair(request.family, request.begin)) return;
+    ++fault_counts_[at->second].observed;
+    unobserved_faults_.erase(at);
     return;
   }
   // A read that stopped at a limit covers no keys after its last record.
   const bool truncated = result.more && !result.records.empty();
   const std::string& last = truncated ? result.records.back().key : request.end;
-  while (at != marks_.end() && at->first.first == request.family &&
+  while (at != unobserved_faults_.end() && at->first.first == request.family &&
          (at->first.second < last || (truncated && at->first.second == last))) {
-    ++counts_[at->second].seen;
-    at = marks_.erase(at);
+    ++fault_counts_[at->second].observed;
+    at = unobserved_faults_.erase(at);
   }
 }
 

@@ -48,7 +48,7 @@ namespace vordb::sim {
 
 struct SimDiskOptions {
   uint16_t column_families = 16;  // for data; the meta family is additional
-  bool buffered = false;
+  bool is_buffered = false;
   uint64_t sync_interval_us = 1'000'000;  // `buffered` only
   uint32_t machine = 0;                   // selects the random stream
 };
@@ -63,9 +63,9 @@ class SimDiskImage {
  public:
   static constexpr uint64_t kNever = UINT64_MAX;
 
-  enum class Crash : uint8_t { kKill, kPowerLoss };
+  enum class CrashKind : uint8_t { kKill, kPowerLoss };
   // Free space relative to the reserve that a node keeps. With kFull, a write fails.
-  enum class Space : uint8_t { kPlenty, kBelowReserve, kBelowHalf, kFull };
+  enum class SpaceLevel : uint8_t { kSufficient, kBelowReserve, kBelowHalfReserve, kFull };
 
   // `now_us` is the simulation's virtual time.
   SimDiskImage(SimDiskOptions options, Chooser& chooser, const uint64_t& now_us);
@@ -92,23 +92,23 @@ class SimDiskImage {
   absl::Status open();
   // Ends the process. A random prefix of the groups at risk (in flight or, on power loss, unsynced)
   // survives. A clean shutdown is a kKill with nothing in flight.
-  void crash(Crash kind);
+  void crash(CrashKind kind);
   // crash() with an explicit outcome: the first `surviving_groups` of the groups at risk survive,
   // in log order. If `is_torn`, the next one is partly written.
-  size_t groups_at_risk(Crash kind) const;
-  void crash_keeping(Crash kind, size_t kept, bool torn);
+  size_t groups_at_risk(CrashKind kind) const;
+  void crash_with_outcome(CrashKind kind, size_t surviving_groups, bool is_torn);
   uint64_t start_id() const { return start_id_; }
 
   // ---- Faults.
   SimDiskKnobs& knobs() { return knobs_; }
-  const DiskFaultCounts& counts() const { return counts_; }
-  void set_space(Space space);
+  const DiskFaultCounts& fault_counts() const { return fault_counts_; }
+  void set_space(SpaceLevel space);
   // No write or asynchronous read completes before `until_us`.
   void stall(uint64_t until_us);
   // Corrupts durable data at a random position in `from_family` or a later family. If
   // `is_detectable`, reads of it fail their checksum. Returns false if there are no records.
-  bool inject_rot(bool detected, Family from_family = kMetaFamily);
-  bool has_rot() const;
+  bool inject_corruption(bool is_detectable, Family from_family = kMetaFamily);
+  bool has_corrupt_record() const;
   // True if the store has detected corruption by itself; the value of Disk::has_corruption().
   bool corruption_detected() const { return corruption_detected_; }
   // The next group (`buffered`: or sync) fails.
@@ -119,12 +119,12 @@ class SimDiskImage {
   void corrupt_store();
   // copy() is cheap and may be called at any time. It includes all groups reported as durable, even
   // unsynced ones. Call restore() and wipe() only between a crash and open().
-  SimRecords copy() const { return records_; }
-  void restore(SimRecords older);
+  SimRecordStore copy() const { return records_; }
+  void restore(SimRecordStore backup);
   void wipe();
 
   // ---- For invariant checkers. These bypass the node and do not count as reads.
-  const SimRecords& records() const { return records_; }
+  const SimRecordStore& records() const { return records_; }
   DiskBacklog backlog() const;
   // The total over all of the node's processes. A read without a result counts as one.
   uint64_t records_read() const { return records_read_; }
@@ -166,46 +166,46 @@ class SimDiskImage {
   void close_snapshot(SnapshotId snapshot);
   FreeSpace free_space();
   // Excludes unsynced groups, which may still be lost.
-  uint64_t position() const { return records_.groups() - unsynced_.size(); }
+  uint64_t position() const { return records_.group_count() - unsynced_groups_.size(); }
 
   bool chance(Decision decision, uint32_t per_million) const {
     return per_million != 0 && choices_.chance(decision, per_million);
   }
   uint64_t draw_due_us(Decision decision, uint64_t min_us, uint64_t max_us);
   void begin_write();
-  void apply(const Batch& batch, std::vector<SimRecords::Undo>* undo);
+  void apply(const Batch& batch, std::vector<SimRecordStore::Undo>* undo);
   void apply(const Group& group);
-  bool write_fails();
+  bool should_fail_write();
   bool sync();
-  bool read_fails();
+  bool should_fail_read();
   ReadResult read_records(const ReadRequest& request);
   void mark(Family family, std::string_view key, DiskFault fault);
   void mark_lost(const Group& group, DiskFault fault);
   void mark_kept(const Group& group);
   void unmark(const Batch::Write& write);
-  void count_seen_faults(const ReadRequest& request, const ReadResult& result);
-  void replace(SimRecords records, DiskFault fault);
+  void count_observed_faults(const ReadRequest& request, const ReadResult& result);
+  void replace(SimRecordStore records, DiskFault fault);
 
   SimDiskOptions options_;
-  Choices choices_;
+  ChoiceStream choices_;
   BoundRef<const uint64_t> now_us_;
   SimDiskKnobs knobs_;
-  DiskFaultCounts counts_;
+  DiskFaultCounts fault_counts_;
 
-  SimRecords records_;
+  SimRecordStore records_;
   Group queue_;      // ended turns that wait for the write in flight
   Group in_flight_;  // the group that is being written
   uint64_t write_due_us_ = kNever;
-  std::vector<std::vector<SimRecords::Undo>>
-      unsynced_;  // `buffered`: one undo log per group since the last sync
+  std::vector<std::vector<SimRecordStore::Undo>>
+      unsynced_groups_;  // `buffered`: one undo log per group since the last sync
   uint64_t sync_due_us_ = kNever;
   std::deque<AsyncRead> async_reads_;
-  std::map<SnapshotId, SimRecords> snapshots_;
+  std::map<SnapshotId, SimRecordStore> snapshots_;
   SnapshotId last_snapshot_ = 0;
 
   uint64_t start_id_ = 1;
   uint64_t records_read_ = 0;
-  Space space_ = Space::kPlenty;
+  SpaceLevel space_ = SpaceLevel::kSufficient;
   uint64_t stalled_until_us_ = 0;
   bool fail_next_write_ = false;
   bool fail_next_read_ = false;
@@ -214,7 +214,7 @@ class SimDiskImage {
   std::optional<DiskFault> fatal_fault_;  // the failed write that causes the next crash
 
   // Records that a fault changed and the node has not read since, to count observed faults.
-  absl::btree_map<std::pair<Family, std::string>, DiskFault> marks_;
+  absl::btree_map<std::pair<Family, std::string>, DiskFault> unobserved_faults_;
 };
 
 }  // namespace vordb::sim

@@ -11,8 +11,8 @@
 namespace vordb::sim::sim_disk_test {
 namespace {
 
-using Crash = SimDiskImage::Crash;
-using Space = SimDiskImage::Space;
+using Crash = SimDiskImage::CrashKind;
+using Space = SimDiskImage::SpaceLevel;
 
 Batch put(std::string_view key, std::string_view value, Family family = 1) {
   Batch batch;
@@ -37,7 +37,7 @@ ReadRequest full_range(Family family = 1) {
 // A disk with one shard, a virtual clock and a Chooser.
 struct Node {
   explicit Node(uint64_t seed = 1, bool buffered = false)
-      : chooser(seed), image({.column_families = 2, .buffered = buffered}, chooser, now_us) {
+      : chooser(seed), image({.column_families = 2, .is_buffered = buffered}, chooser, now_us) {
     image.knobs().async_reads = 0;
     disk = std::make_unique<SimDisk>(image, uint16_t{0});
   }
@@ -60,7 +60,7 @@ struct Node {
     disk = std::make_unique<SimDisk>(image, uint16_t{0});
   }
   void restart_keeping(Crash kind, size_t kept, bool torn) {
-    image.crash_keeping(kind, kept, torn);
+    image.crash_with_outcome(kind, kept, torn);
     disk = std::make_unique<SimDisk>(image, uint16_t{0});
   }
   std::string value(const std::string& key) {
@@ -68,7 +68,7 @@ struct Node {
     REQUIRE(result.status.ok());
     return result.records.empty() ? "absent" : result.records[0].value;
   }
-  DiskFaultCount count(DiskFault fault) { return image.counts()[fault]; }
+  DiskFaultCount count(DiskFault fault) { return image.fault_counts()[fault]; }
 
   Chooser chooser;
   uint64_t now_us = 0;
@@ -146,7 +146,7 @@ TEST_CASE("sim disk: synced writes survive a power loss, buffered writes only a 
       CHECK(node.image.groups_at_risk(kind) == (at_risk ? 1 : 0));
       node.restart_keeping(kind, 0, false);
       CHECK(node.value("a") == (at_risk ? "absent" : "1"));
-      CHECK(node.count(DiskFault::kLostAcknowledged).seen == (at_risk ? 1 : 0));
+      CHECK(node.count(DiskFault::kLostAcknowledgedGroup).observed == (at_risk ? 1 : 0));
     }
   }
   Node node(1, true);
@@ -163,7 +163,7 @@ TEST_CASE("sim disk: a power loss rolls back buffered groups exactly, including 
   node.commit_durably(put("a", "1"));
   node.commit_durably(put("b", "1"));
   REQUIRE(node.advance());
-  const SimRecords synced = node.image.copy();
+  const SimRecordStore synced = node.image.copy();
   Batch batch;
   batch.put(1, "c", "2");
   batch.erase_range(1, "a", "z");
@@ -173,7 +173,7 @@ TEST_CASE("sim disk: a power loss rolls back buffered groups exactly, including 
   node.commit_durably(put("a", "4"));
   CHECK(node.image.groups_at_risk(Crash::kPowerLoss) == 2);
   SimDiskImage one_kept = node.image;
-  one_kept.crash_keeping(Crash::kPowerLoss, 1, true);
+  one_kept.crash_with_outcome(Crash::kPowerLoss, 1, true);
   CHECK(one_kept.records().size() == 0);
   node.restart_keeping(Crash::kPowerLoss, 0, false);
   CHECK(node.image.records().digest() == synced.digest());
@@ -219,7 +219,7 @@ TEST_CASE("sim disk: below the reserve writes still succeed, on a full device th
   CHECK(node.disk->free_space() == FreeSpace::kEnough);
   node.image.set_space(Space::kBelowReserve);
   CHECK(node.disk->free_space() == FreeSpace::kLow);
-  node.image.set_space(Space::kBelowHalf);
+  node.image.set_space(Space::kBelowHalfReserve);
   CHECK(node.disk->free_space() == FreeSpace::kCritical);
   node.commit_durably(put("a", "1"));
   node.image.set_space(Space::kFull);
@@ -228,11 +228,11 @@ TEST_CASE("sim disk: below the reserve writes still succeed, on a full device th
   CHECK_FALSE(node.advance());
   node.restart(Crash::kKill);
   CHECK(absl::IsUnavailable(node.image.open()));
-  node.image.set_space(Space::kPlenty);
+  node.image.set_space(Space::kSufficient);
   CHECK(node.image.open().ok());
   CHECK(node.disk->free_space() == FreeSpace::kEnough);
   CHECK(node.count(DiskFault::kNoSpace).injected == 1);
-  CHECK(node.count(DiskFault::kNoSpace).seen >= 2);
+  CHECK(node.count(DiskFault::kNoSpace).observed >= 2);
 }
 
 TEST_CASE(
@@ -254,14 +254,14 @@ TEST_CASE(
 TEST_CASE("sim disk: point and range reads report a corrupt record until it is overwritten") {
   Node node;
   node.commit_durably(put("a", "1"));
-  CHECK(node.image.inject_rot(true));
+  CHECK(node.image.inject_corruption(true));
   CHECK(node.count(DiskFault::kCorruption) == DiskFaultCount{1, 0});
   CHECK(absl::IsDataLoss(node.disk->read_at_start(point("a")).status));
   CHECK(node.count(DiskFault::kCorruption) == DiskFaultCount{1, 1});
   const ReadResult range = node.disk->read_at_start(full_range());
   CHECK(absl::IsDataLoss(range.status));
   CHECK(range.records.empty());
-  CHECK(node.image.records().find(1, "a")->rot == Rot::kDetected);
+  CHECK(node.image.records().find(1, "a")->corruption == RecordCorruption::kDetectable);
   node.commit_durably(put("a", "2"));
   CHECK(node.value("a") == "2");
 }
@@ -271,7 +271,7 @@ TEST_CASE("sim disk: silent rot flips one bit of a value, in snapshots too") {
   const std::string before(20, 'v');
   node.commit_durably(put("a", before));
   const SnapshotId view = node.disk->open_snapshot();
-  CHECK(node.image.inject_rot(false));
+  CHECK(node.image.inject_corruption(false));
   const std::string after = node.value("a");
   REQUIRE(after.size() == before.size());
   int bits = 0;
@@ -281,13 +281,13 @@ TEST_CASE("sim disk: silent rot flips one bit of a value, in snapshots too") {
   ReadRequest request = point("a");
   request.snapshot = view;
   CHECK(node.disk->read_at_start(request).records.at(0).value == after);
-  CHECK(node.image.records().find(1, "a")->rot == Rot::kSilent);
-  CHECK(node.count(DiskFault::kSilentRot) == DiskFaultCount{1, 1});
+  CHECK(node.image.records().find(1, "a")->corruption == RecordCorruption::kSilent);
+  CHECK(node.count(DiskFault::kSilentCorruption) == DiskFaultCount{1, 1});
 }
 
 TEST_CASE("sim disk: bit rot cannot be injected into an empty disk") {
   Node node;
-  CHECK_FALSE(node.image.inject_rot(true));
+  CHECK_FALSE(node.image.inject_corruption(true));
   CHECK(node.count(DiskFault::kCorruption) == DiskFaultCount{0, 0});
 }
 
@@ -308,7 +308,7 @@ TEST_CASE("sim disk: an asynchronous read returns data as of its request or its 
     const bool is_old = value == "old";
     old_seen |= is_old;
     new_seen |= value == "new";
-    CHECK(node.count(DiskFault::kStaleRead).seen == (is_old ? 1 : 0));
+    CHECK(node.count(DiskFault::kStaleRead).observed == (is_old ? 1 : 0));
   }
   CHECK(old_seen);
   CHECK(new_seen);
@@ -324,14 +324,14 @@ TEST_CASE("sim disk: nothing completes while the device stalls") {
   node.image.stall(9'000);
   node.commit(put("a", "2"));
   CHECK(node.image.next_due_us() >= 9'000);
-  CHECK(node.count(DiskFault::kSlow).injected == 2);
-  CHECK(node.count(DiskFault::kSlow).seen == 2);
+  CHECK(node.count(DiskFault::kStall).injected == 2);
+  CHECK(node.count(DiskFault::kStall).observed == 2);
 }
 
 TEST_CASE("sim disk: restore and wipe replace the contents") {
   Node node;
   node.commit_durably(put("a", "1"));
-  const SimRecords backup = node.image.copy();
+  const SimRecordStore backup = node.image.copy();
   node.commit_durably(put("a", "2"));
   node.commit_durably(put("b", "2"));
   node.image.crash(Crash::kKill);
@@ -342,14 +342,14 @@ TEST_CASE("sim disk: restore and wipe replace the contents") {
   node.disk = std::make_unique<SimDisk>(node.image, uint16_t{0});
   CHECK(node.value("a") == "1");
   CHECK(node.value("b") == "absent");
-  CHECK(node.count(DiskFault::kRestored) == DiskFaultCount{1, 2});
+  CHECK(node.count(DiskFault::kRestore) == DiskFaultCount{1, 2});
   CHECK(node.count(DiskFault::kOpenCorruption) == DiskFaultCount{1, 1});
   node.image.crash(Crash::kKill);
   node.image.wipe();
   node.disk = std::make_unique<SimDisk>(node.image, uint16_t{0});
   CHECK(node.disk->read_at_start(full_range()).records.empty());
-  CHECK(node.image.records().digest() == SimRecords(3).digest());
-  CHECK(node.count(DiskFault::kWiped) == DiskFaultCount{1, 1});
+  CHECK(node.image.records().digest() == SimRecordStore(3).digest());
+  CHECK(node.count(DiskFault::kWipe) == DiskFaultCount{1, 1});
 }
 
 TEST_CASE(
@@ -385,9 +385,9 @@ TEST_CASE("sim disk: a copy of an image is independent of the original") {
 }
 
 TEST_CASE("sim disk: the digest depends on the records, not on the write history") {
-  SimRecords one(2);
-  SimRecords other(2);
-  const auto apply = [](SimRecords& records, const Batch& batch) {
+  SimRecordStore one(2);
+  SimRecordStore other(2);
+  const auto apply = [](SimRecordStore& records, const Batch& batch) {
     batch.for_each([&](const Batch::Write& write) { records.apply(write, nullptr); });
   };
   apply(one, put("a", "1"));
@@ -400,7 +400,7 @@ TEST_CASE("sim disk: the digest depends on the records, not on the write history
   batch.erase_range(1, "c", "z");
   apply(other, batch);
   CHECK(one.digest() == other.digest());
-  CHECK(one.digest() != SimRecords(2).digest());
+  CHECK(one.digest() != SimRecordStore(2).digest());
 }
 
 // Runs with all random faults enabled and returns the fingerprint of the final state.
@@ -410,8 +410,8 @@ std::pair<uint64_t, uint64_t> run_with_faults(uint64_t seed, DiskFaultCounts& co
   knobs.async_reads = 300'000;
   knobs.read_errors = 20'000;
   knobs.sync_failures = 20'000;
-  knobs.rots = 50'000;
-  knobs.silent_rots = 300'000;
+  knobs.corruptions = 50'000;
+  knobs.silent_corruptions = 300'000;
   knobs.stalls = 50'000;
   for (int i = 0; i < 400; ++i) {
     const std::string key(1, char('a' + node.chooser.below(20)));
@@ -425,7 +425,7 @@ std::pair<uint64_t, uint64_t> run_with_faults(uint64_t seed, DiskFaultCounts& co
     }
     if (node.chooser.below(80) == 0) node.restart(Crash::kPowerLoss);
   }
-  counts.add(node.image.counts());
+  counts.add(node.image.fault_counts());
   return node.image.fingerprint();
 }
 
@@ -439,11 +439,11 @@ TEST_CASE("sim disk: equal seeds give equal disks, and every random fault is inj
   }
   for (const DiskFault fault :
        {DiskFault::kLostGroup, DiskFault::kTornGroup, DiskFault::kKeptGroup,
-        DiskFault::kLostAcknowledged, DiskFault::kSyncFailure, DiskFault::kReadError,
-        DiskFault::kCorruption, DiskFault::kSilentRot, DiskFault::kStaleRead, DiskFault::kSlow}) {
+        DiskFault::kLostAcknowledgedGroup, DiskFault::kSyncFailure, DiskFault::kReadError,
+        DiskFault::kCorruption, DiskFault::kSilentCorruption, DiskFault::kStaleRead, DiskFault::kStall}) {
     INFO(to_string(fault));
     CHECK(counts[fault].injected > 0);
-    CHECK(counts[fault].seen > 0);
+    CHECK(counts[fault].observed > 0);
   }
 }
 

@@ -24,8 +24,8 @@ void SimNetwork::send_to(std::string_view address, const pb::PeerMessage& messag
 }
 
 void SimNetwork::send_local(Envelope&& envelope) {
-  VORDB_ASSERT(envelope.to.shard < last_us_.size(), "destination shard is out of range");
-  uint64_t& last_us = last_us_[envelope.to.shard];
+  VORDB_ASSERT(envelope.to.shard < last_arrival_us_.size(), "destination shard is out of range");
+  uint64_t& last_us = last_arrival_us_[envelope.to.shard];
   const uint64_t delay_us = 1 + host_->chooser()
                                     .stream(StreamKind::kShard, stream_)
                                     .below(Decision::kLocalDelay, kLocalDelayUsMax);

@@ -19,7 +19,7 @@ class Chooser;
 
 // A serialized peer message in transit.
 struct PeerBytes {
-  Addressing by;
+  Addressing addressing;
   std::string bytes;
 };
 
@@ -45,14 +45,14 @@ class SimNetwork : public Network {
 
   // `stream` is the index of the random stream for delays between shards.
   SimNetwork(SimNetworkHost& host, uint16_t shards, uint32_t stream = 0)
-      : host_(host), stream_(stream), last_us_(shards, 0) {}
+      : host_(host), stream_(stream), last_arrival_us_(shards, 0) {}
 
   // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(SimNetworkHost& host) { host_.bind(host); }
 
   void send(NodeNumber to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
-  void set_peers(const Peers& peers) override {
+  void set_peers(const PeerDirectory& peers) override {
     addresses_ = peers.addresses;
     start_id_ = peers.start_id;
   }
@@ -63,7 +63,7 @@ class SimNetwork : public Network {
  private:
   BoundRef<SimNetworkHost> host_;
   uint32_t stream_;
-  std::vector<uint64_t> last_us_;  // by receiving shard
+  std::vector<uint64_t> last_arrival_us_;  // by receiving shard
   std::map<NodeNumber, std::string> addresses_;
   uint64_t start_id_ = 0;  // identifies the current run of the node's process
 };

@@ -16,7 +16,7 @@ class SimRandom : public Random {
   uint64_t next() override { return choices_.bits(Decision::kNodeRandom); }
 
  private:
-  Choices choices_;
+  ChoiceStream choices_;
 };
 
 }  // namespace vordb::sim

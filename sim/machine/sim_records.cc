@@ -18,13 +18,13 @@ ReadResult checksum_error(Family family) {
 
 }  // namespace
 
-SimRecords::SimRecords(uint16_t families) {
-  VORDB_ASSERT(families >= 1, "at least the meta family is required");
-  for (uint16_t i = 0; i < families; ++i) families_.push_back(std::make_shared<Family>());
+SimRecordStore::SimRecordStore(uint16_t family_count) {
+  VORDB_ASSERT(family_count >= 1, "at least the meta family is required");
+  for (uint16_t i = 0; i < family_count; ++i) families_.push_back(std::make_shared<RecordSet>());
 }
 
-void SimRecords::apply(const Batch::Write& write, std::vector<Undo>* undo) {
-  Family& family = mutable_family(write.family);
+void SimRecordStore::apply(const Batch::Write& write, std::vector<Undo>* undo) {
+  RecordSet& family = mutable_family(write.family);
   switch (write.kind) {
     case Batch::Kind::kPut:
       put(write.family,
@@ -46,11 +46,11 @@ void SimRecords::apply(const Batch::Write& write, std::vector<Undo>* undo) {
   }
 }
 
-void SimRecords::undo(const std::vector<Undo>& undo) {
-  VORDB_ASSERT(groups_ > 0, "no group to roll back");
-  --groups_;
+void SimRecordStore::undo(const std::vector<Undo>& undo) {
+  VORDB_ASSERT(group_count_ > 0, "no group to roll back");
+  --group_count_;
   for (auto step = undo.rbegin(); step != undo.rend(); ++step) {
-    Family& family = mutable_family(step->family);
+    RecordSet& family = mutable_family(step->family);
     if (step->before) {
       put(step->family, step->before, nullptr);
     } else if (auto at = family.find(step->key); at != family.end()) {
@@ -59,13 +59,13 @@ void SimRecords::undo(const std::vector<Undo>& undo) {
   }
 }
 
-ReadResult SimRecords::read(const ReadRequest& request) const {
-  const Family& records = family(request.family);
+ReadResult SimRecordStore::read(const ReadRequest& request) const {
+  const RecordSet& records = family(request.family);
   ReadResult result;
   if (request.is_point()) {
     const auto at = records.find(request.begin);
     if (at == records.end()) return result;
-    if ((*at)->rot == Rot::kDetected) return checksum_error(request.family);
+    if ((*at)->corruption == RecordCorruption::kDetectable) return checksum_error(request.family);
     result.records.push_back(vordb::Record{(*at)->key, (*at)->value});
     return result;
   }
@@ -76,55 +76,55 @@ ReadResult SimRecords::read(const ReadRequest& request) const {
       result.more = true;
       break;
     }
-    if ((*at)->rot == Rot::kDetected) return checksum_error(request.family);
+    if ((*at)->corruption == RecordCorruption::kDetectable) return checksum_error(request.family);
     result.records.push_back(vordb::Record{(*at)->key, (*at)->value});
     bytes += bytes_of(result.records.back());
   }
   return result;
 }
 
-const SimRecord* SimRecords::find(vordb::Family family, std::string_view key) const {
-  const Family& records = this->family(family);
+const SimRecord* SimRecordStore::find(vordb::Family family, std::string_view key) const {
+  const RecordSet& records = this->family(family);
   const auto at = records.find(key);
   return at == records.end() ? nullptr : at->get();
 }
 
-void SimRecords::set(vordb::Family family, SimRecord record) {
+void SimRecordStore::set(vordb::Family family, SimRecord record) {
   mutable_family(family);
   put(family, std::make_shared<const SimRecord>(std::move(record)), nullptr);
 }
 
-const SimRecords::Family& SimRecords::family(vordb::Family family) const {
+const SimRecordStore::RecordSet& SimRecordStore::family(vordb::Family family) const {
   VORDB_ASSERT(family < families_.size(), "column family is out of range");
   return *families_[family];
 }
 
-uint64_t SimRecords::size() const {
+uint64_t SimRecordStore::size() const {
   uint64_t size = 0;
   for (const auto& family : families_) size += family->size();
   return size;
 }
 
 // Copies the family first if it is shared.
-SimRecords::Family& SimRecords::mutable_family(vordb::Family family) {
+SimRecordStore::RecordSet& SimRecordStore::mutable_family(vordb::Family family) {
   VORDB_ASSERT(family < families_.size(), "column family is out of range");
-  std::shared_ptr<Family>& records = families_[family];
-  if (records.use_count() > 1) records = std::make_shared<Family>(*records);
+  std::shared_ptr<RecordSet>& records = families_[family];
+  if (records.use_count() > 1) records = std::make_shared<RecordSet>(*records);
   return *records;
 }
 
-void SimRecords::update_digest(vordb::Family family, const SimRecord& record, uint64_t times) {
+void SimRecordStore::update_digest(vordb::Family family, const SimRecord& record, uint64_t times) {
   Fingerprint fingerprint;
   fingerprint.add(family);
   fingerprint.add(record.key);
   fingerprint.add(record.value);
-  fingerprint.add(uint8_t(record.rot));
+  fingerprint.add(uint8_t(record.corruption));
   digest_.first += fingerprint.digest().first * times;
   digest_.second += fingerprint.digest().second * times;
 }
 
-void SimRecords::put(vordb::Family family, Shared record, std::vector<Undo>* undo) {
-  Family& records = *families_[family];
+void SimRecordStore::put(vordb::Family family, RecordPtr record, std::vector<Undo>* undo) {
+  RecordSet& records = *families_[family];
   auto at = records.lower_bound(record);
   const bool found = at != records.end() && (*at)->key == record->key;
   if (undo) undo->push_back({family, record->key, found ? *at : nullptr});
@@ -136,7 +136,7 @@ void SimRecords::put(vordb::Family family, Shared record, std::vector<Undo>* und
   records.insert(at, std::move(record));
 }
 
-void SimRecords::erase(vordb::Family family, Family::iterator at, std::vector<Undo>* undo) {
+void SimRecordStore::erase(vordb::Family family, RecordSet::iterator at, std::vector<Undo>* undo) {
   update_digest(family, **at, uint64_t(-1));
   if (undo) undo->push_back({family, (*at)->key, *at});
   families_[family]->erase(at);

@@ -15,9 +15,9 @@
 
 namespace vordb::sim {
 
-enum class Rot : uint8_t {
+enum class RecordCorruption : uint8_t {
   kNone,
-  kDetected,  // the disk's checksum detects it
+  kDetectable,  // the disk's checksum detects it
   kSilent,  // flipped bits that the disk's checksum misses
 };
 
@@ -25,39 +25,39 @@ enum class Rot : uint8_t {
 struct SimRecord {
   std::string key;
   std::string value;
-  Rot rot = Rot::kNone;
+  RecordCorruption corruption = RecordCorruption::kNone;
   bool operator==(const SimRecord&) const = default;
 };
 
-class SimRecords {
+class SimRecordStore {
  public:
-  using Shared = std::shared_ptr<const SimRecord>;
-  struct ByKey {
+  using RecordPtr = std::shared_ptr<const SimRecord>;
+  struct KeyLess {
     using is_transparent = void;
     static std::string_view key(std::string_view key) { return key; }
-    static std::string_view key(const Shared& record) { return record->key; }
+    static std::string_view key(const RecordPtr& record) { return record->key; }
     template <typename A, typename B>
     bool operator()(const A& a, const B& b) const {
       return key(a) < key(b);
     }
   };
-  using Family = absl::btree_set<Shared, ByKey>;
+  using RecordSet = absl::btree_set<RecordPtr, KeyLess>;
 
   // The state of one key before a write.
   struct Undo {
     vordb::Family family;
     std::string key;
-    Shared before;  // null: the key was absent
+    RecordPtr before;  // null: the key was absent
   };
 
   // `families` includes the meta family.
-  explicit SimRecords(uint16_t families);
+  explicit SimRecordStore(uint16_t family_count);
 
   // If `undo` is not null, appends the entries that undo() needs to roll the write back.
   void apply(const Batch::Write& write, std::vector<Undo>* undo);
   // Marks the end of one atomic write (a commit group).
-  void end_group() { ++groups_; }
-  uint64_t groups() const { return groups_; }
+  void end_group() { ++group_count_; }
+  uint64_t group_count() const { return group_count_; }
   // Rolls back the last group. `undo` must contain the entries of all its writes.
   void undo(const std::vector<Undo>& undo);
 
@@ -68,22 +68,22 @@ class SimRecords {
   const SimRecord* find(vordb::Family family, std::string_view key) const;
   void set(vordb::Family family, SimRecord record);
 
-  const Family& family(vordb::Family family) const;
-  uint16_t families() const { return uint16_t(families_.size()); }
+  const RecordSet& family(vordb::Family family) const;
+  uint16_t family_count() const { return uint16_t(families_.size()); }
   uint64_t size() const;
 
   // A 128-bit sum of the hashes of all records, maintained incrementally.
   std::pair<uint64_t, uint64_t> digest() const { return digest_; }
 
  private:
-  Family& mutable_family(vordb::Family family);
+  RecordSet& mutable_family(vordb::Family family);
   void update_digest(vordb::Family family, const SimRecord& record, uint64_t times);
-  void put(vordb::Family family, Shared record, std::vector<Undo>* undo);
-  void erase(vordb::Family family, Family::iterator at, std::vector<Undo>* undo);
+  void put(vordb::Family family, RecordPtr record, std::vector<Undo>* undo);
+  void erase(vordb::Family family, RecordSet::iterator at, std::vector<Undo>* undo);
 
-  std::vector<std::shared_ptr<Family>> families_;
+  std::vector<std::shared_ptr<RecordSet>> families_;
   std::pair<uint64_t, uint64_t> digest_{0, 0};
-  uint64_t groups_ = 0;
+  uint64_t group_count_ = 0;
 };
 
 }  // namespace vordb::sim

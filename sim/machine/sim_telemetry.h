@@ -16,8 +16,8 @@ struct TelemetryStats {
   std::array<std::array<uint64_t, kTags>, kActorKinds> received{};
   std::array<std::array<uint64_t, kTags>, kActorKinds> sent{};
   uint64_t transitions = 0;
-  uint64_t violated = 0;
-  std::array<uint64_t, 4> logged{};  // by level
+  uint64_t violations = 0;
+  std::array<uint64_t, 4> log_lines{};  // by level
 };
 
 class SimTelemetry : public Telemetry {
@@ -32,19 +32,19 @@ class SimTelemetry : public Telemetry {
     now_us_.bind(now_us);
   }
 
-  void received(ActorKind actor, uint8_t tag) override {
+  void record_received(ActorKind actor, uint8_t tag) override {
     ++stats_->received[size_t(actor)][tag % TelemetryStats::kTags];
   }
-  void sent(ActorKind actor, uint8_t tag) override {
+  void record_sent(ActorKind actor, uint8_t tag) override {
     ++stats_->sent[size_t(actor)][tag % TelemetryStats::kTags];
   }
-  void transition(ActorKind, uint8_t) override { ++stats_->transitions; }
-  void violated(std::string_view constraint) override {
-    ++stats_->violated;
+  void record_transition(ActorKind, uint8_t) override { ++stats_->transitions; }
+  void record_violation(std::string_view constraint) override {
+    ++stats_->violations;
     trace_->note(now_us_, node_, constraint);
   }
   void log(LogLevel level, std::string_view text) override {
-    ++stats_->logged[size_t(level)];
+    ++stats_->log_lines[size_t(level)];
     trace_->note(now_us_, node_, text);
   }
 

@@ -20,7 +20,7 @@ std::string text_of(std::string_view actor, const std::vector<StateChange>& chan
   return text;
 }
 
-void trim_to_difference(std::string& before, std::string& after, size_t around, size_t max) {
+void trim_to_difference(std::string& before, std::string& after, size_t context_bytes, size_t max_bytes) {
   const size_t shorter = std::min(before.size(), after.size());
   size_t front = 0, back = 0;
   while (front < shorter && before[front] == after[front]) ++front;
@@ -28,9 +28,9 @@ void trim_to_difference(std::string& before, std::string& after, size_t around, 
          before[before.size() - 1 - back] == after[after.size() - 1 - back])
     ++back;
   for (std::string* text : {&before, &after}) {
-    if (back > around) text->replace(text->size() - (back - around), std::string::npos, "...");
-    if (front > around) text->replace(0, front - around, "...");
-    if (text->size() > max) text->replace(max, std::string::npos, "...");
+    if (back > context_bytes) text->replace(text->size() - (back - context_bytes), std::string::npos, "...");
+    if (front > context_bytes) text->replace(0, front - context_bytes, "...");
+    if (text->size() > max_bytes) text->replace(max_bytes, std::string::npos, "...");
   }
 }
 

@@ -30,15 +30,15 @@ const char* to_string(DeliveryResult result) {
       return "arrived";
     case DeliveryResult::kLost:
       return "lost";
-    case DeliveryResult::kCut:
+    case DeliveryResult::kLinkCut:
       return "lost, the link is cut";
-    case DeliveryResult::kFull:
+    case DeliveryResult::kQueueFull:
       return "lost, the queue is full";
-    case DeliveryResult::kReset:
+    case DeliveryResult::kResetOnSend:
       return "lost, connection reset on send";
-    case DeliveryResult::kBroken:
+    case DeliveryResult::kResetInFlight:
       return "lost, connection reset in flight";
-    case DeliveryResult::kNoListener:
+    case DeliveryResult::kReceiverDown:
       return "lost, the receiver is down";
   }
   return "?";
@@ -49,8 +49,8 @@ void Trace::mix(const void* data, size_t size) {
   hash_ = {next.high64 ^ hash_.high, next.low64};
 }
 
-void Trace::event(const Event& event, uint64_t draws) {
-  ++events_;
+void Trace::record_event(const Event& event, uint64_t draws) {
+  ++event_count_;
   const uint64_t words[5] = {
       event.time_us,
       uint64_t{event.actor} << 32 | uint64_t{event.shard} << 16 | uint64_t(event.kind),

@@ -35,18 +35,18 @@ struct EventSource {
 };
 
 // EventSource::name of a node that starts or stops. It is empty in a node's other trace lines.
-inline constexpr const char* kStarts = "starts";
-inline constexpr const char* kStops = "stops";
+inline constexpr const char* kNodeStart = "starts";
+inline constexpr const char* kNodeStop = "stops";
 
 // The outcome of sending a peer message.
 enum class DeliveryResult : uint8_t {
   kArrived,
   kLost,        // dropped at random
-  kCut,
-  kFull,
-  kReset,
-  kBroken,
-  kNoListener,  // the receiver was down or had restarted
+  kLinkCut,
+  kQueueFull,
+  kResetOnSend,
+  kResetInFlight,
+  kReceiverDown,  // the receiver was down or had restarted
 };
 const char* to_string(DeliveryResult result);
 
@@ -88,7 +88,7 @@ class Trace {
   void set_listener(TraceListener* listener) { listener_ = listener; }
 
   // Records an event from the queue. `draws` is the number of random decisions made before it.
-  void event(const Event& event, uint64_t draws);
+  void record_event(const Event& event, uint64_t draws);
 
   // Records something other than a queue event, such as a fault, a log line or a violation. `text`
   // is part of the hash. For `duration_us` see TraceListener.
@@ -106,7 +106,7 @@ class Trace {
                            std::vector<StateChange> changes);
   bool wants_values() const { return listener_ != nullptr && listener_->wants_values(); }
 
-  uint64_t events() const { return events_; }
+  uint64_t event_count() const { return event_count_; }
   TraceHash hash() const { return hash_; }
 
  private:
@@ -117,7 +117,7 @@ class Trace {
   Sink sink_;
   TraceListener* listener_ = nullptr;
   TraceHash hash_;
-  uint64_t events_ = 0;
+  uint64_t event_count_ = 0;
 };
 
 // A platform-independent 64-bit hash.

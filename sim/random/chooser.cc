@@ -72,15 +72,15 @@ std::string describe_draw(const Draw& drawn) {
 bool is_fault_decision(Decision decision) {
   switch (decision) {
     case Decision::kLose:
-    case Decision::kBreak:
+    case Decision::kResetConnection:
     case Decision::kDuplicate:
     case Decision::kReorder:
-    case Decision::kWriteFails:
-    case Decision::kReadFails:
-    case Decision::kRots:
-    case Decision::kDiskStalls:
-    case Decision::kAims:
-    case Decision::kSiteFires:
+    case Decision::kFailWrite:
+    case Decision::kFailRead:
+    case Decision::kCorruptRecord:
+    case Decision::kStallDisk:
+    case Decision::kInjectTargetedCrash:
+    case Decision::kFireFaultPoint:
       return true;
     default:
       return false;
@@ -121,35 +121,35 @@ std::string text_of(const Divergence& divergence) {
 
 Chooser::Chooser(uint64_t seed) : seed_(seed) {}
 
-void Chooser::init_stream(Stream stream, State& state) const {
+void Chooser::init_stream(Stream stream, StreamState& state) const {
   state.generator = Generator(seed_of(seed_, stream));
   state.script = nullptr;
-  state.used = 0;
+  state.script_position = 0;
   if (script_ == nullptr) return;
   static const std::vector<Draw> kNone;
   const auto found = script_->streams.find(stream);
   if (found != script_->streams.end()) {
     state.script = &found->second;
-  } else if (script_->complete || script_->loose) {
+  } else if (script_->is_complete || script_->is_approximate) {
     state.script = &kNone;
   }
 }
 
 void Chooser::grow(Stream stream) {
-  std::vector<State>& states = streams_[size_t(stream.kind)];
+  std::vector<StreamState>& states = streams_[size_t(stream.kind)];
   for (uint32_t index = uint32_t(states.size()); index <= stream.index; ++index) {
     states.push_back({Generator(0)});
     init_stream({stream.kind, index}, states.back());
   }
 }
 
-Chooser::State& Chooser::state_of(Stream stream) {
-  std::vector<State>& states = streams_[size_t(stream.kind)];
+Chooser::StreamState& Chooser::state_of(Stream stream) {
+  std::vector<StreamState>& states = streams_[size_t(stream.kind)];
   if (stream.index >= states.size()) grow(stream);
   return states[stream.index];
 }
 
-void Chooser::follow(std::shared_ptr<const Script> script) {
+void Chooser::replay_script(std::shared_ptr<const Script> script) {
   script_ = std::move(script);
   divergence_.reset();
   for (size_t kind = 0; kind < kStreamKinds; ++kind) {
@@ -158,34 +158,34 @@ void Chooser::follow(std::shared_ptr<const Script> script) {
   }
 }
 
-void Chooser::reseed(uint64_t seed, std::shared_ptr<const Script> first) {
+void Chooser::reseed(uint64_t seed, std::shared_ptr<const Script> prefix) {
   seed_ = seed;
-  follow(std::move(first));
+  replay_script(std::move(prefix));
 }
 
-uint64_t Chooser::unused() const {
+uint64_t Chooser::unused_decisions() const {
   if (script_ == nullptr) return 0;
   uint64_t left = 0;
   for (const auto& [stream, drawn] : script_->streams) {
-    const std::vector<State>& states = streams_[size_t(stream.kind)];
-    left += drawn.size() - (stream.index < states.size() ? states[stream.index].used : 0);
+    const std::vector<StreamState>& states = streams_[size_t(stream.kind)];
+    left += drawn.size() - (stream.index < states.size() ? states[stream.index].script_position : 0);
   }
   return left;
 }
 
-void Chooser::look_ahead(State& state, Draw& drawn) {
+void Chooser::look_ahead(StreamState& state, Draw& drawn) {
   const std::vector<Draw>& script = *state.script;
   const bool timed = is_matched_by_time(drawn.stream.kind);
   const auto is_due = [&](const Draw& one) {
     return one.time_us < drawn.time_us + kEarlyUsMax && one.value != 0 &&
            is_fault_decision(one.decision);
   };
-  while (timed && state.used < script.size() &&
-         script[state.used].time_us + kLateUsMax < drawn.time_us && !is_due(script[state.used]))
-    ++state.used;
-  const size_t end = std::min(script.size(), state.used + kLookAhead);
+  while (timed && state.script_position < script.size() &&
+         script[state.script_position].time_us + kLateUsMax < drawn.time_us && !is_due(script[state.script_position]))
+    ++state.script_position;
+  const size_t end = std::min(script.size(), state.script_position + kLookAhead);
   size_t found = end;
-  for (size_t at = state.used; at < end; ++at) {
+  for (size_t at = state.script_position; at < end; ++at) {
     if (timed && script[at].time_us > drawn.time_us + kEarlyUsMax) break;
     if (script[at].decision != drawn.decision) continue;
     if (timed && script[at].time_us > drawn.time_us && !is_due(script[at])) continue;
@@ -194,7 +194,7 @@ void Chooser::look_ahead(State& state, Draw& drawn) {
     if (exact) break;
   }
   if (found < end) {
-    state.used = found + 1;
+    state.script_position = found + 1;
     const uint64_t value = script[found].value;
     drawn.value = drawn.bound == 0 ? value : value % drawn.bound;
   } else if (drawn.bound == 0) {
@@ -206,28 +206,28 @@ void Chooser::look_ahead(State& state, Draw& drawn) {
   }
 }
 
-void Chooser::look_up(State& state, Draw& drawn) {
-  if (script_->loose) return look_ahead(state, drawn);
-  if (state.used < state.script->size()) {
-    const Draw& recorded = (*state.script)[state.used];
+void Chooser::look_up(StreamState& state, Draw& drawn) {
+  if (script_->is_approximate) return look_ahead(state, drawn);
+  if (state.script_position < state.script->size()) {
+    const Draw& recorded = (*state.script)[state.script_position];
     if (recorded.decision == drawn.decision && recorded.bound == drawn.bound) {
-      ++state.used;
+      ++state.script_position;
       drawn.value = recorded.value;
       return;
     }
     if (!divergence_) divergence_ = Divergence{drawn, recorded};
-  } else if (script_->complete && !divergence_) {
+  } else if (script_->is_complete && !divergence_) {
     divergence_ = Divergence{drawn, std::nullopt};
   }
   state.script = nullptr;
 }
 
-uint64_t Chooser::finish_draw(State& state, Draw drawn) {
+uint64_t Chooser::finish_draw(StreamState& state, Draw drawn) {
   drawn.number = draws_++;
   drawn.event = event_;
   drawn.time_us = time_us_;
   if (state.script != nullptr) look_up(state, drawn);
-  if (forced_ && forced_->first == drawn.decision) drawn.value = std::exchange(forced_, {})->second;
+  if (forced_draw_ && forced_draw_->first == drawn.decision) drawn.value = std::exchange(forced_draw_, {})->second;
   if (sink_ != nullptr) sink_->on_draw(drawn);
   return drawn.value;
 }
@@ -235,13 +235,13 @@ uint64_t Chooser::finish_draw(State& state, Draw drawn) {
 // The generator advances even while a script is followed, so a run continues unchanged after the
 // end of its own recording.
 uint64_t Chooser::draw(Stream stream, Decision decision, uint64_t bound) {
-  State& state = state_of(stream);
+  StreamState& state = state_of(stream);
   const uint64_t value = scaled(state.generator.next(), bound);
   return finish_draw(state, {0, 0, stream, decision, bound, value});
 }
 
 bool Chooser::draw_chance(Stream stream, Decision decision, uint32_t per_million) {
-  State& state = state_of(stream);
+  StreamState& state = state_of(stream);
   const bool happens = scaled(state.generator.next(), 1'000'000) < per_million;
   return finish_draw(state, {0, 0, stream, decision, 2, happens}) != 0;
 }

@@ -41,13 +41,13 @@ class DecisionSink {
 struct Script {
   std::map<Stream, std::vector<Draw>> streams;
   // True if the script has all decisions of its run. Otherwise the generators take over at its end.
-  bool complete = true;
+  bool is_complete = true;
   // Enables approximate matching, for replaying a run from which decisions were removed. A draw is
   // matched by name against the next few decisions of its stream, regardless of the bound. A
   // decision made at the same virtual time is preferred, and shared streams such as links require a
   // close time. Without a match, a yes/no decision is no (but an arriving message is delivered), a
   // delay is minimal, a 64-bit value is fresh, and any other value comes from the generator.
-  bool loose = false;
+  bool is_approximate = false;
 };
 
 // The first draw of a run that does not match its recording.
@@ -58,7 +58,7 @@ struct Divergence {
 // Formats a divergence, such as "decision 12 (client 3, event 40): the recording has ...".
 std::string text_of(const Divergence& divergence);
 
-class Choices;
+class ChoiceStream;
 
 class Chooser {
  public:
@@ -71,9 +71,9 @@ class Chooser {
   // True unless a script overrides it. Lets an edited recording skip an action.
   bool draw_yes(Stream stream, Decision decision);
   // Forces the value of the next draw of `decision` in any stream. Takes precedence over a script.
-  void force_next(Decision decision, uint64_t value) { forced_ = {decision, value}; }
+  void force_next(Decision decision, uint64_t value) { forced_draw_ = {decision, value}; }
 
-  Choices stream(StreamKind kind, uint32_t index = 0);
+  ChoiceStream stream(StreamKind kind, uint32_t index = 0);
 
   // These draw from the unnamed stream, for tests and harnesses.
   uint64_t below(uint64_t bound);
@@ -94,43 +94,43 @@ class Chooser {
   void record_to(DecisionSink* sink) { sink_ = sink; }
   // Takes later decisions from `script` where it has them. A stream that diverges continues with
   // its generator, while the other streams keep following the script.
-  void follow(std::shared_ptr<const Script> script);
+  void replay_script(std::shared_ptr<const Script> script);
   const std::optional<Divergence>& divergence() const { return divergence_; }
   // The number of scripted decisions that have not been consumed.
-  uint64_t unused() const;
+  uint64_t unused_decisions() const;
   // Restarts all streams from `seed`. The decisions of `prefix`, an incomplete script, come first.
-  void reseed(uint64_t seed, std::shared_ptr<const Script> first = nullptr);
+  void reseed(uint64_t seed, std::shared_ptr<const Script> prefix = nullptr);
 
  private:
-  struct State {
+  struct StreamState {
     Generator generator;
     const std::vector<Draw>* script = nullptr;  // null: only the generator is used
-    size_t used = 0;
+    size_t script_position = 0;
   };
 
-  State& state_of(Stream stream);
-  void init_stream(Stream stream, State& state) const;
+  StreamState& state_of(Stream stream);
+  void init_stream(Stream stream, StreamState& state) const;
   void grow(Stream stream);
   // Replaces the generated value with the scripted one.
-  void look_up(State& state, Draw& drawn);
-  static void look_ahead(State& state, Draw& drawn);
-  uint64_t finish_draw(State& state, Draw drawn);
+  void look_up(StreamState& state, Draw& drawn);
+  static void look_ahead(StreamState& state, Draw& drawn);
+  uint64_t finish_draw(StreamState& state, Draw drawn);
 
   uint64_t seed_;
-  std::array<std::vector<State>, kStreamKinds> streams_;
+  std::array<std::vector<StreamState>, kStreamKinds> streams_;
   uint64_t draws_ = 0;
   uint64_t event_ = 0;
   uint64_t time_us_ = 0;
   DecisionSink* sink_ = nullptr;
   std::shared_ptr<const Script> script_;
   std::optional<Divergence> divergence_;
-  std::optional<std::pair<Decision, uint64_t>> forced_;
+  std::optional<std::pair<Decision, uint64_t>> forced_draw_;
 };
 
 // A handle to one stream of a Chooser.
-class Choices {
+class ChoiceStream {
  public:
-  Choices(Chooser& chooser, Stream stream) : chooser_(chooser), stream_(stream) {}
+  ChoiceStream(Chooser& chooser, Stream stream) : chooser_(chooser), stream_(stream) {}
 
   // Rebinds the references after the simulation has been copied (see BoundRef).
   void bind(Chooser& chooser) { chooser_.bind(chooser); }
@@ -157,8 +157,8 @@ class Choices {
   Stream stream_;
 };
 
-inline Choices Chooser::stream(StreamKind kind, uint32_t index) {
-  return Choices(*this, {kind, index});
+inline ChoiceStream Chooser::stream(StreamKind kind, uint32_t index) {
+  return ChoiceStream(*this, {kind, index});
 }
 
 }  // namespace vordb::sim

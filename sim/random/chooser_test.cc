@@ -30,7 +30,7 @@ class RecordingSink : public DecisionSink {
   std::shared_ptr<Script> script(bool complete = true) const {
     auto script = std::make_shared<Script>();
     for (const Draw& drawn : all) script->streams[drawn.stream].push_back(drawn);
-    script->complete = complete;
+    script->is_complete = complete;
     return script;
   }
 
@@ -69,12 +69,12 @@ TEST_CASE("chooser: each kind, index and seed gives a different sequence") {
 
 TEST_CASE("chooser: draws from a stream are uniform") {
   Chooser chooser(1);
-  const Choices choices = chooser.stream(StreamKind::kCalls, 2);
+  const ChoiceStream choices = chooser.stream(StreamKind::kRequests, 2);
   std::vector<int> counts(10, 0);
   int happened = 0;
   for (int i = 0; i < 100'000; ++i) {
     ++counts[size_t(choices.below(Decision::kKey, 10))];
-    happened += choices.chance(Decision::kKeyIsHot, 300'000);
+    happened += choices.chance(Decision::kIsKeyHot, 300'000);
     const uint64_t between = choices.between(Decision::kAmount, 5, 7);
     CHECK((between >= 5 && between <= 7));
   }
@@ -109,10 +109,10 @@ TEST_CASE("chooser: a sink receives every draw in order, with its event") {
   const uint64_t key = chooser.draw(kOne, Decision::kKey, 10);
   chooser.set_event(9);
   const bool lost = chooser.draw_chance(kOther, Decision::kLose, 500'000);
-  CHECK(chooser.draw_yes(kOne, Decision::kSendsRequest));
+  CHECK(chooser.draw_yes(kOne, Decision::kSendRequest));
   CHECK(recording.all == std::vector<Draw>{{0, 8, kOne, Decision::kKey, 10, key},
                                            {1, 9, kOther, Decision::kLose, 2, lost},
-                                           {2, 9, kOne, Decision::kSendsRequest, 2, 1}});
+                                           {2, 9, kOne, Decision::kSendRequest, 2, 1}});
 }
 
 TEST_CASE("chooser: a script overrides the seed, and the generator takes over at its end") {
@@ -122,11 +122,11 @@ TEST_CASE("chooser: a script overrides the seed, and the generator takes over at
   const std::vector<uint64_t> one = draws(first, kOne, 20);
   const std::vector<uint64_t> other = draws(first, kOther, 20);
   Chooser second(6);
-  second.follow(recording.script());
-  CHECK(second.unused() == 40);
+  second.replay_script(recording.script());
+  CHECK(second.unused_decisions() == 40);
   CHECK(draws(second, kOther, 20) == other);
   CHECK(draws(second, kOne, 19) == std::vector(one.begin(), one.end() - 1));
-  CHECK(second.unused() == 1);
+  CHECK(second.unused_decisions() == 1);
   CHECK_FALSE(second.divergence().has_value());
   draws(second, kOne, 2);
   REQUIRE(second.divergence().has_value());
@@ -135,7 +135,7 @@ TEST_CASE("chooser: a script overrides the seed, and the generator takes over at
 
   // Drawing past the end of an incomplete script is not a divergence.
   Chooser third(5);
-  third.follow(recording.script(false));
+  third.replay_script(recording.script(false));
   draws(third, kOne, 20);
   CHECK(draws(third, kOne, 10) == draws(first, kOne, 10));
   CHECK_FALSE(third.divergence().has_value());
@@ -150,7 +150,7 @@ TEST_CASE("chooser: a draw that does not match the script is reported, and the r
   for (const bool bound : {false, true}) {
     CAPTURE(bound);
     Chooser second(6), plain(6);
-    second.follow(recording.script());
+    second.replay_script(recording.script());
     draws(second, kOne, 1);
     draws(plain, kOne, 1);
     second.set_event(77);
@@ -172,44 +172,44 @@ TEST_CASE("chooser: a draw that does not match the script is reported, and the r
 
 TEST_CASE("chooser: a loose script resynchronizes, and decisions that it lacks get defaults") {
   auto script = std::make_shared<Script>();
-  script->complete = false;
-  script->loose = true;
+  script->is_complete = false;
+  script->is_approximate = true;
   script->streams[kOne] = {
-      {0, 0, kOne, Decision::kSwitchesNode, 2, 1}, {1, 0, kOne, Decision::kThinkTime, 100, 71},
-      {2, 0, kOne, Decision::kSwitchesNode, 2, 1}, {3, 0, kOne, Decision::kThinkTime, 100, 72},
-      {4, 0, kOne, Decision::kNode, 7, 5},         {5, 0, kOne, Decision::kRepeats, 2, 1}};
+      {0, 0, kOne, Decision::kSwitchNode, 2, 1}, {1, 0, kOne, Decision::kThinkTime, 100, 71},
+      {2, 0, kOne, Decision::kSwitchNode, 2, 1}, {3, 0, kOne, Decision::kThinkTime, 100, 72},
+      {4, 0, kOne, Decision::kNode, 7, 5},         {5, 0, kOne, Decision::kResend, 2, 1}};
   Chooser chooser(5), plain(5);
-  chooser.follow(script);
+  chooser.replay_script(script);
   // Decisions before the match are skipped.
   CHECK(chooser.draw(kOne, Decision::kThinkTime, 100) == 71);
   // A draw without a match skips nothing. Its value is no, or comes from the generator.
-  CHECK_FALSE(chooser.draw_chance(kOne, Decision::kHangsUp, 1'000'000));
-  CHECK_FALSE(chooser.draw_yes(kOne, Decision::kSendsRequest));
+  CHECK_FALSE(chooser.draw_chance(kOne, Decision::kDisconnect, 1'000'000));
+  CHECK_FALSE(chooser.draw_yes(kOne, Decision::kSendRequest));
   plain.draw(kOne, Decision::kThinkTime, 100);
-  plain.draw_chance(kOne, Decision::kHangsUp, 1'000'000);
+  plain.draw_chance(kOne, Decision::kDisconnect, 1'000'000);
   CHECK(chooser.draw(kOne, Decision::kRetryWait, 1000) ==
         plain.draw(kOne, Decision::kRetryWait, 1000));
-  CHECK(chooser.draw_chance(kOne, Decision::kSwitchesNode, 0));
+  CHECK(chooser.draw_chance(kOne, Decision::kSwitchNode, 0));
   CHECK(chooser.draw(kOne, Decision::kThinkTime, 100) == 72);
   // With a smaller bound, the scripted value is reduced modulo the bound.
   CHECK(chooser.draw(kOne, Decision::kNode, 3) == 2);
-  CHECK_FALSE(chooser.draw_chance(kOne, Decision::kSwitchesNode, 1'000'000));
+  CHECK_FALSE(chooser.draw_chance(kOne, Decision::kSwitchNode, 1'000'000));
   // Each scripted decision is used once.
-  CHECK(chooser.draw_chance(kOne, Decision::kRepeats, 0));
-  CHECK_FALSE(chooser.draw_chance(kOne, Decision::kRepeats, 0));
+  CHECK(chooser.draw_chance(kOne, Decision::kResend, 0));
+  CHECK_FALSE(chooser.draw_chance(kOne, Decision::kResend, 0));
   // A stream that is not in the script.
-  CHECK_FALSE(chooser.draw_yes(kOther, Decision::kFires));
+  CHECK_FALSE(chooser.draw_yes(kOther, Decision::kInjectFault));
   CHECK_FALSE(chooser.divergence().has_value());
 }
 
 TEST_CASE("chooser: a loose script matches message faults by time") {
   const Stream link{StreamKind::kLink, 4};
   auto script = std::make_shared<Script>();
-  script->loose = true;
-  script->streams[link] = {{0, 0, link, Decision::kBreak, 2, 0, 10'000},
+  script->is_approximate = true;
+  script->streams[link] = {{0, 0, link, Decision::kResetConnection, 2, 0, 10'000},
                            {1, 0, link, Decision::kDelay, 261, 200, 10'000},
-                           {2, 0, link, Decision::kBreak, 2, 1, 20'000},
-                           {3, 0, link, Decision::kBreak, 2, 0, 30'000},
+                           {2, 0, link, Decision::kResetConnection, 2, 1, 20'000},
+                           {3, 0, link, Decision::kResetConnection, 2, 0, 30'000},
                            {4, 0, link, Decision::kDelay, 261, 50, 30'000}};
   struct Message {
     bool broken;
@@ -217,11 +217,11 @@ TEST_CASE("chooser: a loose script matches message faults by time") {
   };
   const auto send = [&link](Chooser& chooser, uint64_t time_us) {
     chooser.set_event(0, time_us);
-    if (chooser.draw_chance(link, Decision::kBreak, 500'000)) return Message{true, 0};
+    if (chooser.draw_chance(link, Decision::kResetConnection, 500'000)) return Message{true, 0};
     return Message{false, chooser.draw(link, Decision::kDelay, 261)};
   };
   Chooser first(5);
-  first.follow(script);
+  first.replay_script(script);
   CHECK(send(first, 10'000).delay == 200);
   // An additional message gets the minimum delay and consumes no scripted decisions.
   const Message added = send(first, 15'000);
@@ -235,27 +235,27 @@ TEST_CASE("chooser: a loose script matches message faults by time") {
 
   // Small shifts in time still match.
   Chooser second(5);
-  second.follow(script);
+  second.replay_script(script);
   CHECK(send(second, 19'500).broken);
   CHECK(send(second, 30'050).delay == 50);
   // An aimed crash moves to the next crash point of its kind.
   const Stream moment{StreamKind::kCrashPoint, 2};
-  script->streams[moment] = {{0, 0, moment, Decision::kAims, 2, 1, 30'000}};
+  script->streams[moment] = {{0, 0, moment, Decision::kInjectTargetedCrash, 2, 1, 30'000}};
   Chooser aiming(5);
-  aiming.follow(script);
+  aiming.replay_script(script);
   for (const auto& [time_us, aims] : {std::pair(20'000, false), {45'000, true}, {45'000, false}}) {
     aiming.set_event(0, uint64_t(time_us));
-    CHECK(aiming.draw_chance(moment, Decision::kAims, 500'000) == aims);
+    CHECK(aiming.draw_chance(moment, Decision::kInjectTargetedCrash, 500'000) == aims);
   }
   // The script and the generator never produce the same 64-bit identifier.
   Script names;
   Chooser source(5);
-  names.loose = true;
+  names.is_approximate = true;
   const Stream random{StreamKind::kRandom, 0};
   const uint64_t name = source.draw(random, Decision::kNodeRandom, 0);
   names.streams[random] = {{0, 0, random, Decision::kNodeRandom, 0, name, 40'000}};
   Chooser third(5);
-  third.follow(std::make_shared<Script>(names));
+  third.replay_script(std::make_shared<Script>(names));
   third.set_event(0, 35'000);
   CHECK(third.draw(random, Decision::kNodeRandom, 0) != name);
   third.set_event(0, 40'000);
@@ -269,7 +269,7 @@ TEST_CASE("chooser: a copy continues like the original unless it is reseeded") {
   draws(source, kOne, 20);
   for (const bool scripted : {false, true}) {
     Chooser original(9);
-    if (scripted) original.follow(recording.script());
+    if (scripted) original.replay_script(recording.script());
     draws(original, kOne, 5);
     Chooser copy = original;
     Chooser other = original;

@@ -14,7 +14,7 @@ const char* to_string(FaultKind kind) {
 }
 
 std::string setting_of(FaultKind kind) {
-  if (kind == FaultKind::kAimedCrash) return "aimed_per_million";
+  if (kind == FaultKind::kTargetedCrash) return "aimed_per_million";
   return std::string(to_string(kind)) + "_every_ms";
 }
 

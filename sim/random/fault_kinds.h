@@ -14,7 +14,7 @@ namespace vordb::sim {
 enum class FaultKind : uint8_t {
   kCrash,        // kill -9: data in the kernel's page cache survives
   kPowerLoss,    // unsynced data is kept, lost or torn
-  kAimedCrash,  // a crash or power loss at a CrashPoint
+  kTargetedCrash,  // a crash or power loss at a CrashPoint
   kClockStep,    // the wall clock jumps, as when set by an administrator or ntpd
   kClockDrift,   // the clock runs fast or slow by up to 500 parts per million
   kPause,        // the process is suspended (SIGSTOP, VM migration)
@@ -44,8 +44,8 @@ enum class FaultKind : uint8_t {
   kRemove,   // a machine fails permanently and is removed
   kReplace,  // a machine fails permanently and is replaced by a new one
   kUpgrade,  // a machine restarts with the current version; all start on the previous one
-  kMove,     // one or two machines restart at new or swapped addresses
-  kMoveAll,  // all machines change their addresses at once
+  kAddressChange,     // one or two machines restart at new or swapped addresses
+  kAddressChangeAll,  // all machines change their addresses at once
   kClone,    // a second node is started on a clone of a machine's disk
 };
 inline constexpr int kFaultKinds = int(FaultKind::kClone) + 1;
@@ -68,37 +68,37 @@ constexpr bool is_membership_fault(FaultKind kind) {
 
 // Faults that start nodes at other addresses. They require a healthy, stable cluster.
 constexpr bool is_address_fault(FaultKind kind) {
-  return kind >= FaultKind::kMove && kind <= FaultKind::kClone;
+  return kind >= FaultKind::kAddressChange && kind <= FaultKind::kClone;
 }
 
 // The points in a node's execution at which a crash is most likely to expose a bug.
 enum class CrashPoint : uint8_t {
   kCommitQueued,   // a batch is being written
-  kDurable,        // a batch is durable, but its shard has not been notified
-  kResponded,      // a success response has just been sent
-  kStarting,       // between two steps of startup
-  kPurging,
-  kBucketChanged,  // a configuration was just sent to the shards
+  kBatchDurable,        // a batch is durable, but its shard has not been notified
+  kResponseSent,      // a success response has just been sent
+  kStartup,       // between two steps of startup
+  kExpiredDataPurge,
+  kConfigurationChange,  // a configuration was just sent to the shards
   // A peer message has just been sent:
-  kGossiped,  // anti-entropy updates that another replica lacked
-  kSnapshot,  // a part of a snapshot
-  kRepaired,  // a request to send entries to another replica, as for read repair
-  kPromised,
-  kAccepted,
-  kChosen,  // a configuration that Paxos has chosen
-  kReported,  // a progress report on partition moves
+  kGossipSent,  // anti-entropy updates that another replica lacked
+  kSnapshotPartSent,  // a part of a snapshot
+  kPushRequestSent,  // a request to send entries to another replica, as for read repair
+  kPaxosPromiseSent,
+  kPaxosAcceptedSent,
+  kPaxosChosenSent,  // a configuration that Paxos has chosen
+  kMoveReportSent,  // a progress report on partition moves
 };
-inline constexpr int kCrashPoints = int(CrashPoint::kReported) + 1;
+inline constexpr int kCrashPoints = int(CrashPoint::kMoveReportSent) + 1;
 // Crash points that are reached so seldom that their crash probability is raised.
 constexpr bool is_rare(CrashPoint point) {
   switch (point) {
-    case CrashPoint::kStarting:
-    case CrashPoint::kPurging:
-    case CrashPoint::kBucketChanged:
-    case CrashPoint::kSnapshot:
-    case CrashPoint::kPromised:
-    case CrashPoint::kAccepted:
-    case CrashPoint::kReported:
+    case CrashPoint::kStartup:
+    case CrashPoint::kExpiredDataPurge:
+    case CrashPoint::kConfigurationChange:
+    case CrashPoint::kSnapshotPartSent:
+    case CrashPoint::kPaxosPromiseSent:
+    case CrashPoint::kPaxosAcceptedSent:
+    case CrashPoint::kMoveReportSent:
       return true;
     default:
       return false;
@@ -116,15 +116,15 @@ struct FaultPlan {
   // The mean time between two faults of each kind; 0: never. kTargetedCrash instead uses
   // `targeted_crash_per_million`, the probability of a crash at each crash point.
   std::array<uint64_t, kFaultKinds> every_ms{};
-  uint32_t aimed_per_million = 0;
+  uint32_t targeted_crash_per_million = 0;
   // The maximum number of knobs (tuning constants) with non-default values in each process.
   uint32_t random_knobs_max = 0;
   // The share of fault points (rare-behavior hooks, core/env/buggify.h) that a run enables.
-  uint32_t sites_per_million = 0;
+  uint32_t fault_points_per_million = 0;
   // Swarm testing: each fault kind, knob randomization, and the fault points as a whole are
   // independently disabled in half of the runs.
   bool swarm = true;
-  VORDB_FIELDS(FaultPlan, every_ms, aimed_per_million, random_knobs_max, sites_per_million, swarm)
+  VORDB_FIELDS(FaultPlan, every_ms, targeted_crash_per_million, random_knobs_max, fault_points_per_million, swarm)
 };
 
 // The wait for a fault is uniform between 1 us and this value; 0: the fault is never scheduled.

@@ -37,7 +37,7 @@ uint64_t expected_in_wait(uint64_t age_us, uint64_t longest_us) {
 }
 
 void FaultRateTracker::end_wait(FaultKind kind, uint64_t now_us) {
-  std::optional<uint64_t>& since_us = since_us_[size_t(kind)];
+  std::optional<uint64_t>& since_us = armed_since_us_[size_t(kind)];
   const uint64_t longest_us = longest_wait_us(plan_, kind);
   if (since_us.has_value() && *since_us < now_us && longest_us > 0) {
     const uint64_t age_us = now_us - *since_us;
@@ -50,9 +50,9 @@ void FaultRateTracker::end_wait(FaultKind kind, uint64_t now_us) {
 }
 
 void FaultRateTracker::record_due(FaultKind kind, uint64_t now_us) {
-  if (!since_us_[size_t(kind)].has_value()) return;
+  if (!armed_since_us_[size_t(kind)].has_value()) return;
   end_wait(kind, now_us);
-  ++rates_[size_t(kind)].occurred;
+  ++rates_[size_t(kind)].occurrences;
 }
 
 void FaultRateTracker::disarm_all(uint64_t now_us) {

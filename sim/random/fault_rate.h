@@ -17,7 +17,7 @@
 namespace vordb::sim {
 
 struct FaultRate {
-  uint64_t occurred = 0;  // times it was due, even if it could not be injected
+  uint64_t occurrences = 0;  // times it was due, even if it could not be injected
   uint64_t expected_millionths = 0;
   uint64_t waited_us = 0;   // the time for which it was armed
   uint64_t overdue_us = 0;  // time beyond the longest wait; nonzero if scheduling has stopped
@@ -29,7 +29,7 @@ struct FaultRateField {
   uint64_t FaultRate::*field;
 };
 inline constexpr FaultRateField kFaultRateFields[] = {
-    {"occurred", &FaultRate::occurred},
+    {"occurred", &FaultRate::occurrences},
     {"expected_millionths", &FaultRate::expected_millionths},
     {"waited_us", &FaultRate::waited_us},
     {"overdue_us", &FaultRate::overdue_us}};
@@ -39,7 +39,7 @@ class FaultRateTracker {
   explicit FaultRateTracker(const FaultPlan& plan) : plan_(plan) {}
 
   // Starts a wait: the fault may occur from `from_us` on.
-  void arm(FaultKind kind, uint64_t from_us) { since_us_[size_t(kind)] = from_us; }
+  void arm(FaultKind kind, uint64_t from_us) { armed_since_us_[size_t(kind)] = from_us; }
   // Counts an occurrence and ends the wait. Has no effect unless the fault is armed.
   void record_due(FaultKind kind, uint64_t now_us);
   // Records an opportunity at which the fault occurs with probability `per_million`.
@@ -47,7 +47,7 @@ class FaultRateTracker {
     rates_[size_t(kind)].expected_millionths += per_million;
   }
   // Counts an occurrence at such an opportunity.
-  void record_hit(FaultKind kind) { ++rates_[size_t(kind)].occurred; }
+  void record_hit(FaultKind kind) { ++rates_[size_t(kind)].occurrences; }
   // Ends all waits.
   void disarm_all(uint64_t now_us);
 
@@ -57,7 +57,7 @@ class FaultRateTracker {
   void end_wait(FaultKind kind, uint64_t now_us);
 
   const FaultPlan& plan_;
-  std::array<std::optional<uint64_t>, kFaultKinds> since_us_{};
+  std::array<std::optional<uint64_t>, kFaultKinds> armed_since_us_{};
   std::array<FaultRate, kFaultKinds> rates_{};
 };
 

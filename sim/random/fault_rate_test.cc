@@ -36,7 +36,7 @@ FaultRate sum_of_runs(uint64_t every_ms, uint64_t duration_us, uint32_t runs, ui
     }
     tracker.disarm_all(duration_us);
     const FaultRate& rate = tracker.rates()[size_t(kKind)];
-    sum.occurred += rate.occurred;
+    sum.occurrences += rate.occurrences;
     sum.expected_millionths += rate.expected_millionths;
     sum.overdue_us += rate.overdue_us;
     CHECK(rate.waited_us == duration_us);
@@ -46,14 +46,14 @@ FaultRate sum_of_runs(uint64_t every_ms, uint64_t duration_us, uint32_t runs, ui
 
 double sigmas(const FaultRate& rate) {
   const double expected = double(rate.expected_millionths) / 1e6;
-  return (double(rate.occurred) - expected) / std::sqrt(expected);
+  return (double(rate.occurrences) - expected) / std::sqrt(expected);
 }
 
 TEST_CASE("fault rate: the observed count matches the expected count for any run length") {
   for (const uint64_t duration_us : {100'000, 900'000, 2'500'000, 10'000'000, 60'000'000}) {
     const FaultRate sum = sum_of_runs(1'000, duration_us, 10'000, UINT64_MAX);
     CAPTURE(duration_us);
-    CAPTURE(sum.occurred);
+    CAPTURE(sum.occurrences);
     CAPTURE(sum.expected_millionths);
     CHECK(std::abs(sigmas(sum)) < 4);
     CHECK(sum.overdue_us == 0);
@@ -73,7 +73,7 @@ TEST_CASE("fault rate: no fault is expected while it is not armed") {
   tracker.arm(kKind, 1'000'000);
   tracker.disarm_all(900'000);
   const FaultRate& rate = tracker.rates()[size_t(kKind)];
-  CHECK(rate.occurred == 0);
+  CHECK(rate.occurrences == 0);
   CHECK(rate.expected_millionths == 0);
 }
 

@@ -12,8 +12,8 @@ constexpr uint32_t kRandomizePerMillion = 500'000;
 
 }  // namespace
 
-const std::vector<KnobRow>& knob_rows() {
-  static const std::vector<KnobRow> kRows = {
+const std::vector<KnobSpec>& knob_specs() {
+  static const std::vector<KnobSpec> kRows = {
       {"list_parallelism", &Knobs::list_parallelism, {1, 2}},
       {"list_failover_us", &Knobs::list_failover_us, {50'000, 1'500'000}},
       {"read_failover_us", &Knobs::read_failover_us, {20'000, 1'500'000}},
@@ -27,15 +27,15 @@ const std::vector<KnobRow>& knob_rows() {
       {"report_ticks", &Knobs::report_ticks, {1, 30}},
       {"report_check_ticks", &Knobs::report_check_ticks, {1, 7}},
       {"config_update_us", &Knobs::config_update_us, {10'000, 600'000}},
-      {"silent_intervals", &Knobs::silent_intervals, {3, 12}},
-      {"hold_intervals", &Knobs::hold_intervals, {1, 10}},
+      {"silent_intervals", &Knobs::max_missed_heartbeats, {3, 12}},
+      {"hold_intervals", &Knobs::start_wait_intervals, {1, 10}},
       {"join_retry_us", &Knobs::join_retry_us, {100'000, 1'500'000}},
       {"join_empty_reports", &Knobs::join_empty_reports, {3, 6}},
       {"move_report_us", &Knobs::move_report_us, {50'000, 1'500'000}},
       {"move_propose_us", &Knobs::move_propose_us, {50'000, 2'000'000}},
       {"move_failover_us", &Knobs::move_failover_us, {1'000'000, 8'000'000}},
       {"rebuild_exclusive_us", &Knobs::rebuild_exclusive_us, {0, 40'000'000}},
-      {"move_laggards_us", &Knobs::move_laggards_us, {2'000'000, 20'000'000}},
+      {"move_laggards_us", &Knobs::move_cutover_wait_us, {2'000'000, 20'000'000}},
       {"paxos_resend_us", &Knobs::paxos_resend_us, {20'000, 600'000}},
       {"paxos_timeout_us", &Knobs::paxos_timeout_us, {300'000, 3'000'000}},
       {"paxos_backoff_us", &Knobs::paxos_backoff_us, {1'000, 500'000}},
@@ -74,18 +74,18 @@ const std::vector<KnobRow>& knob_rows() {
   return kRows;
 }
 
-const KnobRow* find_knob(std::string_view name) {
-  for (const KnobRow& row : knob_rows()) {
+const KnobSpec* find_knob(std::string_view name) {
+  for (const KnobSpec& row : knob_specs()) {
     if (name == row.name) return &row;
   }
   return nullptr;
 }
 
-Knobs draw_knobs(const Choices& choices, uint32_t count_max) {
+Knobs draw_knobs(const ChoiceStream& choices, uint32_t max_count) {
   Knobs knobs;
-  for (uint32_t one = 0; one < count_max; ++one) {
-    if (!choices.chance(Decision::kKnobIsRandom, kRandomizePerMillion)) continue;
-    const KnobRow& row = knob_rows()[choices.below(Decision::kKnob, knob_rows().size())];
+  for (uint32_t one = 0; one < max_count; ++one) {
+    if (!choices.chance(Decision::kRandomizeKnob, kRandomizePerMillion)) continue;
+    const KnobSpec& row = knob_specs()[choices.below(Decision::kKnob, knob_specs().size())];
     knobs.*row.value = row.extremes[choices.below(Decision::kKnobValue, row.extremes.size())];
   }
   return knobs;
@@ -93,7 +93,7 @@ Knobs draw_knobs(const Choices& choices, uint32_t count_max) {
 
 std::string text_of(const Knobs& knobs) {
   std::string text;
-  for (const KnobRow& row : knob_rows()) {
+  for (const KnobSpec& row : knob_specs()) {
     if (knobs.*row.value == kDefaultKnobs.*row.value) continue;
     if (!text.empty()) text += ", ";
     text += std::string(row.name) + "=" + std::to_string(knobs.*row.value);

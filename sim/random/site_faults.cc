@@ -83,10 +83,10 @@ constexpr const char* kMembershipSites[] = {
     "votes_twice",      "housekeeps_later",    "resets_empty_reports",
     "bootstraps_later",
 };
-static_assert(std::size(kVnodeSites) == size_t(VnodeSite::kTicksLater) + 1);
-static_assert(std::size(kShardSites) == size_t(ShardSite::kReportsLater) + 1);
-static_assert(std::size(kCoordinatorSites) == size_t(CoordinatorSite::kRepeatsQuorumRead) + 1);
-static_assert(std::size(kMembershipSites) == size_t(MembershipSite::kBootstrapsLater) + 1);
+static_assert(std::size(kVnodeSites) == size_t(VnodeSite::kSkipTick) + 1);
+static_assert(std::size(kShardSites) == size_t(ShardSite::kDelayShardReport) + 1);
+static_assert(std::size(kCoordinatorSites) == size_t(CoordinatorSite::kRepeatQuorumRead) + 1);
+static_assert(std::size(kMembershipSites) == size_t(MembershipSite::kDelayBootstrap) + 1);
 
 struct Sites {
   Site::Kind of;
@@ -131,34 +131,34 @@ const char* site_name(size_t index) {
   return "";
 }
 
-std::optional<size_t> site_named(std::string_view name) {
+std::optional<size_t> find_fault_point(std::string_view name) {
   for (size_t index = 0; index < site_count(); ++index) {
     if (name == site_name(index)) return index;
   }
   return std::nullopt;
 }
 
-SiteFaults::SiteFaults(const FaultPlan& plan, Chooser& chooser) {
-  if (plan.sites_per_million == 0) return;
-  if (plan.swarm && !chooser.stream(StreamKind::kSites).chance(Decision::kSitesAreOn, 500'000))
+FaultPointInjector::FaultPointInjector(const FaultPlan& plan, Chooser& chooser) {
+  if (plan.fault_points_per_million == 0) return;
+  if (plan.swarm && !chooser.stream(StreamKind::kFaultPointSetup).chance(Decision::kEnableFaultPoints, 500'000))
     return;
   for (size_t site = 0; site < site_count(); ++site) {
-    const Choices choices = chooser.stream(StreamKind::kSites, uint32_t(site) + 1);
-    if (!choices.chance(Decision::kSiteIsOn, plan.sites_per_million)) continue;
-    stats_.sites[site].enabled = true;
-    per_million_[site] = kPerMillion[choices.below(Decision::kSiteRate, std::size(kPerMillion))];
+    const ChoiceStream choices = chooser.stream(StreamKind::kFaultPointSetup, uint32_t(site) + 1);
+    if (!choices.chance(Decision::kEnableFaultPoint, plan.fault_points_per_million)) continue;
+    stats_.sites[site].is_enabled = true;
+    per_million_[site] = kPerMillion[choices.below(Decision::kFaultPointRate, std::size(kPerMillion))];
   }
-  uint32_t& pushes = per_million_[index_of(VnodeSite::kRejectsPush)];
+  uint32_t& pushes = per_million_[index_of(VnodeSite::kRejectPushRequest)];
   pushes = std::min(pushes, kPushesPerMillion);
 }
 
-bool SiteFaults::should_fire(size_t index, Chooser& chooser) {
+bool FaultPointInjector::should_fire(size_t index, Chooser& chooser) {
   SiteStats::Count& count = stats_.sites[index];
-  if (!count.enabled) return false;
-  ++count.reached;
+  if (!count.is_enabled) return false;
+  ++count.reach_count;
   const bool fired = chooser.stream(StreamKind::kSite, uint32_t(index))
-                         .chance(Decision::kSiteFires, per_million_[index]);
-  count.fired += fired;
+                         .chance(Decision::kFireFaultPoint, per_million_[index]);
+  count.fire_count += fired;
   return fired;
 }
 

@@ -17,22 +17,22 @@ namespace vordb::sim {
 size_t site_count();
 size_t index_of(Site site);
 const char* site_name(size_t index);
-std::optional<size_t> site_named(std::string_view name);
+std::optional<size_t> find_fault_point(std::string_view name);
 
 struct SiteStats {
   struct Count {
-    bool enabled = false;
-    uint64_t reached = 0;  // while it was enabled and faults were active
-    uint64_t fired = 0;
+    bool is_enabled = false;
+    uint64_t reach_count = 0;  // while it was enabled and faults were active
+    uint64_t fire_count = 0;
   };
   std::vector<Count> sites = std::vector<Count>(site_count());  // by number
 
   const Count& operator[](Site site) const { return sites[index_of(site)]; }
 };
 
-class SiteFaults {
+class FaultPointInjector {
  public:
-  SiteFaults(const FaultPlan& plan, Chooser& chooser);
+  FaultPointInjector(const FaultPlan& plan, Chooser& chooser);
 
   // Called when a node reaches the fault point with this number.
   bool should_fire(size_t index, Chooser& chooser);

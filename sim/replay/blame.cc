@@ -29,20 +29,20 @@ class Blamer {
   Blamer(const Recording& recording, const Scenario& scenario, const BlameOptions& options)
       : recording_(recording), scenario_(scenario), options_(options) {}
 
-  absl::StatusOr<Blame> run() {
+  absl::StatusOr<BlameResult> run() {
     if (const absl::Status status = replay_all(); !status.ok()) return status;
     blame_.forks = options_.forks;
     blame_.decisions = decisions_.size();
     for (uint64_t span = 0; span <= kInitialSpans && options_.has_time(); ++span)
       sample(decisions_.size() * span / kInitialSpans);
     sample(decisions_.size());
-    blame_.finished = bisect_jumps();
+    blame_.is_complete = bisect_jumps();
     for (const auto& [kept, point] : points_) blame_.curve.push_back(point);
     for (size_t i = 0; i + 1 < blame_.curve.size(); ++i) {
       const BlamePoint& before = blame_.curve[i];
       const BlamePoint& after = blame_.curve[i + 1];
-      if (after.failed >= before.failed + min_rise(options_.forks))
-        blame_.jumps.push_back({before, after, decisions_[after.kept - 1]});
+      if (after.failed_forks >= before.failed_forks + min_rise(options_.forks))
+        blame_.jumps.push_back({before, after, decisions_[after.prefix_length - 1]});
     }
     std::stable_sort(blame_.jumps.begin(), blame_.jumps.end(),
                      [](const BlameJump& a, const BlameJump& b) { return a.rise() > b.rise(); });
@@ -62,8 +62,8 @@ class Blamer {
     }
     const RunResult result = replay.result();
     const Replay::Verdict verdict = replay.verdict();
-    if (!verdict.same) return absl::FailedPreconditionError(verdict.text);
-    if (result.findings.clean())
+    if (!verdict.is_match) return absl::FailedPreconditionError(verdict.text);
+    if (result.findings.has_no_violations())
       return absl::FailedPreconditionError("the recorded run has no violation to analyze");
     blame_.property = result.findings.violations()[0].property;
     decisions_ = std::move(recorder.decisions);
@@ -78,16 +78,16 @@ class Blamer {
       for (auto next = std::next(points_.begin()); next != points_.end(); ++next) {
         const BlamePoint& low = std::prev(next)->second;
         const BlamePoint& high = next->second;
-        if (high.kept - low.kept < 2 || high.failed < low.failed + min_rise(options_.forks))
+        if (high.prefix_length - low.prefix_length < 2 || high.failed_forks < low.failed_forks + min_rise(options_.forks))
           continue;
-        if (before != nullptr && high.failed - low.failed <= after->failed - before->failed)
+        if (before != nullptr && high.failed_forks - low.failed_forks <= after->failed_forks - before->failed_forks)
           continue;
         before = &low;
         after = &high;
       }
       if (before == nullptr) return true;
       if (!options_.has_time()) return false;
-      sample(before->kept + (after->kept - before->kept) / 2);
+      sample(before->prefix_length + (after->prefix_length - before->prefix_length) / 2);
     }
   }
 
@@ -96,7 +96,7 @@ class Blamer {
     BlamePoint point{kept, event_of(kept)};
     point.time_us = times_us_[point.event];
     // A fork that keeps all decisions is the failing run itself.
-    point.failed = kept == decisions_.size() ? options_.forks : count_failures(point);
+    point.failed_forks = kept == decisions_.size() ? options_.forks : count_failures(point);
     points_[kept] = point;
     if (options_.progress) options_.progress(points_.size());
   }
@@ -121,7 +121,7 @@ class Blamer {
   std::unique_ptr<World> world_before(uint64_t event) const {
     if (event == 0) return nullptr;
     std::unique_ptr<World> world = checkpoints_.restore(event - 1);
-    while (world->events() + 1 < event && world->advance()) {
+    while (world->event_count() + 1 < event && world->advance()) {
     }
     return world;
   }
@@ -129,8 +129,8 @@ class Blamer {
   // Returns the kept decisions of the event during which the forks diverge from the run.
   std::shared_ptr<const Script> kept_decisions(const BlamePoint& point) const {
     auto script = std::make_shared<Script>();
-    script->complete = false;
-    for (uint64_t pos = point.kept; pos > 0 && decisions_[pos - 1].event == point.event; --pos)
+    script->is_complete = false;
+    for (uint64_t pos = point.prefix_length; pos > 0 && decisions_[pos - 1].event == point.event; --pos)
       script->streams[decisions_[pos - 1].stream].push_back(decisions_[pos - 1]);
     for (auto& [stream, drawn] : script->streams) std::reverse(drawn.begin(), drawn.end());
     return script;
@@ -146,14 +146,14 @@ class Blamer {
       world->reseed(fork + 1, kept);
     } else {
       Chooser chooser(fork + 1);
-      chooser.follow(kept);
+      chooser.replay_script(kept);
       world = std::make_unique<World>(scenario_, std::move(chooser));
       world->start();
     }
     while (world->now_us() <= kForkTimeFactor * times_us_.back() && world->advance()) {
     }
     const RunResult result = world->result();
-    return !result.findings.clean() && result.findings.violations()[0].property == blame_.property;
+    return !result.findings.has_no_violations() && result.findings.violations()[0].property == blame_.property;
   }
 
   const Recording& recording_;
@@ -161,25 +161,25 @@ class Blamer {
   const BlameOptions& options_;
   std::vector<Draw> decisions_;     // all decisions of the run
   std::vector<uint64_t> times_us_;  // by event
-  Checkpoints checkpoints_;
+  CheckpointStore checkpoints_;
   std::map<uint64_t, BlamePoint> points_;
-  Blame blame_;
+  BlameResult blame_;
 };
 
 }  // namespace
 
-std::string text_of(const Blame& blame, const BlameJump& jump) {
-  const std::string rise = absl::StrCat(100 * jump.before.failed / blame.forks, "% -> ",
-                                        100 * jump.after.failed / blame.forks, "%: ");
+std::string describe_jump(const BlameResult& blame, const BlameJump& jump) {
+  const std::string rise = absl::StrCat(100 * jump.before.failed_forks / blame.forks, "% -> ",
+                                        100 * jump.after.failed_forks / blame.forks, "%: ");
   if (jump.is_exact())
-    return absl::StrCat(rise, "decision ", jump.last.number, ", ", text_of(jump.last));
-  return absl::StrCat(rise, "one of decisions ", jump.before.kept, " to ", jump.after.kept - 1,
+    return absl::StrCat(rise, "decision ", jump.last_decision.number, ", ", text_of(jump.last_decision));
+  return absl::StrCat(rise, "one of decisions ", jump.before.prefix_length, " to ", jump.after.prefix_length - 1,
                       ", events ", jump.before.event, " to ", jump.after.event);
 }
 
 uint32_t min_rise(uint32_t forks) { return std::max<uint32_t>(1, (forks + 7) / 8); }
 
-absl::StatusOr<Blame> blame(const Recording& recording, const Scenario& scenario,
+absl::StatusOr<BlameResult> blame(const Recording& recording, const Scenario& scenario,
                             const BlameOptions& options) {
   return Blamer(recording, scenario, options).run();
 }

@@ -29,10 +29,10 @@ struct BlameOptions {
 
 // One sample point: the result of the forks that replay the first `prefix_length` decisions.
 struct BlamePoint {
-  uint64_t kept = 0;
+  uint64_t prefix_length = 0;
   uint64_t event = 0;  // the event during which the next decision was made
   uint64_t time_us = 0;
-  uint32_t failed = 0;
+  uint32_t failed_forks = 0;
   bool operator==(const BlamePoint&) const = default;
 };
 
@@ -40,28 +40,28 @@ struct BlamePoint {
 struct BlameJump {
   BlamePoint before;
   BlamePoint after;
-  Draw last;  // the last decision between the points; the only one if the jump is exact
-  bool is_exact() const { return before.kept + 1 == after.kept; }
-  uint32_t rise() const { return after.failed - before.failed; }
+  Draw last_decision;  // the last decision between the points; the only one if the jump is exact
+  bool is_exact() const { return before.prefix_length + 1 == after.prefix_length; }
+  uint32_t rise() const { return after.failed_forks - before.failed_forks; }
 };
 
-struct Blame {
+struct BlameResult {
   Property property = Property::kCanary;
   uint32_t forks = 0;  // per sample point
   uint64_t decisions = 0;
   std::vector<BlamePoint> curve;  // sorted by prefix length
   std::vector<BlameJump> jumps;   // largest first; each is at least min_rise()
-  bool finished = false;          // every jump is exact
+  bool is_complete = false;          // every jump is exact
 };
 
 // Formats a jump as "2% -> 97%: decision 412, " followed by a description of that decision.
-std::string text_of(const Blame& blame, const BlameJump& jump);
+std::string describe_jump(const BlameResult& blame, const BlameJump& jump);
 
 // Returns the smallest increase in failed forks that counts as a jump: an eighth of `forks`.
 uint32_t min_rise(uint32_t forks);
 
 // Returns FailedPrecondition if the run has no violation or the replay diverges from the recording.
-absl::StatusOr<Blame> blame(const Recording& recording, const Scenario& scenario,
+absl::StatusOr<BlameResult> blame(const Recording& recording, const Scenario& scenario,
                             const BlameOptions& options);
 
 }  // namespace vordb::sim

@@ -33,7 +33,7 @@ Scenario one_way_partition() {
 Recording failing_recording(const Scenario& scenario) {
   for (uint64_t seed = 1; seed < 100; ++seed) {
     RecordedResult run = run_and_record(scenario, seed);
-    if (!run.result.findings.clean()) return std::move(run.recording);
+    if (!run.result.findings.has_no_violations()) return std::move(run.recording);
   }
   FAIL("no seed fails");
   return {};
@@ -49,22 +49,22 @@ BlameOptions options_for(uint32_t forks) {
 TEST_CASE("blame: finds the decision that partitions the network" * doctest::test_suite("long")) {
   const Scenario scenario = one_way_partition();
   const Recording recording = failing_recording(scenario);
-  const absl::StatusOr<Blame> blame = sim::blame(recording, scenario, options_for(8));
+  const absl::StatusOr<BlameResult> blame = sim::blame(recording, scenario, options_for(8));
   REQUIRE_MESSAGE(blame.ok(), blame.status().ToString());
-  CHECK(blame->property == Property::kRespondsInTime);
-  CHECK(blame->finished);
+  CHECK(blame->property == Property::kResponseWithinDeadline);
+  CHECK(blame->is_complete);
   REQUIRE(blame->curve.size() > 8);
-  CHECK(blame->curve.front().kept == 0);
-  CHECK(blame->curve.back().kept == blame->decisions);
-  CHECK(blame->curve.back().failed == blame->forks);
+  CHECK(blame->curve.front().prefix_length == 0);
+  CHECK(blame->curve.back().prefix_length == blame->decisions);
+  CHECK(blame->curve.back().failed_forks == blame->forks);
   REQUIRE(!blame->jumps.empty());
   for (const BlameJump& jump : blame->jumps) {
     CHECK(jump.is_exact());
     CHECK(jump.rise() >= min_rise(8));
   }
-  const StreamKind worst = blame->jumps[0].last.stream.kind;
+  const StreamKind worst = blame->jumps[0].last_decision.stream.kind;
   CHECK_MESSAGE((worst == StreamKind::kFault || worst == StreamKind::kInjection),
-                text_of(*blame, blame->jumps[0]));
+                describe_jump(*blame, blame->jumps[0]));
 }
 
 TEST_CASE("blame: returns a deterministic partial result when time runs out" *
@@ -74,13 +74,13 @@ TEST_CASE("blame: returns a deterministic partial result when time runs out" *
   BlameOptions options = options_for(8);
   int points = 0;
   options.has_time = [&] { return ++points <= 4; };
-  const absl::StatusOr<Blame> blame = sim::blame(recording, scenario, options);
+  const absl::StatusOr<BlameResult> blame = sim::blame(recording, scenario, options);
   points = 0;
-  const absl::StatusOr<Blame> again = sim::blame(recording, scenario, options);
+  const absl::StatusOr<BlameResult> again = sim::blame(recording, scenario, options);
   REQUIRE_MESSAGE(blame.ok(), blame.status().ToString());
   REQUIRE_MESSAGE(again.ok(), again.status().ToString());
   CHECK(blame->curve == again->curve);
-  CHECK(!blame->finished);
+  CHECK(!blame->is_complete);
   CHECK(blame->curve.size() == 5);
   REQUIRE(!blame->jumps.empty());
   CHECK(!blame->jumps[0].is_exact());
@@ -90,7 +90,7 @@ TEST_CASE("blame: rejects a passing run and a recording that diverges") {
   const Scenario scenario = one_way_partition();
   uint64_t seed = 1;
   RecordedResult run = run_and_record(scenario, seed);
-  while (!run.result.findings.clean()) run = run_and_record(scenario, ++seed);
+  while (!run.result.findings.has_no_violations()) run = run_and_record(scenario, ++seed);
   CHECK(sim::blame(run.recording, scenario, options_for(1)).status().message() ==
         "the recorded run has no violation to analyze");
 

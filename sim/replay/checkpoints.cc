@@ -12,15 +12,15 @@ constexpr size_t kCheckpointsMax = 256;
 
 }  // namespace
 
-void Checkpoints::maybe_save(const World& world) {
-  if (world.events() % interval_ != 0) return;
-  copies_[world.events()] = std::make_unique<const World>(world);
+void CheckpointStore::maybe_save(const World& world) {
+  if (world.event_count() % interval_ != 0) return;
+  copies_[world.event_count()] = std::make_unique<const World>(world);
   if (copies_.size() <= kCheckpointsMax) return;
   interval_ *= 2;
   std::erase_if(copies_, [&](const auto& copy) { return copy.first % interval_ != 0; });
 }
 
-std::unique_ptr<World> Checkpoints::restore(uint64_t event) const {
+std::unique_ptr<World> CheckpointStore::restore(uint64_t event) const {
   const auto after = copies_.upper_bound(event);
   VORDB_ASSERT(after != copies_.begin(), "a checkpoint of the start of the run must exist");
   return std::make_unique<World>(*std::prev(after)->second);

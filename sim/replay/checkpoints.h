@@ -12,7 +12,7 @@
 
 namespace vordb::sim {
 
-class Checkpoints {
+class CheckpointStore {
  public:
   // Copies the world if a checkpoint is due. Call before handling each event.
   void maybe_save(const World& world);

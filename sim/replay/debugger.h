@@ -26,14 +26,14 @@ class Debugger {
   Debugger(const Recording& recording, const Scenario& scenario);
   ~Debugger();
 
-  uint64_t event() const { return world_->events(); }
+  uint64_t event_count() const { return world_->event_count(); }
   // Whether the run has ended, with or without a violation.
-  bool has_ended() const { return ended_; }
+  bool has_ended() const { return has_ended_; }
   // The last handled event; nullopt before the first.
-  const std::optional<TimelineEvent>& last() const { return last_; }
+  const std::optional<TimelineEvent>& last_event() const { return last_event_; }
   const World& world() const { return *world_; }
   // Whether a message is marked as dropped, so that the run differs from the recording.
-  bool is_branched() const { return !dropped_.empty(); }
+  bool is_branched() const { return !dropped_ids_.empty(); }
 
   // Moves forward or backward until `event` events have been handled or the run ends.
   void go_to(uint64_t event);
@@ -45,19 +45,19 @@ class Debugger {
   std::optional<uint64_t> find(const std::function<bool(const TimelineEvent&)>& matches) const;
 
   // Returns the numbers of the last event and its transitive causes; at most `max_events`.
-  std::vector<uint64_t> causes(size_t max) const;
+  std::vector<uint64_t> causes(size_t max_events) const;
 
   struct Field {
     uint32_t node = 0;
     ActorId actor;
     std::string name;
     std::string value;   // as text
-    std::string before;  // the previous value; only set by changes()
+    std::string old_value;  // the previous value; only set by changes()
   };
   // Returns the current state of one node. Values are truncated to `max_bytes`.
-  std::vector<Field> state(uint32_t node, size_t max) const;
+  std::vector<Field> state(uint32_t node, size_t max_bytes) const;
   // Returns the fields that the last event changed, on all nodes.
-  std::vector<Field> changes(size_t max) const;
+  std::vector<Field> changes(size_t max_bytes) const;
 
   struct PendingEvent {
     uint64_t id = 0;  // for drop() and undrop()
@@ -65,7 +65,7 @@ class Debugger {
     std::string payload;
     bool is_dropped = false;
   };
-  std::vector<PendingEvent> pending() const;
+  std::vector<PendingEvent> pending_events() const;
   // Marks an in-flight message as dropped, or removes the mark. Returns NotFound if no message with
   // this id is in flight.
   absl::Status drop(uint64_t id) { return set_dropped(id, true); }
@@ -73,15 +73,15 @@ class Debugger {
 
   // The recording and result of running from the current event to the end.
   struct Branch {
-    std::string bytes;
+    std::string recording;
     RunResult result;
   };
-  Branch branch() const;
+  Branch run_branch() const;
 
  private:
-  class Decisions;
+  class DecisionReplayer;
 
-  absl::Status set_dropped(uint64_t id, bool dropped);
+  absl::Status set_dropped(uint64_t id, bool is_dropped);
   // Handles the next event. Returns false if there is none.
   bool advance(World& world) const;
   // Describes the next event of `before` by running it on a copy.
@@ -92,13 +92,13 @@ class Debugger {
 
   const Recording& recording_;
   std::unique_ptr<World> world_;
-  std::unique_ptr<const World> before_;  // before the last event; null at the start
-  std::unique_ptr<Decisions> decisions_;
-  std::optional<TimelineEvent> last_;
-  Checkpoints checkpoints_;
+  std::unique_ptr<const World> previous_world_;  // before the last event; null at the start
+  std::unique_ptr<DecisionReplayer> decisions_;
+  std::optional<TimelineEvent> last_event_;
+  CheckpointStore checkpoints_;
   std::vector<uint64_t> causes_;  // the cause of each handled event
-  std::set<uint64_t> dropped_;    // ids of the arrival events of dropped messages
-  bool ended_ = false;
+  std::set<uint64_t> dropped_ids_;    // ids of the arrival events of dropped messages
+  bool has_ended_ = false;
 };
 
 }  // namespace vordb::sim

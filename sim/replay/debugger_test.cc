@@ -30,37 +30,37 @@ TEST_CASE("debugger: the state at an event does not depend on the path to it") {
   reference.go_to(5000);
   Debugger debugger(run.recording, run.scenario);
   for (const uint64_t event : {7000, 5000, 1, 4999, 5001, 0, 5000}) debugger.go_to(event);
-  CHECK(debugger.event() == 5000);
+  CHECK(debugger.event_count() == 5000);
   CHECK(debugger.world().trace_hash() == reference.world().trace_hash());
   CHECK(debugger.world().fingerprint() == reference.world().fingerprint());
-  REQUIRE(debugger.last());
-  CHECK(debugger.last()->number == 5000);
-  CHECK(debugger.last()->digest == reference.last()->digest);
+  REQUIRE(debugger.last_event());
+  CHECK(debugger.last_event()->number == 5000);
+  CHECK(debugger.last_event()->digest == reference.last_event()->digest);
   CHECK(debugger.causes(1000) == reference.causes(1000));
   debugger.go_to_end();
   CHECK(debugger.has_ended());
-  CHECK(debugger.event() == run.result.events);
-  CHECK(debugger.branch().result.hash == run.result.hash);
+  CHECK(debugger.event_count() == run.result.events);
+  CHECK(debugger.run_branch().result.hash == run.result.hash);
 }
 
 TEST_CASE("debugger: reports the input, changes and causes of an event") {
   const Recorded run("three-node-crashes", 4);
   Debugger debugger(run.recording, run.scenario);
-  CHECK_FALSE(debugger.last());
+  CHECK_FALSE(debugger.last_event());
   CHECK(debugger.changes(100).empty());
   uint64_t changed = 0, messages = 0;
   for (uint64_t event = 3000; event < 3200; ++event) {
     debugger.go_to(event);
-    REQUIRE(debugger.last());
-    CHECK(debugger.last()->phase == debugger.world().phase());
+    REQUIRE(debugger.last_event());
+    CHECK(debugger.last_event()->phase == debugger.world().phase());
     const auto chain = debugger.causes(10'000);
     CHECK(chain.front() == event);
     CHECK(std::is_sorted(chain.rbegin(), chain.rend()));
-    messages += debugger.last()->kind == EventKind::kPeerMessage;
+    messages += debugger.last_event()->kind == EventKind::kPeerMessage;
     for (const Debugger::Field& field : debugger.changes(1000)) {
       ++changed;
       // Truncated values may be equal.
-      if (field.value.size() < 1000) CHECK(field.value != field.before);
+      if (field.value.size() < 1000) CHECK(field.value != field.old_value);
     }
   }
   CHECK(changed > 0);
@@ -73,7 +73,7 @@ Debugger::PendingEvent go_to_message(Debugger& debugger, uint64_t event) {
   for (;; ++event) {
     debugger.go_to(event);
     REQUIRE_FALSE(debugger.has_ended());
-    for (Debugger::PendingEvent& pending : debugger.pending()) {
+    for (Debugger::PendingEvent& pending : debugger.pending_events()) {
       if (pending.event.kind == EventKind::kPeerMessage) return std::move(pending);
     }
   }
@@ -83,29 +83,29 @@ TEST_CASE("debugger: a dropped message is also dropped when the branch is replay
   const Recorded run("three-node-crashes", 5);
   Debugger debugger(run.recording, run.scenario);
   const Debugger::PendingEvent message = go_to_message(debugger, 4000);
-  const uint64_t here = debugger.event();
+  const uint64_t here = debugger.event_count();
   CHECK_FALSE(debugger.drop(UINT64_MAX).ok());
   CHECK_FALSE(message.payload.empty());
   REQUIRE(debugger.drop(message.id).ok());
   CHECK(debugger.is_branched());
-  const Debugger::Branch branch = debugger.branch();
-  CHECK(branch.result.network.lost == run.result.network.lost + 1);
+  const Debugger::Branch branch = debugger.run_branch();
+  CHECK(branch.result.network.random_drops == run.result.network.random_drops + 1);
   CHECK(branch.result.hash != run.result.hash);
 
-  auto recording = read_recording(branch.bytes);
+  auto recording = read_recording(branch.recording);
   REQUIRE(recording.ok());
   Replay replay(*recording, run.scenario);
   while (replay.advance()) {
   }
   CHECK(replay.result().hash == branch.result.hash);
-  CHECK(replay.verdict().same);
+  CHECK(replay.verdict().is_match);
 
   debugger.go_to_end();
   CHECK(debugger.world().trace_hash() == branch.result.hash);
   debugger.go_to(here);
   REQUIRE(debugger.undrop(message.id).ok());
   CHECK_FALSE(debugger.is_branched());
-  CHECK(debugger.branch().result.hash == run.result.hash);
+  CHECK(debugger.run_branch().result.hash == run.result.hash);
 }
 
 }  // namespace

@@ -30,16 +30,16 @@ inline uint64_t number_from_environment(const std::string& name, uint64_t fallba
 }
 
 inline uint64_t first_fresh_seed() {
-  constexpr uint64_t kWithoutCommit = 5001;
+  constexpr uint64_t kFallbackSeed = 5001;
   const std::string command =
       "git -C '" + std::string(VORDB_SOURCE_DIR) + "' rev-parse HEAD 2>/dev/null";
   std::array<char, 64> hash{};
   FILE* git = popen(command.c_str(), "r");
-  const bool known = git != nullptr && fgets(hash.data(), int(hash.size()), git) != nullptr;
+  const bool has_commit = git != nullptr && fgets(hash.data(), int(hash.size()), git) != nullptr;
   if (git != nullptr) pclose(git);
-  if (!known) {
-    MESSAGE("cannot determine the commit; fresh seeds start at ", kWithoutCommit);
-    return kWithoutCommit;
+  if (!has_commit) {
+    MESSAGE("cannot determine the commit; fresh seeds start at ", kFallbackSeed);
+    return kFallbackSeed;
   }
   const uint64_t first = std::strtoull(std::string(hash.data(), 8).c_str(), nullptr, 16);
   MESSAGE("fresh seeds for this commit start at ", first);

@@ -30,7 +30,7 @@ namespace {
 // Bounds a run that diverges from its script.
 constexpr uint64_t kEventsMax = 2'000'000;
 
-Attempt run(const Scenario& scenario, uint64_t seed, std::shared_ptr<Script> script) {
+CandidateRun run(const Scenario& scenario, uint64_t seed, std::shared_ptr<Script> script) {
   return run_candidate({scenario, seed, std::move(script)}, kEventsMax);
 }
 
@@ -43,7 +43,7 @@ Scenario without_minimum(const Scenario& scenario) {
 }
 
 // Returns the timeline summary of the run, followed by its outcome.
-std::string golden_output(const Attempt& attempt) {
+std::string golden_output(const CandidateRun& attempt) {
   const Timeline timeline = build_timeline(attempt.recording, attempt.scenario);
   std::string text;
   for (const std::string& line : summarize_timeline(timeline, kGoldenLinesMax).lines)
@@ -52,7 +52,7 @@ std::string golden_output(const Attempt& attempt) {
 }
 
 // Returns the summary without digits, so that times do not affect comparisons.
-std::string golden_skeleton(const Attempt& attempt) {
+std::string golden_skeleton(const CandidateRun& attempt) {
   std::string text = golden_output(attempt);
   std::erase_if(text, [](char c) { return '0' <= c && c <= '9'; });
   return text;
@@ -61,17 +61,17 @@ std::string golden_skeleton(const Attempt& attempt) {
 // The outcome that must be preserved while decisions are removed.
 class PreservedOutcome {
  public:
-  explicit PreservedOutcome(const Attempt& attempt) : property_(property_of(attempt)) {
+  explicit PreservedOutcome(const CandidateRun& attempt) : property_(property_of(attempt)) {
     if (!property_) skeleton_ = golden_skeleton(attempt);
   }
-  bool matches(const Attempt& attempt) const {
+  bool matches(const CandidateRun& attempt) const {
     if (property_of(attempt) != property_) return false;
     return property_ || golden_skeleton(attempt) == skeleton_;
   }
 
  private:
   // Returns the first violated property, if any.
-  static std::optional<Property> property_of(const Attempt& attempt) {
+  static std::optional<Property> property_of(const CandidateRun& attempt) {
     const std::vector<Violation>& violations = attempt.result.findings.violations();
     if (violations.empty()) return std::nullopt;
     return violations[0].property;
@@ -93,7 +93,7 @@ std::map<std::pair<StreamKind, Decision>, std::vector<DecisionRef>> by_kind(cons
 // Returns a loosely matched copy of `script` without the decisions in `removed`.
 std::shared_ptr<Script> without(const Script& script, const std::set<DecisionRef>& removed) {
   auto rest = std::make_shared<Script>();
-  rest->loose = true;
+  rest->is_approximate = true;
   for (const auto& [stream, drawn] : script.streams) {
     for (size_t pos = 0; pos < drawn.size(); ++pos) {
       if (!removed.contains({stream, pos})) rest->streams[stream].push_back(drawn[pos]);
@@ -104,17 +104,17 @@ std::shared_ptr<Script> without(const Script& script, const std::set<DecisionRef
 
 }  // namespace
 
-std::string run_golden(const Golden& golden) {
+std::string run_golden(const GoldenScript& golden) {
   return golden_output(run(golden.scenario, golden.seed, golden.script));
 }
 
-absl::StatusOr<Golden> promote(const Recording& recording, const Scenario& scenario,
+absl::StatusOr<GoldenScript> promote(const Recording& recording, const Scenario& scenario,
                                const std::function<bool()>& has_time) {
-  Golden golden;
+  GoldenScript golden;
   golden.scenario = without_minimum(scenario);
   golden.seed = recording.run.seed;
   // Loose matching needs the times of the decisions, which a recording does not store.
-  const Attempt recorded = run(scenario, golden.seed, recording.script);
+  const CandidateRun recorded = run(scenario, golden.seed, recording.script);
   if (recorded.recording.end != recording.end)
     return absl::FailedPreconditionError(
         "the recording is incomplete or does not reproduce with this build");
@@ -152,7 +152,7 @@ absl::StatusOr<Golden> promote(const Recording& recording, const Scenario& scena
         absl::StrCat(remaining.size(), " decisions remain, but a golden script allows at most ",
                      kGoldenDecisionsMax, "; shrink the run first or allow more time"));
   golden.script = without(script, removed);
-  golden.expected = run_golden(golden);
+  golden.expected_output = run_golden(golden);
   return golden;
 }
 
@@ -260,21 +260,21 @@ class GoldenReader {
 
 }  // namespace
 
-std::string write_golden(const Golden& golden) {
+std::string write_golden(const GoldenScript& golden) {
   std::string text = absl::StrCat(kFirstLine, "\n");
   absl::StrAppend(&text, prefix_lines("# ", golden.description));
   absl::StrAppend(&text, "scenario\n", scenario_lines(golden.scenario.text), "seed ", golden.seed,
                   "\ndecisions\n");
   for (const Draw& drawn : in_draw_order(*golden.script))
     absl::StrAppend(&text, "  ", drawn.time_us, " ", text_of(drawn), "\n");
-  absl::StrAppend(&text, "timeline\n", prefix_lines("  ", golden.expected));
+  absl::StrAppend(&text, "timeline\n", prefix_lines("  ", golden.expected_output));
   return text;
 }
 
-absl::StatusOr<Golden> read_golden(std::string_view text) {
+absl::StatusOr<GoldenScript> read_golden(std::string_view text) {
   GoldenReader reader{std::string(text)};
-  Golden golden;
-  golden.script->loose = true;
+  GoldenScript golden;
+  golden.script->is_approximate = true;
   if (!reader.consume(kFirstLine))
     return reader.error(absl::StrCat("expected \"", kFirstLine, "\""));
   while (const auto line = reader.consume_prefixed("# "))
@@ -303,7 +303,7 @@ absl::StatusOr<Golden> read_golden(std::string_view text) {
   }
   if (!reader.consume("timeline")) return reader.error("expected a decision or \"timeline\"");
   while (const auto line = reader.consume_prefixed("  "))
-    absl::StrAppend(&golden.expected, *line, "\n");
+    absl::StrAppend(&golden.expected_output, *line, "\n");
   if (!reader.at_end()) return reader.error("expected a line of output, indented by two spaces");
   return golden;
 }

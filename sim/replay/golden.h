@@ -17,24 +17,24 @@
 
 namespace vordb::sim {
 
-struct Golden {
+struct GoldenScript {
   std::string description;  // optional; without comment markers
   Scenario scenario;
   uint64_t seed = 0;
   std::shared_ptr<Script> script = std::make_shared<Script>();  // matched loosely
-  std::string expected;  // timeline summary and outcome; the "timeline" section of the file
+  std::string expected_output;  // timeline summary and outcome; the "timeline" section of the file
 };
 
 // Limits that keep a script short enough to review.
 inline constexpr uint64_t kGoldenDecisionsMax = 1000;
 inline constexpr size_t kGoldenLinesMax = 150;
 
-std::string write_golden(const Golden& golden);
+std::string write_golden(const GoldenScript& golden);
 // Returns InvalidArgument, with the line number, if `text` is not a valid golden script.
-absl::StatusOr<Golden> read_golden(std::string_view text);
+absl::StatusOr<GoldenScript> read_golden(std::string_view text);
 
 // Runs the script and returns the actual output, for comparison with `expected_output`.
-std::string run_golden(const Golden& golden);
+std::string run_golden(const GoldenScript& golden);
 
 // Converts a recording to a golden script. Removes decisions as long as the first violated property
 // stays the same or, if there is no violation, the timeline summary stays the same apart from its
@@ -42,7 +42,7 @@ std::string run_golden(const Golden& golden);
 //
 // Returns FailedPrecondition if the recording is incomplete or does not reproduce (also with loose
 // matching), or if more than kGoldenDecisionsMax decisions remain.
-absl::StatusOr<Golden> promote(const Recording& recording, const Scenario& scenario,
+absl::StatusOr<GoldenScript> promote(const Recording& recording, const Scenario& scenario,
                                const std::function<bool()>& has_time);
 
 }  // namespace vordb::sim

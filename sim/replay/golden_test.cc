@@ -30,14 +30,14 @@ TEST_CASE("golden scripts: every checked-in script produces its expected output"
   for (const std::filesystem::path& file : files) {
     CAPTURE(file.string());
     const std::string text = read(file);
-    const absl::StatusOr<Golden> golden = read_golden(text);
+    const absl::StatusOr<GoldenScript> golden = read_golden(text);
     REQUIRE_MESSAGE(golden.ok(), golden.status().ToString());
     CHECK_MESSAGE(
         write_golden(*golden) == text,
         "the file is not in the format that `vordb-sim promote` writes; do not edit it by hand");
     CHECK_MESSAGE(!golden->description.empty(), "the script has no description");
     const std::string actual = run_golden(*golden);
-    CHECK_MESSAGE(actual == golden->expected,
+    CHECK_MESSAGE(actual == golden->expected_output,
                   "the output has changed to:\n"
                       << actual << "If this is intended, run: vordb-sim promote --rewrite "
                       << file.string());
@@ -58,8 +58,8 @@ TEST_CASE("golden scripts: promoting a passing run keeps its timeline and few de
   int tries = 0;
   const auto golden = promote(recording, scenario, [&] { return ++tries < 400; });
   REQUIRE_MESSAGE(golden.ok(), golden.status().ToString());
-  CHECK(golden->expected.find("client 0: call") != std::string::npos);
-  CHECK(golden->expected.find("result PASS") != std::string::npos);
+  CHECK(golden->expected_output.find("client 0: call") != std::string::npos);
+  CHECK(golden->expected_output.find("result PASS") != std::string::npos);
   size_t decisions = 0, recorded = 0;
   for (const auto& [stream, drawn] : golden->script->streams) decisions += drawn.size();
   for (const auto& [stream, drawn] : recording.script->streams) recorded += drawn.size();
@@ -67,7 +67,7 @@ TEST_CASE("golden scripts: promoting a passing run keeps its timeline and few de
 
   const auto again = read_golden(write_golden(*golden));
   REQUIRE_MESSAGE(again.ok(), again.status().ToString());
-  CHECK(run_golden(*again) == golden->expected);
+  CHECK(run_golden(*again) == golden->expected_output);
   CHECK(write_golden(*again) == write_golden(*golden));
 }
 

@@ -19,42 +19,42 @@ class HistoryChecker {
  public:
   using Key = std::pair<BucketId, std::string>;
   // Returns the timestamp of an operation, or 0 if it was not acknowledged.
-  using Acknowledged = std::function<uint64_t(OpId)>;
+  using AckTimestampFn = std::function<uint64_t(OpId)>;
 
   // Returns a new logical time, greater than all earlier ones. Use it to timestamp a read.
-  uint64_t now() { return ++time_; }
+  uint64_t next_time() { return ++time_; }
 
-  void put(const Key& key, const std::string& value, OpId op);
-  void erase_value(const Key& key, OpId op);
+  void record_put(const Key& key, const std::string& value, OpId op);
+  void record_delete(const Key& key, OpId op);
   // Records that the put or delete `op` was issued by a client that had read `observed`.
   void record_overwrite(const Key& key, OpId op, const std::string& observed);
-  void add(const Key& key, const std::string& element, OpId op);
+  void record_add(const Key& key, const std::string& element, OpId op);
   // Record the removal of an element, or of the whole set, by a client that read it at `read_time`.
-  void remove(const Key& key, const std::string& element, uint64_t seen_at);
-  void erase(const Key& key, uint64_t seen_at);
+  void record_remove(const Key& key, const std::string& element, uint64_t read_time);
+  void record_set_delete(const Key& key, uint64_t read_time);
   // Records that `op` removes the element `observed`, which its client had read.
   void record_observed_removal(const Key& key, OpId op, const std::string& observed);
-  void increment(const Key& key, int64_t delta, OpId op);
+  void record_increment(const Key& key, int64_t delta, OpId op);
   // Records that `op` deletes a counter whose value its client had read as `observed`. Each
   // increment of this counter must be a distinct bit, so that a total identifies its increments.
-  void reset(const Key& key, OpId op, int64_t observed);
+  void record_reset(const Key& key, OpId op, int64_t observed);
   // Records that `element` was added to an expired set that had contained `expired`.
   void record_renewal(const std::string& element, std::vector<std::string> expired);
 
   // Checks that no expired element coexists with the element that renewed its set.
   // `stored_elements` is the set on one replica, including hidden elements. Like the checks below,
   // it returns a description of the violation, or an empty string.
-  std::string check_expiry(const std::set<std::string>& live) const;
+  std::string check_expiry(const std::set<std::string>& stored_elements) const;
 
   // These checks detect data that was never written. check_register() and check_set() detect lost
   // or resurrected data only if `disks_intact` (no disk lost data); the counter checks assume it.
   std::string check_register(const Key& key, const std::string* value, bool disks_intact,
-                             const Acknowledged& acknowledged) const;
-  std::string check_set(const Key& key, const std::set<std::string>& observed, bool disks_intact,
-                        const Acknowledged& acknowledged) const;
-  std::string check_counter(const Key& key, int64_t total, const Acknowledged& acknowledged) const;
+                             const AckTimestampFn& ack_timestamp) const;
+  std::string check_set(const Key& key, const std::set<std::string>& elements, bool disks_intact,
+                        const AckTimestampFn& ack_timestamp) const;
+  std::string check_counter(const Key& key, int64_t total, const AckTimestampFn& ack_timestamp) const;
   std::string check_bit_counter(const Key& key, int64_t total,
-                                const Acknowledged& acknowledged) const;
+                                const AckTimestampFn& ack_timestamp) const;
 
  private:
   struct Write {
@@ -65,13 +65,13 @@ class HistoryChecker {
   struct Register {
     std::map<std::string, OpId> puts;
     std::vector<OpId> deletions;
-    std::vector<std::pair<OpId, std::string>> overwritten;
+    std::vector<std::pair<OpId, std::string>> overwrites;
   };
   struct Set {
-    std::map<std::string, std::vector<Write>> added;
-    std::map<std::string, uint64_t> removed;  // time of the latest removal
+    std::map<std::string, std::vector<Write>> additions;
+    std::map<std::string, uint64_t> removal_times;  // time of the latest removal
     std::vector<std::pair<OpId, std::string>> observed_removals;
-    uint64_t erased = 0;
+    uint64_t delete_time = 0;
   };
   struct Counter {
     std::vector<Write> increments;

@@ -19,8 +19,8 @@ void append_hash(std::string& out, const TraceHash& hash) {
 
 TraceHash read_hash(ContentReader& reader) {
   TraceHash hash;
-  hash.high = reader.number();
-  hash.low = reader.number();
+  hash.high = reader.read_number();
+  hash.low = reader.read_number();
   return hash;
 }
 
@@ -42,16 +42,16 @@ class Reader {
     while (!frames_.at_end()) {
       const absl::StatusOr<FrameReader::Frame> frame = frames_.next();
       if (!frame.ok()) return frame.status();
-      if (recording_.end) return frames_.malformed("a frame follows the end frame");
+      if (recording_.end) return frames_.corruption_error("a frame follows the end frame");
       if (has_run_frame == (frame->kind == FrameKind::kRun))
-        return frames_.malformed("frames are out of order");
+        return frames_.corruption_error("frames are out of order");
       has_run_frame = true;
       if (absl::Status status = read_frame(*frame); !status.ok()) return status;
     }
     if (!has_run_frame) return absl::DataLossError("recording is truncated before its first frame");
-    recording_.script->complete = recording_.end.has_value();
+    recording_.script->is_complete = recording_.end.has_value();
     if (recording_.end && recording_.end->draws != decisions_)
-      return frames_.malformed("decision count does not match the end frame");
+      return frames_.corruption_error("decision count does not match the end frame");
     return absl::OkStatus();
   }
 
@@ -74,21 +74,21 @@ class Reader {
       default:
         error = "unknown frame kind";
     }
-    if (error.empty() && !reader.done()) error = "wrong content length";
-    return error.empty() ? absl::OkStatus() : frames_.malformed(error);
+    if (error.empty() && !reader.at_end()) error = "wrong content length";
+    return error.empty() ? absl::OkStatus() : frames_.corruption_error(error);
   }
 
   std::string read_run(ContentReader& reader) {
-    recording_.run.scenario = reader.text();
-    recording_.run.seed = reader.number();
-    for (uint64_t count = reader.count(); count > 0; --count) {
-      const std::string name = reader.text();
+    recording_.run.scenario = reader.read_text();
+    recording_.run.seed = reader.read_number();
+    for (uint64_t count = reader.read_count(); count > 0; --count) {
+      const std::string name = reader.read_text();
       const std::optional<StreamKind> kind = stream_kind_of(name);
       if (!kind) return "unknown stream kind " + name;
       kinds_.push_back(*kind);
     }
-    for (uint64_t count = reader.count(); count > 0; --count) {
-      const std::string name = reader.text();
+    for (uint64_t count = reader.read_count(); count > 0; --count) {
+      const std::string name = reader.read_text();
       const std::optional<Decision> decision = decision_of(name);
       if (!decision) return "unknown decision " + name;
       names_.push_back(*decision);
@@ -98,36 +98,36 @@ class Reader {
 
   // A block is stored by column, which compresses better than by row.
   std::string read_block(ContentReader& reader) {
-    for (uint64_t count = reader.count(); count > 0; --count) {
-      const uint64_t kind = reader.number();
-      const uint64_t index = reader.number();
+    for (uint64_t count = reader.read_count(); count > 0; --count) {
+      const uint64_t kind = reader.read_number();
+      const uint64_t index = reader.read_number();
       if (kind >= kinds_.size() || index > UINT32_MAX) return "invalid stream reference";
-      streams_.push_back({kinds_[kind], uint32_t(index)});
+      stream_count_.push_back({kinds_[kind], uint32_t(index)});
     }
-    std::vector<Draw> drawn(std::min<uint64_t>(reader.count(), kDecisionsInBlock));
-    uint64_t event = reader.number();
+    std::vector<Draw> drawn(std::min<uint64_t>(reader.read_count(), kDecisionsInBlock));
+    uint64_t event = reader.read_number();
     for (Draw& draw : drawn) {
-      const uint64_t slot = reader.number();
-      if (slot >= streams_.size()) return "invalid stream reference";
-      draw.stream = streams_[slot];
+      const uint64_t slot = reader.read_number();
+      if (slot >= stream_count_.size()) return "invalid stream reference";
+      draw.stream = stream_count_[slot];
     }
     for (Draw& draw : drawn) {
-      const uint64_t name = reader.number();
+      const uint64_t name = reader.read_number();
       if (name >= names_.size()) return "invalid decision reference";
       draw.decision = names_[name];
     }
-    for (Draw& draw : drawn) draw.bound = reader.number();
-    for (Draw& draw : drawn) draw.value = reader.number();
+    for (Draw& draw : drawn) draw.bound = reader.read_number();
+    for (Draw& draw : drawn) draw.value = reader.read_number();
     for (Draw& draw : drawn) {
-      draw.event = event += reader.number();
+      draw.event = event += reader.read_number();
       draw.number = decisions_++;
       if (draw.bound != 0 && draw.value >= draw.bound)
         return "decision " + std::to_string(draw.number) + " is not below its bound";
       recording_.script->streams[draw.stream].push_back(draw);
     }
-    for (uint64_t count = reader.count(); count > 0; --count) {
+    for (uint64_t count = reader.read_count(); count > 0; --count) {
       RecordedMark mark;
-      mark.event = reader.number();
+      mark.event = reader.read_number();
       mark.hash = read_hash(reader);
       recording_.marks.push_back(mark);
     }
@@ -136,10 +136,10 @@ class Reader {
 
   std::string read_end(ContentReader& reader) {
     RecordedEnd end;
-    end.events = reader.number();
-    end.draws = reader.number();
+    end.events = reader.read_number();
+    end.draws = reader.read_number();
     end.hash = read_hash(reader);
-    const uint64_t outcome = reader.number();
+    const uint64_t outcome = reader.read_number();
     if (outcome > uint64_t(RunOutcome::kUnderTested)) return "unknown outcome";
     end.outcome = RunOutcome(outcome);
     recording_.end = end;
@@ -150,13 +150,13 @@ class Reader {
   Recording recording_;
   std::vector<StreamKind> kinds_;  // indexed by their numbers in this recording
   std::vector<Decision> names_;
-  std::vector<Stream> streams_;
+  std::vector<Stream> stream_count_;
   uint64_t decisions_ = 0;
 };
 
 }  // namespace
 
-RecordingWriter::RecordingWriter(const RecordedRun& run, Out out) : out_(std::move(out)) {
+RecordingWriter::RecordingWriter(const RecordedRun& run, FrameSink out) : out_(std::move(out)) {
   std::string content;
   append_text(content, run.scenario);
   append_number(content, run.seed);
@@ -165,47 +165,47 @@ RecordingWriter::RecordingWriter(const RecordedRun& run, Out out) : out_(std::mo
   out_(recording_header() + pack_frame(FrameKind::kRun, content));
 }
 
-void RecordingWriter::on_draw(const Draw& drawn) {
-  drawn_.push_back(drawn);
-  if (drawn_.size() == kDecisionsInBlock) flush();
+void RecordingWriter::on_draw(const Draw& draw) {
+  buffered_draws_.push_back(draw);
+  if (buffered_draws_.size() == kDecisionsInBlock) flush();
 }
 
-uint64_t RecordingWriter::slot_of(Stream stream, std::vector<Stream>& added) {
+uint64_t RecordingWriter::slot_of(Stream stream, std::vector<Stream>& new_streams) {
   std::vector<uint32_t>& slots = slots_[size_t(stream.kind)];
   if (stream.index >= slots.size()) slots.resize(stream.index + 1, 0);
   if (slots[stream.index] == 0) {
-    slots[stream.index] = ++streams_;
-    added.push_back(stream);
+    slots[stream.index] = ++stream_count_;
+    new_streams.push_back(stream);
   }
   return slots[stream.index] - 1;
 }
 
 void RecordingWriter::flush() {
-  if (drawn_.empty() && marks_.empty()) return;
+  if (buffered_draws_.empty() && marks_.empty()) return;
   std::vector<Stream> added;
   std::string slots;
-  for (const Draw& drawn : drawn_) append_number(slots, slot_of(drawn.stream, added));
+  for (const Draw& drawn : buffered_draws_) append_number(slots, slot_of(drawn.stream, added));
   std::string content;
   append_number(content, added.size());
   for (const Stream stream : added) {
     append_number(content, uint64_t(stream.kind));
     append_number(content, stream.index);
   }
-  append_number(content, drawn_.size());
-  uint64_t event = drawn_.empty() ? 0 : drawn_[0].event;
+  append_number(content, buffered_draws_.size());
+  uint64_t event = buffered_draws_.empty() ? 0 : buffered_draws_[0].event;
   append_number(content, event);
   content += slots;
-  for (const Draw& drawn : drawn_) append_number(content, uint64_t(drawn.decision));
-  for (const Draw& drawn : drawn_) append_number(content, drawn.bound);
-  for (const Draw& drawn : drawn_) append_number(content, drawn.value);
-  for (const Draw& drawn : drawn_)
+  for (const Draw& drawn : buffered_draws_) append_number(content, uint64_t(drawn.decision));
+  for (const Draw& drawn : buffered_draws_) append_number(content, drawn.bound);
+  for (const Draw& drawn : buffered_draws_) append_number(content, drawn.value);
+  for (const Draw& drawn : buffered_draws_)
     append_number(content, drawn.event - std::exchange(event, drawn.event));
   append_number(content, marks_.size());
   for (const RecordedMark& mark : marks_) {
     append_number(content, mark.event);
     append_hash(content, mark.hash);
   }
-  drawn_.clear();
+  buffered_draws_.clear();
   marks_.clear();
   out_(pack_frame(FrameKind::kBlock, content));
 }
@@ -236,7 +236,7 @@ std::string write_recording(const Recording& recording) {
   std::sort(all.begin(), all.end(),
             [](const Draw* draw, const Draw* other) { return draw->number < other->number; });
   for (const Draw* draw : all) writer.on_draw(*draw);
-  for (const RecordedMark& mark : recording.marks) writer.mark(mark);
+  for (const RecordedMark& mark : recording.marks) writer.add_mark(mark);
   // The outcome of an edited run is unknown. The end frame only marks the decisions as complete.
   writer.flush();
   if (!recording.end) return bytes;

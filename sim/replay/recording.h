@@ -56,12 +56,12 @@ struct Recording {
 // Writes a recording while the run is in progress. `out` receives complete frames, in order.
 class RecordingWriter : public DecisionSink {
  public:
-  using Out = std::function<void(std::string_view)>;
+  using FrameSink = std::function<void(std::string_view)>;
 
-  RecordingWriter(const RecordedRun& run, Out out);
+  RecordingWriter(const RecordedRun& run, FrameSink out);
 
-  void on_draw(const Draw& drawn) override;
-  void mark(const RecordedMark& mark) { marks_.push_back(mark); }
+  void on_draw(const Draw& draw) override;
+  void add_mark(const RecordedMark& mark) { marks_.push_back(mark); }
   // Writes the buffered decisions and marks as one block.
   void flush();
   void finish(const RecordedEnd& end);
@@ -69,12 +69,12 @@ class RecordingWriter : public DecisionSink {
  private:
   // Returns the number of a random stream in this recording. Appends it to `new_streams` on first
   // use.
-  uint64_t slot_of(Stream stream, std::vector<Stream>& added);
+  uint64_t slot_of(Stream stream, std::vector<Stream>& new_streams);
 
-  Out out_;
+  FrameSink out_;
   std::array<std::vector<uint32_t>, kStreamKinds> slots_;  // slot + 1 by stream index; 0: none
-  uint32_t streams_ = 0;
-  std::vector<Draw> drawn_;  // since the last block
+  uint32_t stream_count_ = 0;
+  std::vector<Draw> buffered_draws_;  // since the last block
   std::vector<RecordedMark> marks_;
 };
 

@@ -75,17 +75,17 @@ absl::StatusOr<FrameReader::Frame> FrameReader::next() {
   const std::string_view compressed = rest.substr(kFrameBytes, compressed_bytes);
   const uint64_t checksum = read_big_endian<uint64_t>(rest.substr(kPrefixBytes));
   if (checksum != checksum_of(rest.substr(0, kPrefixBytes), compressed))
-    return malformed("checksum mismatch");
-  if (content_bytes > kContentBytesMax) return malformed("content exceeds the size limit");
+    return corruption_error("checksum mismatch");
+  if (content_bytes > kContentBytesMax) return corruption_error("content exceeds the size limit");
   std::string content(content_bytes, '\0');
   const size_t size =
       ZSTD_decompress(content.data(), content.size(), compressed.data(), compressed.size());
-  if (ZSTD_isError(size) || size != content_bytes) return malformed("decompression failed");
+  if (ZSTD_isError(size) || size != content_bytes) return corruption_error("decompression failed");
   pos_ += kFrameBytes + compressed_bytes;
   return Frame{FrameKind(rest[0]), std::move(content)};
 }
 
-absl::Status FrameReader::malformed(std::string_view problem) const {
+absl::Status FrameReader::corruption_error(std::string_view problem) const {
   return absl::DataLossError(absl::StrCat("recording is corrupt in the frame that starts at byte ",
                                           frame_start_, ": ", std::string(problem)));
 }
@@ -101,12 +101,12 @@ void append_text(std::string& out, std::string_view text) {
   out.append(text);
 }
 
-uint64_t ContentReader::number() {
+uint64_t ContentReader::read_number() {
   uint64_t number = 0;
   for (int shift = 0; ok_ && shift < 64; shift += 7) {
-    if (rest_.empty()) break;
-    const uint8_t byte = uint8_t(rest_[0]);
-    rest_.remove_prefix(1);
+    if (remaining_.empty()) break;
+    const uint8_t byte = uint8_t(remaining_[0]);
+    remaining_.remove_prefix(1);
     number |= uint64_t(byte & 0x7f) << shift;
     if (byte < 0x80) return number;
   }
@@ -114,16 +114,16 @@ uint64_t ContentReader::number() {
   return 0;
 }
 
-std::string ContentReader::text() {
-  const uint64_t size = count();
-  std::string text(rest_.substr(0, size));
-  rest_.remove_prefix(size);
+std::string ContentReader::read_text() {
+  const uint64_t size = read_count();
+  std::string text(remaining_.substr(0, size));
+  remaining_.remove_prefix(size);
   return text;
 }
 
-uint64_t ContentReader::count() {
-  const uint64_t count = number();
-  if (count <= rest_.size()) return count;
+uint64_t ContentReader::read_count() {
+  const uint64_t count = read_number();
+  if (count <= remaining_.size()) return count;
   ok_ = false;
   return 0;
 }

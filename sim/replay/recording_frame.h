@@ -32,7 +32,7 @@ class FrameReader {
   // Returns DataLoss if the next frame is corrupt or truncated.
   absl::StatusOr<Frame> next();
   // Returns a DataLoss error for the frame that next() read last.
-  absl::Status malformed(std::string_view problem) const;
+  absl::Status corruption_error(std::string_view problem) const;
 
  private:
   std::string_view bytes_;
@@ -47,17 +47,17 @@ void append_text(std::string& out, std::string_view text);
 // empty string, and ok() returns false.
 class ContentReader {
  public:
-  explicit ContentReader(std::string_view content) : rest_(content) {}
+  explicit ContentReader(std::string_view content) : remaining_(content) {}
 
-  uint64_t number();
-  std::string text();
+  uint64_t read_number();
+  std::string read_text();
   // Reads an element count. Fails if it exceeds the number of remaining bytes.
-  uint64_t count();
+  uint64_t read_count();
   bool ok() const { return ok_; }
-  bool done() const { return ok_ && rest_.empty(); }
+  bool at_end() const { return ok_ && remaining_.empty(); }
 
  private:
-  std::string_view rest_;
+  std::string_view remaining_;
   bool ok_ = true;
 };
 

@@ -39,7 +39,7 @@ Written written(uint64_t decisions) {
     written.drawn.push_back(drawn);
     writer.on_draw(drawn);
   }
-  writer.mark({1000, {5, UINT64_MAX}});
+  writer.add_mark({1000, {5, UINT64_MAX}});
   writer.finish({1234, decisions, {UINT64_MAX, 7}, RunOutcome::kUnderTested});
   return written;
 }
@@ -63,7 +63,7 @@ TEST_CASE("recording: round-trips through the writer and the reader") {
     CHECK(recording->marks == std::vector<RecordedMark>{{1000, {5, UINT64_MAX}}});
     CHECK(recording->end ==
           RecordedEnd{1234, decisions, {UINT64_MAX, 7}, RunOutcome::kUnderTested});
-    CHECK(recording->script->complete);
+    CHECK(recording->script->is_complete);
     uint64_t found = 0;
     for (const auto& [stream, drawn] : recording->script->streams) {
       for (const Draw& draw : drawn) {
@@ -86,7 +86,7 @@ TEST_CASE("recording: truncation is rejected except at a frame boundary") {
       const auto recording = read_recording(truncated);
       REQUIRE(recording.ok());
       CHECK_FALSE(recording->end.has_value());
-      CHECK_FALSE(recording->script->complete);
+      CHECK_FALSE(recording->script->is_complete);
       CHECK(recording->script->streams.size() == (size == run.ends[0] ? 0 : 3));
       CHECK(write_recording(*recording) == truncated);
       continue;
@@ -178,7 +178,7 @@ TEST_CASE("recording: stream kinds and decisions are resolved by name, not by nu
   REQUIRE_MESSAGE(recording.ok(), recording.status().ToString());
   const Stream disk{StreamKind::kDisk, 7};
   CHECK(recording->script->streams.at(disk) ==
-        std::vector<Draw>{{0, 40, disk, Decision::kRots, 2, 1}});
+        std::vector<Draw>{{0, 40, disk, Decision::kCorruptRecord, 2, 1}});
 }
 
 }  // namespace

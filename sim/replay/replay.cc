@@ -3,18 +3,18 @@
 namespace vordb::sim {
 
 RunResult record_run(const Scenario& scenario, uint64_t seed, Trace::Sink sink,
-                     RecordingWriter::Out out) {
+                     RecordingWriter::FrameSink out) {
   RecordingWriter writer({scenario.text, seed}, std::move(out));
   Chooser chooser(seed);
   chooser.record_to(&writer);
   auto world = std::make_unique<World>(scenario, std::move(chooser), std::move(sink));
   world->start();
   while (world->advance()) {
-    if (world->events() % kMarkInterval == 0) writer.mark({world->events(), world->trace_hash()});
+    if (world->event_count() % kMarkInterval == 0) writer.add_mark({world->event_count(), world->trace_hash()});
   }
   RunResult result = world->result();
   result.seed = seed;
-  writer.finish({result.events, result.draws, result.hash, result.outcome});
+  writer.finish({result.events, result.random_draws, result.hash, result.outcome});
   return result;
 }
 
@@ -22,7 +22,7 @@ Replay::Replay(const Recording& recording, const Scenario& scenario, DecisionSin
                TraceListener* listener)
     : recording_(recording) {
   Chooser chooser(recording.run.seed);
-  chooser.follow(recording.script);
+  chooser.replay_script(recording.script);
   chooser.record_to(sink);
   world_ = std::make_unique<World>(scenario, std::move(chooser));
   world_->set_listener(listener);
@@ -31,18 +31,18 @@ Replay::Replay(const Recording& recording, const Scenario& scenario, DecisionSin
 
 bool Replay::advance() {
   if (!world_->advance()) return false;
-  const uint64_t event = world_->events();
-  if (marks_ < recording_.marks.size() && recording_.marks[marks_].event == event) {
-    const RecordedMark& mark = recording_.marks[marks_];
+  const uint64_t event = world_->event_count();
+  if (marks_compared_ < recording_.marks.size() && recording_.marks[marks_compared_].event == event) {
+    const RecordedMark& mark = recording_.marks[marks_compared_];
     if (!mismatch_ && mark.hash != world_->trace_hash())
-      mismatch_ = {marks_ == 0 ? 0 : recording_.marks[marks_ - 1].event, event};
-    ++marks_;
+      mismatch_ = {marks_compared_ == 0 ? 0 : recording_.marks[marks_compared_ - 1].event, event};
+    ++marks_compared_;
   }
   return true;
 }
 
 RunResult Replay::result() {
-  ended_ = true;
+  has_ended_ = true;
   RunResult result = world_->result();
   result.seed = recording_.run.seed;
   return result;
@@ -55,16 +55,16 @@ Replay::Verdict Replay::verdict() const {
     return {false, "all decisions match, but the trace first differs between events " +
                        std::to_string(mismatch_->first) + " and " +
                        std::to_string(mismatch_->second)};
-  if (!recording_.end && ended_)
+  if (!recording_.end && has_ended_)
     return {true, "matches the recording, which is incomplete because its run was interrupted"};
-  if (!ended_) return {true, "matches the recording so far"};
+  if (!has_ended_) return {true, "matches the recording so far"};
   const RecordedEnd& end = *recording_.end;
-  if (end.hash == world_->trace_hash() && end.events == world_->events())
+  if (end.hash == world_->trace_hash() && end.events == world_->event_count())
     return {true, "identical to the recording"};
   return {false, "all decisions match, but the run ends differently: after " +
-                     std::to_string(world_->events()) + " events instead of " +
+                     std::to_string(world_->event_count()) + " events instead of " +
                      std::to_string(end.events) + "; " +
-                     std::to_string(world_->decisions().unused()) +
+                     std::to_string(world_->decisions().unused_decisions()) +
                      " recorded decisions were not used"};
 }
 

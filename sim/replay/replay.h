@@ -17,7 +17,7 @@ namespace vordb::sim {
 
 // Runs until the end or the first violation, and writes the recording to `out`.
 RunResult record_run(const Scenario& scenario, uint64_t seed, Trace::Sink sink,
-                     RecordingWriter::Out out);
+                     RecordingWriter::FrameSink out);
 
 class Replay {
  public:
@@ -33,7 +33,7 @@ class Replay {
   RunResult result();
 
   struct Verdict {
-    bool same = false;  // with the recording, so far
+    bool is_match = false;  // with the recording, so far
     std::string text;   // describes the match or the divergence
   };
   // Compares the events handled so far with the recording; after result(), the whole run.
@@ -42,10 +42,10 @@ class Replay {
  private:
   const Recording& recording_;
   std::unique_ptr<World> world_;
-  size_t marks_ = 0;  // number of recorded trace hashes compared so far
+  size_t marks_compared_ = 0;  // number of recorded trace hashes compared so far
   // The range of events in which the trace hash first differed.
   std::optional<std::pair<uint64_t, uint64_t>> mismatch_;
-  bool ended_ = false;
+  bool has_ended_ = false;
 };
 
 }  // namespace vordb::sim

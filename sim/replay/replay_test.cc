@@ -83,13 +83,13 @@ void check_replay(const std::string& name, uint64_t seed) {
   Recording recording = run.recording();
   REQUIRE(recording.end.has_value());
   CHECK(*recording.end ==
-        RecordedEnd{expected.events, expected.draws, expected.hash, expected.outcome});
+        RecordedEnd{expected.events, expected.random_draws, expected.hash, expected.outcome});
   CHECK(recording.marks.size() == expected.events / kMarkInterval);
   CHECK(parse_scenario(recording.run.scenario)->text == run.scenario.text);
 
   const Replayed again = replayed(recording);
   CHECK(again.result.hash == expected.hash);
-  CHECK(again.verdict.same);
+  CHECK(again.verdict.is_match);
   CHECK_MESSAGE(again.verdict.text == "identical to the recording", again.verdict.text);
   // All randomness comes from the recording, so changing the seed has no effect.
   ++recording.run.seed;
@@ -121,7 +121,7 @@ TEST_CASE("replay: an incomplete recording is replayed and then continued from i
     REQUIRE_MESSAGE(recording.ok(), recording.status().ToString());
     const Replayed again = replayed(*recording);
     CHECK(again.result.hash == run.result.hash);
-    CHECK(again.verdict.same);
+    CHECK(again.verdict.is_match);
     CHECK(again.verdict.text.find("its run was interrupted") != std::string::npos);
   }
 }
@@ -130,7 +130,7 @@ TEST_CASE("replay: a copy of a replaying world continues the replay") {
   const Recorded run = recorded("everything", 4);
   const Recording recording = run.recording();
   Replay replay(recording, run.scenario);
-  while (replay.world().events() < run.result.events / 2) REQUIRE(replay.advance());
+  while (replay.world().event_count() < run.result.events / 2) REQUIRE(replay.advance());
   World copy(replay.world());
   World other(replay.world());
   other.reseed(99);
@@ -157,7 +157,7 @@ TEST_CASE("replay: a diverging decision is reported with its number and event") 
     const Draw original = changed;
     changed.bound = original.bound + 1;
     const Replayed again = replayed(recording);
-    CHECK_FALSE(again.verdict.same);
+    CHECK_FALSE(again.verdict.is_match);
     REQUIRE(again.divergence.has_value());
     CHECK(again.divergence->actual.event == original.event);
     CHECK(again.divergence->actual.number == original.number);
@@ -177,7 +177,7 @@ TEST_CASE("replay: a trace mismatch with equal decisions is reported with its ev
   REQUIRE(recording.marks.size() > 4);
   recording.marks[3].hash.low ^= 1;
   const Replayed again = replayed(recording);
-  CHECK_FALSE(again.verdict.same);
+  CHECK_FALSE(again.verdict.is_match);
   CHECK(again.verdict.text ==
         "all decisions match, but the trace first differs between events 3000 and 4000");
   recording.marks.clear();
@@ -200,7 +200,7 @@ TEST_CASE("replay: an edited recording replays deterministically") {
     CHECK(first.result.hash != run.result.hash);
     CHECK(first.result.hash == second.result.hash);
     CHECK(first.verdict.text == second.verdict.text);
-    CHECK_FALSE(first.verdict.same);
+    CHECK_FALSE(first.verdict.is_match);
     if (first.divergence) CHECK(first.divergence->actual.event >= event);
     // The replay is a valid run, and its own recording reproduces it.
     const auto own = read_recording(first.bytes);
@@ -234,20 +234,20 @@ TEST_CASE("replay: removing a call or fault does not change the decisions of oth
     CAPTURE(name);
     const Recorded run = recorded(name, 8);
     Recording recording = run.recording();
-    Draw& call = find(recording, Decision::kSendsRequest, 20);
+    Draw& call = find(recording, Decision::kSendRequest, 20);
     call.value = 0;
     const Replayed without_call = replayed(recording);
     CHECK(without_call.result.hash != run.result.hash);
     check_other_streams(run.recording(), without_call, call,
-                        {StreamKind::kCalls, StreamKind::kFault});
+                        {StreamKind::kRequests, StreamKind::kFault});
 
     recording = run.recording();
-    Draw& fault = find(recording, Decision::kFires, 0);
+    Draw& fault = find(recording, Decision::kInjectFault, 0);
     fault.value = 0;
     const Replayed without_fault = replayed(recording);
     CHECK(without_fault.result.hash != run.result.hash);
     check_other_streams(run.recording(), without_fault, fault,
-                        {StreamKind::kCalls, StreamKind::kFault});
+                        {StreamKind::kRequests, StreamKind::kFault});
   }
 }
 

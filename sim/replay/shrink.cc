@@ -23,27 +23,27 @@ constexpr uint64_t kShortRunEvents = 20'000;
 // The first, coarse pass over the calls uses at most about this many chunks.
 constexpr size_t kCallParts = 16;
 // The decisions that select the target of a fault or call.
-constexpr Decision kTargetDecisions[] = {Decision::kOrder, Decision::kTarget, Decision::kCutPlace,
+constexpr Decision kTargetDecisions[] = {Decision::kMachineOrder, Decision::kTarget, Decision::kCutPosition,
                                          Decision::kMachine, Decision::kNode};
 // Selects the last option under any bound up to 16, because it is lcm(1..16) - 1.
 constexpr uint64_t kLastChoice = 720'719;
 // Alternative targets for the faults of a removed machine: the first or the last machine.
 constexpr uint64_t kAlternativeTargets[] = {0, kLastChoice};
 
-uint64_t calls_of(const Attempt& attempt) { return size_of(attempt).operations; }
+uint64_t calls_of(const CandidateRun& attempt) { return size_of(attempt).operations; }
 
 }  // namespace
 
-ShrinkResult shrink(Attempt first, const ShrinkOptions& options) {
-  Shrinker shrinker(std::move(first), options);
-  const bool minimal = shrinker.run_all();
+ShrinkResult shrink(CandidateRun original, const ShrinkOptions& options) {
+  Shrinker shrinker(std::move(original), options);
+  const bool is_minimal = shrinker.run_all();
   const uint64_t runs = shrinker.runs();
-  return {shrinker.take(), runs, minimal};
+  return {shrinker.take_best(), runs, is_minimal};
 }
 
-Shrinker::Shrinker(Attempt first, const ShrinkOptions& options)
+Shrinker::Shrinker(CandidateRun original, const ShrinkOptions& options)
     : options_(options),
-      best_(std::move(first)),
+      best_(std::move(original)),
       size_(size_of(best_)),
       events_min_(size_.events) {}
 
@@ -51,14 +51,14 @@ Shrinker::Shrinker(Attempt first, const ShrinkOptions& options)
 bool Shrinker::run_all() {
   if (!try_smaller_scenarios(true)) return false;
   for (int i = 0; i < kRoundsMax; ++i) {
-    changed_ = false;
+    made_progress_ = false;
     if (!remove_fault_kinds()) return false;
     // Other seeds may fail for other reasons, so try them only with the fault kinds that this
     // failure needs.
     const bool needs_faults = !fault_settings_of(best_.scenario).empty();
     if (i == 0 && needs_faults && !try_smaller_scenarios(false)) return false;
     if (!run_round()) return false;
-    if (!changed_) return true;
+    if (!made_progress_) return true;
   }
   return false;
 }
@@ -74,14 +74,14 @@ void Shrinker::begin_stage(const char* stage) {
   if (options_.progress) options_.progress(stage_, size_, runs_);
 }
 
-bool Shrinker::is_smaller(const Attempt& attempt, const Measure& measure) const {
-  if (!options_.fails(attempt.result)) return false;
+bool Shrinker::is_smaller(const CandidateRun& attempt, const SizeMetric& measure) const {
+  if (!options_.has_failure(attempt.result)) return false;
   const ShrinkSize size = size_of(attempt);
   return size.faults <= size_.faults && size.operations <= size_.operations &&
          size.machines <= size_.machines && measure(attempt) < measure(best_);
 }
 
-size_t Shrinker::accept_one_of(std::span<const MaybeCandidate> candidates, const Measure& measure) {
+size_t Shrinker::accept_one_of(std::span<const MaybeCandidate> candidates, const SizeMetric& measure) {
   const auto run = [this](const Candidate& candidate) {
     return run_candidate(candidate, events_max());
   };
@@ -96,12 +96,12 @@ size_t Shrinker::accept_one_of(std::span<const MaybeCandidate> candidates, const
     ++runs_;
     if (options_.progress) options_.progress(stage_, size_, runs_);
     if (results[i] && !results[i]()) continue;
-    Attempt attempt = run(*candidates[i]);
+    CandidateRun attempt = run(*candidates[i]);
     if (!is_smaller(attempt, measure)) continue;
     best_ = std::move(attempt);
     size_ = size_of(best_);
     events_min_ = std::min(events_min_, size_.events);
-    changed_ = true;
+    made_progress_ = true;
     return i;
   }
   return candidates.size();
@@ -109,7 +109,7 @@ size_t Shrinker::accept_one_of(std::span<const MaybeCandidate> candidates, const
 
 size_t Shrinker::accept_first(size_t count,
                               const std::function<MaybeCandidate(size_t)>& candidate_of,
-                              const Measure& measure) {
+                              const SizeMetric& measure) {
   std::vector<MaybeCandidate> batch;
   for (size_t first = 0; first < count && options_.has_time(); first += batch.size()) {
     batch.clear();
@@ -121,17 +121,17 @@ size_t Shrinker::accept_first(size_t count,
   return count;
 }
 
-bool Shrinker::accept_if_smaller(const MaybeCandidate& candidate, const Measure& measure) {
+bool Shrinker::accept_if_smaller(const MaybeCandidate& candidate, const SizeMetric& measure) {
   return accept_one_of(std::span(&candidate, 1), measure) == 0;
 }
 
-bool Shrinker::minimize_list(const std::function<size_t()>& count, const Without& without,
-                             const Measure& measure, size_t min_chunk) {
+bool Shrinker::minimize_list(const std::function<size_t()>& count, const CandidateBuilder& build_without,
+                             const SizeMetric& measure, size_t min_chunk) {
   DdminList list;
   list.count = count;
   list.remove_one = [&](std::span<const Chunk> chunks) {
     std::vector<MaybeCandidate> candidates;
-    for (const Chunk& chunk : chunks) candidates.push_back(without(chunk.begin, chunk.end));
+    for (const Chunk& chunk : chunks) candidates.push_back(build_without(chunk.begin, chunk.end));
     return accept_one_of(candidates, measure);
   };
   list.has_time = options_.has_time;
@@ -156,7 +156,7 @@ Shrinker::MaybeCandidate Shrinker::with_settings(const Overrides& overrides,
 
 bool Shrinker::remove_fault_kinds() {
   begin_stage("fault kinds");
-  const auto kinds = [&](const Attempt& attempt) {
+  const auto kinds = [&](const CandidateRun& attempt) {
     return uint64_t(fault_settings_of(attempt.scenario).size());
   };
   const auto without = [&](size_t begin, size_t end) {
@@ -170,7 +170,7 @@ bool Shrinker::remove_fault_kinds() {
 
 bool Shrinker::remove_faults() {
   begin_stage("faults");
-  const Measure faults = [](const Attempt& attempt) { return size_of(attempt).faults; };
+  const SizeMetric faults = [](const CandidateRun& attempt) { return size_of(attempt).faults; };
   const auto without = [&](size_t begin, size_t end) {
     const std::vector<DecisionRef> all = find_decisions(best_.script(), kFaultDecisions);
     return without_faults(std::span(all).subspan(begin, end - begin));
@@ -184,14 +184,14 @@ Candidate Shrinker::without_faults(std::span<const DecisionRef> faults) const {
 
 bool Shrinker::fails_without(std::span<const DecisionRef> faults) {
   ++runs_;
-  return options_.fails(run_candidate(without_faults(faults), events_max()).result);
+  return options_.has_failure(run_candidate(without_faults(faults), events_max()).result);
 }
 
 // ---- machines, clients and calls
 
 bool Shrinker::remove_machines() {
   begin_stage("machines");
-  const Measure machines = [](const Attempt& attempt) { return uint64_t(attempt.result.nodes); };
+  const SizeMetric machines = [](const CandidateRun& attempt) { return uint64_t(attempt.result.nodes); };
   const size_t variants = size_.events > kShortRunEvents ? 1 : 1 + std::size(kAlternativeTargets);
   const auto with = [&](uint32_t count, uint32_t spare, size_t variant) {
     const uint32_t min_nodes = std::min(count, best_.scenario.nodes.min_serving);
@@ -205,13 +205,13 @@ bool Shrinker::remove_machines() {
                           {"/nodes/min_serving", std::to_string(min_nodes)}},
                          std::move(script));
   };
-  const Scenario::Nodes& nodes = best_.scenario.nodes;
+  const Scenario::ClusterPlan& nodes = best_.scenario.nodes;
   const auto fewer_spare = [&](size_t i) {
     return with(nodes.count, uint32_t(i / variants), i % variants);
   };
-  accept_first(nodes.spare * variants, fewer_spare, machines);
+  accept_first(nodes.spare_count * variants, fewer_spare, machines);
   const auto fewer = [&](size_t i) {
-    return with(uint32_t(1 + i / variants), nodes.spare, i % variants);
+    return with(uint32_t(1 + i / variants), nodes.spare_count, i % variants);
   };
   accept_first((nodes.count - 1) * variants, fewer, machines);
   return options_.has_time();
@@ -220,7 +220,7 @@ bool Shrinker::remove_machines() {
 // Removes the highest-numbered clients. Sticky clients that remain stay sticky.
 bool Shrinker::remove_clients() {
   begin_stage("clients");
-  const Measure clients = [](const Attempt& attempt) {
+  const SizeMetric clients = [](const CandidateRun& attempt) {
     return uint64_t(attempt.scenario.workload.clients);
   };
   const uint32_t count = best_.scenario.workload.clients;
@@ -292,25 +292,25 @@ using Json = nlohmann::json;
 
 // The waits of clients, faults and operators. A smaller value is a shorter wait.
 constexpr Decision kWaits[] = {
-    Decision::kIdleTime,   Decision::kThinkTime,        Decision::kFaultDue,
+    Decision::kIdleTime,   Decision::kThinkTime,        Decision::kFaultDelay,
     Decision::kDuration,   Decision::kRestartWait,      Decision::kRetryWait,
-    Decision::kFirstStart, Decision::kFirstActionDelay, Decision::kFormFaultsEnd,
+    Decision::kFirstStartTime, Decision::kFirstActionDelay, Decision::kBootstrapFaultsEnd,
     Decision::kStartWait,  Decision::kOperatorWait};
 
 // Optional features, targets and delays, in the order in which they are tried. 0 is the simplest
 // value of each.
-constexpr Decision kSimplifiable[] = {Decision::kHangsUp,         Decision::kIsImpatient,
-                                      Decision::kRepeats,         Decision::kSwitchesNode,
-                                      Decision::kForgetsContext,  Decision::kManyElements,
-                                      Decision::kHasLimit,        Decision::kHasAfter,
-                                      Decision::kHasToken,        Decision::kGivesContext,
-                                      Decision::kRequestsQuorum,  Decision::kAims,
-                                      Decision::kRestartIsLate,   Decision::kLastsLong,
-                                      Decision::kHolds,           Decision::kIsEverywhere,
-                                      Decision::kStepIsFar,       Decision::kDelayIsLong,
-                                      Decision::kReadIsAsync,     Decision::kSlowDelay,
+constexpr Decision kSimplifiable[] = {Decision::kDisconnect,         Decision::kHasTimeout,
+                                      Decision::kResend,         Decision::kSwitchNode,
+                                      Decision::kDiscardContext,  Decision::kHasManyElements,
+                                      Decision::kHasLimit,        Decision::kHasCursor,
+                                      Decision::kHasIdempotencyKey,        Decision::kSendContext,
+                                      Decision::kRaiseQuorum,  Decision::kInjectTargetedCrash,
+                                      Decision::kIsRestartLate,   Decision::kIsDurationLong,
+                                      Decision::kHoldMessages,           Decision::kAffectAllLinks,
+                                      Decision::kIsClockStepLarge,       Decision::kIsDelayLong,
+                                      Decision::kIsReadAsync,     Decision::kSlowDelay,
                                       Decision::kReorderDelay,    Decision::kTarget,
-                                      Decision::kOrder,           Decision::kCutPlace,
+                                      Decision::kMachineOrder,           Decision::kCutPosition,
                                       Decision::kMachine,         Decision::kNode,
                                       Decision::kBucket,          Decision::kKey,
                                       Decision::kElement,         Decision::kAmount,
@@ -318,19 +318,19 @@ constexpr Decision kSimplifiable[] = {Decision::kHangsUp,         Decision::kIsI
                                       Decision::kReadTime,        Decision::kLocalDelay,
                                       Decision::kCompletionDelay, Decision::kRequestDelay,
                                       Decision::kReplyDelay,      Decision::kDisconnectDelay,
-                                      Decision::kTurnLength,      Decision::kAimedDelay,
-                                      Decision::kGroupsKept,      Decision::kOperatorDelay};
+                                      Decision::kTurnLength,      Decision::kTargetedCrashDelay,
+                                      Decision::kSurvivingGroups,      Decision::kOperatorDelay};
 
 // Limits the granularity: one kind may have tens of thousands of decisions, each of little effect.
 constexpr size_t kParts = 16;
 
-uint64_t decisions_of(const Attempt& attempt) { return attempt.result.draws; }
+uint64_t decisions_of(const CandidateRun& attempt) { return attempt.result.random_draws; }
 
 }  // namespace
 
 bool Shrinker::reduce_values(std::span<const Decision> decisions, uint64_t divisor, size_t parts) {
   const auto refs = [&] { return find_decisions(best_.script(), decisions); };
-  const Measure sum = [&](const Attempt& attempt) { return sum_of(attempt.script(), decisions); };
+  const SizeMetric sum = [&](const CandidateRun& attempt) { return sum_decision_values(attempt.script(), decisions); };
   const auto without = [&](size_t begin, size_t end) {
     const std::vector<DecisionRef> all = refs();
     return with_script(
@@ -347,11 +347,11 @@ bool Shrinker::remove_time() {
   uint64_t since_us = best_.result.simulated_us;
   for (const auto& [stream, drawn] : best_.script().streams) {
     for (const Draw& draw : drawn) {
-      if (draw.decision == Decision::kSendsRequest) since_us = std::min(since_us, draw.time_us);
+      if (draw.decision == Decision::kSendRequest) since_us = std::min(since_us, draw.time_us);
     }
   }
   const uint64_t slice_us = (best_.result.simulated_us - since_us) / (4 * kParts) + 1;
-  const Measure time_us = [](const Attempt& attempt) { return attempt.result.simulated_us; };
+  const SizeMetric time_us = [](const CandidateRun& attempt) { return attempt.result.simulated_us; };
   const auto count = [&] { return size_t((best_.result.simulated_us - since_us) / slice_us); };
   const auto without = [&](size_t begin, size_t end) {
     return with_script(
@@ -398,7 +398,7 @@ bool Shrinker::reduce_settings() {
 
 bool Shrinker::remove_buckets() {
   begin_stage("buckets");
-  const Measure buckets = [](const Attempt& attempt) {
+  const SizeMetric buckets = [](const CandidateRun& attempt) {
     return uint64_t(attempt.scenario.workload.buckets.size());
   };
   for (size_t bucket = best_.scenario.workload.buckets.size(); bucket-- > 0;) {
@@ -449,7 +449,7 @@ std::string signature_of(const RunResult& result) {
 
 // Tries the `seeds` seeds after the failing one, and more once one is accepted. Returns whether any
 // was accepted.
-bool Shrinker::try_seeds(const Scenario& scenario, uint64_t seeds, const Measure& measure) {
+bool Shrinker::try_seeds(const Scenario& scenario, uint64_t seeds, const SizeMetric& measure) {
   const uint64_t seed = best_.recording.run.seed;
   bool found = false;
   for (uint64_t next = 1, last = seeds; next <= last;) {
@@ -469,7 +469,7 @@ bool Shrinker::try_smaller_scenarios(bool without_faults) {
   begin_stage("smaller scenarios");
   const Scenario original = best_.scenario;
   const std::string signature = signature_of(best_.result);
-  const Measure events = [&](const Attempt& attempt) {
+  const SizeMetric events = [&](const CandidateRun& attempt) {
     return signature_of(attempt.result) == signature ? attempt.result.events : UINT64_MAX;
   };
   Overrides base_settings = {{"/faults/swarm", "false"}};

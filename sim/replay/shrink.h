@@ -20,7 +20,7 @@ namespace vordb::sim {
 
 struct ShrinkOptions {
   // Returns whether a result has the failure to preserve.
-  std::function<bool(const RunResult&)> fails;
+  std::function<bool(const RunResult&)> has_failure;
   // Returns false once the time budget is exhausted.
   std::function<bool()> has_time;
   // Optional. Starts `body` concurrently and in isolation, and returns a function that waits for
@@ -32,19 +32,19 @@ struct ShrinkOptions {
 };
 
 struct ShrinkResult {
-  Attempt attempt;
+  CandidateRun attempt;
   uint64_t runs = 0;
   // Whether shrinking finished. If so, removing any single fault or call loses the failure or makes
   // the run more than an eighth longer.
-  bool minimal = false;
+  bool is_minimal = false;
 };
 
 // `original` must satisfy `options.has_failure`.
-ShrinkResult shrink(Attempt first, const ShrinkOptions& options);
+ShrinkResult shrink(CandidateRun original, const ShrinkOptions& options);
 
 class Shrinker {
  public:
-  Shrinker(Attempt first, const ShrinkOptions& options);
+  Shrinker(CandidateRun original, const ShrinkOptions& options);
 
   // Each of these returns false if time ran out. run_all() also returns false at the round limit.
   bool run_all();
@@ -55,19 +55,19 @@ class Shrinker {
   // Returns whether the best run still fails without `faults`. Does not replace the best run.
   bool fails_without(std::span<const DecisionRef> faults);
 
-  const Attempt& best() const { return best_; }
-  Attempt take() { return std::move(best_); }
+  const CandidateRun& best() const { return best_; }
+  CandidateRun take_best() { return std::move(best_); }
   uint64_t runs() const { return runs_; }
 
  private:
-  using Measure = std::function<uint64_t(const Attempt&)>;
+  using SizeMetric = std::function<uint64_t(const CandidateRun&)>;
   using Overrides = std::vector<std::pair<std::string, std::string>>;
   // nullopt: the candidate's scenario is invalid.
   using MaybeCandidate = std::optional<Candidate>;
-  using Without = std::function<MaybeCandidate(size_t, size_t)>;
+  using CandidateBuilder = std::function<MaybeCandidate(size_t, size_t)>;
 
   bool run_round();
-  bool try_seeds(const Scenario& scenario, uint64_t seeds, const Measure& measure);
+  bool try_seeds(const Scenario& scenario, uint64_t seeds, const SizeMetric& measure);
   bool remove_fault_kinds();
   bool remove_call_groups(const std::function<uint64_t(const DecisionRef&)>& group_of);
   bool remove_calls_by_time(size_t parts);
@@ -83,17 +83,17 @@ class Shrinker {
   // Accepts the first candidate that still fails, is smaller by `measure`, and has no more faults,
   // calls or machines. Returns its index, or candidates.size() if there is none. With
   // `start_isolated`, all candidates run concurrently.
-  size_t accept_one_of(std::span<const MaybeCandidate> candidates, const Measure& measure);
+  size_t accept_one_of(std::span<const MaybeCandidate> candidates, const SizeMetric& measure);
   // Like accept_one_of(), but generates `count` candidates in batches. Returns `count` if none is
   // accepted or time runs out.
   size_t accept_first(size_t count, const std::function<MaybeCandidate(size_t)>& candidate_of,
-                      const Measure& measure);
-  bool accept_if_smaller(const MaybeCandidate& candidate, const Measure& measure);
+                      const SizeMetric& measure);
+  bool accept_if_smaller(const MaybeCandidate& candidate, const SizeMetric& measure);
   // Applies delta debugging to a list. `build_without(begin, end)` builds the candidate that lacks
   // [begin, end).
-  bool minimize_list(const std::function<size_t()>& count, const Without& without,
-                     const Measure& measure, size_t min_chunk = 1);
-  bool is_smaller(const Attempt& attempt, const Measure& measure) const;
+  bool minimize_list(const std::function<size_t()>& count, const CandidateBuilder& build_without,
+                     const SizeMetric& measure, size_t min_chunk = 1);
+  bool is_smaller(const CandidateRun& attempt, const SizeMetric& measure) const;
   // These build a variant of the best run with different decisions or settings.
   Candidate with_script(std::shared_ptr<Script> script) const;
   Candidate without_faults(std::span<const DecisionRef> faults) const;
@@ -105,11 +105,11 @@ class Shrinker {
   uint64_t events_max() const { return events_min_ + events_min_ / 8 + 200; }
 
   const ShrinkOptions& options_;
-  Attempt best_;
+  CandidateRun best_;
   ShrinkSize size_;
   uint64_t events_min_;
   uint64_t runs_ = 0;
-  bool changed_ = false;
+  bool made_progress_ = false;
   const char* stage_ = "";
 };
 

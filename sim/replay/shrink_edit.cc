@@ -16,7 +16,7 @@ bool is_final_idle(const Draw& drawn) {
 }
 
 // Waits that are measured from the time of their decision.
-constexpr Decision kRelativeWaits[] = {Decision::kFaultDue, Decision::kDuration,
+constexpr Decision kRelativeWaits[] = {Decision::kFaultDelay, Decision::kDuration,
                                        Decision::kRestartWait};
 
 // One call or idle period of a client, from one call decision to the next.
@@ -33,7 +33,7 @@ std::vector<CallSpan> call_spans_of(const std::vector<Draw>& calls,
                                     const std::set<size_t>& removed) {
   std::vector<CallSpan> spans;
   for (size_t pos = 0; pos < calls.size(); ++pos) {
-    if (calls[pos].decision != Decision::kSendsRequest) continue;
+    if (calls[pos].decision != Decision::kSendRequest) continue;
     if (!spans.empty()) {
       spans.back().end = pos;
       spans.back().end_event = calls[pos].event;
@@ -65,8 +65,8 @@ std::vector<Draw> kept_calls(const std::vector<Draw>& calls, const std::vector<C
     while (i < spans.size() && !spans[i].is_kept) ++i;
     const uint64_t idle_until_us = i == spans.size() ? kIdleUsMax - 1 : spans[i].at_us;
     const Draw& base = calls[span.begin];
-    kept.push_back(idle_draw(base, Decision::kSendsRequest, 2, 0));
-    kept.push_back(idle_draw(base, Decision::kIdlesLong, 2, 1));
+    kept.push_back(idle_draw(base, Decision::kSendRequest, 2, 0));
+    kept.push_back(idle_draw(base, Decision::kIsIdleLong, 2, 1));
     kept.push_back(idle_draw(base, Decision::kIdleTime, kIdleUsMax, idle_until_us));
   }
   return kept;
@@ -90,13 +90,13 @@ std::vector<std::string> fault_settings_of(const Scenario& scenario) {
   std::vector<std::string> names;
   for (int number = 0; number < kFaultKinds; ++number) {
     const FaultKind kind = FaultKind(number);
-    const bool enabled = kind == FaultKind::kAimedCrash
-                             ? scenario.faults.aimed_per_million > 0
+    const bool enabled = kind == FaultKind::kTargetedCrash
+                             ? scenario.faults.targeted_crash_per_million > 0
                              : scenario.faults.every_ms[size_t(kind)] > 0;
     if (enabled) names.push_back("/faults/" + setting_of(kind));
   }
   if (scenario.faults.random_knobs_max > 0) names.emplace_back("/faults/random_knobs_max");
-  if (scenario.faults.sites_per_million > 0) names.emplace_back("/faults/sites_per_million");
+  if (scenario.faults.fault_points_per_million > 0) names.emplace_back("/faults/sites_per_million");
   return names;
 }
 
@@ -121,7 +121,7 @@ void sort_by_time(const Script& script, std::vector<DecisionRef>& refs) {
   });
 }
 
-uint64_t sum_of(const Script& script, std::span<const Decision> decisions) {
+uint64_t sum_decision_values(const Script& script, std::span<const Decision> decisions) {
   uint64_t sum = 0;
   for (const auto& [stream, drawn] : script.streams) {
     for (const Draw& draw : drawn) {
@@ -132,22 +132,22 @@ uint64_t sum_of(const Script& script, std::span<const Decision> decisions) {
 }
 
 uint64_t key_id_of(const Script& script, const DecisionRef& call) {
-  const auto stream = script.streams.find({StreamKind::kCalls, call.stream.index});
+  const auto stream = script.streams.find({StreamKind::kRequests, call.stream.index});
   if (stream == script.streams.end()) return 0;
   const std::vector<Draw>& calls = stream->second;
   size_t pos = call.index;
   // A pipelined call usually has the same key as the call before it.
-  if (call.stream.kind != StreamKind::kCalls) {
+  if (call.stream.kind != StreamKind::kRequests) {
     const uint64_t number = script.streams.at(call.stream)[call.index].number;
     pos = size_t(std::partition_point(calls.begin(), calls.end(),
                                       [&](const Draw& draw) { return draw.number < number; }) -
                  calls.begin());
-    while (pos > 0 && calls[pos - 1].decision != Decision::kSendsRequest) --pos;
+    while (pos > 0 && calls[pos - 1].decision != Decision::kSendRequest) --pos;
   } else {
     ++pos;
   }
   uint64_t bucket = 0, key = 0;
-  for (; pos < calls.size() && calls[pos].decision != Decision::kSendsRequest; ++pos) {
+  for (; pos < calls.size() && calls[pos].decision != Decision::kSendRequest; ++pos) {
     if (calls[pos].decision == Decision::kBucket) bucket = calls[pos].value;
     if (calls[pos].decision == Decision::kKey) key = calls[pos].value;
   }
@@ -156,8 +156,8 @@ uint64_t key_id_of(const Script& script, const DecisionRef& call) {
 
 std::shared_ptr<Script> loose_copy(const Script& script) {
   auto copy = std::make_shared<Script>(script);
-  copy->complete = false;
-  copy->loose = true;
+  copy->is_complete = false;
+  copy->is_approximate = true;
   return copy;
 }
 
@@ -175,7 +175,7 @@ std::shared_ptr<Script> without_calls(const Script& script, std::span<const Deci
   std::shared_ptr<Script> copy = loose_copy(script);
   std::map<uint32_t, std::set<size_t>> removed;
   for (const DecisionRef& ref : calls) {
-    if (ref.stream.kind == StreamKind::kCalls) {
+    if (ref.stream.kind == StreamKind::kRequests) {
       removed[ref.stream.index].insert(ref.index);
     } else {
       Draw& sends = copy->streams[ref.stream][ref.index];
@@ -185,7 +185,7 @@ std::shared_ptr<Script> without_calls(const Script& script, std::span<const Deci
     }
   }
   for (const auto& [client, refs] : removed) {
-    std::vector<Draw>& drawn = copy->streams[{StreamKind::kCalls, client}];
+    std::vector<Draw>& drawn = copy->streams[{StreamKind::kRequests, client}];
     const std::vector<CallSpan> spans = call_spans_of(drawn, refs);
     drawn = kept_calls(drawn, spans);
     for (const StreamKind kind :
@@ -213,16 +213,16 @@ std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, ui
   return copy;
 }
 
-std::shared_ptr<Script> with_machines(const Script& script, uint32_t before, uint32_t after) {
+std::shared_ptr<Script> with_machines(const Script& script, uint32_t old_count, uint32_t new_count) {
   std::shared_ptr<Script> copy = loose_copy(script);
   std::map<Stream, std::vector<Draw>> streams;
   for (auto& [stream, drawn] : copy->streams) {
     Stream moved = stream;
     if (stream.kind == StreamKind::kLink || stream.kind == StreamKind::kArrival) {
-      const uint32_t from = stream.index / before;
-      const uint32_t to = stream.index % before;
-      if (from >= after || to >= after) continue;
-      moved.index = from * after + to;
+      const uint32_t from = stream.index / old_count;
+      const uint32_t to = stream.index % old_count;
+      if (from >= new_count || to >= new_count) continue;
+      moved.index = from * new_count + to;
     }
     streams[moved] = std::move(drawn);
   }

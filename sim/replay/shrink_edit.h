@@ -21,18 +21,18 @@ std::vector<std::string> fault_settings_of(const Scenario& scenario);
 
 // Each nonzero decision of these kinds is a fault that can be removed.
 inline constexpr Decision kFaultDecisions[] = {
-    Decision::kFires,     Decision::kLose,    Decision::kBreak,
-    Decision::kDuplicate, Decision::kReorder, Decision::kWriteFails,
-    Decision::kReadFails, Decision::kRots,    Decision::kDiskStalls};
+    Decision::kInjectFault,     Decision::kLose,    Decision::kResetConnection,
+    Decision::kDuplicate, Decision::kReorder, Decision::kFailWrite,
+    Decision::kFailRead, Decision::kCorruptRecord,    Decision::kStallDisk};
 // Each nonzero decision of these kinds is a client call.
-inline constexpr Decision kCallDecisions[] = {Decision::kSendsRequest, Decision::kPipelines};
+inline constexpr Decision kCallDecisions[] = {Decision::kSendRequest, Decision::kPipelineRequest};
 
 // Returns the nonzero decisions of the given kinds, grouped by stream. The final idle period of a
 // client that makes no more calls is excluded.
 std::vector<DecisionRef> find_decisions(const Script& script, std::span<const Decision> decisions);
 // Sorts `refs` in the order in which the decisions were made.
 void sort_by_time(const Script& script, std::vector<DecisionRef>& refs);
-uint64_t sum_of(const Script& script, std::span<const Decision> decisions);
+uint64_t sum_decision_values(const Script& script, std::span<const Decision> decisions);
 
 // Returns an id that is equal for calls with the same bucket and key. `call` must refer to one of
 // kCallDecisions.
@@ -47,7 +47,7 @@ std::shared_ptr<Script> without_calls(const Script& script, std::span<const Deci
 // Removes the interval from `begin_us` to `end_us`, shortening the waits that span it.
 std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, uint64_t end_us);
 // Renumbers the random streams of network links after a change in the number of machines.
-std::shared_ptr<Script> with_machines(const Script& script, uint32_t before, uint32_t after);
+std::shared_ptr<Script> with_machines(const Script& script, uint32_t old_count, uint32_t new_count);
 // Renumbers the buckets after `bucket`, so that their calls keep their targets.
 std::shared_ptr<Script> without_bucket(const Script& script, uint32_t bucket);
 

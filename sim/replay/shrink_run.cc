@@ -20,30 +20,30 @@ class ScriptRecorder : public DecisionSink {
 
 }  // namespace
 
-Attempt run_candidate(const Candidate& candidate, uint64_t events_max) {
-  Attempt attempt{candidate.scenario, {}, {}};
+CandidateRun run_candidate(const Candidate& candidate, uint64_t events_max) {
+  CandidateRun attempt{candidate.scenario, {}, {}};
   attempt.recording.run = {candidate.scenario.text, candidate.seed};
   ScriptRecorder recorder(*attempt.recording.script);
   Chooser chooser(candidate.seed);
-  chooser.follow(candidate.script);
+  chooser.replay_script(candidate.script);
   chooser.record_to(&recorder);
   World world(candidate.scenario, std::move(chooser));
   world.start();
-  while (world.events() < events_max && world.advance()) {
-    if (world.events() % kMarkInterval == 0)
-      attempt.recording.marks.push_back({world.events(), world.trace_hash()});
+  while (world.event_count() < events_max && world.advance()) {
+    if (world.event_count() % kMarkInterval == 0)
+      attempt.recording.marks.push_back({world.event_count(), world.trace_hash()});
   }
   attempt.result = world.result();
   attempt.result.seed = candidate.seed;
   const RunResult& result = attempt.result;
-  attempt.recording.end = {result.events, result.draws, result.hash, result.outcome};
+  attempt.recording.end = {result.events, result.random_draws, result.hash, result.outcome};
   return attempt;
 }
 
-ShrinkSize size_of(const Attempt& attempt) {
+ShrinkSize size_of(const CandidateRun& attempt) {
   ShrinkSize size;
   size.events = attempt.result.events;
-  size.decisions = attempt.result.draws;
+  size.decisions = attempt.result.random_draws;
   size.faults = find_decisions(attempt.script(), kFaultDecisions).size();
   size.operations = find_decisions(attempt.script(), kCallDecisions).size();
   size.machines = attempt.result.nodes;

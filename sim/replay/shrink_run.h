@@ -20,7 +20,7 @@ struct Candidate {
 };
 
 // The result of running a candidate, with a recording that replays it exactly.
-struct Attempt {
+struct CandidateRun {
   Scenario scenario;
   Recording recording;
   RunResult result;
@@ -36,10 +36,10 @@ struct ShrinkSize {
   uint32_t machines = 0;
   uint32_t clients = 0;
 };
-ShrinkSize size_of(const Attempt& attempt);
+ShrinkSize size_of(const CandidateRun& attempt);
 
 // Runs until the first violation, the end of the run, or `events_max` events.
-Attempt run_candidate(const Candidate& candidate, uint64_t events_max);
+CandidateRun run_candidate(const Candidate& candidate, uint64_t events_max);
 
 // A reference to one decision of a script.
 struct DecisionRef {

@@ -18,9 +18,9 @@ namespace {
 
 using Overrides = std::vector<std::pair<std::string, std::string>>;
 
-Attempt recorded(const Scenario& scenario, uint64_t seed) {
+CandidateRun recorded(const Scenario& scenario, uint64_t seed) {
   const Recording recording = run_and_record(scenario, seed).recording;
-  Attempt attempt = run_candidate({scenario, seed, recording.script}, UINT64_MAX);
+  CandidateRun attempt = run_candidate({scenario, seed, recording.script}, UINT64_MAX);
   CHECK(attempt.recording.end == recording.end);
   CHECK(attempt.recording.marks == recording.marks);
   CHECK(attempt.recording.end->draws == recording.end->draws);
@@ -28,15 +28,15 @@ Attempt recorded(const Scenario& scenario, uint64_t seed) {
 }
 
 bool violates(const RunResult& result, Property property) {
-  return !result.findings.clean() && result.findings.violations()[0].property == property;
+  return !result.findings.has_no_violations() && result.findings.violations()[0].property == property;
 }
 
 // Returns the first run that violates `property` with at least the given numbers of faults and
 // events.
-Attempt failing(const Scenario& scenario, Property property, uint64_t faults_min = 0,
+CandidateRun failing(const Scenario& scenario, Property property, uint64_t faults_min = 0,
                 uint64_t events_min = 0) {
   for (uint64_t seed = 1; seed < 200; ++seed) {
-    Attempt attempt = run_candidate({scenario, seed, nullptr}, UINT64_MAX);
+    CandidateRun attempt = run_candidate({scenario, seed, nullptr}, UINT64_MAX);
     if (violates(attempt.result, property) && size_of(attempt).faults >= faults_min &&
         size_of(attempt).events >= events_min)
       return recorded(scenario, seed);
@@ -47,13 +47,13 @@ Attempt failing(const Scenario& scenario, Property property, uint64_t faults_min
 
 ShrinkOptions options_for(Property property) {
   ShrinkOptions options;
-  options.fails = [property](const RunResult& result) { return violates(result, property); };
+  options.has_failure = [property](const RunResult& result) { return violates(result, property); };
   options.has_time = [] { return true; };
   return options;
 }
 
 // Checks that the recording of `attempt` replays exactly and violates `property`.
-void check_replay(const Attempt& attempt, Property property) {
+void check_replay(const CandidateRun& attempt, Property property) {
   const auto recording = read_recording(write_recording(attempt.recording));
   REQUIRE_MESSAGE(recording.ok(), recording.status().ToString());
   const auto scenario = parse_scenario(recording->run.scenario);
@@ -65,7 +65,7 @@ void check_replay(const Attempt& attempt, Property property) {
   CHECK_MESSAGE(replay.verdict().text == "identical to the recording", replay.verdict().text);
 }
 
-void check_faults_are_minimal(const Attempt& attempt, const ShrinkOptions& options) {
+void check_faults_are_minimal(const CandidateRun& attempt, const ShrinkOptions& options) {
   Shrinker shrinker(attempt, options);
   for (const DecisionRef& fault : find_decisions(attempt.script(), kFaultDecisions))
     CHECK_FALSE(shrinker.fails_without(std::span(&fault, 1)));
@@ -82,14 +82,14 @@ Scenario short_timeout_scenario() {
 
 TEST_CASE("shrink: a failing run becomes ten times smaller and still fails" *
           doctest::test_suite("long")) {
-  constexpr Property kProperty = Property::kRespondsInTime;
-  const Attempt first = failing(short_timeout_scenario(), kProperty, 40, 30'000);
+  constexpr Property kProperty = Property::kResponseWithinDeadline;
+  const CandidateRun first = failing(short_timeout_scenario(), kProperty, 40, 30'000);
   const ShrinkSize before = size_of(first);
   REQUIRE(before.operations > 100);
   const ShrinkOptions options = options_for(kProperty);
   const ShrinkResult shrunk = shrink(first, options);
   const ShrinkSize after = size_of(shrunk.attempt);
-  CHECK(shrunk.minimal);
+  CHECK(shrunk.is_minimal);
   CHECK(violates(shrunk.attempt.result, kProperty));
   CHECK(after.faults >= 1);
   CHECK(after.operations >= 1);
@@ -105,8 +105,8 @@ TEST_CASE("shrink: a failing run becomes ten times smaller and still fails" *
 }
 
 TEST_CASE("shrink: faults are removed until each remaining one is required") {
-  constexpr Property kProperty = Property::kRespondsInTime;
-  const Attempt first = failing(short_timeout_scenario(), kProperty, 20);
+  constexpr Property kProperty = Property::kResponseWithinDeadline;
+  const CandidateRun first = failing(short_timeout_scenario(), kProperty, 20);
   const ShrinkOptions options = options_for(kProperty);
   Shrinker shrinker(first, options);
   CHECK(shrinker.remove_faults());
@@ -121,10 +121,10 @@ TEST_CASE("shrink: an unconditional failure shrinks to no faults and no calls") 
                                                                {"/settle_ms", "100"},
                                                                {"/clients/count", "3"},
                                                                {"/canary", "true"}});
-  const Attempt first = failing(scenario, Property::kCanary);
+  const CandidateRun first = failing(scenario, Property::kCanary);
   const ShrinkResult shrunk = shrink(first, options_for(Property::kCanary));
   const ShrinkSize after = size_of(shrunk.attempt);
-  CHECK(shrunk.minimal);
+  CHECK(shrunk.is_minimal);
   CHECK(after.faults == 0);
   CHECK(after.operations == 0);
   CHECK(after.clients == 1);
@@ -133,15 +133,15 @@ TEST_CASE("shrink: an unconditional failure shrinks to no faults and no calls") 
 }
 
 TEST_CASE("shrink: a smaller scenario with the same failure replaces the run") {
-  constexpr Property kProperty = Property::kRespondsInTime;
+  constexpr Property kProperty = Property::kResponseWithinDeadline;
   // A round trip to another node exceeds this timeout.
-  const Attempt first =
+  const CandidateRun first =
       failing(load_scenario("partitions",
                             {{"/duration_ms", "4000"}, {"/clients/response_deadline_ms", "1"}}),
               kProperty);
   Shrinker shrinker(first, options_for(kProperty));
   CHECK(shrinker.try_smaller_scenarios(true));
-  const Attempt& best = shrinker.best();
+  const CandidateRun& best = shrinker.best();
   REQUIRE(best.recording.run.seed != first.recording.run.seed);
   CHECK(best.result.nodes < first.result.nodes);
   CHECK(best.result.events < first.result.events);
@@ -150,8 +150,8 @@ TEST_CASE("shrink: a smaller scenario with the same failure replaces the run") {
 }
 
 TEST_CASE("shrink: all calls on one key can be removed together") {
-  const Attempt first = recorded(short_scenario("one-node-crashes"), 3);
-  const auto calls_by_key = [](const Attempt& attempt) {
+  const CandidateRun first = recorded(short_scenario("one-node-crashes"), 3);
+  const auto calls_by_key = [](const CandidateRun& attempt) {
     std::map<uint64_t, std::vector<DecisionRef>> calls;
     for (const DecisionRef& call : find_decisions(attempt.script(), kCallDecisions))
       calls[key_id_of(attempt.script(), call)].push_back(call);
@@ -162,15 +162,15 @@ TEST_CASE("shrink: all calls on one key can be removed together") {
   const auto& [key_id, removed] = *before.begin();
   REQUIRE(removed.size() < size_of(first).operations);
   const auto script = without_calls(first.script(), removed);
-  const Attempt fewer = run_candidate({first.scenario, 3, script}, UINT64_MAX);
+  const CandidateRun fewer = run_candidate({first.scenario, 3, script}, UINT64_MAX);
   CHECK(size_of(fewer).operations > 0);
   CHECK_FALSE(calls_by_key(fewer).contains(key_id));
 }
 
 TEST_CASE("shrink: returns a valid, non-minimal result when time runs out" *
           doctest::test_suite("long")) {
-  const Attempt first = failing(short_timeout_scenario(), Property::kRespondsInTime);
-  ShrinkOptions options = options_for(Property::kRespondsInTime);
+  const CandidateRun first = failing(short_timeout_scenario(), Property::kResponseWithinDeadline);
+  ShrinkOptions options = options_for(Property::kResponseWithinDeadline);
   uint64_t runs_max = 0;
   uint64_t runs = 0;
   options.progress = [&](const char*, const ShrinkSize&, uint64_t so_far) { runs = so_far; };
@@ -179,11 +179,11 @@ TEST_CASE("shrink: returns a valid, non-minimal result when time runs out" *
   for (runs_max = 0; runs_max < 20; runs_max += 6) {
     runs = 0;
     const ShrinkResult shrunk = shrink(first, options);
-    CHECK_FALSE(shrunk.minimal);
+    CHECK_FALSE(shrunk.is_minimal);
     CHECK(shrunk.runs == runs_max);
     CHECK(size_of(shrunk.attempt).operations <= calls);
     calls = size_of(shrunk.attempt).operations;
-    check_replay(shrunk.attempt, Property::kRespondsInTime);
+    check_replay(shrunk.attempt, Property::kResponseWithinDeadline);
   }
 }
 
@@ -195,17 +195,17 @@ TEST_CASE("shrink: removing calls preserves the start times of the others") {
   Overrides none;
   for (int kind = 0; kind < kFaultKinds; ++kind)
     none.emplace_back(std::string("/faults/") + to_string(FaultKind(kind)) + "_every_ms", "0");
-  none.erase(none.begin() + int(FaultKind::kAimedCrash));
+  none.erase(none.begin() + int(FaultKind::kTargetedCrash));
   none.emplace_back("/faults/aimed_per_million", "0");
   const auto fault_free = parse_scenario(scenario.text, none);
   REQUIRE_MESSAGE(fault_free.ok(), fault_free.status().ToString());
-  const Attempt first = recorded(*fault_free, 3);
-  const Stream stream{StreamKind::kCalls, 1};
-  const auto call_times = [&stream](const Attempt& attempt) {
+  const CandidateRun first = recorded(*fault_free, 3);
+  const Stream stream{StreamKind::kRequests, 1};
+  const auto call_times = [&stream](const CandidateRun& attempt) {
     std::vector<std::pair<uint64_t, DecisionRef>> calls_made;
     const std::vector<Draw>& drawn = attempt.script().streams.at(stream);
     for (size_t pos = 0; pos < drawn.size(); ++pos) {
-      if (drawn[pos].decision == Decision::kSendsRequest && drawn[pos].value == 1)
+      if (drawn[pos].decision == Decision::kSendRequest && drawn[pos].value == 1)
         calls_made.push_back({drawn[pos].time_us, {stream, pos}});
     }
     return calls_made;
@@ -223,7 +223,7 @@ TEST_CASE("shrink: removing calls preserves the start times of the others") {
   }
   REQUIRE(kept_at_us.size() > 5);
   const auto script = without_calls(first.script(), calls);
-  const Attempt fewer = run_candidate({first.scenario, 3, script}, UINT64_MAX);
+  const CandidateRun fewer = run_candidate({first.scenario, 3, script}, UINT64_MAX);
   CHECK(size_of(fewer).operations < size_of(first).operations);
   std::vector<uint64_t> at_us;
   for (const auto& calls_made : call_times(fewer)) at_us.push_back(calls_made.first);
@@ -232,7 +232,7 @@ TEST_CASE("shrink: removing calls preserves the start times of the others") {
 }
 
 TEST_CASE("shrink: removing a time interval keeps the decisions in time order") {
-  const Attempt first = recorded(
+  const CandidateRun first = recorded(
       load_scenario("one-node-crashes", {{"/duration_ms", "200"}, {"/settle_ms", "0"}}), 3);
   const auto script = without_time(first.script(), 50'000, 120'000);
   size_t within = 0;

@@ -96,10 +96,10 @@ std::string abort_reason(std::string_view stderr_text) {
   return "";
 }
 
-std::string signature_of_abort(std::string_view stderr_text, std::string_view end) {
+std::string signature_of_abort(std::string_view stderr_text, std::string_view exit_description) {
   const std::string reason = abort_reason(stderr_text);
   return make_signature("abort",
-                        normalize_failure_text(reason.empty() ? end : std::string_view(reason)));
+                        normalize_failure_text(reason.empty() ? exit_description : std::string_view(reason)));
 }
 
 }  // namespace vordb::sim

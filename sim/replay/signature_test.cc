@@ -71,7 +71,7 @@ TEST_CASE("signature: a failed assertion is identified by its file and message")
 
 TEST_CASE("properties: each has a unique one-sentence description") {
   std::set<std::string> all;
-  for (int property = 0; property < kProperties; ++property) {
+  for (int property = 0; property < kPropertyCount; ++property) {
     const std::string description = description_of(Property(property));
     CAPTURE(to_string(Property(property)));
     CHECK(description.size() > 10);
@@ -79,7 +79,7 @@ TEST_CASE("properties: each has a unique one-sentence description") {
     CHECK(description.find('.') == description.size() - 1);
     all.insert(description);
   }
-  CHECK(all.size() == size_t(kProperties));
+  CHECK(all.size() == size_t(kPropertyCount));
 }
 
 }  // namespace vordb::sim::signature_test

@@ -73,10 +73,10 @@ void TimelineWriter::on_input(std::string_view text) {
 void TimelineWriter::on_delivery(const PeerDelivery& delivery) {
   if (!in_bounds_) return;
   TimelineEvent& event = timeline_.events.back();
-  const bool is_arrival = event.kind == EventKind::kPeerMessage && event.arrived.empty() &&
+  const bool is_arrival = event.kind == EventKind::kPeerMessage && event.received_messages.empty() &&
                           delivery.to == event.lane.index;
-  (is_arrival ? event.arrived : event.lost).push_back(message_of(delivery));
-  if (is_arrival) event.input = event.arrived[0].name;
+  (is_arrival ? event.received_messages : event.lost_messages).push_back(message_of(delivery));
+  if (is_arrival) event.input = event.received_messages[0].name;
 }
 
 void TimelineWriter::on_note(const EventSource& source, std::string_view text, uint64_t lasts_us) {
@@ -86,9 +86,9 @@ void TimelineWriter::on_note(const EventSource& source, std::string_view text, u
         {source.name, std::string(text), number_, now_us_, now_us_ + lasts_us});
   if (source.kind == EventSource::Kind::kRun && std::string_view(source.name) == "phase")
     enter_phase(text);
-  if (source.kind == EventSource::Kind::kNode && source.name == std::string_view(kStarts))
+  if (source.kind == EventSource::Kind::kNode && source.name == std::string_view(kNodeStart))
     end_downtime(source.index);
-  if (source.kind == EventSource::Kind::kNode && source.name == std::string_view(kStops))
+  if (source.kind == EventSource::Kind::kNode && source.name == std::string_view(kNodeStop))
     timeline_.downtimes.push_back({source.index, std::string(text), number_, now_us_});
   if (number_ == 0) timeline_.initial_notes.push_back({source, std::string(text), {}});
   if (in_bounds_) timeline_.events.back().notes.push_back({source, std::string(text), {}});
@@ -98,7 +98,7 @@ void TimelineWriter::on_state_change(const EventSource& source, std::string_view
                                      std::vector<StateChange> changes) {
   if (!in_bounds_) return;
   TimelineNote note{source, text_of(actor, changes), {}};
-  if (bounds_.values) note.changes = std::move(changes);
+  if (bounds_.include_values) note.changes = std::move(changes);
   timeline_.events.back().notes.push_back(std::move(note));
 }
 
@@ -131,21 +131,21 @@ Timeline build_timeline(const Recording& recording, const Scenario& scenario,
   Timeline timeline;
   timeline.scenario = scenario.name;
   timeline.seed = recording.run.seed;
-  timeline.nodes = scenario.nodes.count + scenario.nodes.spare;
+  timeline.nodes = scenario.nodes.count + scenario.nodes.spare_count;
   timeline.clients = scenario.workload.clients;
   timeline.shards = scenario.node.shards;
   for (uint32_t node = 0; node < timeline.nodes; ++node) timeline.downtimes.push_back({node});
   TimelineWriter writer(timeline, bounds);
   Replay replay(recording, scenario, nullptr, &writer);
   bool more = true;
-  while (more && replay.world().events() < bounds.until) more = replay.advance();
-  timeline.complete = !more || (recording.end && recording.end->events == replay.world().events());
+  while (more && replay.world().event_count() < bounds.until) more = replay.advance();
+  timeline.is_complete = !more || (recording.end && recording.end->events == replay.world().event_count());
   // Compare a partial run only with that part of the recording, and a complete run with its end
   // too.
   Replay::Verdict verdict = replay.verdict();
   const RunResult result = replay.result();
-  if (timeline.complete) verdict = replay.verdict();
-  if (!verdict.same) timeline.divergence = verdict.text;
+  if (timeline.is_complete) verdict = replay.verdict();
+  if (!verdict.is_match) timeline.divergence = verdict.text;
   timeline.outcome = result.outcome;
   timeline.violations = result.findings.violations();
   return timeline;

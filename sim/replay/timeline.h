@@ -61,8 +61,8 @@ struct TimelineEvent {
   EventKind kind = EventKind::kTick;
   std::string phase;  // such as "load"
   std::string input;                     // description of the node's input; may be empty
-  std::vector<TimelineMessage> arrived;  // at most one, and only for kPeerMessage
-  std::vector<TimelineMessage> lost;  // sent by this event
+  std::vector<TimelineMessage> received_messages;  // at most one, and only for kPeerMessage
+  std::vector<TimelineMessage> lost_messages;  // sent by this event
   std::vector<TimelineNote> notes;
 };
 
@@ -93,7 +93,7 @@ struct Timeline {
   std::vector<TimelineEvent> events;        // consecutive; the first may have any number
   std::vector<TimelineFault> faults;        // sorted by begin time
   std::vector<TimelineDowntime> downtimes;  // sorted by begin time
-  bool complete = false;                    // the run ended within the bounds
+  bool is_complete = false;                    // the run ended within the bounds
   RunOutcome outcome = RunOutcome::kPass;  // valid if `is_complete`
   std::vector<Violation> violations;
   std::string divergence;  // how the replay differs from the recording; empty if it matches
@@ -105,7 +105,7 @@ struct Timeline {
 struct TimelineBounds {
   uint64_t from = 1;  // the first event to include
   uint64_t until = UINT64_MAX;
-  bool values = false;  // include the old and new values of changed fields
+  bool include_values = false;  // include the old and new values of changed fields
 };
 
 // Builds a timeline from the trace of a run. It keeps the events within the bounds, and all faults.
@@ -121,7 +121,7 @@ class TimelineWriter : public TraceListener {
   void on_note(const EventSource& source, std::string_view text, uint64_t lasts_us) override;
   void on_state_change(const EventSource& source, std::string_view actor,
                        std::vector<StateChange> changes) override;
-  bool wants_values() const override { return bounds_.values && in_bounds_; }
+  bool wants_values() const override { return bounds_.include_values && in_bounds_; }
 
   // Sets the starting point when the run continues from a world that has handled `events` events.
   void begin_at(uint64_t events, uint64_t now_us);

@@ -60,10 +60,10 @@ class Summarizer {
     for (size_t i = first; i < timeline_.events.size(); ++i) {
       const TimelineEvent& event = timeline_.events[i];
       for (const TimelineNote& note : event.notes) add_note(event, note);
-      for (const TimelineMessage& message : event.arrived) {
+      for (const TimelineMessage& message : event.received_messages) {
         if (message.result != DeliveryResult::kArrived) add_loss(event, message);
       }
-      for (const TimelineMessage& message : event.lost) add_loss(event, message);
+      for (const TimelineMessage& message : event.lost_messages) add_loss(event, message);
     }
     for (Line& line : lines_) finish(line);
     for (size_t i = 0; i < std::min(timeline_.violations.size(), kViolationsMax); ++i) {
@@ -189,8 +189,8 @@ class Summarizer {
 TimelineSummary summarize_timeline(const Timeline& timeline, size_t lines_max) {
   std::vector<Line> lines = Summarizer(timeline).build();
   TimelineSummary result;
-  result.omitted = lines.size() - std::min(lines.size(), lines_max);
-  size_t excess = result.omitted;
+  result.omitted_lines = lines.size() - std::min(lines.size(), lines_max);
+  size_t excess = result.omitted_lines;
   // Drop the oldest lines first, and important lines only if no others remain.
   for (const bool important : {false, true})
     std::erase_if(lines, [&](const Line& line) {

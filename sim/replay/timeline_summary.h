@@ -12,7 +12,7 @@ namespace vordb::sim {
 
 struct TimelineSummary {
   std::vector<std::string> lines;  // in time order, without newlines
-  size_t omitted = 0;  // dropped because of the limit
+  size_t omitted_lines = 0;  // dropped because of the limit
 };
 
 // Returns at most `lines_max` lines, starting at the load phase if the run reached it. Each call is

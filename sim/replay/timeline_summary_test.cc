@@ -43,16 +43,16 @@ TEST_CASE("timeline summary: lists calls, faults, losses, node stops and the vio
         "   0.000040 s  fault split: n0 | n1 for 40 us\n"
         "   0.000060 s  n1: power loss\n"
         "   0.000060 s  VIOLATED converged: n0 and n1 differ\n");
-  CHECK(timeline.omitted == 0);
+  CHECK(timeline.omitted_lines == 0);
 }
 
 TEST_CASE("timeline summary: omits successful calls first, then the oldest lines") {
   const TimelineSummary five = summarize_timeline(with_calls(), 5);
-  CHECK(five.omitted == 1);
+  CHECK(five.omitted_lines == 1);
   CHECK(text_of(five).find("call 1") == std::string::npos);
   CHECK(text_of(five).find("call 2") != std::string::npos);
   const TimelineSummary two = summarize_timeline(with_calls(), 2);
-  CHECK(two.omitted == 4);
+  CHECK(two.omitted_lines == 4);
   CHECK(text_of(two) ==
         "   0.000060 s  n1: power loss\n"
         "   0.000060 s  VIOLATED converged: n0 and n1 differ\n");
@@ -60,9 +60,9 @@ TEST_CASE("timeline summary: omits successful calls first, then the oldest lines
 
 TEST_CASE("timeline summary: messages lost on one link for one reason share a line") {
   Timeline timeline = hand_made_timeline();
-  timeline.events[0].lost = {timeline_message(0, 1, DeliveryResult::kLost),
+  timeline.events[0].lost_messages = {timeline_message(0, 1, DeliveryResult::kLost),
                              timeline_message(0, 1, DeliveryResult::kLost)};
-  timeline.events[4].lost = {timeline_message(0, 1, DeliveryResult::kLost),
+  timeline.events[4].lost_messages = {timeline_message(0, 1, DeliveryResult::kLost),
                              timeline_message(1, 0, DeliveryResult::kLost)};
   const std::string text = text_of(summarize_timeline(timeline, 25));
   CHECK(text.find("0.000010 s  n0 to n1: lost: 3 digest (caused by put of client 0)\n") !=

@@ -41,17 +41,17 @@ TEST_CASE("timeline: events are numbered consecutively and follow their causes")
     if (!cause) continue;
     ++caused;
     REQUIRE(cause->time_us <= event.time_us);
-    if (!event.arrived.empty()) {
+    if (!event.received_messages.empty()) {
       CHECK(event.kind == EventKind::kPeerMessage);
-      CHECK(event.arrived[0].to == event.lane.index);
+      CHECK(event.received_messages[0].to == event.lane.index);
       // The causing event ran on the sender.
       if (cause->lane.kind == Lane::Kind::kNode && cause->kind != EventKind::kPeerMessage)
-        CHECK(event.arrived[0].from == cause->lane.index);
+        CHECK(event.received_messages[0].from == cause->lane.index);
     }
   }
   CHECK(caused > timeline.events.size() / 2);
   CHECK(timeline.events.back().phase == "audit");
-  CHECK(timeline.complete);
+  CHECK(timeline.is_complete);
   CHECK(timeline.outcome == run.result.outcome);
 }
 
@@ -60,12 +60,12 @@ TEST_CASE("timeline: messages have names, and lost messages have a reason") {
   uint64_t arrived = 0, lost = 0;
   bool digest = false;
   for (const TimelineEvent& event : run.timeline.events) {
-    for (const TimelineMessage& message : event.arrived) {
+    for (const TimelineMessage& message : event.received_messages) {
       ++(message.result == DeliveryResult::kArrived ? arrived : lost);
       CHECK(message.name != "bytes");
       digest = digest || message.name == "digest";
     }
-    for (const TimelineMessage& message : event.lost) {
+    for (const TimelineMessage& message : event.lost_messages) {
       ++lost;
       CHECK(message.result != DeliveryResult::kArrived);
     }
@@ -73,11 +73,11 @@ TEST_CASE("timeline: messages have names, and lost messages have a reason") {
   const NetworkStats& stats = run.result.network;
   CHECK(digest);
   CHECK(arrived == stats.arrived);
-  CHECK(lost == stats.lost + stats.cut + stats.full + stats.resets + stats.broken +
+  CHECK(lost == stats.random_drops + stats.cut_drops + stats.queue_full_drops + stats.resets + stats.reset_drops +
                     std::count_if(run.timeline.events.begin(), run.timeline.events.end(),
                                   [](const TimelineEvent& event) {
-                                    return !event.arrived.empty() &&
-                                           event.arrived[0].result == DeliveryResult::kNoListener;
+                                    return !event.received_messages.empty() &&
+                                           event.received_messages[0].result == DeliveryResult::kReceiverDown;
                                   }));
 }
 
@@ -113,7 +113,7 @@ TEST_CASE("timeline: a node receives no messages between a crash and its restart
   uint64_t crashes = 0;
   for (const uint64_t seed : {5, 6, 7}) {
     const RunWithTimeline run("three-node-crashes", seed);
-    CHECK(run.timeline.complete);
+    CHECK(run.timeline.is_complete);
     CHECK(run.timeline.divergence.empty());
     for (const TimelineDowntime& downtime : run.timeline.downtimes) {
       CHECK(downtime.begin_us <= downtime.end_us);
@@ -123,7 +123,7 @@ TEST_CASE("timeline: a node receives no messages between a crash and its restart
       for (const TimelineEvent& event : run.timeline.events) {
         const bool during = downtime.begin_us < event.time_us && event.time_us < downtime.end_us;
         if (!during || event.lane != Lane{Lane::Kind::kNode, downtime.node}) continue;
-        for (const TimelineMessage& message : event.arrived)
+        for (const TimelineMessage& message : event.received_messages)
           CHECK(message.result != DeliveryResult::kArrived);
       }
     }
@@ -135,7 +135,7 @@ TEST_CASE("timeline: a bounded timeline matches that range of the full one") {
   const RunWithTimeline whole("three-node-crashes", 5);
   const Timeline part = build_timeline(whole.recording, whole.scenario, {1000, 1100});
   REQUIRE(part.events.size() == 101);
-  CHECK_FALSE(part.complete);
+  CHECK_FALSE(part.is_complete);
   for (const TimelineEvent& event : part.events) {
     const TimelineEvent* same = whole.timeline.find(event.number);
     REQUIRE(same != nullptr);
@@ -144,7 +144,7 @@ TEST_CASE("timeline: a bounded timeline matches that range of the full one") {
     CHECK(same->notes.size() == event.notes.size());
     CHECK(same->phase == event.phase);
   }
-  CHECK_FALSE(part.complete);
+  CHECK_FALSE(part.is_complete);
   CHECK(part.divergence.empty());
   CHECK(part.find(999) == nullptr);
   CHECK(part.find(1101) == nullptr);
@@ -173,7 +173,7 @@ TEST_CASE("timeline: a trace listener does not affect the run") {
   while (replay.advance()) {
   }
   replay.result();
-  CHECK(replay.verdict().same);
+  CHECK(replay.verdict().is_match);
   CHECK(run.timeline.events.size() == run.result.events);
 }
 

@@ -33,7 +33,7 @@ inline Timeline hand_made_timeline() {
   timeline.seed = UINT64_MAX;
   timeline.nodes = 2;
   timeline.clients = 1;
-  timeline.complete = true;
+  timeline.is_complete = true;
   timeline.events = {timeline_event(1, 0, n0, EventKind::kBoot),
                      timeline_event(2, 0, c0, EventKind::kThink),
                      timeline_event(3, 2, n0, EventKind::kRequest),
@@ -43,13 +43,13 @@ inline Timeline hand_made_timeline() {
                      timeline_event(7, 3, c0, EventKind::kReply)};
   timeline.events[2].input = "put of client 0";
   timeline.events[2].digest = 0x1f;
-  timeline.events[2].lost = {timeline_message(0, 1, DeliveryResult::kCut)};
+  timeline.events[2].lost_messages = {timeline_message(0, 1, DeliveryResult::kLinkCut)};
   timeline.events[3].notes = {{{EventSource::Kind::kFault, 0, "split"}, "n0 | n1 for 40 us"}};
-  timeline.events[4].arrived = {timeline_message(0, 1, DeliveryResult::kArrived)};
+  timeline.events[4].received_messages = {timeline_message(0, 1, DeliveryResult::kArrived)};
   timeline.events[4].input = "digest";
-  timeline.events[5].arrived = {timeline_message(0, 1, DeliveryResult::kArrived)};
+  timeline.events[5].received_messages = {timeline_message(0, 1, DeliveryResult::kArrived)};
   timeline.events[5].input = "digest";
-  timeline.events[5].notes = {{{EventSource::Kind::kNode, 1, kStops}, "power loss"}};
+  timeline.events[5].notes = {{{EventSource::Kind::kNode, 1, kNodeStop}, "power loss"}};
   timeline.faults = {{"split", "n0 | n1 for 40 us", 4, 40, 80}};
   timeline.downtimes = {{0, "", 0, 0, 10}, {1, "", 0, 0, 10}, {1, "power loss", 6, 60, UINT64_MAX}};
   timeline.outcome = RunOutcome::kViolation;

@@ -54,14 +54,14 @@ class RunData {
  public:
   RunData(const Timeline& timeline, Strings& strings) : timeline_(timeline), strings_(strings) {}
 
-  Json build(const std::string& recording, const Blame* blame) {
+  Json build(const std::string& recording, const BlameResult* blame) {
     Json run = {{"recording", recording},
                 {"scenario", timeline_.scenario},
                 // A string, because a JavaScript number cannot hold 64 bits.
                 {"seed", absl::StrCat(timeline_.seed)},
                 {"nodes", timeline_.nodes},
                 {"clients", timeline_.clients},
-                {"complete", timeline_.complete},
+                {"complete", timeline_.is_complete},
                 {"outcome", to_string(timeline_.outcome)},
                 {"divergence", timeline_.divergence},
                 {"first", timeline_.events.front().number}};
@@ -85,12 +85,12 @@ class RunData {
   }
 
  private:
-  static Json blame_of(const Blame& blame) {
+  static Json blame_of(const BlameResult& blame) {
     Json json = {{"forks", blame.forks}, {"curve", Json::array()}, {"jumps", Json::array()}};
     for (const BlamePoint& point : blame.curve)
-      json["curve"].push_back(Json::array({point.event, point.failed}));
+      json["curve"].push_back(Json::array({point.event, point.failed_forks}));
     for (const BlameJump& jump : blame.jumps)
-      json["jumps"].push_back(Json::array({jump.last.event, text_of(blame, jump)}));
+      json["jumps"].push_back(Json::array({jump.last_decision.event, describe_jump(blame, jump)}));
     return json;
   }
 
@@ -117,9 +117,9 @@ class RunData {
     const std::vector<bool> in_order = arrived_in_order(timeline_);
     Json rows = Json::array();
     for (size_t index = 0; index < timeline_.events.size(); ++index) {
-      for (const TimelineMessage& message : timeline_.events[index].arrived)
+      for (const TimelineMessage& message : timeline_.events[index].received_messages)
         rows.push_back(message_row(index, true, in_order[index], message));
-      for (const TimelineMessage& message : timeline_.events[index].lost)
+      for (const TimelineMessage& message : timeline_.events[index].lost_messages)
         rows.push_back(message_row(index, false, true, message));
     }
     return rows;
@@ -188,15 +188,15 @@ absl::Status too_long(const PageRun& run) {
 
 }  // namespace
 
-TimelineBounds page_bounds(const TimelineBounds& requested) {
-  const bool fits = requested.until < requested.from + kPageEventsMax;
-  return {requested.from, fits ? requested.until : requested.from + kPageEventsMax, true};
+TimelineBounds page_bounds(const TimelineBounds& requested_bounds) {
+  const bool fits = requested_bounds.until < requested_bounds.from + kPageEventsMax;
+  return {requested_bounds.from, fits ? requested_bounds.until : requested_bounds.from + kPageEventsMax, true};
 }
 
 absl::StatusOr<std::string> page_data(const std::vector<PageRun>& runs) {
   Strings strings;
   Json page = {{"kinds", names_of<EventKind>(kEventKinds)},
-               {"delivery_results", names_of<DeliveryResult>(int(DeliveryResult::kNoListener) + 1)},
+               {"delivery_results", names_of<DeliveryResult>(int(DeliveryResult::kReceiverDown) + 1)},
                {"runs", Json::array()},
                {"first_difference", 0}};
   for (const PageRun& run : runs) {
@@ -230,7 +230,7 @@ std::vector<bool> arrived_in_order(const Timeline& timeline) {
   std::map<std::pair<uint32_t, uint32_t>, uint64_t> newest;  // latest send event per link
   for (size_t index = 0; index < timeline.events.size(); ++index) {
     const TimelineEvent& event = timeline.events[index];
-    for (const TimelineMessage& message : event.arrived) {
+    for (const TimelineMessage& message : event.received_messages) {
       uint64_t& sent = newest[{message.from, message.to}];
       in_order[index] = event.cause >= sent;
       sent = std::max(sent, event.cause);

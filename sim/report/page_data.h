@@ -19,12 +19,12 @@ inline constexpr uint64_t kPageEventsMax = 20'000;
 struct PageRun {
   const Timeline& timeline;
   std::string recording;         // file name, as shown in commands
-  const Blame* blame = nullptr;  // root-cause analysis; may be null
+  const BlameResult* blame = nullptr;  // root-cause analysis; may be null
 };
 
 // Limits `requested_bounds` to kPageEventsMax + 1 events; the extra event lets page_data() detect a
 // run that is too long. Also sets `include_values`.
-TimelineBounds page_bounds(const TimelineBounds& requested);
+TimelineBounds page_bounds(const TimelineBounds& requested_bounds);
 
 // Takes one run, or two to compare. Returns InvalidArgument if a timeline has no events or more
 // than kPageEventsMax.

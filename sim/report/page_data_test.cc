@@ -51,7 +51,7 @@ TEST_CASE("report: page data stores every event by column") {
   for (const auto& column : run["events"].items())
     CHECK_MESSAGE(column.value().size() == timeline.events.size(), column.key());
   CHECK(page["kinds"].size() == size_t(kEventKinds));
-  CHECK(page["delivery_results"][int(DeliveryResult::kCut)] == "lost, the link is cut");
+  CHECK(page["delivery_results"][int(DeliveryResult::kLinkCut)] == "lost, the link is cut");
 }
 
 TEST_CASE("report: messages are flagged as arrived and as overtaken") {
@@ -63,7 +63,7 @@ TEST_CASE("report: messages are flagged as arrived and as overtaken") {
     for (size_t i = 0; i < begin.size(); ++i) CHECK(messages[row][i] == begin[i]);
   };
   REQUIRE(messages.size() == 3);
-  check_row(0, {2, 0, 0, 0, 1, int(DeliveryResult::kCut)});
+  check_row(0, {2, 0, 0, 0, 1, int(DeliveryResult::kLinkCut)});
   check_row(1, {4, 1, 0, 0, 1, int(DeliveryResult::kArrived)});
   check_row(2, {5, 1, 1, 0, 1, int(DeliveryResult::kArrived)});
   // Strings are interned.
@@ -125,7 +125,7 @@ TEST_CASE("report: text from a run cannot escape the script element") {
   const std::string evil = "</script><script>alert(1)</script><!-- & \" \\ \n {{page.js}}";
   timeline.scenario = evil;
   timeline.events[3].notes.push_back({EventSource::node(0), evil});
-  timeline.events[4].arrived[0].body = evil;
+  timeline.events[4].received_messages[0].body = evil;
   timeline.violations[0].text = "no UTF-8: \xff\xfe.";
   const absl::StatusOr<std::string> data = page_data({{timeline, "a<b>&.rec"}});
   REQUIRE(data.ok());

@@ -47,17 +47,17 @@ class Grid {
   std::string line(const TimelineEvent& event) const {
     std::string row = background(event);
     const size_t here = column_of(event.lane);
-    for (const TimelineMessage& message : event.arrived) {
+    for (const TimelineMessage& message : event.received_messages) {
       const bool delivered = message.result == DeliveryResult::kArrived;
       draw(row, column_of({Lane::Kind::kNode, message.from}), here, delivered ? '>' : 'x');
     }
-    if (event.arrived.empty()) {
+    if (event.received_messages.empty()) {
       const TimelineEvent* cause = timeline_.find(event.cause);
       const bool is_client_message =
           event.kind == EventKind::kRequest || event.kind == EventKind::kReply;
       if (cause && is_client_message) draw(row, column_of(cause->lane), here, '>');
     }
-    for (const TimelineMessage& message : event.lost)
+    for (const TimelineMessage& message : event.lost_messages)
       draw(row, column_of({Lane::Kind::kNode, message.from}),
            column_of({Lane::Kind::kNode, message.to}), 'x');
     if (here < row.size()) row[here] = symbol_of(event.kind);
@@ -105,11 +105,11 @@ class Grid {
 
   static std::string description(const TimelineEvent& event) {
     std::string text = event.input.empty() ? to_string(event.kind) : event.input;
-    for (const TimelineMessage& message : event.arrived) {
+    for (const TimelineMessage& message : event.received_messages) {
       if (message.result != DeliveryResult::kArrived)
         absl::StrAppend(&text, " (", to_string(message.result), ")");
     }
-    for (const TimelineMessage& message : event.lost)
+    for (const TimelineMessage& message : event.lost_messages)
       absl::StrAppend(&text, "; ", message.name, " to n", message.to, ": ",
                       to_string(message.result));
     for (const TimelineNote& note : event.notes) {
@@ -126,7 +126,7 @@ class Grid {
 
 }  // namespace
 
-std::string text_grid(const Timeline& timeline) {
+std::string render_text_grid(const Timeline& timeline) {
   std::string text = absl::StrCat(timeline.scenario, " seed ", timeline.seed, "\n");
   for (int kind = 0; kind < kEventKinds; ++kind)
     absl::StrAppend(&text, kind % 7 == 0 ? "" : "  ", std::string(1, symbol_of(EventKind(kind))),

@@ -8,6 +8,6 @@
 
 namespace vordb::sim {
 
-std::string text_grid(const Timeline& timeline);
+std::string render_text_grid(const Timeline& timeline);
 
 }  // namespace vordb::sim

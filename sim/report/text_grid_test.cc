@@ -26,13 +26,13 @@ c cpu_free  * open_loop
       7          70  |   a<--+        reply
 violated converged at event 6: n0 and n1 differ
 )";
-  CHECK(text_grid(hand_made_timeline()) == golden);
+  CHECK(render_text_grid(hand_made_timeline()) == golden);
 }
 
 TEST_CASE("report: the text grid replaces control characters") {
   Timeline timeline = hand_made_timeline();
   timeline.events[3].notes[0].text = "a\x1b[2Jb\nc";
-  const std::string grid = text_grid(timeline);
+  const std::string grid = render_text_grid(timeline);
   CHECK(grid.find('\x1b') == std::string::npos);
   CHECK(grid.find("split: a?[2Jb?c\n") != std::string::npos);
 }

@@ -27,12 +27,12 @@ struct OpenLoopPlan {
 
   uint64_t rate = 0;  // writes per second; 0: no open-loop load
   uint32_t connections = 64;
-  uint32_t hot_per_million = 0;  // writes that go to the first key
+  uint32_t hot_key_per_million = 0;  // writes that go to the first key
   std::vector<Trigger> triggers;
   uint64_t trigger_ms = 3'000;  // of a spike or an outage
   uint64_t spike_factor = 5;
   uint64_t recovery_ms = 3'000;
-  VORDB_FIELDS(OpenLoopPlan, rate, connections, hot_per_million, triggers, trigger_ms, spike_factor,
+  VORDB_FIELDS(OpenLoopPlan, rate, connections, hot_key_per_million, triggers, trigger_ms, spike_factor,
                recovery_ms)
 };
 
@@ -50,34 +50,34 @@ struct Scenario {
   uint64_t settle_ms = 2'000;  // fault-free time before the final read of all keys
   uint64_t converge_ms = 60'000;     // time limit for all replicas to converge
   NodeOptions node;
-  struct Nodes {
+  struct ClusterPlan {
     uint32_t count = 1;  // nodes that form the cluster before the load begins
-    uint32_t spare = 0;  // additional nodes that may join during the load
+    uint32_t spare_count = 0;  // additional nodes that may join during the load
     uint32_t min_serving = 1;  // membership changes keep at least this many nodes serving
     uint32_t zones = 0;        // assigned round-robin; 0: none
     Bootstrap bootstrap = Bootstrap::kJoin;
-    VORDB_FIELDS(Nodes, count, spare, min_serving, zones, bootstrap)
+    VORDB_FIELDS(ClusterPlan, count, spare_count, min_serving, zones, bootstrap)
   } nodes;
   Durability durability = Durability::kFsync;
   WorkloadPlan workload;
   OpenLoopPlan open_loop;
   CpuCost cost;
   FaultPlan faults;
-  bool canary = false;  // fails one run in 100 on purpose, to test failure reporting
+  bool enable_canary = false;  // fails one run in 100 on purpose, to test failure reporting
 
   // Coverage thresholds. A run or swarm (batch of runs) that misses one is reported as
   // UNDER-TESTED.
-  struct Minimum {
-    uint64_t acknowledged = 1;  // mutations per run
+  struct CoverageThresholds {
+    uint64_t acknowledged_mutations = 1;  // mutations per run
     uint64_t crashes = 0;       // average over the runs of a swarm that enable crashes
     // Properties that must be checked non-vacuously at least once in a swarm, and in every run of
     // `full_run_ms` or longer.
-    std::vector<Property> relevant;
-    uint64_t run_relevant_ms = 10'000;
-    VORDB_FIELDS(Minimum, acknowledged, crashes, relevant, run_relevant_ms)
+    std::vector<Property> required_properties;
+    uint64_t full_run_ms = 10'000;
+    VORDB_FIELDS(CoverageThresholds, acknowledged_mutations, crashes, required_properties, full_run_ms)
   } minimum;
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
-               node, nodes, durability, workload, open_loop, cost, faults, canary, minimum)
+               node, nodes, durability, workload, open_loop, cost, faults, enable_canary, minimum)
 };
 
 // Parses and validates a scenario. Each override is a JSON pointer and the value to set there, such

@@ -27,7 +27,7 @@ bool is_default_name(const std::string& name) {
                      [&](const BucketTypeRow& row) { return name == row.default_bucket; });
 }
 
-absl::Status check_nodes(const Scenario::Nodes& nodes) {
+absl::Status check_nodes(const Scenario::ClusterPlan& nodes) {
   if (nodes.min_serving > nodes.count)
     return setting_error("/nodes/min_serving", "must be at most /nodes/count");
   if (nodes.bootstrap != Scenario::Bootstrap::kJoin && nodes.count > cluster::kInitialMembersMax)
@@ -46,8 +46,8 @@ absl::Status check_node(const NodeOptions& node) {
 }
 
 absl::Status check_bucket(const Scenario& scenario, size_t index) {
-  const std::vector<BucketPlan>& buckets = scenario.workload.buckets;
-  const BucketPlan& plan = buckets[index];
+  const std::vector<WorkloadBucket>& buckets = scenario.workload.buckets;
+  const WorkloadBucket& plan = buckets[index];
   const BucketConfig& config = plan.config;
   const auto bucket_error = [&](const std::string& name, const std::string& reason) {
     return setting_error(absl::StrCat("/buckets/", index, "/", name), reason);
@@ -61,7 +61,7 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
         "name", absl::StrCat("must be ", type.default_bucket, ", the default bucket of this type"));
   if (plan.is_default && config.ttl_seconds > 0)
     return bucket_error("ttl_seconds", "must be 0: default buckets have no TTL");
-  if (plan.churns && (plan.is_default || config.ttl_seconds > 0))
+  if (plan.recreate_during_run && (plan.is_default || config.ttl_seconds > 0))
     return bucket_error("churns", "must be false for default buckets and buckets with a TTL");
   if (std::max(config.write_quorum, config.read_quorum) > config.replication_n)
     return bucket_error("write_quorum",
@@ -84,7 +84,7 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
 
 // Rejects faults that can never fire or that the scenario cannot tolerate.
 absl::Status check_faults(const Scenario& scenario) {
-  const uint32_t machines = scenario.nodes.count + scenario.nodes.spare;
+  const uint32_t machines = scenario.nodes.count + scenario.nodes.spare_count;
   for (int number = 0; number < kFaultKinds; ++number) {
     const FaultKind kind = FaultKind(number);
     if (scenario.faults.every_ms[size_t(number)] == 0) continue;
@@ -92,7 +92,7 @@ absl::Status check_faults(const Scenario& scenario) {
     if (machines == 1 && kind >= FaultKind::kCrashAll)
       return setting_error(pointer, "needs several nodes");
     const bool joins = kind == FaultKind::kJoin || kind == FaultKind::kReplace;
-    if (joins && scenario.nodes.spare == 0) return setting_error(pointer, "needs spare nodes");
+    if (joins && scenario.nodes.spare_count == 0) return setting_error(pointer, "needs spare nodes");
     if (kind == FaultKind::kPowerLoss && scenario.durability == Scenario::Durability::kBuffered)
       return setting_error(
           pointer,
@@ -102,9 +102,9 @@ absl::Status check_faults(const Scenario& scenario) {
 }
 
 absl::Status check_open_loop(const Scenario& scenario) {
-  const std::vector<BucketPlan>& buckets = scenario.workload.buckets;
+  const std::vector<WorkloadBucket>& buckets = scenario.workload.buckets;
   const size_t reserved = size_t(std::count_if(
-      buckets.begin(), buckets.end(), [](const BucketPlan& plan) { return plan.open_loop; }));
+      buckets.begin(), buckets.end(), [](const WorkloadBucket& plan) { return plan.open_loop; }));
   if (reserved == buckets.size())
     return setting_error("/buckets", "clients need a bucket without \"open_loop\": add one");
   const OpenLoopPlan& plan = scenario.open_loop;
@@ -116,7 +116,7 @@ absl::Status check_open_loop(const Scenario& scenario) {
   if (scenario.nodes.count < 3)
     return setting_error("/open_loop/rate", "needs replicas: set /nodes/count to at least 3");
   const auto& periods = scenario.faults.every_ms;
-  if (scenario.permanent_faults_ms > 0 || scenario.faults.aimed_per_million > 0 ||
+  if (scenario.permanent_faults_ms > 0 || scenario.faults.targeted_crash_per_million > 0 ||
       std::any_of(periods.begin(), periods.end(), [](uint64_t period) { return period > 0; }))
     return setting_error(
         "/open_loop/rate",
@@ -126,11 +126,11 @@ absl::Status check_open_loop(const Scenario& scenario) {
 
 // Checks that a run fits in memory in the worst case.
 absl::Status check_size(const Scenario& scenario) {
-  const uint64_t machines = scenario.nodes.count + scenario.nodes.spare;
+  const uint64_t machines = scenario.nodes.count + scenario.nodes.spare_count;
   uint64_t audited = 0;
   uint64_t stored_bytes = 0;
   uint64_t longest = 0;
-  for (const BucketPlan& plan : scenario.workload.buckets) {
+  for (const WorkloadBucket& plan : scenario.workload.buckets) {
     audited += plan.keys * machines;
     const bool is_set = plan.config.type == BucketType::kOrswot;
     stored_bytes += plan.keys * (is_set ? plan.elements * 100ull : plan.value_bytes_max) * machines;
@@ -164,7 +164,7 @@ absl::Status check_scenario(const Scenario& scenario) {
   }
   if (absl::Status status = check_faults(scenario); !status.ok()) return status;
   if (absl::Status status = check_open_loop(scenario); !status.ok()) return status;
-  if (scenario.workload.hostile > scenario.workload.clients)
+  if (scenario.workload.malicious_clients > scenario.workload.clients)
     return setting_error("/clients/hostile", "must be at most /clients/count");
   if (scenario.permanent_faults_ms > 0 && scenario.nodes.count < 3)
     return setting_error("/permanent_faults_ms",

@@ -15,10 +15,10 @@ namespace vordb::sim {
 
 // Loads scenarios/<name>.json and applies `overrides` as parse_scenario() does.
 inline Scenario load_scenario(const std::string& name,
-                              const std::vector<std::pair<std::string, std::string>>& values) {
+                              const std::vector<std::pair<std::string, std::string>>& overrides) {
   std::ostringstream text;
   text << std::ifstream(VORDB_SOURCE_DIR "/scenarios/" + name + ".json", std::ios::binary).rdbuf();
-  auto scenario = parse_scenario(text.str(), values);
+  auto scenario = parse_scenario(text.str(), overrides);
   REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
   return *std::move(scenario);
 }

@@ -37,7 +37,7 @@ const Json& child_of(const Json& object, const char* name) {
   return found == object.end() ? kEmpty : *found;
 }
 
-void read_bucket(const Json& json, const NodeOptions& node, BucketPlan& plan) {
+void read_bucket(const Json& json, const NodeOptions& node, WorkloadBucket& plan) {
   plan.config.name = string_member(json, "name");
   if (const BucketTypeRow* row = find_bucket_type(string_member(json, "type")))
     plan.config.type = row->type;
@@ -53,8 +53,8 @@ void read_bucket(const Json& json, const NodeOptions& node, BucketPlan& plan) {
   read_number(json, "elements", plan.elements);
   read_number(json, "value_bytes_max", plan.value_bytes_max);
   read_flag(json, "default", plan.is_default);
-  read_flag(json, "churns", plan.churns);
-  read_flag(json, "huge", plan.huge);
+  read_flag(json, "churns", plan.recreate_during_run);
+  read_flag(json, "huge", plan.large_set);
   read_flag(json, "open_loop", plan.open_loop);
   if (!plan.is_default) return;
   plan.config.replication_n = node.replication_n;
@@ -66,18 +66,18 @@ void read_clients(const Json& json, WorkloadPlan& workload) {
   read_number(json, "count", workload.clients);
   read_number(json, "think_us_max", workload.think_us_max);
   read_number(json, "hot_keys", workload.hot_keys);
-  read_number(json, "hot_per_million", workload.hot_per_million);
-  read_number(json, "token_per_million", workload.token_per_million);
-  read_number(json, "context_per_million", workload.context_per_million);
+  read_number(json, "hot_per_million", workload.hot_key_per_million);
+  read_number(json, "token_per_million", workload.idempotency_key_per_million);
+  read_number(json, "context_per_million", workload.causal_context_per_million);
   read_number(json, "quorum_per_million", workload.quorum_per_million);
-  read_number(json, "abandon_per_million", workload.abandon_per_million);
+  read_number(json, "abandon_per_million", workload.disconnect_per_million);
   read_number(json, "pipeline_per_million", workload.pipeline_per_million);
-  read_number(json, "repeat_per_million", workload.repeat_per_million);
+  read_number(json, "repeat_per_million", workload.resend_per_million);
   read_number(json, "sticky_per_million", workload.sticky_per_million);
-  read_number(json, "switch_per_million", workload.switch_per_million);
+  read_number(json, "switch_per_million", workload.switch_node_per_million);
   read_number(json, "timeout_per_million", workload.timeout_per_million);
   read_number(json, "users", workload.users);
-  read_number(json, "hostile", workload.hostile);
+  read_number(json, "hostile", workload.malicious_clients);
   read_number(json, "timeout_ms", workload.timeout_ms);
   read_number(json, "response_deadline_ms", workload.response_deadline_ms);
 }
@@ -85,7 +85,7 @@ void read_clients(const Json& json, WorkloadPlan& workload) {
 void read_open_loop(const Json& json, OpenLoopPlan& plan) {
   read_number(json, "rate", plan.rate);
   read_number(json, "connections", plan.connections);
-  read_number(json, "hot_per_million", plan.hot_per_million);
+  read_number(json, "hot_per_million", plan.hot_key_per_million);
   read_number(json, "trigger_ms", plan.trigger_ms);
   read_number(json, "spike_factor", plan.spike_factor);
   read_number(json, "recovery_ms", plan.recovery_ms);
@@ -97,7 +97,7 @@ void read_open_loop(const Json& json, OpenLoopPlan& plan) {
 }
 
 void read_cost(const Json& json, CpuCost& cost) {
-  read_number(json, "step_us", cost.step_us);
+  read_number(json, "step_us", cost.event_us);
   read_number(json, "record_us", cost.record_us);
   read_number(json, "byte_ns", cost.byte_ns);
 }
@@ -127,9 +127,9 @@ void read_node(const Json& json, NodeOptions& node, Scenario::Durability& durabi
   if (named == "either") durability = Scenario::Durability::kEither;
 }
 
-void read_nodes(const Json& json, Scenario::Nodes& nodes) {
+void read_nodes(const Json& json, Scenario::ClusterPlan& nodes) {
   read_number(json, "count", nodes.count);
-  read_number(json, "spare", nodes.spare);
+  read_number(json, "spare", nodes.spare_count);
   nodes.min_serving = nodes.count;
   read_number(json, "min_serving", nodes.min_serving);
   read_number(json, "zones", nodes.zones);
@@ -140,22 +140,22 @@ void read_nodes(const Json& json, Scenario::Nodes& nodes) {
 
 void read_faults(const Json& json, FaultPlan& faults) {
   read_flag(json, "swarm", faults.swarm);
-  read_number(json, "aimed_per_million", faults.aimed_per_million);
+  read_number(json, "aimed_per_million", faults.targeted_crash_per_million);
   read_number(json, "random_knobs_max", faults.random_knobs_max);
-  read_number(json, "sites_per_million", faults.sites_per_million);
+  read_number(json, "sites_per_million", faults.fault_points_per_million);
   for (int kind = 0; kind < kFaultKinds; ++kind) {
-    if (FaultKind(kind) == FaultKind::kAimedCrash) continue;
+    if (FaultKind(kind) == FaultKind::kTargetedCrash) continue;
     read_number(json, setting_of(FaultKind(kind)).c_str(), faults.every_ms[size_t(kind)]);
   }
 }
 
-void read_minimum(const Json& json, Scenario::Minimum& minimum) {
-  read_number(json, "acknowledged", minimum.acknowledged);
+void read_minimum(const Json& json, Scenario::CoverageThresholds& minimum) {
+  read_number(json, "acknowledged", minimum.acknowledged_mutations);
   read_number(json, "crashes", minimum.crashes);
-  read_number(json, "run_relevant_ms", minimum.run_relevant_ms);
+  read_number(json, "run_relevant_ms", minimum.full_run_ms);
   for (const Json& name : child_of(json, "relevant")) {
     if (const auto property = find_property(name.get<std::string>()))
-      minimum.relevant.push_back(*property);
+      minimum.required_properties.push_back(*property);
   }
 }
 
@@ -169,7 +169,7 @@ Scenario read_scenario(const Json& json) {
   read_number(json, "permanent_faults_ms", scenario.permanent_faults_ms);
   read_number(json, "settle_ms", scenario.settle_ms);
   read_number(json, "converge_ms", scenario.converge_ms);
-  read_flag(json, "canary", scenario.canary);
+  read_flag(json, "canary", scenario.enable_canary);
   read_nodes(child_of(json, "nodes"), scenario.nodes);
   read_node(child_of(json, "node"), scenario.node, scenario.durability);
   WorkloadPlan& workload = scenario.workload;

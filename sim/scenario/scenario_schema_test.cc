@@ -140,7 +140,7 @@ TEST_CASE("schema: lists the same names and limits as the code") {
   CHECK(names_of(settings_of("operations")) == operations);
 
   std::set<std::string> properties;
-  for (int i = 0; i < kProperties; ++i) properties.insert(to_string(Property(i)));
+  for (int i = 0; i < kPropertyCount; ++i) properties.insert(to_string(Property(i)));
   CHECK(settings_of("minimum")["relevant"]["items"]["enum"].get<std::set<std::string>>() ==
         properties);
 

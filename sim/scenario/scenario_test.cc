@@ -147,7 +147,7 @@ TEST_CASE("scenarios: default buckets use the quorums of the node settings") {
                       {"name": "b", "write_quorum": 3}]})");
   REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
   CHECK(scenario->nodes.count == 3);
-  CHECK(scenario->nodes.spare == 2);
+  CHECK(scenario->nodes.spare_count == 2);
   CHECK(scenario->nodes.min_serving == 3);
   CHECK(scenario->nodes.zones == 2);
   CHECK(scenario->workload.buckets[0].config.write_quorum == 2);

@@ -21,16 +21,16 @@ constexpr uint32_t kConnectFailuresMax = 20;
 
 }  // namespace
 
-SimClient::SimClient(uint32_t index, const WorkloadPlan& plan, const Catalogue& catalogue,
-                     const Workload& workload, Chooser& chooser, Oracles& oracles,
+SimClient::SimClient(uint32_t index, const WorkloadPlan& plan, const WorkloadKeyspace& keyspace,
+                     const Workload& workload, Chooser& chooser, OracleDispatcher& oracles,
                      ClientStats& stats, ClientHost& host)
     : index_(index),
       plan_(plan),
-      catalogue_(catalogue),
+      keyspace_(keyspace),
       workload_(workload),
       choices_(chooser, {StreamKind::kClient, index}),
-      calls_(chooser, {StreamKind::kCalls, index}),
-      pipelined_calls_(chooser, {StreamKind::kPipeline, index}),
+      call_choices_(chooser, {StreamKind::kRequests, index}),
+      pipeline_choices_(chooser, {StreamKind::kPipeline, index}),
       oracles_(oracles),
       stats_(stats),
       host_(host) {}
@@ -38,23 +38,23 @@ SimClient::SimClient(uint32_t index, const WorkloadPlan& plan, const Catalogue& 
 void SimClient::on_wakeup() {
   if (early_response_.has_value())
     return on_response(*std::exchange(early_response_, std::nullopt), false);
-  if (current_.has_value()) {
-    if (!waiting_) send();  // a retry
+  if (current_call_.has_value()) {
+    if (!is_waiting_) send();  // a retry
     return;
   }
   if (mode_ == Mode::kScript) {
     if (!script_.empty()) begin_call(script_.front());
   } else if (mode_ == Mode::kLoad) {
-    if (to_repeat_.has_value()) {
-      repeating_ = std::exchange(to_repeat_, std::nullopt);
-      current_ = repeating_->call;
-      current_->attempts = 0;
+    if (next_resend_.has_value()) {
+      current_resend_ = std::exchange(next_resend_, std::nullopt);
+      current_call_ = current_resend_->call;
+      current_call_->attempts = 0;
       send();
       return;
     }
     if (!should_issue_call()) return;
-    Call call = workload_->next(calls_);
-    add_request_options(call, calls_);
+    Call call = workload_->next(call_choices_);
+    add_request_options(call, call_choices_);
     begin_call(std::move(call));
   }
 }
@@ -65,24 +65,24 @@ void SimClient::schedule_next_call() {
 
 void SimClient::begin_call(Call call) {
   call.id = host_->next_call_id();
-  listed_.clear();
+  listed_keys_.clear();
   choose_node(call);
   report_begin(call, host_->step());
-  current_ = std::move(call);
-  hang_up_ = mode_ == Mode::kLoad && choices_.chance(Decision::kHangsUp, plan_.abandon_per_million);
-  has_timeout_ = mode_ == Mode::kLoad && host_->nodes() > 1 &&
-                 choices_.chance(Decision::kIsImpatient, plan_.timeout_per_million);
-  const bool no_pipelining = hang_up_ || has_timeout_;
+  current_call_ = std::move(call);
+  should_disconnect_ = mode_ == Mode::kLoad && choices_.chance(Decision::kDisconnect, plan_.disconnect_per_million);
+  has_timeout_ = mode_ == Mode::kLoad && host_->node_count() > 1 &&
+                 choices_.chance(Decision::kHasTimeout, plan_.timeout_per_million);
+  const bool no_pipelining = should_disconnect_ || has_timeout_;
   send();
-  if (!no_pipelining && mode_ == Mode::kLoad && waiting_ &&
-      choices_.chance(Decision::kPipelines, plan_.pipeline_per_million))
+  if (!no_pipelining && mode_ == Mode::kLoad && is_waiting_ &&
+      choices_.chance(Decision::kPipelineRequest, plan_.pipeline_per_million))
     send_pipelined();
 }
 
 void SimClient::report_begin(Call& call, Step step) {
   call.client = index_;
   call.span = {step, kNever};
-  call.now = host_->clock_bounds();
+  call.clock_bounds = host_->clock_bounds();
   clock_steps_at_begin_ = host_->clock_steps();
   ++stats_->calls;
   ++stats_->by_operation[size_t(call.operation)];
@@ -90,17 +90,17 @@ void SimClient::report_begin(Call& call, Step step) {
 }
 
 void SimClient::send() {
-  ++current_->attempts;
+  ++current_call_->attempts;
   ++request_id_;
   sent_at_us_ = host_->now_us();
-  disconnected_ = false;
-  if (host_->is_tracing()) trace_call(*current_, repeating_.has_value() ? "sent again" : "sent");
-  if (!current_->pinned) current_->node = node_;
-  if (!host_->send_request(index_, current_->node, current_->user,
-                           encode_call(catalogue_, *current_, request_id_))) {
+  is_disconnected_ = false;
+  if (host_->is_tracing()) trace_call(*current_call_, current_resend_.has_value() ? "sent again" : "sent");
+  if (!current_call_->is_pinned) current_call_->node = node_;
+  if (!host_->send_request(index_, current_call_->node, current_call_->user,
+                           encode_call(keyspace_, *current_call_, request_id_))) {
     // Connection refused: the attempt does not count.
-    --current_->attempts;
-    waiting_ = false;
+    --current_call_->attempts;
+    is_waiting_ = false;
     if (!is_sticky() || ++connect_failures_ > kConnectFailuresMax) {
       connect_failures_ = 0;
       switch_node();
@@ -109,10 +109,10 @@ void SimClient::send() {
                            kRetryAfterUs + choices_.below(Decision::kRetryWait, kRetryAfterUs));
     return;
   }
-  waiting_ = true;
+  is_waiting_ = true;
   connect_failures_ = 0;
-  if (hang_up_) {
-    hang_up_ = false;
+  if (should_disconnect_) {
+    should_disconnect_ = false;
     ++stats_->abandoned;
     abandon(true);
   }
@@ -121,122 +121,122 @@ void SimClient::send() {
 ClockBounds SimClient::bounds_at_end(const Call& call) const {
   const ClockBounds end = host_->clock_bounds();
   const bool stepped = host_->clock_steps() != clock_steps_at_begin_;
-  return {stepped ? 0 : std::min(call.now.low_ms, end.low_ms), end.high_ms};
+  return {stepped ? 0 : std::min(call.clock_bounds.low_ms, end.low_ms), end.high_ms};
 }
 
 void SimClient::on_response(std::string_view bytes, bool before_crash) {
   const std::optional<DecodedResponse> response = decode_client_response(bytes);
   if (!response.has_value())
     return host_->report_bad_response(index_, "bytes that are not a valid Response");
-  if (pipelined_.has_value() && response->request_id == pipelined_->request_id) {
-    pipelined_->early_response = std::string(bytes);
+  if (pipelined_call_.has_value() && response->request_id == pipelined_call_->request_id) {
+    pipelined_call_->early_response = std::string(bytes);
     return;
   }
-  if (!current_.has_value() || !waiting_ || response->request_id != request_id_)
+  if (!current_call_.has_value() || !is_waiting_ || response->request_id != request_id_)
     return before_crash ? void() : on_late_response(response->request_id, response->reply);
-  waiting_ = false;
-  host_->check_response(*current_, response->reply, sent_at_us_);
+  is_waiting_ = false;
+  host_->check_response(*current_call_, response->reply, sent_at_us_);
   if (response->reply.kind == ClientReply::Kind::kError) return on_error(response->reply.error);
   finish(response->reply);
 }
 
 // Handles the response to an abandoned call. It only establishes when the call ended.
 void SimClient::on_late_response(uint32_t request_id, const ClientReply& reply) {
-  const auto found = std::find_if(abandoned_.begin(), abandoned_.end(), [&](const Abandoned& a) {
+  const auto found = std::find_if(abandoned_calls_.begin(), abandoned_calls_.end(), [&](const AbandonedCall& a) {
     return a.request_id == request_id && request_id != 0;
   });
-  if (found == abandoned_.end())
+  if (found == abandoned_calls_.end())
     return host_->report_bad_response(index_, "a response that matches no open request");
   found->request_id = 0;
   if (reply.kind == ClientReply::Kind::kError) return;
   // Only mutations are reported, and one that is being retried stays open.
   if (!found->call.is_mutation() || found->call.id == 0) {
-    abandoned_.erase(found);
+    abandoned_calls_.erase(found);
     return;
   }
   Call call = std::move(found->call);
-  abandoned_.erase(found);
+  abandoned_calls_.erase(found);
   call.span.end = host_->step();
-  call.now = {0, host_->clock_bounds().high_ms};
+  call.clock_bounds = {0, host_->clock_bounds().high_ms};
   oracles_->on_response(call, reply, host_->error_causes(call.node, 0));
 }
 
 void SimClient::abandon(bool response_possible) {
-  Abandoned abandoned{*current_, response_possible ? request_id_ : 0, sent_at_us_};
-  const bool retry = !current_->request_token.empty();
+  AbandonedCall abandoned{*current_call_, response_possible ? request_id_ : 0, sent_at_us_};
+  const bool retry = !current_call_->request_token.empty();
   if (retry) abandoned.call.id = 0;  // the retry reports the outcome
   if (retry) {
-    abandoned_.push_back(std::move(abandoned));
-    waiting_ = false;
+    abandoned_calls_.push_back(std::move(abandoned));
+    is_waiting_ = false;
     ++stats_->retries;
     host_->schedule_wakeup(index_,
                            kRetryAfterUs + choices_.below(Decision::kRetryWait, kRetryAfterUs));
     return;
   }
-  trace_call(*current_, "abandoned");
-  abandoned_.push_back(std::move(abandoned));
+  trace_call(*current_call_, "abandoned");
+  abandoned_calls_.push_back(std::move(abandoned));
   end_call();
 }
 
 void SimClient::finish(const ClientReply& reply) {
-  if (repeating_.has_value()) {
-    ++stats_->repeats;
-    oracles_->on_duplicate(repeating_->call, repeating_->first, reply);
-    repeating_.reset();
-    current_.reset();
+  if (current_resend_.has_value()) {
+    ++stats_->resends;
+    oracles_->on_duplicate(current_resend_->call, current_resend_->first_reply, reply);
+    current_resend_.reset();
+    current_call_.reset();
     return schedule_next_call();
   }
-  Call& call = *current_;
+  Call& call = *current_call_;
   if (call.operation == Operation::kListKeys) return finish_page(reply);
   call.span.end = host_->step();
-  call.now = bounds_at_end(call);
-  ++(call.is_mutation() ? stats_->acknowledged : stats_->reads);
+  call.clock_bounds = bounds_at_end(call);
+  ++(call.is_mutation() ? stats_->acknowledged_mutations : stats_->reads);
   if (host_->is_tracing())
     trace_call(call, "ok at " + std::to_string(reply.timestamp_ms) + " " + text_of(reply));
   oracles_->on_response(call, reply, host_->error_causes(call.node, sent_at_us_));
   if (call.is_mutation()) host_->on_acknowledged(call, reply);
   save_context(call, reply);
-  const bool within_window = call.now.high_ms - call.now.low_ms < kIdempotencyWindowMs;
+  const bool within_window = call.clock_bounds.high_ms - call.clock_bounds.low_ms < kIdempotencyWindowMs;
   if (!call.request_token.empty() && within_window && mode_ == Mode::kLoad &&
-      choices_.chance(Decision::kRepeats, plan_.repeat_per_million))
-    to_repeat_ = Repeat{call, reply};
+      choices_.chance(Decision::kResend, plan_.resend_per_million))
+    next_resend_ = ResentCall{call, reply};
   end_call();
 }
 
 void SimClient::finish_page(const ClientReply& reply) {
-  Call& call = *current_;
+  Call& call = *current_call_;
   if (host_->is_tracing()) {
     std::string names;
     for (const std::string& name : reply.items) names += " " + name;
     host_->note(index_, "call " + std::to_string(call.id) + " lists" + names +
                             (reply.next ? ", next " + *reply.next : ""));
   }
-  listed_.insert(listed_.end(), reply.items.begin(), reply.items.end());
+  listed_keys_.insert(listed_keys_.end(), reply.items.begin(), reply.items.end());
   if (reply.next) {
     call.after = reply.next;
-    waiting_ = false;
+    is_waiting_ = false;
     host_->schedule_wakeup(index_, choices_.below(Decision::kPageWait, 1000));
     return;
   }
   call.span.end = host_->step();
-  call.now = bounds_at_end(call);
+  call.clock_bounds = bounds_at_end(call);
   ++stats_->reads;
-  oracles_->on_listing(call, listed_);
+  oracles_->on_listing(call, listed_keys_);
   end_call();
 }
 
 void SimClient::on_error(const ClientError& error) {
-  const ErrorCauses error_causes = host_->error_causes(current_->node, sent_at_us_);
-  if (!is_sticky() && host_->nodes() > 1 && choices_.chance(Decision::kSwitchesNode, 500'000))
+  const ErrorCauses error_causes = host_->error_causes(current_call_->node, sent_at_us_);
+  if (!is_sticky() && host_->node_count() > 1 && choices_.chance(Decision::kSwitchNode, 500'000))
     switch_node();
-  if (repeating_.has_value()) {
-    oracles_->on_attempt_failed(*current_, error, error_causes);
-    repeating_.reset();
-    current_.reset();
+  if (current_resend_.has_value()) {
+    oracles_->on_attempt_failed(*current_call_, error, error_causes);
+    current_resend_.reset();
+    current_call_.reset();
     host_->schedule_wakeup(index_, kRetryAfterUs);
     return;
   }
-  Call& call = *current_;
+  Call& call = *current_call_;
   const bool rejected = error.outcome == Outcome::kRejected;
   const bool final_rejection =
       rejected && (!call.is_mutation() || call.attempts <= 1) && mode_ != Mode::kScript;
@@ -244,7 +244,7 @@ void SimClient::on_error(const ClientError& error) {
       error.code == ErrorCode::kBucketNotFound || error.code == ErrorCode::kBucketExists;
   if (final_rejection || (rejected && is_bucket_error && call.attempts <= 1)) {
     call.span.end = host_->step();
-    call.now = bounds_at_end(call);
+    call.clock_bounds = bounds_at_end(call);
     ++stats_->rejected;
     trace_call(call, "rejected");
     ClientReply reply;
@@ -263,7 +263,7 @@ void SimClient::on_error(const ClientError& error) {
   }
   // A retry must not be reordered after a pipelined call.
   const bool repeatable =
-      !pipelined_.has_value() && (!call.is_mutation() || !call.request_token.empty());
+      !pipelined_call_.has_value() && (!call.is_mutation() || !call.request_token.empty());
   if (repeatable && (call.attempts < kAttemptsMax || mode_ == Mode::kScript)) {
     ++stats_->retries;
     host_->schedule_wakeup(index_, kRetryAfterUs << std::min(call.attempts, 4u));
@@ -275,78 +275,78 @@ void SimClient::on_error(const ClientError& error) {
 }
 
 void SimClient::on_node_crash(uint32_t node) {
-  for (Abandoned& abandoned : abandoned_) {
+  for (AbandonedCall& abandoned : abandoned_calls_) {
     if (abandoned.call.node == node) abandoned.request_id = 0;
   }
-  if (to_repeat_.has_value() && to_repeat_->call.node == node) to_repeat_.reset();
-  if (!current_.has_value()) return;
-  current_->crossed_crash = true;
-  if (!waiting_ || current_->node != node) return;
-  crashed_at_ = host_->step();
-  disconnected_ = true;
+  if (next_resend_.has_value() && next_resend_->call.node == node) next_resend_.reset();
+  if (!current_call_.has_value()) return;
+  current_call_->spans_crash = true;
+  if (!is_waiting_ || current_call_->node != node) return;
+  crash_step_ = host_->step();
+  is_disconnected_ = true;
 }
 
 void SimClient::on_settled() {
-  settled_at_ = host_->step();
-  for (Abandoned& abandoned : abandoned_) {
+  settle_step_ = host_->step();
+  for (AbandonedCall& abandoned : abandoned_calls_) {
     Call& call = abandoned.call;
     if (call.id == 0 || !call.is_mutation()) continue;
-    call.now.high_ms = host_->clock_bounds().high_ms;
-    oracles_->on_indeterminate(call, settled_at_);
+    call.clock_bounds.high_ms = host_->clock_bounds().high_ms;
+    oracles_->on_indeterminate(call, settle_step_);
     call.id = 0;
   }
-  std::erase_if(abandoned_, [](const Abandoned& abandoned) { return abandoned.request_id == 0; });
+  std::erase_if(abandoned_calls_, [](const AbandonedCall& abandoned) { return abandoned.request_id == 0; });
 }
 
 void SimClient::on_tick() {
   const uint64_t before_us = host_->drained_before_us();
-  for (Abandoned& abandoned : abandoned_) {
+  for (AbandonedCall& abandoned : abandoned_calls_) {
     Call& call = abandoned.call;
-    if (call.id == 0 || !call.is_mutation() || call.drained || abandoned.sent_at_us >= before_us)
+    if (call.id == 0 || !call.is_mutation() || call.is_drained || abandoned.sent_at_us >= before_us)
       continue;
-    call.drained = true;
-    call.now.high_ms = host_->clock_bounds().high_ms;
+    call.is_drained = true;
+    call.clock_bounds.high_ms = host_->clock_bounds().high_ms;
     oracles_->on_drained(call, host_->step());
   }
-  if (!has_timeout_ || !waiting_ || disconnected_ ||
+  if (!has_timeout_ || !is_waiting_ || is_disconnected_ ||
       host_->now_us() < sent_at_us_ + plan_.timeout_ms * 1000)
     return;
   ++stats_->timeouts;
   has_timeout_ = false;
   if (!is_sticky()) switch_node();
-  if (repeating_.has_value()) {
+  if (current_resend_.has_value()) {
     // The original response is already recorded, so there is nothing to report.
-    current_->id = 0;
-    abandoned_.push_back({*current_, request_id_, sent_at_us_});
-    repeating_.reset();
-    current_.reset();
-    waiting_ = false;
+    current_call_->id = 0;
+    abandoned_calls_.push_back({*current_call_, request_id_, sent_at_us_});
+    current_resend_.reset();
+    current_call_.reset();
+    is_waiting_ = false;
     return host_->schedule_wakeup(index_, kRetryAfterUs);
   }
-  if (current_->is_mutation() && current_->request_token.empty()) ++stats_->unknown;
+  if (current_call_->is_mutation() && current_call_->request_token.empty()) ++stats_->unknown;
   abandon(true);
 }
 
 // Keeps a call with an unknown outcome open until on_settled().
 void SimClient::keep_unresolved(Call call) {
-  abandoned_.push_back({std::move(call), 0, sent_at_us_});
+  abandoned_calls_.push_back({std::move(call), 0, sent_at_us_});
 }
 
 void SimClient::on_disconnect() {
-  if (!current_.has_value() || !disconnected_) return;
-  disconnected_ = false;
-  waiting_ = false;
+  if (!current_call_.has_value() || !is_disconnected_) return;
+  is_disconnected_ = false;
+  is_waiting_ = false;
   early_response_.reset();
   drop_pipelined();
-  Call& call = *current_;
-  if (repeating_.has_value()) {
-    repeating_.reset();
-    current_.reset();
+  Call& call = *current_call_;
+  if (current_resend_.has_value()) {
+    current_resend_.reset();
+    current_call_.reset();
     host_->schedule_wakeup(index_, kRetryAfterUs);
     return;
   }
   const uint64_t age_ms =
-      host_->clock_bounds().high_ms - std::min(call.now.low_ms, host_->clock_bounds().high_ms);
+      host_->clock_bounds().high_ms - std::min(call.clock_bounds.low_ms, host_->clock_bounds().high_ms);
   const bool idempotent =
       !call.request_token.empty() && age_ms < kIdempotencyWindowMs && call.attempts < kAttemptsMax;
   if (!call.is_mutation() || idempotent) {
@@ -355,17 +355,17 @@ void SimClient::on_disconnect() {
                            kRetryAfterUs + choices_.below(Decision::kRetryWait, kRetryAfterUs));
     return;
   }
-  give_up(call);
+  report_unknown_outcome(call);
   end_call();
 }
 
 // Gives up on a mutation whose connection was closed.
-void SimClient::give_up(Call call) {
+void SimClient::report_unknown_outcome(Call call) {
   ++stats_->unknown;
-  call.now.high_ms = host_->clock_bounds().high_ms;
+  call.clock_bounds.high_ms = host_->clock_bounds().high_ms;
   trace_call(call, "unknown");
-  if (settled_at_ >= crashed_at_) {
-    oracles_->on_indeterminate(call, settled_at_);
+  if (settle_step_ >= crash_step_) {
+    oracles_->on_indeterminate(call, settle_step_);
   } else {
     keep_unresolved(std::move(call));
   }
@@ -373,15 +373,15 @@ void SimClient::give_up(Call call) {
 
 void SimClient::end_call() {
   if (mode_ == Mode::kScript && !script_.empty()) script_.pop_front();
-  current_.reset();
-  waiting_ = false;
-  if (pipelined_.has_value()) return promote_pipelined();
+  current_call_.reset();
+  is_waiting_ = false;
+  if (pipelined_call_.has_value()) return promote_pipelined();
   if (mode_ == Mode::kScript) return host_->schedule_wakeup(index_, 0);
   schedule_next_call();
 }
 
 std::optional<uint64_t> SimClient::waiting_since_us() const {
-  if (!waiting_ || disconnected_) return std::nullopt;
+  if (!is_waiting_ || is_disconnected_) return std::nullopt;
   return sent_at_us_;
 }
 
@@ -389,7 +389,7 @@ void SimClient::trace_call(const Call& call, const std::string& status) {
   if (!host_->is_tracing()) return;
   std::string details;
   for (const uint32_t element : call.elements) {
-    details += " " + printable_element(Catalogue::element_name(element));
+    details += " " + printable_element(WorkloadKeyspace::element_name(element));
   }
   if (call.limit > 0) details += " limit " + std::to_string(call.limit);
   if (call.after) details += " after '" + *call.after + "'";
@@ -434,57 +434,57 @@ bool waits_for(const Call& first, const Call& call, bool single_node) {
 
 void SimClient::send_pipelined() {
   // The pipelined call would have to wait for all pages of the listing.
-  if (current_->operation == Operation::kListKeys) return;
+  if (current_call_->operation == Operation::kListKeys) return;
   PipelinedCall pipelined;
-  pipelined.call = workload_->next_after(*current_, pipelined_calls_);
+  pipelined.call = workload_->next_after(*current_call_, pipeline_choices_);
   Call& call = pipelined.call;
-  add_request_options(call, pipelined_calls_);
+  add_request_options(call, pipeline_choices_);
   call.id = host_->next_call_id();
   call.client = index_;
-  call.node = current_->node;
+  call.node = current_call_->node;
   call.attempts = 1;
   ++stats_->pipelined;
   pipelined.request_id = request_id_ + 1;
-  pipelined.begun = !waits_for(*current_, call, host_->nodes() == 1);
-  if (pipelined.begun) {
+  pipelined.has_begun = !waits_for(*current_call_, call, host_->node_count() == 1);
+  if (pipelined.has_begun) {
     report_begin(call, host_->step());
   } else {
-    ++stats_->ordered;
+    ++stats_->pipeline_waits;
   }
   if (host_->is_tracing()) trace_call(call, "pipelined");
   host_->send_request(index_, call.node, call.user,
-                      encode_call(catalogue_, call, pipelined.request_id));
-  pipelined_ = std::move(pipelined);
+                      encode_call(keyspace_, call, pipelined.request_id));
+  pipelined_call_ = std::move(pipelined);
 }
 
 bool SimClient::needs_immediate_delivery(std::string_view bytes) const {
-  if (!pipelined_.has_value() || !waiting_) return false;
+  if (!pipelined_call_.has_value() || !is_waiting_) return false;
   const std::optional<DecodedResponse> response = decode_client_response(bytes);
   return response.has_value() && response->request_id == request_id_;
 }
 
 // Makes the pipelined call current, after the previous call has ended.
 void SimClient::promote_pipelined() {
-  PipelinedCall pipelined = *std::exchange(pipelined_, std::nullopt);
+  PipelinedCall pipelined = *std::exchange(pipelined_call_, std::nullopt);
   request_id_ = pipelined.request_id;
-  waiting_ = true;
-  listed_.clear();
-  if (!pipelined.begun) {
+  is_waiting_ = true;
+  listed_keys_.clear();
+  if (!pipelined.has_begun) {
     // The call cannot read or write anything before the next event.
     report_begin(pipelined.call, host_->step() + 1);
     sent_at_us_ = host_->now_us();
   }
-  current_ = std::move(pipelined.call);
+  current_call_ = std::move(pipelined.call);
   early_response_ = std::move(pipelined.early_response);
   if (early_response_.has_value()) host_->schedule_wakeup(index_, kSoonUs);
 }
 
 // The connection was closed. A call that was waiting for the previous response never began.
 void SimClient::drop_pipelined() {
-  if (!pipelined_.has_value()) return;
-  const PipelinedCall pipelined = *std::exchange(pipelined_, std::nullopt);
+  if (!pipelined_call_.has_value()) return;
+  const PipelinedCall pipelined = *std::exchange(pipelined_call_, std::nullopt);
   request_id_ = pipelined.request_id;
-  if (pipelined.begun && pipelined.call.is_mutation()) give_up(pipelined.call);
+  if (pipelined.has_begun && pipelined.call.is_mutation()) report_unknown_outcome(pipelined.call);
 }
 
 // The client's random choices: the target node and the optional fields of a call.
@@ -496,9 +496,9 @@ constexpr size_t kContextsKept = 8;
 // Always true in a normal run. An edited recording can skip a call here and still keep the timing
 // of the next one.
 bool SimClient::should_issue_call() {
-  if (calls_.yes(Decision::kSendsRequest)) return true;
-  if (calls_.chance(Decision::kIdlesLong, 0)) {
-    const uint64_t until_us = calls_.below(Decision::kIdleTime, kIdleUsMax);
+  if (call_choices_.yes(Decision::kSendRequest)) return true;
+  if (call_choices_.chance(Decision::kIsIdleLong, 0)) {
+    const uint64_t until_us = call_choices_.below(Decision::kIdleTime, kIdleUsMax);
     host_->schedule_wakeup(index_, std::max(until_us, host_->now_us()) - host_->now_us());
   } else {
     schedule_next_call();
@@ -513,44 +513,44 @@ bool SimClient::is_sticky() const {
 }
 
 void SimClient::choose_node(Call& call) {
-  if (call.pinned) return;
-  if (!node_chosen_) {
-    node_ = index_ % host_->nodes();
-    node_chosen_ = true;
-  } else if (host_->nodes() > 1 && !is_sticky() &&
-             choices_.chance(Decision::kSwitchesNode, plan_.switch_per_million)) {
+  if (call.is_pinned) return;
+  if (!has_node_) {
+    node_ = index_ % host_->node_count();
+    has_node_ = true;
+  } else if (host_->node_count() > 1 && !is_sticky() &&
+             choices_.chance(Decision::kSwitchNode, plan_.switch_node_per_million)) {
     switch_node();
   }
   call.node = node_;
 }
 
 void SimClient::switch_node() {
-  if (host_->nodes() == 1) return;
-  const uint32_t next = uint32_t(choices_.below(Decision::kNode, host_->nodes()));
-  stats_->switches += next != node_;
+  if (host_->node_count() == 1) return;
+  const uint32_t next = uint32_t(choices_.below(Decision::kNode, host_->node_count()));
+  stats_->node_switches += next != node_;
   node_ = next;
 }
 
 // Adds a user to the call, and possibly an idempotency key and a saved causal token.
-void SimClient::add_request_options(Call& call, const Choices& choices) {
+void SimClient::add_request_options(Call& call, const ChoiceStream& choices) {
   call.user = host_->pick_user(choices);
   const bool on_key = row_of(call.operation).is_key_op;
-  const bool churns = catalogue_.bucket(call.bucket).churns;
+  const bool churns = keyspace_.bucket(call.bucket).recreate_during_run;
   // Idempotency keys are dropped with their bucket, so a retry would execute again in a recreated
   // one.
   if (call.is_mutation() && on_key && !churns && call.w == 0 &&
-      choices.chance(Decision::kHasToken, plan_.token_per_million))
+      choices.chance(Decision::kHasIdempotencyKey, plan_.idempotency_key_per_million))
     call.request_token =
-        "t" + std::to_string(choices.bits(Decision::kToken)) + "-" + std::to_string(index_);
-  const bool hostile = index_ < plan_.hostile;
-  if (hostile && !call.request_token.empty())
+        "t" + std::to_string(choices.bits(Decision::kIdempotencyKey)) + "-" + std::to_string(index_);
+  const bool is_malicious = index_ < plan_.malicious_clients;
+  if (is_malicious && !call.request_token.empty())
     call.request_token = colliding_keys_.next(call) + "-" + std::to_string(index_);
-  if (hostile && on_key && !contexts_.empty() && choices.chance(Decision::kForges, 500'000)) {
-    call.context = forge_context(contexts_.back().context, choices);
-    call.forged = true;
+  if (is_malicious && on_key && !contexts_.empty() && choices.chance(Decision::kTamperWithContext, 500'000)) {
+    call.context = tamper_with_context(contexts_.back().context, choices);
+    call.is_context_tampered = true;
     return;
   }
-  if (!on_key || churns || !choices.chance(Decision::kGivesContext, plan_.context_per_million))
+  if (!on_key || churns || !choices.chance(Decision::kSendContext, plan_.causal_context_per_million))
     return;
   // A counter reset with a context has special semantics, which the oracles do not model.
   if (call.operation == Operation::kDelete) return;
@@ -558,7 +558,7 @@ void SimClient::add_request_options(Call& call, const Choices& choices) {
     if (saved.bucket != call.bucket || saved.key != call.key) continue;
     call.context = saved.context;
     call.context_origin = saved.origin;
-    call.context_of_whole_key = saved.whole_key;
+    call.context_covers_key = saved.covers_whole_key;
     call.context_elements = saved.elements;
     call.guarantee = saved.guarantee;
     ++stats_->contexts_sent;
@@ -570,19 +570,19 @@ void SimClient::save_context(const Call& call, const ClientReply& reply) {
   if (reply.context.empty()) return;
   std::erase_if(contexts_, [&](const SavedContext& s) {
     return s.bucket == call.bucket && s.key == call.key &&
-           choices_.chance(Decision::kForgetsContext, 500'000);
+           choices_.chance(Decision::kDiscardContext, 500'000);
   });
   if (contexts_.size() >= kContextsKept) contexts_.erase(contexts_.begin());
-  const bool whole_key = !call.is_mutation() && call.operation != Operation::kSetContains &&
+  const bool covers_whole_key = !call.is_mutation() && call.operation != Operation::kSetContains &&
                          call.limit == 0 && !call.after;
   std::shared_ptr<std::vector<uint32_t>> elements;
-  if (whole_key && call.operation == Operation::kSetMembers) {
+  if (covers_whole_key && call.operation == Operation::kSetMembers) {
     elements = std::make_shared<std::vector<uint32_t>>();
     for (const std::string& item : reply.items) {
-      if (const auto element = Catalogue::element_index(item)) elements->push_back(*element);
+      if (const auto element = WorkloadKeyspace::element_index(item)) elements->push_back(*element);
     }
   }
-  contexts_.push_back({call.bucket, call.key, reply.context, call.span, whole_key,
+  contexts_.push_back({call.bucket, call.key, reply.context, call.span, covers_whole_key,
                        std::move(elements), oracles_->guarantee_of(call, reply)});
 }
 

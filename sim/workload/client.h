@@ -23,7 +23,7 @@
 namespace vordb::sim {
 
 struct ErrorCauses;
-class Oracles;
+class OracleDispatcher;
 
 // The services that the simulation provides to a client.
 class ClientHost {
@@ -31,11 +31,11 @@ class ClientHost {
   virtual ~ClientHost() = default;
   // The number of nodes, including those that are down, have left or have not joined yet. Never
   // decreases during a run.
-  virtual uint32_t nodes() const = 0;
+  virtual uint32_t node_count() const = 0;
   // Sends a request to a node. Returns false if the connection is refused and nothing was sent.
   virtual bool send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) = 0;
   // Chooses the user for a generated call.
-  virtual UserId pick_user(const Choices& choices) const = 0;
+  virtual UserId pick_user(const ChoiceStream& choices) const = 0;
   // Schedules a call of the client's on_wakeup().
   virtual void schedule_wakeup(uint32_t client, uint64_t delay_us) = 0;
   virtual uint64_t next_call_id() = 0;
@@ -65,18 +65,18 @@ class ClientHost {
 // Totals over all clients of a run.
 struct ClientStats {
   uint64_t calls = 0;
-  uint64_t acknowledged = 0;
+  uint64_t acknowledged_mutations = 0;
   uint64_t reads = 0;
   uint64_t rejected = 0;
   uint64_t unknown = 0;
   uint64_t retries = 0;
   uint64_t abandoned = 0;
-  uint64_t repeats = 0;
+  uint64_t resends = 0;
   uint64_t pipelined = 0;  // calls sent before the previous response
-  uint64_t ordered = 0;  // pipelined calls that had to wait for the previous one
+  uint64_t pipeline_waits = 0;  // pipelined calls that had to wait for the previous one
   uint64_t contexts_sent = 0;
   uint64_t timeouts = 0;  // calls abandoned after a client timeout
-  uint64_t switches = 0;
+  uint64_t node_switches = 0;
   std::array<uint64_t, kOperations> by_operation{};
 };
 
@@ -87,17 +87,17 @@ class SimClient {
  public:
   enum class Mode : uint8_t { kIdle, kLoad, kScript };
 
-  SimClient(uint32_t index, const WorkloadPlan& plan, const Catalogue& catalogue,
-            const Workload& workload, Chooser& chooser, Oracles& oracles, ClientStats& stats,
+  SimClient(uint32_t index, const WorkloadPlan& plan, const WorkloadKeyspace& keyspace,
+            const Workload& workload, Chooser& chooser, OracleDispatcher& oracles, ClientStats& stats,
             ClientHost& host);
 
   // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(const Workload& workload, Chooser& chooser, Oracles& oracles, ClientStats& stats,
+  void attach(const Workload& workload, Chooser& chooser, OracleDispatcher& oracles, ClientStats& stats,
               ClientHost& host) {
     workload_.bind(workload);
     choices_.bind(chooser);
-    calls_.bind(chooser);
-    pipelined_calls_.bind(chooser);
+    call_choices_.bind(chooser);
+    pipeline_choices_.bind(chooser);
     oracles_.bind(oracles);
     stats_.bind(stats);
     host_.bind(host);
@@ -124,13 +124,13 @@ class SimClient {
   // Checks the client's timeout, and reports abandoned calls that are no longer queued anywhere.
   void on_tick();
 
-  bool busy() const { return current_.has_value(); }
-  bool done() const { return !busy() && (mode_ != Mode::kScript || script_.empty()); }
+  bool is_busy() const { return current_call_.has_value(); }
+  bool is_done() const { return !is_busy() && (mode_ != Mode::kScript || script_.empty()); }
   // Returns when the request in flight was sent, or nullopt if there is none.
   std::optional<uint64_t> waiting_since_us() const;
   // The step (event number) at which the current call began; kNever if there is none.
-  Step oldest_open() const { return current_.has_value() ? current_->span.begin : kNever; }
-  const Call* current() const { return current_.has_value() ? &*current_ : nullptr; }
+  Step current_call_step() const { return current_call_.has_value() ? current_call_->span.begin : kNever; }
+  const Call* current() const { return current_call_.has_value() ? &*current_call_ : nullptr; }
 
  private:
   struct SavedContext {  // a causal context and the call that returned it
@@ -138,25 +138,25 @@ class SimClient {
     uint32_t key;
     std::string context;
     Span origin;
-    bool whole_key;  // that call read the whole key
+    bool covers_whole_key;  // that call read the whole key
     std::shared_ptr<const std::vector<uint32_t>> elements;
     std::shared_ptr<const SessionGuarantee> guarantee;
   };
-  struct Abandoned {
+  struct AbandonedCall {
     Call call;            // ID 0: nothing remains to be reported to the oracles
     uint32_t request_id;  // 0: no response can arrive any more
     uint64_t sent_at_us;
   };
-  struct Repeat {
+  struct ResentCall {
     Call call;
-    ClientReply first;
+    ClientReply first_reply;
   };
 
   // A call that was sent on the same connection before the response to `current_`.
   struct PipelinedCall {
     Call call;
     uint32_t request_id = 0;
-    bool begun = false;  // reported to the oracles
+    bool has_begun = false;  // reported to the oracles
     std::optional<std::string>
         early_response;  // its response, if it arrived before that of `current_`
   };
@@ -168,7 +168,7 @@ class SimClient {
   void promote_pipelined();
   void drop_pipelined();
   void report_begin(Call& call, Step step);
-  void give_up(Call call);
+  void report_unknown_outcome(Call call);
   void send();
   void choose_node(Call& call);
   void switch_node();
@@ -182,43 +182,43 @@ class SimClient {
   void save_context(const Call& call, const ClientReply& reply);
   void end_call();
   ClockBounds bounds_at_end(const Call& call) const;
-  void add_request_options(Call& call, const Choices& choices);
+  void add_request_options(Call& call, const ChoiceStream& choices);
   void trace_call(const Call& call, const std::string& status);
 
   const uint32_t index_;
   const WorkloadPlan& plan_;
-  const Catalogue& catalogue_;
+  const WorkloadKeyspace& keyspace_;
   BoundRef<const Workload> workload_;
-  Choices choices_;
-  Choices calls_;            // generates calls
-  Choices pipelined_calls_;  // generates pipelined calls
-  BoundRef<Oracles> oracles_;
+  ChoiceStream choices_;
+  ChoiceStream call_choices_;            // generates calls
+  ChoiceStream pipeline_choices_;  // generates pipelined calls
+  BoundRef<OracleDispatcher> oracles_;
   BoundRef<ClientStats> stats_;
   BoundRef<ClientHost> host_;
 
   Mode mode_ = Mode::kIdle;
-  std::optional<Call> current_;
-  std::optional<PipelinedCall> pipelined_;
+  std::optional<Call> current_call_;
+  std::optional<PipelinedCall> pipelined_call_;
   std::optional<std::string> early_response_;  // for `current_`; handled next
-  std::optional<Repeat> repeating_;            // set while `current_` is being resent
-  std::optional<Repeat> to_repeat_;
-  std::vector<Abandoned> abandoned_;
+  std::optional<ResentCall> current_resend_;            // set while `current_` is being resent
+  std::optional<ResentCall> next_resend_;
+  std::vector<AbandonedCall> abandoned_calls_;
   std::vector<SavedContext> contexts_;
-  CollidingKeys colliding_keys_;
+  CollidingKeyGenerator colliding_keys_;
   std::deque<Call> script_;
   uint32_t node_ = 0;
   uint32_t connect_failures_ = 0;    // consecutive refused connections
-  bool node_chosen_ = false;  // `node_` is initialized
+  bool has_node_ = false;  // `node_` is initialized
   bool has_timeout_ = false;         // the current call has a client timeout
-  std::vector<std::string> listed_;  // the pages of a listing so far
+  std::vector<std::string> listed_keys_;  // the pages of a listing so far
   uint32_t request_id_ = 0;
   uint64_t sent_at_us_ = 0;
   uint32_t clock_steps_at_begin_ = 0;
-  Step crashed_at_ = 0;
-  Step settled_at_ = 0;
-  bool waiting_ = false;       // a response is expected
-  bool disconnected_ = false;  // the node has crashed, but the client has not detected it yet
-  bool hang_up_ = false;
+  Step crash_step_ = 0;
+  Step settle_step_ = 0;
+  bool is_waiting_ = false;       // a response is expected
+  bool is_disconnected_ = false;  // the node has crashed, but the client has not detected it yet
+  bool should_disconnect_ = false;
 };
 
 }  // namespace vordb::sim

@@ -9,8 +9,8 @@ namespace vordb::sim {
 
 namespace {
 
-void describe_bucket(const Catalogue& catalogue, const Call& call, pb::BucketConfig& config) {
-  const BucketConfig& plan = catalogue.bucket(call.bucket).config;
+void describe_bucket(const WorkloadKeyspace& keyspace, const Call& call, pb::BucketConfig& config) {
+  const BucketConfig& plan = keyspace.bucket(call.bucket).config;
   config.set_name(plan.name);
   config.set_type(to_string(plan.type));
   config.set_ttl_seconds(int64_t(plan.ttl_seconds));
@@ -21,10 +21,10 @@ void describe_bucket(const Catalogue& catalogue, const Call& call, pb::BucketCon
 
 // Sets each field that the operation's message has from `call`.
 template <typename Body>
-void fill(const Catalogue& catalogue, const Call& call, Body* body) {
-  const BucketPlan& plan = catalogue.bucket(call.bucket);
+void fill(const WorkloadKeyspace& keyspace, const Call& call, Body* body) {
+  const WorkloadBucket& plan = keyspace.bucket(call.bucket);
   if constexpr (requires { body->mutable_config(); })
-    describe_bucket(catalogue, call, *body->mutable_config());
+    describe_bucket(keyspace, call, *body->mutable_config());
   if constexpr (requires { body->set_name(""); }) body->set_name(plan.config.name);
   if constexpr (requires { body->set_bucket(""); }) {
     // An empty name selects the default bucket of the operation's type; for a delete, that of
@@ -34,7 +34,7 @@ void fill(const Catalogue& catalogue, const Call& call, Body* body) {
     if (must_name || !plan.is_default) body->set_bucket(plan.config.name);
   }
   if constexpr (requires { body->set_key(""); }) {
-    body->set_key(Catalogue::key_name(call.key));
+    body->set_key(WorkloadKeyspace::key_name(call.key));
     body->set_context(call.context);
   }
   if constexpr (requires { body->set_request_token(""); })
@@ -46,15 +46,15 @@ void fill(const Catalogue& catalogue, const Call& call, Body* body) {
     if (call.after) body->set_after(*call.after);
   }
   if constexpr (requires { body->set_value(""); })
-    body->set_value(catalogue.value_of(call.bucket, call.key, call.id));
+    body->set_value(keyspace.value_of(call.bucket, call.key, call.id));
   if constexpr (requires { body->set_amount(0); }) body->set_amount(int64_t(call.amount));
   if constexpr (requires { body->set_element(""); }) {
-    if (call.elements.size() == 1) body->set_element(Catalogue::element_name(call.elements[0]));
+    if (call.elements.size() == 1) body->set_element(WorkloadKeyspace::element_name(call.elements[0]));
   }
   if constexpr (requires { body->add_elements(""); }) {
     if (call.elements.size() == 1) return;
     for (const uint32_t element : call.elements)
-      body->add_elements(Catalogue::element_name(element));
+      body->add_elements(WorkloadKeyspace::element_name(element));
   }
 }
 
@@ -121,10 +121,10 @@ void decode_read(const pb::Response& response, ClientReply& reply) {
 
 }  // namespace
 
-std::string encode_call(const Catalogue& catalogue, const Call& call, uint32_t request_id) {
+std::string encode_call(const WorkloadKeyspace& keyspace, const Call& call, uint32_t request_id) {
   pb::Request request;
   request.set_request_id(request_id);
-  with_body(call.operation, &request, [&](auto* body) { fill(catalogue, call, body); });
+  with_body(call.operation, &request, [&](auto* body) { fill(keyspace, call, body); });
   return request.SerializeAsString();
 }
 

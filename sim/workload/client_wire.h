@@ -13,7 +13,7 @@
 namespace vordb::sim {
 
 // Returns the serialized Request, without the frame's length prefix.
-std::string encode_call(const Catalogue& catalogue, const Call& call, uint32_t request_id);
+std::string encode_call(const WorkloadKeyspace& keyspace, const Call& call, uint32_t request_id);
 
 struct DecodedResponse {
   uint32_t request_id = 0;

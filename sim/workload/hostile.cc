@@ -4,12 +4,12 @@
 
 namespace vordb::sim {
 
-std::string forge_context(const std::string& genuine, const Choices& choices) {
+std::string tamper_with_context(const std::string& valid_context, const ChoiceStream& choices) {
   enum Forgery : uint8_t { kFutureTime, kUnissuedDots, kOtherPartition, kOtherKey, kNoTag, kCount };
-  const size_t body_bytes = genuine.size() - kTokenTagBytes;
-  std::string body = genuine.substr(0, body_bytes);
+  const size_t body_bytes = valid_context.size() - kTokenTagBytes;
+  std::string body = valid_context.substr(0, body_bytes);
   CausalToken token = decode_token(body).value();
-  switch (choices.below(Decision::kForgery, kCount)) {
+  switch (choices.below(Decision::kTamperingKind, kCount)) {
     case kUnissuedDots: {
       const crdt::VnodeClock clock = token.past.clock();
       for (const auto& replica : clock.replicas())
@@ -29,7 +29,7 @@ std::string forge_context(const std::string& genuine, const Choices& choices) {
     default:
       return body;
   }
-  return encode_token(token) + genuine.substr(body_bytes);
+  return encode_token(token) + valid_context.substr(body_bytes);
 }
 
 }  // namespace vordb::sim

@@ -14,15 +14,15 @@ namespace vordb::sim {
 
 // Returns a copy of `valid_context` with an altered timestamp, mutation IDs, partition or
 // signature.
-std::string forge_context(const std::string& genuine, const Choices& choices);
+std::string tamper_with_context(const std::string& valid_context, const ChoiceStream& choices);
 
 // Generates idempotency keys that deliberately repeat across users and buckets.
-class CollidingKeys {
+class CollidingKeyGenerator {
  public:
-  std::string next(const Call& call) { return std::to_string(++used_[{call.user, call.bucket}]); }
+  std::string next(const Call& call) { return std::to_string(++key_counts_[{call.user, call.bucket}]); }
 
  private:
-  std::map<std::pair<UserId, uint32_t>, uint64_t> used_;
+  std::map<std::pair<UserId, uint32_t>, uint64_t> key_counts_;
 };
 
 }  // namespace vordb::sim

@@ -7,21 +7,21 @@ namespace vordb::sim {
 void UserWorkload::on_configuration(const Configuration& configuration) {
   if (configuration.epoch <= newest_epoch_) return;
   newest_epoch_ = configuration.epoch;
-  present_.clear();
+  current_users_.clear();
   for (const User& user : configuration.users) {
-    present_.push_back(user.id);
+    current_users_.push_back(user.id);
     if (user.id > all_users_.back()) all_users_.push_back(user.id);
   }
 }
 
-UserId UserWorkload::pick_user(const Choices& choices) const {
-  if (plan_.users == 0 || !choices.chance(Decision::kSendsAsUser, 700'000)) return kAdminUser;
-  const bool any = present_.empty() || choices.chance(Decision::kUserMayBeGone, 200'000);
-  const std::vector<UserId>& candidates = any ? all_users_ : present_;
+UserId UserWorkload::pick_user(const ChoiceStream& choices) const {
+  if (plan_.users == 0 || !choices.chance(Decision::kSendAsUser, 700'000)) return kAdminUser;
+  const bool any = current_users_.empty() || choices.chance(Decision::kAllowDeletedUser, 200'000);
+  const std::vector<UserId>& candidates = any ? all_users_ : current_users_;
   return candidates[size_t(choices.below(Decision::kUser, candidates.size()))];
 }
 
-Grant UserWorkload::pick_grant(const Choices& choices) const {
+Grant UserWorkload::pick_grant(const ChoiceStream& choices) const {
   constexpr uint32_t kRead = bit_of(Right::kRead), kWrite = bit_of(Right::kWrite),
                      kBuckets = bit_of(Right::kBuckets);
   constexpr uint32_t kRights[] = {kRead, kWrite, kBuckets, kRead | kWrite,
@@ -35,23 +35,23 @@ Grant UserWorkload::pick_grant(const Choices& choices) const {
   return {kRights[drawn % std::size(kRights)], pattern};
 }
 
-ClusterChange UserWorkload::next_change(const Configuration& known, const Choices& choices) {
+ClusterChange UserWorkload::next_change(const Configuration& configuration, const ChoiceStream& choices) {
   using Kind = UserChange::Kind;
   constexpr Kind kKinds[] = {Kind::kGrant,  Kind::kGrant,  Kind::kGrant,  Kind::kRevoke,
                              Kind::kRevoke, Kind::kRotate, Kind::kRotate, Kind::kDelete};
   ClusterChange request;
   request.kind = ClusterChange::Kind::kUser;
-  request.request = kFirstUserRequest + ++changes_;
+  request.request = kFirstUserRequest + ++change_count_;
   UserChange& change = request.user;
   change.name = "u" + std::to_string(choices.below(Decision::kUser, plan_.users));
-  const User* user = known.user(std::string_view(change.name));
+  const User* user = configuration.user(std::string_view(change.name));
   change.kind =
       user ? kKinds[choices.below(Decision::kOperation, std::size(kKinds))] : Kind::kCreate;
   if (change.kind == Kind::kRotate && user->secret_hashes.size() == 2)
     change.kind = Kind::kFinishRotation;
   if (change.kind == Kind::kRevoke && user->grants.empty()) change.kind = Kind::kGrant;
   if (change.kind == Kind::kCreate || change.kind == Kind::kRotate) {
-    change.secret_hash = std::to_string(changes_);
+    change.secret_hash = std::to_string(change_count_);
     change.secret_hash.resize(kSecretHashBytes, '.');
   }
   if (change.kind == Kind::kCreate || change.kind == Kind::kGrant) {

@@ -24,19 +24,19 @@ class UserWorkload {
   // possibly before it reaches other nodes.
   void on_configuration(const Configuration& configuration);
   // Returns admin, a user of the newest configuration, or occasionally a deleted user or kNoUser.
-  UserId pick_user(const Choices& choices) const;
+  UserId pick_user(const ChoiceStream& choices) const;
   // Returns a change that is valid in `configuration`. It may still be rejected, if it conflicts
   // with a concurrent change or `configuration` is stale.
-  ClusterChange next_change(const Configuration& known, const Choices& choices);
+  ClusterChange next_change(const Configuration& configuration, const ChoiceStream& choices);
 
  private:
-  Grant pick_grant(const Choices& choices) const;
+  Grant pick_grant(const ChoiceStream& choices) const;
 
   const WorkloadPlan& plan_;
   uint64_t newest_epoch_ = 0;
-  std::vector<UserId> present_;
+  std::vector<UserId> current_users_;
   std::vector<UserId> all_users_ = {kNoUser};  // ascending
-  uint64_t changes_ = 0;
+  uint64_t change_count_ = 0;
 };
 
 }  // namespace vordb::sim

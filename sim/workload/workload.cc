@@ -29,9 +29,9 @@ std::vector<Operation> operations_of(BucketType type) {
 }
 
 // Picks one element, or possibly more if `several`.
-void pick_elements(bool several, const BucketPlan& plan, const Choices& choices, Call& call) {
+void pick_elements(bool several, const WorkloadBucket& plan, const ChoiceStream& choices, Call& call) {
   uint32_t count = 1;
-  if (several && choices.chance(Decision::kManyElements, plan.huge ? 700'000 : 250'000))
+  if (several && choices.chance(Decision::kHasManyElements, plan.large_set ? 700'000 : 250'000))
     count = uint32_t(choices.between(Decision::kElementCount, 2, kElementsPerCallMax));
   for (uint32_t i = 0; i < count; ++i)
     call.elements.push_back(uint32_t(choices.below(Decision::kElement, plan.elements)));
@@ -41,20 +41,20 @@ void pick_elements(bool several, const BucketPlan& plan, const Choices& choices,
 
 }  // namespace
 
-Workload::Workload(const WorkloadPlan& plan, const Catalogue& catalogue)
-    : plan_(plan), catalogue_(catalogue) {
+Workload::Workload(const WorkloadPlan& plan, const WorkloadKeyspace& keyspace)
+    : plan_(plan), keyspace_(keyspace) {
   for (const BucketTypeRow& row : kBucketTypes) operations_.push_back(operations_of(row.type));
-  for (uint32_t bucket = 0; bucket < catalogue.buckets().size(); ++bucket) {
-    if (!catalogue.bucket(bucket).open_loop) buckets_.push_back(bucket);
+  for (uint32_t bucket = 0; bucket < keyspace.buckets().size(); ++bucket) {
+    if (!keyspace.bucket(bucket).open_loop) buckets_.push_back(bucket);
   }
 }
 
-Operation Workload::pick_operation(const BucketPlan& plan, const Choices& choices) const {
+Operation Workload::pick_operation(const WorkloadBucket& plan, const ChoiceStream& choices) const {
   const std::vector<Operation>& operations = operations_[size_t(plan.config.type)];
   const auto weight = [&](Operation operation) -> uint64_t {
     const bool changes =
         operation == Operation::kCreateBucket || operation == Operation::kDeleteBucket;
-    if (changes && !plan.churns) return 0;
+    if (changes && !plan.recreate_during_run) return 0;
     if (operation == Operation::kGetBucket && plan.is_default) return 0;
     return plan_.weights[size_t(operation)];
   };
@@ -69,22 +69,22 @@ Operation Workload::pick_operation(const BucketPlan& plan, const Choices& choice
   return Operation::kPing;
 }
 
-uint32_t Workload::pick_key(const BucketPlan& plan, const Choices& choices) const {
+uint32_t Workload::pick_key(const WorkloadBucket& plan, const ChoiceStream& choices) const {
   const uint32_t hot = std::min(plan_.hot_keys, plan.keys);
-  const bool is_hot = choices.chance(Decision::kKeyIsHot, plan_.hot_per_million);
+  const bool is_hot = choices.chance(Decision::kIsKeyHot, plan_.hot_key_per_million);
   return uint32_t(choices.below(Decision::kKey, is_hot ? std::max(hot, 1u) : plan.keys));
 }
 
-Call Workload::next(const Choices& choices) const {
+Call Workload::next(const ChoiceStream& choices) const {
   Call call;
   call.bucket = buckets_[choices.below(Decision::kBucket, buckets_.size())];
-  call.key = pick_key(catalogue_.bucket(call.bucket), choices);
+  call.key = pick_key(keyspace_.bucket(call.bucket), choices);
   pick_operation_and_args(call, choices);
   return call;
 }
 
-Call Workload::next_after(const Call& first, const Choices& choices) const {
-  if (!choices.chance(Decision::kSameKey, kSameKeyPerMillion)) return next(choices);
+Call Workload::next_after(const Call& first, const ChoiceStream& choices) const {
+  if (!choices.chance(Decision::kReuseKey, kSameKeyPerMillion)) return next(choices);
   Call call;
   call.bucket = first.bucket;
   call.key = first.key;
@@ -93,8 +93,8 @@ Call Workload::next_after(const Call& first, const Choices& choices) const {
 }
 
 // Chooses everything except the bucket and the key.
-void Workload::pick_operation_and_args(Call& call, const Choices& choices) const {
-  const BucketPlan& plan = catalogue_.bucket(call.bucket);
+void Workload::pick_operation_and_args(Call& call, const ChoiceStream& choices) const {
+  const WorkloadBucket& plan = keyspace_.bucket(call.bucket);
   call.operation = pick_operation(plan, choices);
   pb::Request empty;
   with_body(call.operation, &empty, [&](const auto* body) {
@@ -106,30 +106,30 @@ void Workload::pick_operation_and_args(Call& call, const Choices& choices) const
       call.amount = choices.between(Decision::kAmount, 1, 1'000'000);
   });
   if (call.operation == Operation::kSetMembers) {
-    if (plan.huge || choices.chance(Decision::kHasLimit, 200'000))
+    if (plan.large_set || choices.chance(Decision::kHasLimit, 200'000))
       call.limit = uint32_t(choices.between(Decision::kLimit, 1, kPageMax));
-    if (call.limit > 0 && choices.chance(Decision::kHasAfter, 500'000))
+    if (call.limit > 0 && choices.chance(Decision::kHasCursor, 500'000))
       call.after =
-          Catalogue::element_name(uint32_t(choices.below(Decision::kAfter, plan.elements)));
+          WorkloadKeyspace::element_name(uint32_t(choices.below(Decision::kCursor, plan.elements)));
   }
   if (call.operation == Operation::kListKeys && choices.chance(Decision::kHasLimit, 500'000))
     call.limit = uint32_t(choices.between(Decision::kLimit, 1, kPageMax));
   // Request more replicas than a single node has. Never go below the bucket's quorums, because the
   // checked guarantees depend on them.
-  if (choices.chance(Decision::kRequestsQuorum, plan_.quorum_per_million) &&
+  if (choices.chance(Decision::kRaiseQuorum, plan_.quorum_per_million) &&
       row_of(call.operation).is_key_op) {
     call.w = std::max<uint32_t>(2, plan.config.write_quorum);
     call.r = std::max<uint32_t>(2, plan.config.read_quorum);
   }
 }
 
-std::vector<Call> Workload::audit(const std::vector<uint32_t>& nodes) const {
+std::vector<Call> Workload::audit_calls(const std::vector<uint32_t>& nodes) const {
   std::vector<Call> calls;
   for (const uint32_t bucket : buckets_) {
-    const BucketPlan& plan = catalogue_.bucket(bucket);
+    const WorkloadBucket& plan = keyspace_.bucket(bucket);
     Call call;
     call.bucket = bucket;
-    call.pinned = true;
+    call.is_pinned = true;
     call.is_audit = true;
     const auto add_for_each_node = [&] {
       for (const uint32_t node : nodes) {

@@ -40,13 +40,13 @@ TEST_CASE(
     for (const Violation& violation : run.result.findings.violations())
       FAIL_CHECK(seed << ": " << to_string(violation.property) << ": " << violation.text);
     for (size_t site = 0; site < site_count(); ++site) {
-      if (run.result.sites.sites[site].fired > 0) fired.insert(site_name(site));
+      if (run.result.sites.sites[site].fire_count > 0) fired.insert(site_name(site));
     }
     Replay replay(run.recording, scenario);
     while (replay.advance()) {
     }
     CHECK(replay.result().hash == run.result.hash);
-    CHECK_MESSAGE(replay.verdict().same, replay.verdict().text);
+    CHECK_MESSAGE(replay.verdict().is_match, replay.verdict().text);
   }
   CHECK(fired.size() > site_count() / 3);
 }
@@ -58,13 +58,13 @@ TEST_CASE("buggify: knobs return to their defaults when faults stop") {
   uint64_t non_default = 0;
   while (world.advance()) {
     const bool faults_stopped = std::string_view(world.phase()) == "settle";
-    for (uint32_t node = 0; node < world.nodes(); ++node) {
+    for (uint32_t node = 0; node < world.node_count(); ++node) {
       if (world.node(node).knobs() == kDefaultKnobs) continue;
       ++non_default;
       CHECK_FALSE(faults_stopped);
     }
   }
-  CHECK(world.result().findings.clean());
+  CHECK(world.result().findings.has_no_violations());
   CHECK(non_default > 0);
 }
 
@@ -74,7 +74,7 @@ TEST_CASE("disk oracle: a corrupt clock record is not reported as a missing dot"
     "operations": {"put": 1, "get": 1}, "faults": {"bit_rot_every_ms": 100, "swarm": false}})")
                                 .value();
   for (uint64_t seed = 1; seed <= 10; ++seed)
-    CHECK(World(scenario, seed).run().findings.count(Property::kVnodeClockMonotonic).violated == 0);
+    CHECK(World(scenario, seed).run().findings.count(Property::kVnodeClockMonotonic).failed_checks == 0);
 }
 
 }  // namespace buggify_run_test

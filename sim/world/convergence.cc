@@ -27,7 +27,7 @@ std::string text_of(const crdt::VnodeClock& clock) {
     text += (text.empty() ? "" : " ") + std::to_string(replica.id.node) + "." +
             std::to_string(replica.id.incarnation) + "." +
             std::to_string(replica.id.generation >> 16) + ":" + std::to_string(replica.base);
-    for (const auto& [first, last] : replica.above)
+    for (const auto& [first, last] : replica.ranges)
       text += "+" + std::to_string(first) + (first == last ? "" : ".." + std::to_string(last));
   }
   return text.empty() ? "(empty)" : text;
@@ -35,8 +35,8 @@ std::string text_of(const crdt::VnodeClock& clock) {
 
 // Returns an empty clock if the stored state is corrupt, missing or dropped.
 crdt::VnodeClock clock_of(const SimDiskImage& disk, PlacementId id) {
-  const SimRecords::Family& records = disk.records().family(kMetaFamily);
-  const ReadRequest range = vnode::read_stored(id);
+  const SimRecordStore::RecordSet& records = disk.records().family(kMetaFamily);
+  const ReadRequest range = vnode::stored_vnode_request(id);
   vnode::StoredVnode stored;
   for (auto at = records.lower_bound(range.begin); at != records.end() && (*at)->key < range.end;
        ++at) {
@@ -52,8 +52,8 @@ Entries entries_of(const SimDiskImage& disk, PlacementId id) {
   const std::string begin = vnode::table_begin(id, vnode::Table::kEntries);
   const std::string end = vnode::table_end(id, vnode::Table::kEntries);
   Entries entries;
-  for (Family family = kMetaFamily + 1; family < disk.records().families(); ++family) {
-    const SimRecords::Family& records = disk.records().family(family);
+  for (Family family = kMetaFamily + 1; family < disk.records().family_count(); ++family) {
+    const SimRecordStore::RecordSet& records = disk.records().family(family);
     for (auto at = records.lower_bound(begin); at != records.end() && (*at)->key < end; ++at)
       entries.emplace_back((*at)->key, (*at)->value);
   }
@@ -82,12 +82,12 @@ std::string first_difference(const Entries& one, const Entries& other) {
 std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
   std::shared_ptr<const Configuration> first;
   for (const SimNode* node : nodes) {
-    if (!node->up()) return label_of(*node) + " is down";
+    if (!node->is_up()) return label_of(*node) + " is down";
     for (size_t shard = 0; shard < node->shards().size(); ++shard) {
       const auto configuration = node->shards()[shard].configuration();
       const std::string label = label_of(*node) + " shard " + std::to_string(shard);
       if (configuration->epoch == 0) return label + " has not joined a cluster";
-      if (node->shards()[shard].service() != Service::kFull)
+      if (node->shards()[shard].service() != ServiceLevel::kFull)
         return label + " is not fully serving yet";
       if (!first) first = configuration;
       if (configuration->cluster_hash() != first->cluster_hash())
@@ -119,10 +119,10 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
   if (!features_to_enable(*first).empty()) return "a feature is not enabled yet";
   for (size_t p = 0; p < first->partitions.size(); ++p) {
     const Partition& partition = first->partitions[p];
-    if (partition.move != 0) return "partition " + std::to_string(p) + " is moving";
-    if (!partition.draining.empty())
+    if (partition.move_epoch != 0) return "partition " + std::to_string(p) + " is moving";
+    if (!partition.draining_owners.empty())
       return "partition " + std::to_string(p) + " is draining from node " +
-             std::to_string(partition.draining[0]);
+             std::to_string(partition.draining_owners[0]);
   }
   return "";
 }
@@ -130,7 +130,7 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
 std::string why_not_connected(const std::vector<const SimNode*>& nodes) {
   for (const SimNode* node : nodes) {
     for (const Shard& shard : node->shards()) {
-      const std::vector<NodeNumber> suspected = shard.stats(0).suspected;
+      const std::vector<NodeNumber> suspected = shard.stats(0).suspected_members;
       if (!suspected.empty())
         return label_of(*node) + " suspects member " + std::to_string(suspected[0]);
     }
@@ -180,12 +180,12 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
 }
 
 uint64_t highest_upper_bound_ms(const SimDiskImage& disk) {
-  const SimRecords::Family& records = disk.records().family(kMetaFamily);
+  const SimRecordStore::RecordSet& records = disk.records().family(kMetaFamily);
   Hlc highest;
   for (auto at = records.lower_bound(vnode::hlc_upper_bounds_begin());
        at != records.end() && (*at)->key < vnode::hlc_upper_bounds_end(); ++at) {
     // Skip corrupt records.
-    if ((*at)->rot == Rot::kNone)
+    if ((*at)->corruption == RecordCorruption::kNone)
       (void)vnode::decode_hlc_upper_bounds({{(*at)->key, (*at)->value}}, &highest);
   }
   return highest.ms();

@@ -11,9 +11,9 @@ constexpr uint64_t kAimedDelayUsMax = 400;
 constexpr uint64_t kRetryUs = 300'000;
 
 // Returns a duration below `short_us` or, with probability `per_million`, below `long_us`.
-uint64_t draw_length(const Choices& choices, uint32_t per_million, uint64_t long_us,
+uint64_t draw_length(const ChoiceStream& choices, uint32_t per_million, uint64_t long_us,
                      uint64_t short_us) {
-  const bool is_long = choices.chance(Decision::kLastsLong, per_million);
+  const bool is_long = choices.chance(Decision::kIsDurationLong, per_million);
   return choices.below(Decision::kDuration, is_long ? long_us : short_us);
 }
 
@@ -29,44 +29,44 @@ FaultInjector::FaultInjector(const FaultPlan& plan, const Limits& limits, Choose
       rates_(plan),
       machine_faults_(limits.machines) {
   for (int kind = 0; kind < kFaultKinds; ++kind) {
-    const bool aimed = FaultKind(kind) == FaultKind::kAimedCrash;
+    const bool aimed = FaultKind(kind) == FaultKind::kTargetedCrash;
     const uint64_t every_ms = plan.every_ms[size_t(kind)];
     bool is_enabled =
-        aimed ? plan.aimed_per_million > 0 : every_ms > 0 && every_ms <= limits.duration_ms * 2;
+        aimed ? plan.targeted_crash_per_million > 0 : every_ms > 0 && every_ms <= limits.duration_ms * 2;
     // These faults may lose buffered writes. `buffered` durability permits that, but the oracles do
     // not model it.
     const bool loses_buffers =
         FaultKind(kind) == FaultKind::kPowerLoss || FaultKind(kind) == FaultKind::kSyncFailure;
-    if (limits.buffered && loses_buffers) is_enabled = false;
+    if (limits.is_buffered && loses_buffers) is_enabled = false;
     if (is_enabled && plan.swarm)
-      is_enabled = timing_choices(FaultKind(kind)).chance(Decision::kFaultIsOn, 500'000);
+      is_enabled = timing_choices(FaultKind(kind)).chance(Decision::kEnableFault, 500'000);
     stats_.enabled[size_t(kind)] = is_enabled;
   }
 }
 
 void FaultInjector::start(uint64_t now_us) {
-  running_ = true;
+  is_running_ = true;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
-    if (!stats_.enabled[size_t(kind)] || FaultKind(kind) == FaultKind::kAimedCrash) continue;
+    if (!stats_.enabled[size_t(kind)] || FaultKind(kind) == FaultKind::kTargetedCrash) continue;
     rates_.arm(FaultKind(kind), now_us);
     schedule_next(FaultKind(kind));
   }
 }
 
 void FaultInjector::stop(uint64_t now_us) {
-  running_ = false;
+  is_running_ = false;
   ++period_;
   rates_.disarm_all(now_us);
   for (uint32_t machine = 0; machine < limits_.machines; ++machine) {
     SimNode& node = host_->machine(machine);
-    node.time().drift(0);
-    node.disk().set_space(SimDiskImage::Space::kPlenty);
+    node.time().set_drift(0);
+    node.disk().set_space(SimDiskImage::SpaceLevel::kSufficient);
     node.disk().knobs() = SimDiskKnobs{};
     machine_faults_[machine].no_space.end(now_us);
   }
-  host_->links().repair();
-  if (network_faults_active_ > 0) disturbed_until_us_ = now_us;
-  network_faults_active_ = 0;
+  host_->links().clear_faults();
+  if (active_network_faults_ > 0) network_fault_end_us_ = now_us;
+  active_network_faults_ = 0;
 }
 
 FaultStats FaultInjector::stats(uint64_t now_us) const {
@@ -77,13 +77,13 @@ FaultStats FaultInjector::stats(uint64_t now_us) const {
   return stats;
 }
 
-bool FaultInjector::no_space_since(uint64_t time_us) const {
+bool FaultInjector::was_low_on_space_since(uint64_t time_us) const {
   return std::any_of(
       machine_faults_.begin(), machine_faults_.end(),
       [time_us](const MachineFaults& faults) { return faults.no_space.was_active_since(time_us); });
 }
 
-bool FaultInjector::corrupt_since(uint64_t time_us) const {
+bool FaultInjector::was_corrupt_since(uint64_t time_us) const {
   return std::any_of(machine_faults_.begin(), machine_faults_.end(),
                      [time_us](const MachineFaults& faults) {
                        return faults.corruption.was_active_since(time_us);
@@ -93,7 +93,7 @@ bool FaultInjector::corrupt_since(uint64_t time_us) const {
 void FaultInjector::set_disk_corrupt(uint32_t machine, bool corrupt, uint64_t now_us) {
   ActiveFault& fault = machine_faults_[machine].corruption;
   if (corrupt) {
-    fault.active = true;
+    fault.is_active = true;
   } else {
     fault.end(now_us);
   }
@@ -101,27 +101,27 @@ void FaultInjector::set_disk_corrupt(uint32_t machine, bool corrupt, uint64_t no
 
 void FaultInjector::schedule_next(FaultKind kind) {
   host_->schedule_fault(
-      kind, 0, 1 + timing_choices(kind).below(Decision::kFaultDue, longest_wait_us(plan_, kind)),
+      kind, 0, 1 + timing_choices(kind).below(Decision::kFaultDelay, longest_wait_us(plan_, kind)),
       false);
 }
 
-void FaultInjector::record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t again_us) {
-  if (kind == FaultKind::kAimedCrash) return rates_.record_hit(kind);
+void FaultInjector::record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t rearm_us) {
+  if (kind == FaultKind::kTargetedCrash) return rates_.record_hit(kind);
   rates_.record_due(kind, now_us);
-  rates_.arm(kind, again_us);
+  rates_.arm(kind, rearm_us);
 }
 
-SimDiskImage::Crash FaultInjector::crash_kind(FaultKind kind) {
-  if (limits_.buffered || injection_choices(kind).chance(Decision::kIsKill, 500'000))
-    return SimDiskImage::Crash::kKill;
-  return SimDiskImage::Crash::kPowerLoss;
+SimDiskImage::CrashKind FaultInjector::crash_kind(FaultKind kind) {
+  if (limits_.is_buffered || injection_choices(kind).chance(Decision::kIsKill, 500'000))
+    return SimDiskImage::CrashKind::kKill;
+  return SimDiskImage::CrashKind::kPowerLoss;
 }
 
 void FaultInjector::step_clock(uint32_t machine) {
   // Usually by seconds, sometimes by minutes, in either direction.
-  const Choices choices = injection_choices(FaultKind::kClockStep);
+  const ChoiceStream choices = injection_choices(FaultKind::kClockStep);
   const int64_t limit_ms = limits_.clock_offset_ms;
-  const uint64_t reach_ms = choices.chance(Decision::kStepIsFar, 300'000)
+  const uint64_t reach_ms = choices.chance(Decision::kIsClockStepLarge, 300'000)
                                 ? uint64_t(limit_ms)
                                 : std::min<uint64_t>(uint64_t(limit_ms), 3'000);
   int64_t by_ms =
@@ -134,12 +134,12 @@ void FaultInjector::step_clock(uint32_t machine) {
                      std::to_string(by_ms) + " ms at n" + std::to_string(machine), 0);
 }
 
-void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool ends, uint64_t now_us) {
-  if (!running_) return;
-  if (ends) return end(kind, machine, now_us);
+void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us) {
+  if (!is_running_) return;
+  if (is_end) return end(kind, machine, now_us);
   // An aimed crash was scheduled at its crash point and does not reschedule itself.
-  const bool aimed = kind == FaultKind::kAimedCrash;
-  if (!injection_choices(kind).yes(Decision::kFires)) {
+  const bool aimed = kind == FaultKind::kTargetedCrash;
+  if (!injection_choices(kind).yes(Decision::kInjectFault)) {
     record_and_rearm(kind, now_us, now_us);
     return aimed ? void() : schedule_next(kind);
   }
@@ -149,7 +149,7 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool ends, uint64_t
   if (is_membership_fault(kind) || is_address_fault(kind) || needs_settled) {
     rates_.record_due(kind, now_us);
     if (!host_->change_membership(kind)) return host_->schedule_fault(kind, 0, kRetryUs, false);
-    ++stats_.hits[size_t(kind)];
+    ++stats_.injections[size_t(kind)];
     rates_.arm(kind, now_us);
     return schedule_next(kind);
   }
@@ -157,29 +157,29 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool ends, uint64_t
   const bool has_duration = kind == FaultKind::kNoSpace;
   if (!aimed && !has_duration) schedule_next(kind);
   if (!has_duration) record_and_rearm(kind, now_us, now_us);
-  const std::vector<uint32_t> candidates = host_->in_service();
+  const std::vector<uint32_t> candidates = host_->machines_in_service();
   if (candidates.empty()) return;
   if (kind == FaultKind::kCrashAll) {
-    ++stats_.hits[size_t(kind)];
+    ++stats_.injections[size_t(kind)];
     for (const uint32_t one : candidates) host_->crash(one, crash_kind(kind), "crash of all nodes");
     return;
   }
   if (!aimed)
     machine =
         candidates[size_t(injection_choices(kind).below(Decision::kTarget, candidates.size()))];
-  if (!host_->machine(machine).up() && kind != FaultKind::kClockStep && !has_duration) return;
-  ++stats_.hits[size_t(kind)];
+  if (!host_->machine(machine).is_up() && kind != FaultKind::kClockStep && !has_duration) return;
+  ++stats_.injections[size_t(kind)];
   inject(kind, machine, now_us);
 }
 
 void FaultInjector::end(FaultKind kind, uint32_t machine, uint64_t now_us) {
   if (is_network_fault(kind)) {
     network_.end(kind);
-    --network_faults_active_;
-    disturbed_until_us_ = now_us;
+    --active_network_faults_;
+    network_fault_end_us_ = now_us;
   } else {
     machine_faults_[machine].no_space.end(now_us);
-    host_->machine(machine).disk().set_space(SimDiskImage::Space::kPlenty);
+    host_->machine(machine).disk().set_space(SimDiskImage::SpaceLevel::kSufficient);
   }
   host_->trace_fault(kind, "ended", 0);
   schedule_next(kind);
@@ -188,12 +188,12 @@ void FaultInjector::end(FaultKind kind, uint32_t machine, uint64_t now_us) {
 void FaultInjector::inject_network(FaultKind kind, uint64_t now_us) {
   const uint64_t duration_us =
       50'000 + draw_length(injection_choices(kind), 150'000, kNetworkFaultUsMax, 1'500'000);
-  const std::string text = network_.begin(kind, host_->in_service(), now_us + duration_us);
+  const std::string text = network_.begin(kind, host_->machines_in_service(), now_us + duration_us);
   rates_.record_due(kind, now_us);
   if (text.empty()) return host_->schedule_fault(kind, 0, kRetryUs, false);
   rates_.arm(kind, now_us + duration_us);
-  ++stats_.hits[size_t(kind)];
-  ++network_faults_active_;
+  ++stats_.injections[size_t(kind)];
+  ++active_network_faults_;
   host_->trace_fault(kind, text + " for " + std::to_string(duration_us) + " us", duration_us);
   host_->schedule_fault(kind, 0, duration_us, true);
 }
@@ -205,7 +205,7 @@ void FaultInjector::record_stall(uint64_t now_us, uint64_t duration_us) {
 
 // Upgrades `machine`, or the next one that still runs the previous version.
 void FaultInjector::upgrade_next(uint32_t machine) {
-  const std::vector<uint32_t> candidates = host_->in_service();
+  const std::vector<uint32_t> candidates = host_->machines_in_service();
   const auto drawn = std::find(candidates.begin(), candidates.end(), machine);
   for (size_t i = 0; i < candidates.size(); ++i) {
     const uint32_t one = candidates[(size_t(drawn - candidates.begin()) + i) % candidates.size()];
@@ -218,16 +218,16 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
   const std::string where = " at n" + std::to_string(machine);
   switch (kind) {
     case FaultKind::kCrash:
-      return host_->crash(machine, SimDiskImage::Crash::kKill, "crash");
+      return host_->crash(machine, SimDiskImage::CrashKind::kKill, "crash");
     case FaultKind::kPowerLoss:
-      return host_->crash(machine, SimDiskImage::Crash::kPowerLoss, "power loss");
-    case FaultKind::kAimedCrash:
+      return host_->crash(machine, SimDiskImage::CrashKind::kPowerLoss, "power loss");
+    case FaultKind::kTargetedCrash:
       return host_->crash(machine, crash_kind(kind), "targeted crash");
     case FaultKind::kClockStep:
       return step_clock(machine);
     case FaultKind::kClockDrift: {
       const int32_t ppm = int32_t(injection_choices(kind).below(Decision::kClockDrift, 1001)) - 500;
-      node.time().drift(ppm);
+      node.time().set_drift(ppm);
       return host_->trace_fault(kind, std::to_string(ppm) + " ppm" + where, 0);
     }
     case FaultKind::kPause: {
@@ -245,14 +245,14 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       return host_->trace_fault(kind, std::to_string(duration_us) + " us" + where, duration_us);
     }
     case FaultKind::kNoSpace: {
-      machine_faults_[machine].no_space.active = true;
+      machine_faults_[machine].no_space.is_active = true;
       const bool full =
-          !limits_.buffered && injection_choices(kind).chance(Decision::kDiskIsFull, 100'000);
+          !limits_.is_buffered && injection_choices(kind).chance(Decision::kIsDiskFull, 100'000);
       const bool little =
-          !full && injection_choices(kind).chance(Decision::kDiskIsBelowHalf, 300'000);
-      node.disk().set_space(full     ? SimDiskImage::Space::kFull
-                            : little ? SimDiskImage::Space::kBelowHalf
-                                     : SimDiskImage::Space::kBelowReserve);
+          !full && injection_choices(kind).chance(Decision::kIsBelowHalfReserve, 300'000);
+      node.disk().set_space(full     ? SimDiskImage::SpaceLevel::kFull
+                            : little ? SimDiskImage::SpaceLevel::kBelowHalfReserve
+                                     : SimDiskImage::SpaceLevel::kBelowReserve);
       const uint64_t duration_us = 1 + injection_choices(kind).below(Decision::kDuration, 500'000);
       const char* const left = full     ? "the disk is full"
                                : little ? "free space is below half of the reserve"
@@ -265,15 +265,15 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       node.disk().fail_next_write();
       return host_->trace_fault(kind, "the next write fails" + where, 0);
     case FaultKind::kReadError:
-      machine_faults_[machine].corruption.active = true;
+      machine_faults_[machine].corruption.is_active = true;
       node.disk().fail_next_read();
       return host_->trace_fault(kind, "the next read fails" + where, 0);
     case FaultKind::kUpgrade:
       return upgrade_next(machine);
     case FaultKind::kBitRot: {
-      machine_faults_[machine].corruption.active = true;
-      const bool detected = injection_choices(kind).chance(Decision::kRotIsDetected, 800'000);
-      const bool rotted = node.disk().inject_rot(detected);
+      machine_faults_[machine].corruption.is_active = true;
+      const bool detected = injection_choices(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
+      const bool rotted = node.disk().inject_corruption(detected);
       return host_->trace_fault(
           kind, (rotted ? (detected ? "detectable corruption" : "silent corruption") : "no records to corrupt") + where, 0);
     }
@@ -284,18 +284,18 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
 
 void FaultInjector::on_crash_point(uint32_t machine, CrashPoint point) {
   ++stats_.crash_points[size_t(point)];
-  if (!running_ || !stats_.enabled[size_t(FaultKind::kAimedCrash)]) return;
-  const Choices choices =
+  if (!is_running_ || !stats_.enabled[size_t(FaultKind::kTargetedCrash)]) return;
+  const ChoiceStream choices =
       chooser_->stream(StreamKind::kCrashPoint, machine * kCrashPoints + uint32_t(point));
   // Rare crash points get a higher rate, so that they are hit about as often as common ones.
   const bool rare = is_rare(point);
-  const uint32_t per_million = rare ? plan_.aimed_per_million * 50 : plan_.aimed_per_million;
-  rates_.record_trial(FaultKind::kAimedCrash, std::min(per_million, 1'000'000u));
-  if (!choices.chance(Decision::kAims, per_million)) return;
+  const uint32_t per_million = rare ? plan_.targeted_crash_per_million * 50 : plan_.targeted_crash_per_million;
+  rates_.record_trial(FaultKind::kTargetedCrash, std::min(per_million, 1'000'000u));
+  if (!choices.chance(Decision::kInjectTargetedCrash, per_million)) return;
   ++stats_.crash_point_hits[size_t(point)];
-  const bool now = choices.chance(Decision::kAimsAtOnce, 500'000);
-  const uint64_t delay_us = now ? 0 : choices.below(Decision::kAimedDelay, kAimedDelayUsMax);
-  host_->schedule_fault(FaultKind::kAimedCrash, machine, delay_us, false);
+  const bool now = choices.chance(Decision::kCrashImmediately, 500'000);
+  const uint64_t delay_us = now ? 0 : choices.below(Decision::kTargetedCrashDelay, kAimedDelayUsMax);
+  host_->schedule_fault(FaultKind::kTargetedCrash, machine, delay_us, false);
 }
 
 }  // namespace vordb::sim

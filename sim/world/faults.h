@@ -25,15 +25,15 @@ namespace vordb::sim {
 
 struct FaultStats {
   std::array<bool, kFaultKinds> enabled{};
-  std::array<uint64_t, kFaultKinds> hits{};
+  std::array<uint64_t, kFaultKinds> injections{};
   std::array<FaultRate, kFaultKinds> rates{};
   std::array<uint64_t, kCrashPoints> crash_points{};      // how often each was reached
   std::array<uint64_t, kCrashPoints> crash_point_hits{};  // how often a crash was injected there
 
   uint64_t crashes() const {
-    return hits[size_t(FaultKind::kCrash)] + hits[size_t(FaultKind::kPowerLoss)] +
-           hits[size_t(FaultKind::kAimedCrash)] + hits[size_t(FaultKind::kSyncFailure)] +
-           hits[size_t(FaultKind::kCrashAll)];
+    return injections[size_t(FaultKind::kCrash)] + injections[size_t(FaultKind::kPowerLoss)] +
+           injections[size_t(FaultKind::kTargetedCrash)] + injections[size_t(FaultKind::kSyncFailure)] +
+           injections[size_t(FaultKind::kCrashAll)];
   }
 };
 
@@ -42,12 +42,12 @@ class FaultHost {
  public:
   virtual ~FaultHost() = default;
   // The machines that faults may target: members, and machines that are joining.
-  virtual std::vector<uint32_t> in_service() const = 0;
+  virtual std::vector<uint32_t> machines_in_service() const = 0;
   virtual SimNode& machine(uint32_t index) = 0;
-  virtual Links& links() = 0;
+  virtual LinkMatrix& links() = 0;
   // Schedules the start of a fault, or its end if `is_end` is set.
-  virtual void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool ends) = 0;
-  virtual void crash(uint32_t machine, SimDiskImage::Crash kind, const char* reason) = 0;
+  virtual void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) = 0;
+  virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
   // Restarts the machine with the current version.
   virtual void upgrade(uint32_t machine) = 0;
@@ -61,7 +61,7 @@ class FaultHost {
 class FaultInjector {
  public:
   struct Limits {
-    bool buffered = false;
+    bool is_buffered = false;
     uint64_t duration_ms = 0;
     uint32_t machines = 1;
     int64_t clock_offset_ms = 0;  // the maximum offset of a wall clock, in either direction
@@ -82,31 +82,31 @@ class FaultInjector {
   void stop(uint64_t now_us);
 
   // Handles an event that was scheduled with FaultHost::schedule_fault().
-  void on_due(FaultKind kind, uint32_t machine, bool ends, uint64_t now_us);
+  void on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us);
   void on_crash_point(uint32_t machine, CrashPoint point);
 
   FaultStats stats(uint64_t now_us) const;
   bool is_enabled(FaultKind kind) const { return stats_.enabled[size_t(kind)]; }
   // True if some disk was short of space at or after this time.
-  bool no_space_since(uint64_t time_us) const;
-  bool no_space(uint32_t machine) const { return machine_faults_[machine].no_space.active; }
-  bool is_corrupt(uint32_t machine) const { return machine_faults_[machine].corruption.active; }
+  bool was_low_on_space_since(uint64_t time_us) const;
+  bool is_low_on_space(uint32_t machine) const { return machine_faults_[machine].no_space.is_active; }
+  bool is_corrupt(uint32_t machine) const { return machine_faults_[machine].corruption.is_active; }
   // True if some disk had corrupt data or read errors at or after this time.
-  bool corrupt_since(uint64_t time_us) const;
+  bool was_corrupt_since(uint64_t time_us) const;
   // Marks the machine's disk as corrupt, or as repaired.
   void set_disk_corrupt(uint32_t machine, bool corrupt, uint64_t now_us);
   // The end of the latest pause or disk stall. Responses may be delayed until then.
   uint64_t stalled_until_us() const { return stalled_until_us_; }
   // True if a stall long enough to cause timeouts was in progress at or after this time.
-  bool stalled_long_since(uint64_t time_us) const {
+  bool had_long_stall_since(uint64_t time_us) const {
     return stalled_until_us_ >= time_us && stalled_until_us_ - stalled_from_us_ >= kLongStallUs;
   }
   // True if a network fault, pause or disk stall was active at or after this time.
-  bool disturbed_since(uint64_t time_us) const {
-    return network_faults_active_ > 0 || disturbed_until_us_ >= time_us ||
+  bool had_fault_since(uint64_t time_us) const {
+    return active_network_faults_ > 0 || network_fault_end_us_ >= time_us ||
            stalled_until_us_ >= time_us;
   }
-  bool running() const { return running_; }
+  bool is_running() const { return is_running_; }
   // The number of calls of stop(). Fault events scheduled in an earlier period are ignored.
   uint64_t period() const { return period_; }
 
@@ -114,13 +114,13 @@ class FaultInjector {
   void record_stall(uint64_t now_us, uint64_t duration_us);
   // A fault with its end time, because its effects may be observed after it has ended.
   struct ActiveFault {
-    bool active = false;
+    bool is_active = false;
     uint64_t until_us = 0;  // when it last ended
     void end(uint64_t now_us) {
-      if (active) until_us = now_us;
-      active = false;
+      if (is_active) until_us = now_us;
+      is_active = false;
     }
-    bool was_active_since(uint64_t time_us) const { return active || until_us >= time_us; }
+    bool was_active_since(uint64_t time_us) const { return is_active || until_us >= time_us; }
   };
   // The persistent effects of faults on one machine.
   struct MachineFaults {
@@ -131,14 +131,14 @@ class FaultInjector {
 
   void schedule_next(FaultKind kind);
   // Counts an occurrence and arms the fault again from `rearm_us`.
-  void record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t again_us);
-  Choices timing_choices(FaultKind kind) {
+  void record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t rearm_us);
+  ChoiceStream timing_choices(FaultKind kind) {
     return chooser_->stream(StreamKind::kFault, uint32_t(kind));
   }
-  Choices injection_choices(FaultKind kind) {
+  ChoiceStream injection_choices(FaultKind kind) {
     return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
   }
-  SimDiskImage::Crash crash_kind(FaultKind kind);
+  SimDiskImage::CrashKind crash_kind(FaultKind kind);
   void step_clock(uint32_t machine);
   void upgrade_next(uint32_t machine);
   void inject(FaultKind kind, uint32_t machine, uint64_t now_us);
@@ -149,7 +149,7 @@ class FaultInjector {
   const Limits limits_;
   BoundRef<Chooser> chooser_;
   BoundRef<FaultHost> host_;
-  NetworkFaults network_;
+  NetworkFaultInjector network_;
   FaultStats stats_;
   FaultRateTracker rates_;
   std::vector<MachineFaults> machine_faults_;
@@ -157,9 +157,9 @@ class FaultInjector {
 
   uint64_t stalled_from_us_ = 0;
   uint64_t stalled_until_us_ = 0;
-  uint64_t disturbed_until_us_ = 0;
-  uint32_t network_faults_active_ = 0;
-  bool running_ = false;
+  uint64_t network_fault_end_us_ = 0;
+  uint32_t active_network_faults_ = 0;
+  bool is_running_ = false;
   uint64_t period_ = 0;
 };
 

@@ -14,9 +14,9 @@ constexpr uint32_t kResetChanceMax = 30'000;
 
 uint32_t cause_of(FaultKind kind) { return uint32_t(kind) - uint32_t(FaultKind::kLoss); }
 
-void shuffle(std::vector<uint32_t>& machines, const Choices& choices) {
+void shuffle(std::vector<uint32_t>& machines, const ChoiceStream& choices) {
   for (size_t left = machines.size(); left > 1; --left)
-    std::swap(machines[left - 1], machines[size_t(choices.below(Decision::kOrder, left))]);
+    std::swap(machines[left - 1], machines[size_t(choices.below(Decision::kMachineOrder, left))]);
 }
 
 std::string names(const std::vector<uint32_t>& machines) {
@@ -42,28 +42,28 @@ uint32_t& rate_of(FaultKind kind, LinkFaultRates& rates) {
 
 }  // namespace
 
-void NetworkFaults::cut_both(const Cut& cut, uint32_t one, uint32_t other) {
+void NetworkFaultInjector::cut_both_directions(const Cut& cut, uint32_t one, uint32_t other) {
   links_->cut(cut.cause, one, other, cut.held_until_us);
   links_->cut(cut.cause, other, one, cut.held_until_us);
 }
 
-void NetworkFaults::cut_halves(const Cut& cut, const std::vector<uint32_t>& first,
+void NetworkFaultInjector::cut_between_groups(const Cut& cut, const std::vector<uint32_t>& first,
                                const std::vector<uint32_t>& second) {
   for (const uint32_t one : first) {
-    for (const uint32_t other : second) cut_both(cut, one, other);
+    for (const uint32_t other : second) cut_both_directions(cut, one, other);
   }
 }
 
-std::string NetworkFaults::degrade_links(FaultKind kind, const std::vector<uint32_t>& present) {
+std::string NetworkFaultInjector::degrade_links(FaultKind kind, const std::vector<uint32_t>& machines) {
   const uint32_t highest = kind == FaultKind::kDelay   ? kSlowLinkUsMax
                            : kind == FaultKind::kReset ? kResetChanceMax
                                                        : kChanceMax;
-  const Choices choices = choices_of(kind);
+  const ChoiceStream choices = choices_of(kind);
   const uint32_t rate = 1 + uint32_t(choices.below(Decision::kRate, highest));
-  const bool everywhere = choices.chance(Decision::kIsEverywhere, 500'000);
-  const uint32_t center = present[0];
-  for (uint32_t from = 0; from < links_->machines(); ++from) {
-    for (uint32_t to = 0; to < links_->machines(); ++to) {
+  const bool everywhere = choices.chance(Decision::kAffectAllLinks, 500'000);
+  const uint32_t center = machines[0];
+  for (uint32_t from = 0; from < links_->machine_count(); ++from) {
+    for (uint32_t to = 0; to < links_->machine_count(); ++to) {
       if (!everywhere && from != center && to != center) continue;
       rate_of(kind, links_->fault_rates(from, to)) = rate;
     }
@@ -72,18 +72,18 @@ std::string NetworkFaults::degrade_links(FaultKind kind, const std::vector<uint3
          std::to_string(rate) + (kind == FaultKind::kDelay ? " us at most" : " per million");
 }
 
-std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, uint64_t until_us) {
-  if (present.size() < 2) return "";
-  const Choices choices = choices_of(kind);
-  shuffle(present, choices);
+std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> machines, uint64_t until_us) {
+  if (machines.size() < 2) return "";
+  const ChoiceStream choices = choices_of(kind);
+  shuffle(machines, choices);
   Cut cut{cause_of(kind), 0};
   const bool cuts = kind >= FaultKind::kSplit && kind <= FaultKind::kRing;
-  if (cuts && choices.chance(Decision::kHolds, kHeldPerMillion)) cut.held_until_us = until_us;
+  if (cuts && choices.chance(Decision::kHoldMessages, kHeldPerMillion)) cut.held_until_us = until_us;
   const std::string held = cut.held_until_us != 0 ? " (messages are held)" : "";
   const auto split = [&](size_t begin, size_t at) {
-    const auto middle = present.begin() + std::ptrdiff_t(at);
-    return std::pair(std::vector(present.begin() + std::ptrdiff_t(begin), middle),
-                     std::vector(middle, present.end()));
+    const auto middle = machines.begin() + std::ptrdiff_t(at);
+    return std::pair(std::vector(machines.begin() + std::ptrdiff_t(begin), middle),
+                     std::vector(middle, machines.end()));
   };
   switch (kind) {
     case FaultKind::kLoss:
@@ -91,62 +91,62 @@ std::string NetworkFaults::begin(FaultKind kind, std::vector<uint32_t> present, 
     case FaultKind::kReordering:
     case FaultKind::kDelay:
     case FaultKind::kReset:
-      return degrade_links(kind, present);
+      return degrade_links(kind, machines);
     case FaultKind::kSplit: {
       const auto [first, second] =
-          split(0, size_t(choices.between(Decision::kCutPlace, 1, present.size() - 1)));
-      cut_halves(cut, first, second);
+          split(0, size_t(choices.between(Decision::kCutPosition, 1, machines.size() - 1)));
+      cut_between_groups(cut, first, second);
       return "separates" + names(first) + " from" + names(second) + held;
     }
     case FaultKind::kIsolate: {
-      for (uint32_t other = 0; other < links_->machines(); ++other)
-        cut_both(cut, present[0], other);
-      return "n" + std::to_string(present[0]) + held;
+      for (uint32_t other = 0; other < links_->machine_count(); ++other)
+        cut_both_directions(cut, machines[0], other);
+      return "n" + std::to_string(machines[0]) + held;
     }
     case FaultKind::kOneWay: {
-      const size_t receivers = size_t(choices.between(Decision::kCutPlace, 1, present.size() - 1));
+      const size_t receivers = size_t(choices.between(Decision::kCutPosition, 1, machines.size() - 1));
       for (size_t i = 1; i <= receivers; ++i)
-        links_->cut(cut.cause, present[0], present[i], cut.held_until_us);
-      return "n" + std::to_string(present[0]) + " cannot send to" +
+        links_->cut(cut.cause, machines[0], machines[i], cut.held_until_us);
+      return "n" + std::to_string(machines[0]) + " cannot send to" +
              names(split(1, receivers + 1).first) + held;
     }
     case FaultKind::kBridge: {
-      if (present.size() < 3) return "";
+      if (machines.size() < 3) return "";
       const auto [first, second] =
-          split(1, size_t(choices.between(Decision::kCutPlace, 2, present.size() - 1)));
-      cut_halves(cut, first, second);
-      return "n" + std::to_string(present[0]) + " bridges" + names(first) + " and" + names(second) +
+          split(1, size_t(choices.between(Decision::kCutPosition, 2, machines.size() - 1)));
+      cut_between_groups(cut, first, second);
+      return "n" + std::to_string(machines[0]) + " bridges" + names(first) + " and" + names(second) +
              held;
     }
     case FaultKind::kRing: {
-      if (present.size() < 4) return "";
-      for (size_t i = 0; i < present.size(); ++i) {
-        for (size_t j = i + 2; j < present.size(); ++j) {
-          if (i != 0 || j != present.size() - 1) cut_both(cut, present[i], present[j]);
+      if (machines.size() < 4) return "";
+      for (size_t i = 0; i < machines.size(); ++i) {
+        for (size_t j = i + 2; j < machines.size(); ++j) {
+          if (i != 0 || j != machines.size() - 1) cut_both_directions(cut, machines[i], machines[j]);
         }
       }
-      return "ring order" + names(present) + held;
+      return "ring order" + names(machines) + held;
     }
     case FaultKind::kClog: {
-      const bool out = choices.chance(Decision::kClogsOut, 700'000);
-      const bool in = !out || choices.chance(Decision::kClogsIn, 500'000);
-      for (uint32_t other = 0; other < links_->machines(); ++other) {
-        if (other == present[0]) continue;
-        if (out) links_->clog(present[0], other, until_us);
-        if (in) links_->clog(other, present[0], until_us);
+      const bool out = choices.chance(Decision::kClogOutbound, 700'000);
+      const bool in = !out || choices.chance(Decision::kClogInbound, 500'000);
+      for (uint32_t other = 0; other < links_->machine_count(); ++other) {
+        if (other == machines[0]) continue;
+        if (out) links_->clog(machines[0], other, until_us);
+        if (in) links_->clog(other, machines[0], until_us);
       }
-      return "n" + std::to_string(present[0]) + (out && in ? "" : out ? " outbound" : " inbound");
+      return "n" + std::to_string(machines[0]) + (out && in ? "" : out ? " outbound" : " inbound");
     }
     default:
       return "";
   }
 }
 
-void NetworkFaults::end(FaultKind kind) {
+void NetworkFaultInjector::end(FaultKind kind) {
   links_->heal(cause_of(kind));
   if (!is_link_degradation(kind)) return;
-  for (uint32_t from = 0; from < links_->machines(); ++from) {
-    for (uint32_t to = 0; to < links_->machines(); ++to) {
+  for (uint32_t from = 0; from < links_->machine_count(); ++from) {
+    for (uint32_t to = 0; to < links_->machine_count(); ++to) {
       rate_of(kind, links_->fault_rates(from, to)) = 0;
     }
   }

@@ -13,19 +13,19 @@
 
 namespace vordb::sim {
 
-class NetworkFaults {
+class NetworkFaultInjector {
  public:
-  NetworkFaults(Links& links, Chooser& chooser) : links_(links), chooser_(chooser) {}
+  NetworkFaultInjector(LinkMatrix& links, Chooser& chooser) : links_(links), chooser_(chooser) {}
 
   // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(Links& links, Chooser& chooser) {
+  void attach(LinkMatrix& links, Chooser& chooser) {
     links_.bind(links);
     chooser_.bind(chooser);
   }
 
   // Starts a fault among `machines`. It lasts until end(kind), and held messages are released at
   // `until_us`. Returns a description, or an empty string if there are too few machines.
-  std::string begin(FaultKind kind, std::vector<uint32_t> present, uint64_t until_us);
+  std::string begin(FaultKind kind, std::vector<uint32_t> machines, uint64_t until_us);
   void end(FaultKind kind);
 
  private:
@@ -33,15 +33,15 @@ class NetworkFaults {
     uint32_t cause = 0;
     uint64_t held_until_us = 0;  // 0: messages are dropped
   };
-  void cut_both(const Cut& cut, uint32_t one, uint32_t other);
-  void cut_halves(const Cut& cut, const std::vector<uint32_t>& first,
+  void cut_both_directions(const Cut& cut, uint32_t one, uint32_t other);
+  void cut_between_groups(const Cut& cut, const std::vector<uint32_t>& first,
                   const std::vector<uint32_t>& second);
-  Choices choices_of(FaultKind kind) {
+  ChoiceStream choices_of(FaultKind kind) {
     return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
   }
-  std::string degrade_links(FaultKind kind, const std::vector<uint32_t>& present);
+  std::string degrade_links(FaultKind kind, const std::vector<uint32_t>& machines);
 
-  BoundRef<Links> links_;
+  BoundRef<LinkMatrix> links_;
   BoundRef<Chooser> chooser_;
 };
 

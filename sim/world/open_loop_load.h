@@ -27,56 +27,56 @@ class OpenLoopLoad {
   static constexpr uint64_t kStepUs = 1'000;
 
   // `scenario` and `keyspace` must outlive the object.
-  OpenLoopLoad(const Scenario& scenario, const Catalogue& catalogue)
-      : scenario_(scenario), catalogue_(catalogue) {}
+  OpenLoopLoad(const Scenario& scenario, const WorkloadKeyspace& keyspace)
+      : scenario_(scenario), keyspace_(keyspace) {}
 
   // Chooses the bucket, the trigger, and the nodes that receive the requests.
-  void start(const Choices& choices, uint64_t now_us);
+  void start(const ChoiceStream& choices, uint64_t now_us);
   // Sends the requests that are due, runs the trigger, and checks the properties once per second.
-  void step(FaultHost& host, const Choices& choices, Findings& findings, uint64_t now_us);
+  void step(FaultHost& host, const ChoiceStream& choices, Findings& findings, uint64_t now_us);
   // Reads the hot key if it is a counter. Called once the cluster has converged.
   void audit(FaultHost& host, Findings& findings);
   // Handles a response. The load's client numbers follow those of the closed-loop clients.
   void record_response(uint32_t client, std::string_view bytes, Findings& findings);
 
   // True while the trigger keeps this machine from restarting.
-  bool keeps_down(uint32_t machine, uint64_t now_us) const;
+  bool blocks_restart(uint32_t machine, uint64_t now_us) const;
   // True if nodes may have been overloaded at or after this time.
-  bool overloaded_since(uint64_t time_us) const;
-  bool idle() const { return in_flight_.empty(); }
+  bool was_overloaded_since(uint64_t time_us) const;
+  bool is_idle() const { return in_flight_.empty(); }
 
  private:
   using Trigger = OpenLoopPlan::Trigger;
-  struct Window {
+  struct WriteCounts {
     uint64_t offered = 0;
     uint64_t acknowledged = 0;
     uint64_t unknown = 0;
   };
 
   void fire_trigger(FaultHost& host, uint64_t now_us);
-  void offer(FaultHost& host, const Choices& choices);
+  void send_next_write(FaultHost& host, const ChoiceStream& choices);
   void send(FaultHost& host, uint32_t connection, const Call& call);
   void check_window(FaultHost& host, Findings& findings, uint64_t now_us);
   uint64_t trigger_end_us() const;
-  uint64_t recovered_us() const { return trigger_end_us() + plan().recovery_ms * 1000; }
+  uint64_t recovery_deadline_us() const { return trigger_end_us() + plan().recovery_ms * 1000; }
   const OpenLoopPlan& plan() const { return scenario_.open_loop; }
 
   const Scenario& scenario_;
-  const Catalogue& catalogue_;
+  const WorkloadKeyspace& keyspace_;
   std::string description_;
   uint32_t bucket_ = 0;
   uint32_t entry_nodes_ = 1;  // requests go to the machines below this number
-  bool uses_tokens_ = false;
+  bool uses_idempotency_keys_ = false;
   Trigger trigger_ = Trigger::kPause;
   uint64_t trigger_us_ = 0;  // 0: the load has not started
-  bool triggered_ = false;
+  bool has_triggered_ = false;
 
   uint64_t credit_ = 0;  // requests that are due, in millionths
   uint32_t last_request_ = 0;
   std::map<uint32_t, uint32_t> in_flight_;  // request ID -> key
-  std::vector<uint32_t> depth_;             // requests in flight, by connection
-  Window window_;
-  Window hot_key_;  // of the whole run
+  std::vector<uint32_t> pipeline_depth_;             // requests in flight, by connection
+  WriteCounts window_;
+  WriteCounts hot_key_counts_;  // of the whole run
   uint64_t window_end_us_ = 0;
   uint64_t cpu_us_ = 0;            // of all nodes, at the start of the window
   uint64_t baseline_cost_us_ = 0;  // per acknowledged write, in the last window of the warm-up

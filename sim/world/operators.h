@@ -43,27 +43,27 @@ class OperatorHost {
   virtual const uint64_t& now_us() const = 0;
   virtual bool is_settled() const = 0;
   // True while a network fault, pause or disk stall is active.
-  virtual bool is_disturbed() const = 0;
+  virtual bool has_active_fault() const = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
-  virtual void crash(uint32_t machine, SimDiskImage::Crash kind, const char* reason) = 0;
+  virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;
   // Replaces the disk of a stopped machine with `backup`, or with an empty one if that is null.
   // `loses_replica` is true if the cluster relied on its contents.
-  virtual void change_disk(uint32_t machine, const SimRecords* older, bool loses_replica) = 0;
+  virtual void change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) = 0;
   // Marks the machine's disk as corrupt, or as repaired.
   virtual void set_disk_corrupt(uint32_t machine, bool corrupt) = 0;
   virtual void trace_operator(const std::string& text) = 0;
 };
 
 struct OperatorStats {
-  uint64_t requested = 0;
-  uint64_t done = 0;
+  uint64_t requests = 0;
+  uint64_t completed = 0;
   uint64_t rejected = 0;  // error responses
   uint64_t unknown = 0;   // the process ended before it responded
 };
 
-class Operators {
+class SimOperator {
  public:
-  Operators(const Scenario& scenario, Chooser& chooser, Findings& findings, OperatorHost& host);
+  SimOperator(const Scenario& scenario, Chooser& chooser, Findings& findings, OperatorHost& host);
 
   // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(Chooser& chooser, Findings& findings, OperatorHost& host) {
@@ -84,26 +84,26 @@ class Operators {
   // so its writes would not reach this one.
   bool accepts_clients(uint32_t machine) const;
   // Members, including those that are joining or leaving.
-  std::vector<uint32_t> in_service() const;
+  std::vector<uint32_t> machines_in_service() const;
   // Describes the changes in progress; empty if there are none.
-  std::string pending() const;
+  std::string describe_pending_changes() const;
   const OperatorStats& stats() const { return stats_; }
 
  private:
   struct Machine {
     MachineRole role = MachineRole::kSpare;
-    std::optional<SimRecords> backup;
-    bool restored = false;  // restored from its backup, and has not served since
+    std::optional<SimRecordStore> backup;
+    bool is_restored = false;  // restored from its backup, and has not served since
     uint64_t clone_until_us = 0;
     uint64_t boots_at_clone = 0;  // the boot count of all machines in service, at cloning
   };
   // One change in progress. Each step is requested from some node until it succeeds.
   struct Job {
     FaultKind kind;
-    uint32_t subject;
+    uint32_t target_machine;
     uint32_t step = 0;
-    uint32_t contact = 0;
-    uint64_t request = 0;  // the ID of the request in flight; 0: none
+    uint32_t contact_machine = 0;
+    uint64_t request_id = 0;  // the ID of the request in flight; 0: none
     uint64_t not_before_us = 0;
     bool accept_loss = false;
   };
@@ -112,14 +112,14 @@ class Operators {
   bool begin_leave();
   bool begin_removal(FaultKind kind);
   bool begin_disk_loss(FaultKind kind);
-  bool begin_rot();
-  bool begin_move(FaultKind kind);
+  bool begin_corruption();
+  bool begin_address_change(FaultKind kind);
   uint64_t boots_in_service() const;
   bool begin_clone();
   void check_clones();
   void check_false_clone_detection();
   void poll_corruption(Job& job);
-  Choices choices_of(FaultKind kind) {
+  ChoiceStream choices_of(FaultKind kind) {
     return chooser_->stream(StreamKind::kOperator, uint32_t(kind));
   }
   uint32_t pick(FaultKind kind, const std::vector<uint32_t>& from) {

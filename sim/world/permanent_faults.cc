@@ -12,7 +12,7 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint32_t kPermanentCut = Links::kCauses - 1;
+constexpr uint32_t kPermanentCut = LinkMatrix::kMaxCutCauses - 1;
 constexpr uint64_t kSlowWriteUsMin = 1'000'000;
 constexpr uint64_t kSlowWriteUsMax = 8'000'000;
 // Covers timer ticks, message delays and the wait of a restarted node for its clock.
@@ -26,21 +26,21 @@ constexpr uint64_t kPendingPerClientMax = 64;
 }  // namespace
 
 // The time within which peers must route around a fault: 7 s with the default settings.
-uint64_t PermanentFaults::detection_us() const {
-  return (kDefaultKnobs.silent_intervals + 1) * scenario_.node.heartbeat_us() + kLivenessMarginUs;
+uint64_t PermanentFaultInjector::detection_us() const {
+  return (kDefaultKnobs.max_missed_heartbeats + 1) * scenario_.node.heartbeat_us() + kLivenessMarginUs;
 }
 
-void PermanentFaults::start(FaultHost& host, const Choices& choices, uint64_t now_us) {
-  active_ = true;
+void PermanentFaultInjector::start(FaultHost& host, const ChoiceStream& choices, uint64_t now_us) {
+  is_active_ = true;
   started_us_ = now_us;
-  drained_us_ = now_us + scenario_.permanent_faults_ms * 1000;
-  nodes_.resize(host.links().machines());
-  std::vector<uint32_t> healthy = host.in_service();
+  disks_drained_us_ = now_us + scenario_.permanent_faults_ms * 1000;
+  nodes_.resize(host.links().machine_count());
+  std::vector<uint32_t> healthy = host.machines_in_service();
   for (const uint32_t machine : healthy) {
     nodes_[machine].number = host.machine(machine).shards()[0].node();
     nodes_[machine].exempt_until_us = now_us + detection_us();
   }
-  next_restart_us_ = now_us + choices.below(Decision::kFaultDue, 2 * detection_us());
+  next_restart_us_ = now_us + choices.below(Decision::kFaultDelay, 2 * detection_us());
   const size_t minority = (healthy.size() - 1) / 2;
   if (minority == 0) return;
   for (uint64_t left = choices.between(Decision::kFaultyNodes, 1, minority); left > 0; --left) {
@@ -51,7 +51,7 @@ void PermanentFaults::start(FaultHost& host, const Choices& choices, uint64_t no
   }
 }
 
-void PermanentFaults::inject(uint32_t machine, FaultHost& host, const Choices& choices) {
+void PermanentFaultInjector::inject(uint32_t machine, FaultHost& host, const ChoiceStream& choices) {
   Node& node = nodes_[machine];
   SimNode& target = host.machine(machine);
   const uint64_t duration_us = scenario_.permanent_faults_ms * 1000;
@@ -65,7 +65,7 @@ void PermanentFaults::inject(uint32_t machine, FaultHost& host, const Choices& c
   node.fault = Fault(choices.below(Decision::kPermanentFault, uint64_t(limit)));
   switch (node.fault) {
     case Fault::kDead:
-      host.crash(machine, SimDiskImage::Crash::kKill, "crash");
+      host.crash(machine, SimDiskImage::CrashKind::kKill, "crash");
       return describe(FaultKind::kCrash, "is down");
     case Fault::kStalledDisk:
       target.disk().stall(started_us_ + duration_us);
@@ -75,20 +75,20 @@ void PermanentFaults::inject(uint32_t machine, FaultHost& host, const Choices& c
       SimDiskKnobs& knobs = target.disk().knobs();
       knobs.write_us_min = kSlowWriteUsMin;
       knobs.write_us_max = choices.between(Decision::kDuration, kSlowWriteUsMin, kSlowWriteUsMax);
-      drained_us_ = started_us_ + duration_us + kSlowWriteUsMax;
+      disks_drained_us_ = started_us_ + duration_us + kSlowWriteUsMax;
       node.exempt_until_us = UINT64_MAX;
       return describe(FaultKind::kSlowDisk,
                       absl::StrCat("takes up to ", knobs.write_us_max / 1000, " ms per commit"));
     }
     case Fault::kBrokenLinks: {
       std::vector<std::pair<uint32_t, uint32_t>> links;
-      for (const uint32_t other : host.in_service()) {
+      for (const uint32_t other : host.machines_in_service()) {
         if (other != machine) links.insert(links.end(), {{machine, other}, {other, machine}});
       }
       std::string cuts;
       for (uint64_t left = choices.between(Decision::kRate, 1, links.size()); left > 0; --left) {
         const auto link =
-            links.begin() + ptrdiff_t(choices.below(Decision::kCutPlace, links.size()));
+            links.begin() + ptrdiff_t(choices.below(Decision::kCutPosition, links.size()));
         host.links().cut(kPermanentCut, link->first, link->second, 0);
         absl::StrAppend(&cuts, " n", link->first, ">n", link->second);
         links.erase(link);
@@ -99,7 +99,7 @@ void PermanentFaults::inject(uint32_t machine, FaultHost& host, const Choices& c
       const uint64_t drift_ms = scenario_.node.max_clock_drift_ms;
       int64_t error_ms =
           int64_t(2 * drift_ms + choices.between(Decision::kClockStep, 20'000, 600'000));
-      if (choices.chance(Decision::kStepIsFar, 300'000)) error_ms = -error_ms;
+      if (choices.chance(Decision::kIsClockStepLarge, 300'000)) error_ms = -error_ms;
       target.time().set_error_ms(error_ms);
       clock_tolerance_ms_ = 100 + drift_ms / 50;
       return describe(FaultKind::kClockStep,
@@ -110,18 +110,18 @@ void PermanentFaults::inject(uint32_t machine, FaultHost& host, const Choices& c
   }
 }
 
-void PermanentFaults::stop(FaultHost& host) {
-  active_ = false;
+void PermanentFaultInjector::stop(FaultHost& host) {
+  is_active_ = false;
   for (uint32_t machine = 0; machine < nodes_.size(); ++machine)
     host.machine(machine).time().set_error_ms(0);
 }
 
-void PermanentFaults::tick(FaultHost& host, const Choices& choices, Findings& findings,
+void PermanentFaultInjector::tick(FaultHost& host, const ChoiceStream& choices, Findings& findings,
                            uint64_t now_us) {
-  for (const uint32_t index : host.in_service()) {
+  for (const uint32_t index : host.machines_in_service()) {
     const SimNode& machine = host.machine(index);
     Node& node = nodes_[index];
-    if (!machine.up()) continue;
+    if (!machine.is_up()) continue;
     check_queues(machine, findings);
     if (node.exempt_until_us != UINT64_MAX) continue;
     if (node.fault == Fault::kStalledDisk || node.fault == Fault::kSlowDisk) {
@@ -131,25 +131,25 @@ void PermanentFaults::tick(FaultHost& host, const Choices& choices, Findings& fi
     } else {
       // A restarted node waits for unresponsive members (C24).
       node.exempt_until_us = machine.booted_at_us() + detection_us() +
-                             kDefaultKnobs.hold_intervals * scenario_.node.heartbeat_us();
+                             kDefaultKnobs.start_wait_intervals * scenario_.node.heartbeat_us();
       next_restart_us_ = node.exempt_until_us + scenario_.node.write_quorum_timeout_ms * 1000 +
-                         choices.below(Decision::kFaultDue, kBetweenRestartsUsMax);
+                         choices.below(Decision::kFaultDelay, kBetweenRestartsUsMax);
     }
   }
   if (now_us >= next_restart_us_) restart_one(host, choices);
 }
 
-void PermanentFaults::restart_one(FaultHost& host, const Choices& choices) {
-  std::vector<uint32_t> candidates = host.in_service();
+void PermanentFaultInjector::restart_one(FaultHost& host, const ChoiceStream& choices) {
+  std::vector<uint32_t> candidates = host.machines_in_service();
   std::erase_if(candidates, [&](uint32_t machine) {
     return nodes_[machine].fault != Fault::kNone && nodes_[machine].fault != Fault::kWrongClock;
   });
   const uint32_t machine = candidates[choices.below(Decision::kTarget, candidates.size())];
-  host.crash(machine, SimDiskImage::Crash::kKill, "restart");
+  host.crash(machine, SimDiskImage::CrashKind::kKill, "restart");
   nodes_[machine].exempt_until_us = next_restart_us_ = UINT64_MAX;
 }
 
-void PermanentFaults::check_queues(const SimNode& machine, Findings& findings) {
+void PermanentFaultInjector::check_queues(const SimNode& machine, Findings& findings) {
   std::optional<size_t>& at_stall = nodes_[machine.number()].operations_at_stall;
   const size_t operations = machine.disk().pending_operations();
   const bool stalled =
@@ -171,13 +171,13 @@ void PermanentFaults::check_queues(const SimNode& machine, Findings& findings) {
   }
 }
 
-const PermanentFaults::Node* PermanentFaults::find(NodeNumber number) const {
+const PermanentFaultInjector::Node* PermanentFaultInjector::find(NodeNumber number) const {
   const auto found = std::find_if(nodes_.begin(), nodes_.end(),
                                   [&](const Node& node) { return node.number == number; });
   return found == nodes_.end() ? nullptr : &*found;
 }
 
-bool PermanentFaults::has_healthy_quorum(std::span<const NodeNumber> members, size_t needed,
+bool PermanentFaultInjector::has_healthy_quorum(std::span<const NodeNumber> members, size_t quorum,
                                          uint64_t sent_at_us) const {
   size_t healthy = 0;
   for (const NodeNumber member : members) {
@@ -185,19 +185,19 @@ bool PermanentFaults::has_healthy_quorum(std::span<const NodeNumber> members, si
     if (!node || sent_at_us < node->exempt_until_us) return false;
     healthy += node->fault == Fault::kNone;
   }
-  return healthy >= needed;
+  return healthy >= quorum;
 }
 
-bool PermanentFaults::must_succeed(const Call& call, const Configuration& configuration,
+bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration& configuration,
                                    uint64_t sent_at_us) const {
   if (!has_healthy_quorum({&nodes_[call.node].number, 1}, 1, sent_at_us)) return false;
   if (changes_bucket_table(call.operation)) {
     const std::vector<NodeNumber> voters = cluster::acceptors(configuration);
     return has_healthy_quorum(voters, smallest_majority(voters.size()), sent_at_us);
   }
-  const BucketPlan& plan = scenario_.workload.buckets[call.bucket];
+  const WorkloadBucket& plan = scenario_.workload.buckets[call.bucket];
   const Bucket* bucket = configuration.bucket(std::string_view(plan.config.name));
-  if (plan.churns || !bucket) return false;  // it may be deleted during the request
+  if (plan.recreate_during_run || !bucket) return false;  // it may be deleted during the request
   const BucketConfig& config = bucket->config;
   if (call.operation == Operation::kListKeys) {
     for (uint32_t partition = 0; partition < configuration.ring_size; ++partition) {
@@ -208,7 +208,7 @@ bool PermanentFaults::must_succeed(const Call& call, const Configuration& config
   }
   if (!row_of(call.operation).is_key_op) return true;
 
-  const uint64_t hash = cluster::ring_hash(bucket->id, Catalogue::key_name(call.key));
+  const uint64_t hash = cluster::ring_hash(bucket->id, WorkloadKeyspace::key_name(call.key));
   const PlacementId placement{config.replication_n,
                               cluster::partition_of(hash, configuration.ring_size)};
   const std::span<const NodeNumber> owners = configuration.owners(placement);
@@ -228,10 +228,10 @@ bool PermanentFaults::must_succeed(const Call& call, const Configuration& config
                             sent_at_us);
 }
 
-void PermanentFaults::check_response(FaultHost& host, const Call& call, const ClientReply& reply,
+void PermanentFaultInjector::check_response(FaultHost& host, const Call& call, const ClientReply& reply,
                                      uint64_t sent_at_us, Findings& findings) const {
   const SimNode& coordinator = host.machine(call.node);
-  if (!active_ || !coordinator.up() || nodes_[call.node].number == 0) return;
+  if (!is_active_ || !coordinator.is_up() || nodes_[call.node].number == 0) return;
   const bool required = must_succeed(call, *coordinator.shards()[0].configuration(), sent_at_us);
   findings.record_check(Property::kQuorumAvailable, required);
   if (!required || reply.kind != ClientReply::Kind::kError) return;

@@ -19,29 +19,29 @@
 
 namespace vordb::sim {
 
-class PermanentFaults {
+class PermanentFaultInjector {
  public:
   // `scenario` must outlive the object.
-  explicit PermanentFaults(const Scenario& scenario) : scenario_(scenario) {}
+  explicit PermanentFaultInjector(const Scenario& scenario) : scenario_(scenario) {}
 
   // Injects the faults. All members must be up, and no partition may be moving.
-  void start(FaultHost& host, const Choices& choices, uint64_t now_us);
+  void start(FaultHost& host, const ChoiceStream& choices, uint64_t now_us);
   // Restarts nodes and checks the property `queues_bounded`. Called several times per second.
-  void tick(FaultHost& host, const Choices& choices, Findings& findings, uint64_t now_us);
+  void tick(FaultHost& host, const ChoiceStream& choices, Findings& findings, uint64_t now_us);
   // Checks the property `quorum_available` for one response.
   void check_response(FaultHost& host, const Call& call, const ClientReply& reply,
                       uint64_t sent_at_us, Findings& findings) const;
   // Ends the phase. The caller repairs links and disks, and starts the dead nodes.
   void stop(FaultHost& host);
 
-  bool is_dead(uint32_t machine) const { return active_ && nodes_[machine].fault == Fault::kDead; }
+  bool is_dead(uint32_t machine) const { return is_active_ && nodes_[machine].fault == Fault::kDead; }
   // The error that a wrong clock can cause in the cluster time (the median clock); 0 if there is
   // none.
   uint64_t clock_tolerance_ms() const { return clock_tolerance_ms_; }
   // The start of the phase, and the time by which all delayed disk operations are complete. Both
   // are 0 before the phase.
   uint64_t started_us() const { return started_us_; }
-  uint64_t drained_us() const { return drained_us_; }
+  uint64_t disks_drained_us() const { return disks_drained_us_; }
 
  private:
   enum class Fault : uint8_t { kDead, kStalledDisk, kSlowDisk, kBrokenLinks, kWrongClock, kNone };
@@ -53,12 +53,12 @@ class PermanentFaults {
     std::optional<size_t> operations_at_stall;
   };
 
-  void inject(uint32_t machine, FaultHost& host, const Choices& choices);
-  void restart_one(FaultHost& host, const Choices& choices);
+  void inject(uint32_t machine, FaultHost& host, const ChoiceStream& choices);
+  void restart_one(FaultHost& host, const ChoiceStream& choices);
   void check_queues(const SimNode& machine, Findings& findings);
   uint64_t detection_us() const;
   const Node* find(NodeNumber number) const;
-  bool has_healthy_quorum(std::span<const NodeNumber> members, size_t needed,
+  bool has_healthy_quorum(std::span<const NodeNumber> members, size_t quorum,
                           uint64_t sent_at_us) const;
   bool must_succeed(const Call& call, const Configuration& configuration,
                     uint64_t sent_at_us) const;
@@ -66,9 +66,9 @@ class PermanentFaults {
   const Scenario& scenario_;
   std::vector<Node> nodes_;  // by machine
   std::string description_;
-  bool active_ = false;
+  bool is_active_ = false;
   uint64_t started_us_ = 0;
-  uint64_t drained_us_ = 0;
+  uint64_t disks_drained_us_ = 0;
   uint64_t next_restart_us_ = 0;
   uint64_t clock_tolerance_ms_ = 0;
 };

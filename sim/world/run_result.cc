@@ -17,40 +17,40 @@ const char* to_string(RunOutcome outcome) {
 }
 
 void evaluate_outcome(const Scenario& scenario, RunResult& result) {
-  result.untested.clear();
-  if (!result.findings.clean()) {
+  result.coverage_gaps.clear();
+  if (!result.findings.has_no_violations()) {
     result.outcome = RunOutcome::kViolation;
     return;
   }
-  const Scenario::Minimum& minimum = scenario.minimum;
+  const Scenario::CoverageThresholds& minimum = scenario.minimum;
   // A short run needs only a share of the minimum activity, proportional to the time for which a
   // node was up.
-  const bool full_length = scenario.duration_ms >= minimum.run_relevant_ms && !result.node_lost;
-  const uint64_t needed = full_length ? minimum.acknowledged
-                                      : minimum.acknowledged * (result.up_us / 1000) /
-                                            std::max<uint64_t>(minimum.run_relevant_ms, 1) / 4;
-  if (!result.node_lost && result.clients.acknowledged < needed)
-    result.untested.push_back("too few mutations were acknowledged: " +
-                              std::to_string(result.clients.acknowledged));
+  const bool full_length = scenario.duration_ms >= minimum.full_run_ms && !result.is_node_lost;
+  const uint64_t needed = full_length ? minimum.acknowledged_mutations
+                                      : minimum.acknowledged_mutations * (result.uptime_us / 1000) /
+                                            std::max<uint64_t>(minimum.full_run_ms, 1) / 4;
+  if (!result.is_node_lost && result.clients.acknowledged_mutations < needed)
+    result.coverage_gaps.push_back("too few mutations were acknowledged: " +
+                              std::to_string(result.clients.acknowledged_mutations));
   // Fault rates can be checked only over a swarm. A single run can detect a fault that is no longer
   // scheduled.
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const uint64_t overdue_us = result.faults.rates[size_t(kind)].overdue_us;
     if (overdue_us > 0)
-      result.untested.push_back(std::string("injection of the fault ") + to_string(FaultKind(kind)) +
+      result.coverage_gaps.push_back(std::string("injection of the fault ") + to_string(FaultKind(kind)) +
                                 " has stopped: the next one is overdue by " + std::to_string(overdue_us) + " us");
   }
-  if (scenario.permanent_faults_ms > 0 && !result.node_lost &&
-      result.findings.count(Property::kQuorumAvailable).relevant == 0)
-    result.untested.emplace_back(
+  if (scenario.permanent_faults_ms > 0 && !result.is_node_lost &&
+      result.findings.count(Property::kQuorumAvailable).relevant_checks == 0)
+    result.coverage_gaps.emplace_back(
         "no request was checked under permanent faults: raise permanent_faults_ms");
   if (scenario.open_loop.rate > 0 &&
-      result.findings.count(Property::kGoodputRecovers).relevant == 0)
-    result.untested.emplace_back(
+      result.findings.count(Property::kGoodputRecovery).relevant_checks == 0)
+    result.coverage_gaps.emplace_back(
         "the load ended before recovery was checked: raise duration_ms or lower recovery_ms");
-  if (full_length && result.findings.count(Property::kRespondsOnce).evaluated == 0)
-    result.untested.emplace_back("no response was checked");
-  result.outcome = result.untested.empty() ? RunOutcome::kPass : RunOutcome::kUnderTested;
+  if (full_length && result.findings.count(Property::kExactlyOneResponse).checks == 0)
+    result.coverage_gaps.emplace_back("no response was checked");
+  result.outcome = result.coverage_gaps.empty() ? RunOutcome::kPass : RunOutcome::kUnderTested;
 }
 
 }  // namespace vordb::sim

@@ -25,13 +25,13 @@ struct RunResult {
   RunOutcome outcome = RunOutcome::kPass;
   TraceHash hash;
   uint64_t events = 0;
-  uint64_t draws = 0;
+  uint64_t random_draws = 0;
   uint64_t simulated_us = 0;
   uint32_t nodes = 1;  // machines, including spares
   uint64_t boots = 0;
-  uint64_t up_us = 0;  // the longest uptime of any machine during the load
-  bool buffered = false;
-  bool node_lost = false;  // unrecoverable disk corruption ended the run early
+  uint64_t uptime_us = 0;  // the longest uptime of any machine during the load
+  bool is_buffered = false;
+  bool is_node_lost = false;  // unrecoverable disk corruption ended the run early
   ClientStats clients;
   FaultStats faults;
   SiteStats sites;
@@ -40,7 +40,7 @@ struct RunResult {
   DiskFaultCounts disk;
   MessageCoverage messages;
   Findings findings;
-  std::vector<std::string> untested;  // the coverage thresholds that were missed
+  std::vector<std::string> coverage_gaps;  // the coverage thresholds that were missed
 };
 
 // Sets `outcome` and `coverage_gaps` of a finished run from its findings (property checks and

@@ -14,12 +14,12 @@ using vordb::sim::Scenario;
 TEST_CASE("run result: the minimum activity of a short run scales with its uptime") {
   Scenario scenario;
   scenario.duration_ms = 3000;
-  scenario.minimum.run_relevant_ms = 10'000;
-  scenario.minimum.acknowledged = 400;
+  scenario.minimum.full_run_ms = 10'000;
+  scenario.minimum.acknowledged_mutations = 400;
   const auto outcome = [&](uint64_t up_us, uint64_t acknowledged) {
     RunResult result;
-    result.up_us = up_us;
-    result.clients.acknowledged = acknowledged;
+    result.uptime_us = up_us;
+    result.clients.acknowledged_mutations = acknowledged;
     evaluate_outcome(scenario, result);
     return result.outcome;
   };

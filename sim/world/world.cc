@@ -70,7 +70,7 @@ int64_t clock_offset_ms(const Scenario& scenario, uint32_t machines) {
 bool has_random_knobs(const FaultPlan& plan, Chooser& chooser) {
   if (plan.random_knobs_max == 0) return false;
   return !plan.swarm ||
-         chooser.stream(StreamKind::kKnobs).chance(Decision::kKnobsAreRandom, 500'000);
+         chooser.stream(StreamKind::kKnobs).chance(Decision::kRandomizeKnobs, 500'000);
 }
 
 }  // namespace
@@ -79,48 +79,48 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
     : scenario_(scenario),
       chooser_(std::move(chooser)),
       trace_(std::move(sink)),
-      catalogue_(std::make_shared<const Catalogue>(scenario.workload.buckets)),
-      workload_(scenario_.workload, *catalogue_),
+      keyspace_(std::make_shared<const WorkloadKeyspace>(scenario.workload.buckets)),
+      workload_(scenario_.workload, *keyspace_),
       users_(scenario_.workload),
       disk_oracle_(findings_),
       configuration_oracle_(findings_),
       // Uses a separate Chooser, so that the canary does not change the run.
-      canary_fails_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
-      permanent_(scenario),
-      open_loop_(scenario, *catalogue_),
+      should_fail_canary_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
+      permanent_faults_(scenario),
+      open_loop_(scenario, *keyspace_),
       sites_(scenario.faults, chooser_),
-      random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
+      has_random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
 
 World::World(const Scenario& scenario, uint64_t seed, Trace::Sink sink)
     : World(scenario, Chooser(seed), std::move(sink)) {}
 
 World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
     : WorldState(scenario, std::move(chooser), std::move(sink)) {
-  buffered_ = scenario.durability == Scenario::Durability::kBuffered ||
+  is_buffered_ = scenario.durability == Scenario::Durability::kBuffered ||
               (scenario.durability == Scenario::Durability::kEither &&
-               chooser_.stream(StreamKind::kWorld).chance(Decision::kBuffered, 500'000));
-  machines_.resize(scenario.nodes.count + scenario.nodes.spare);
+               chooser_.stream(StreamKind::kWorld).chance(Decision::kUseBuffered, 500'000));
+  machines_.resize(scenario.nodes.count + scenario.nodes.spare_count);
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
     machines_[machine].node =
-        Box<SimNode>(SimNode(machine, options_of(scenario, machine, buffered_), *this));
-    machines_[machine].node->set_cost(scenario.cost);
+        Box<SimNode>(SimNode(machine, options_of(scenario, machine, is_buffered_), *this));
+    machines_[machine].node->set_cpu_cost(scenario.cost);
   }
-  links_ = Box<Links>(Links(nodes(), chooser_, now_us_));
-  operators_ = Box<Operators>(Operators(scenario, chooser_, findings_, *this));
-  const FaultInjector::Limits limits{buffered_, scenario.duration_ms, nodes(),
-                                     clock_offset_ms(scenario, nodes())};
+  links_ = Box<LinkMatrix>(LinkMatrix(node_count(), chooser_, now_us_));
+  sim_operator_ = Box<SimOperator>(SimOperator(scenario, chooser_, findings_, *this));
+  const FaultInjector::Limits limits{is_buffered_, scenario.duration_ms, node_count(),
+                                     clock_offset_ms(scenario, node_count())};
   faults_ = Box<FaultInjector>(FaultInjector(scenario.faults, limits, chooser_, *this));
   ClusterShape shape;
-  shape.nodes = nodes();
+  shape.nodes = node_count();
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const bool takes_disks = is_membership_fault(FaultKind(kind)) ||
                              FaultKind(kind) == FaultKind::kReadError ||
                              FaultKind(kind) == FaultKind::kBitRot;
-    if (takes_disks && faults_->is_enabled(FaultKind(kind))) shape.stable = false;
+    if (takes_disks && faults_->is_enabled(FaultKind(kind))) shape.is_stable = false;
   }
-  oracles_ = Box<Oracles>(Oracles(*catalogue_, findings_, shape));
+  oracles_ = Box<OracleDispatcher>(OracleDispatcher(*keyspace_, findings_, shape));
   for (uint32_t client = 0; client < scenario.workload.clients; ++client) {
-    clients_.emplace_back(client, scenario_.workload, *catalogue_, workload_, chooser_, *oracles_,
+    clients_.emplace_back(client, scenario_.workload, *keyspace_, workload_, chooser_, *oracles_,
                           client_stats_, *this);
   }
   last_reply_us_.resize(clients_.size(), 0);
@@ -141,7 +141,7 @@ void World::attach() {
   configuration_oracle_.attach(findings_);
   for (Machine& machine : machines_) machine.node->attach(*this);
   links_->attach(chooser_, now_us_);
-  operators_->attach(chooser_, findings_, *this);
+  sim_operator_->attach(chooser_, findings_, *this);
   faults_->attach(chooser_, *this);
   oracles_->attach(findings_);
   for (SimClient& client : clients_) {
@@ -162,24 +162,24 @@ void World::start() {
   schedule_boot(0, 0);
   for (uint32_t machine = 1; machine < scenario_.nodes.count; ++machine)
     schedule_boot(machine,
-                  chooser_.stream(StreamKind::kWorld).below(Decision::kFirstStart, 200'000));
-  check();
-  enter_phase(is_single_node() ? Phase::kSetup : Phase::kForm);
+                  chooser_.stream(StreamKind::kWorld).below(Decision::kFirstStartTime, 200'000));
+  run_periodic_checks();
+  enter_phase(is_single_node() ? Phase::kSetup : Phase::kBootstrap);
 }
 
 bool World::advance() {
-  if (phase_ == Phase::kDone || !findings_.clean() || node_lost_) return false;
+  if (phase_ == Phase::kDone || !findings_.has_no_violations() || is_node_lost_) return false;
   const Event event = last_event_ = queue_.pop();
   now_us_ = event.time_us;
-  trace_.event(event, chooser_.draws());
-  queue_.set_cause(trace_.events());
-  chooser_.set_event(trace_.events(), now_us_);
-  findings_.set_position(trace_.events(), now_us_);
+  trace_.record_event(event, chooser_.draws());
+  queue_.set_cause(trace_.event_count());
+  chooser_.set_event(trace_.event_count(), now_us_);
+  findings_.set_position(trace_.event_count(), now_us_);
   findings_.record_check(Property::kAssertionsHold, true);
   const ScopedThrowOnAssert thrown;
   try {
     handle(event);
-    if (trace_.events() % kHorizonEvery == 0) update_horizon();
+    if (trace_.event_count() % kHorizonEvery == 0) prune_oracle_history();
   } catch (const AssertionFailure& broken) {
     findings_.record_violation(Property::kAssertionsHold, broken.text);
   }
@@ -190,7 +190,7 @@ std::string World::describe_payload(const Event& event) const {
   switch (event.kind) {
     case EventKind::kPeerMessage: {
       const InFlightMessage& message = in_flight_.peek(event.payload);
-      return name_of_message(message.message.bytes) + " from n" + std::to_string(message.from);
+      return name_of_message(message.message.bytes) + " from n" + std::to_string(message.sender);
     }
     case EventKind::kFault:
       return to_string(FaultKind(event.payload & 0xff));
@@ -234,7 +234,7 @@ void World::handle(const Event& event) {
       return faults_->on_due(FaultKind(event.payload & 0xff), event.actor,
                              ((event.payload >> 8) & 1) == 1, now_us_);
     case EventKind::kCheck:
-      return check();
+      return run_periodic_checks();
     case EventKind::kOpenLoop:
       if (phase_ != Phase::kLoad) return;
       open_loop_.step(*this, chooser_.stream(StreamKind::kOpenLoop), findings_, now_us_);
@@ -242,7 +242,7 @@ void World::handle(const Event& event) {
     case EventKind::kOperator: {
       const ClusterChangeReply reply = operator_replies_.take(event.payload);
       if (event.start_id == machines_[event.actor].node->start_id())
-        operators_->on_response(event.actor, reply);
+        sim_operator_->on_response(event.actor, reply);
       return;
     }
     default:
@@ -252,12 +252,12 @@ void World::handle(const Event& event) {
 
 // ---- Faults and operators
 
-void World::schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool ends) {
+void World::schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) {
   Event event;
   event.kind = EventKind::kFault;
   event.actor = machine;
   event.time_us = now_us_ + delay_us;
-  event.payload = uint64_t(kind) | (ends ? 0x100 : 0) | faults_->period() << 16;
+  event.payload = uint64_t(kind) | (is_end ? 0x100 : 0) | faults_->period() << 16;
   event.digest = event.payload;
   queue_.push(event);
 }
@@ -277,17 +277,17 @@ void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes me
   while (machine < machines_.size() && machines_[machine].node->options().address != address)
     ++machine;
   if (machine == machines_.size()) {
-    ++links_->stats().no_listener;
+    ++links_->stats().unreachable_drops;
     return;
   }
-  const Links::SendResult sent = links_->send(from, machine, message.bytes.size());
+  const LinkMatrix::SendResult sent = links_->send(from, machine, message.bytes.size());
   if (sent.copies == 0 && trace_.has_observers())
     trace_.report_delivery(now_us_, {from, machine, sent.result, message.bytes});
   const auto enqueue = [&](uint32_t copy, PeerBytes payload) {
     Event event;
     event.kind = EventKind::kPeerMessage;
     event.actor = machine;
-    event.time_us = sent.at_us[copy];
+    event.time_us = sent.arrival_us[copy];
     event.digest = digest_of(payload.bytes);
     // If the receiving process ends, its connections and the messages in flight on them are lost.
     event.start_id = machines_[machine].node->start_id();
@@ -304,16 +304,16 @@ std::optional<PeerBytes> World::take_peer_message(const Event& event) {
   InFlightMessage arrived = in_flight_.take(event.payload);
   NetworkStats& stats = links_->stats();
   const SimNode& receiver = *machines_[event.actor].node;
-  const bool listening = receiver.up() && receiver.start_id() == event.start_id;
-  const DeliveryResult result = links_->deliver(arrived.from, event.actor, arrived.connection);
+  const bool listening = receiver.is_up() && receiver.start_id() == event.start_id;
+  const DeliveryResult result = links_->deliver(arrived.sender, event.actor, arrived.connection);
   const bool delivered = result == DeliveryResult::kArrived;
   if (trace_.has_observers())
-    trace_.report_delivery(now_us_, {arrived.from, event.actor,
-                                     delivered && !listening ? DeliveryResult::kNoListener : result,
+    trace_.report_delivery(now_us_, {arrived.sender, event.actor,
+                                     delivered && !listening ? DeliveryResult::kReceiverDown : result,
                                      arrived.message.bytes});
   if (!delivered) return std::nullopt;
-  ++(listening ? stats.arrived : stats.no_listener);
-  if (arrived.start_id != machines_[arrived.from].node->start_id()) ++stats.orphans;
+  ++(listening ? stats.arrived : stats.unreachable_drops);
+  if (arrived.start_id != machines_[arrived.sender].node->start_id()) ++stats.after_sender_exit;
   return std::move(arrived.message);
 }
 
@@ -333,8 +333,8 @@ void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
 // ---- Clients
 
 bool World::send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) {
-  if (!operators_->accepts_clients(node)) return false;
-  return machines_[node].node->request(client, user, std::move(bytes));
+  if (!sim_operator_->accepts_clients(node)) return false;
+  return machines_[node].node->submit_request(client, user, std::move(bytes));
 }
 
 void World::send_to_client(uint32_t node, uint32_t client, std::string bytes) {
@@ -380,29 +380,29 @@ ClockBounds World::clock_bounds() const {
   ClockBounds bounds{UINT64_MAX, 0};
   int64_t lead_ms = highest_lead_ms_;
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
-    if (operators_->role(machine) == MachineRole::kSpare) continue;
+    if (sim_operator_->role(machine) == MachineRole::kSpare) continue;
     const NodeTime& time = machines_[machine].node->time();
     bounds.low_ms = std::min(bounds.low_ms, time.wall_ms());
     lead_ms = std::max(lead_ms, time.highest_lead_ms());
   }
   bounds.high_ms = uint64_t(int64_t(NodeTime::true_ms(now_us_)) + lead_ms) + 1;
-  bounds.low_ms -= permanent_.clock_tolerance_ms();
-  bounds.high_ms += permanent_.clock_tolerance_ms();
+  bounds.low_ms -= permanent_faults_.clock_tolerance_ms();
+  bounds.high_ms += permanent_faults_.clock_tolerance_ms();
   return bounds;
 }
 
 uint32_t World::clock_steps() const {
   uint32_t steps = 0;
-  for (const Machine& machine : machines_) steps += machine.node->time().steps();
+  for (const Machine& machine : machines_) steps += machine.node->time().step_count();
   return steps;
 }
 
 bool World::should_fire(Site site) {
-  if (!faults_->running() || !sites_.should_fire(index_of(site), chooser_)) return false;
+  if (!faults_->is_running() || !sites_.should_fire(index_of(site), chooser_)) return false;
   // Requests that only one owner can serve are rejected while that owner is suspected.
-  if (site == MembershipSite::kSuspectsMember || site == MembershipSite::kSkipsHeartbeat)
+  if (site == MembershipSite::kSuspectMember || site == MembershipSite::kSkipHeartbeat)
     false_suspicion_us_ = now_us_;
-  if (site == CoordinatorSite::kAvoidsLocalReplica) preferred_remote_us_ = now_us_;
+  if (site == CoordinatorSite::kAvoidLocalReplica) preferred_remote_us_ = now_us_;
   return true;
 }
 
@@ -412,20 +412,20 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
   const uint64_t starting_us =
       is_single_node() ? kStartingUs
                        : kStartingUs + kStartingHeartbeats * scenario_.node.heartbeat_us();
-  causes.starting = machines_[node].last_boot_us + starting_us >= since_us;
-  causes.no_space = faults_->no_space_since(since_us - std::min(since_us, kSpaceLagUs));
-  causes.corrupted = faults_->corrupt_since(since_us);
-  causes.clock_stepped = clock_steps() > 0;
-  causes.stalled = faults_->stalled_long_since(since_us - std::min(since_us, kStallLagUs));
-  causes.overloaded = open_loop_.overloaded_since(since_us);
+  causes.node_starting = machines_[node].last_boot_us + starting_us >= since_us;
+  causes.disk_full = faults_->was_low_on_space_since(since_us - std::min(since_us, kSpaceLagUs));
+  causes.corruption = faults_->was_corrupt_since(since_us);
+  causes.clock_step = clock_steps() > 0;
+  causes.stall = faults_->had_long_stall_since(since_us - std::min(since_us, kStallLagUs));
+  causes.overload = open_loop_.was_overloaded_since(since_us);
   if (is_single_node()) return causes;
   // A node with a stalled disk or a wrong clock passes its requests to other replicas.
-  const bool permanent = permanent_.drained_us() > affected_us;
-  causes.forwarded = preferred_remote_us_ >= since_us || causes.stalled || permanent;
-  causes.unreachable = permanent || std::max(unhealthy_us_, false_suspicion_us_) >= affected_us ||
-                       faults_->disturbed_since(affected_us);
-  causes.membership_changing = unsettled_us_ >= affected_us;
-  causes.non_member = operators_->role(node) != MachineRole::kServing || causes.membership_changing;
+  const bool permanent = permanent_faults_.disks_drained_us() > affected_us;
+  causes.forwarding = preferred_remote_us_ >= since_us || causes.stall || permanent;
+  causes.node_unreachable = permanent || std::max(last_unhealthy_us_, false_suspicion_us_) >= affected_us ||
+                       faults_->had_fault_since(affected_us);
+  causes.membership_changing = last_unsettled_us_ >= affected_us;
+  causes.non_member = sim_operator_->role(node) != MachineRole::kServing || causes.membership_changing;
   return causes;
 }
 
@@ -438,7 +438,7 @@ uint64_t World::drained_before_us() const {
       kPauseUsMax + 2 * (kNetworkFaultUsMax + kSlowLinkUsMax);
   // It may also wait on a disk that is stalled for the whole phase of permanent faults.
   const uint64_t from_us =
-      now_us_ < permanent_.drained_us() + longest_us ? permanent_.started_us() : now_us_;
+      now_us_ < permanent_faults_.disks_drained_us() + longest_us ? permanent_faults_.started_us() : now_us_;
   return from_us - std::min(from_us, longest_us);
 }
 
@@ -447,15 +447,15 @@ void World::note(uint32_t client, const std::string& text) {
 }
 
 void World::check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) {
-  if (!call.forged) return permanent_.check_response(*this, call, reply, sent_at_us, findings_);
-  findings_.record_check(Property::kForgedContextRejected, true);
+  if (!call.is_context_tampered) return permanent_faults_.check_response(*this, call, reply, sent_at_us, findings_);
+  findings_.record_check(Property::kTamperedContextRejected, true);
   if (reply.kind != ClientReply::Kind::kError || reply.error.outcome != Outcome::kRejected)
-    findings_.record_violation(Property::kForgedContextRejected,
+    findings_.record_violation(Property::kTamperedContextRejected,
                                name_of(call) + " was executed with a forged causal context");
 }
 
 void World::on_acknowledged(const Call& call, const ClientReply& reply) {
-  const BucketPlan& plan = catalogue_->bucket(call.bucket);
+  const WorkloadBucket& plan = keyspace_->bucket(call.bucket);
   const bool plain =
       plan.is_default && plan.config.type == BucketType::kLww && plan.config.ttl_seconds == 0;
   if (call.operation != Operation::kPut || !plain ||
@@ -465,16 +465,16 @@ void World::on_acknowledged(const Call& call, const ClientReply& reply) {
   if (disk_changed_us_ != 0 && disk_changed_us_ + kAftereffectUs >= now_us_) return;
   std::vector<const SimDiskImage*> disks;
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
-    if (operators_->role(machine) != MachineRole::kClone)
+    if (sim_operator_->role(machine) != MachineRole::kClone)
       disks.push_back(&machines_[machine].node->disk());
   }
   disk_oracle_.check_durable(
-      disks, plan.config.write_quorum, kDefaultLww, Catalogue::key_name(call.key),
-      catalogue_->value_of(call.bucket, call.key, call.id), reply.timestamp_ms);
+      disks, plan.config.write_quorum, kDefaultLww, WorkloadKeyspace::key_name(call.key),
+      keyspace_->value_of(call.bucket, call.key, call.id), reply.timestamp_ms);
 }
 
 void World::report_bad_response(uint32_t client, const std::string& text) {
-  findings_.record_violation(Property::kRespondsOnce,
+  findings_.record_violation(Property::kExactlyOneResponse,
                              "client " + std::to_string(client) + " received " + text);
 }
 
@@ -492,9 +492,9 @@ void World::schedule_boot(uint32_t machine, uint64_t delay_us) {
 void World::boot(uint32_t index) {
   Machine& machine = machines_[index];
   SimNode& node = *machine.node;
-  const MachineRole duty = operators_->role(index);
-  if (node.up() || duty == MachineRole::kSpare || duty == MachineRole::kDead ||
-      permanent_.is_dead(index) || open_loop_.keeps_down(index, now_us_))
+  const MachineRole duty = sim_operator_->role(index);
+  if (node.is_up() || duty == MachineRole::kSpare || duty == MachineRole::kDead ||
+      permanent_faults_.is_dead(index) || open_loop_.blocks_restart(index, now_us_))
     return;
   // A process starts its HLC at the upper bound stored on its disk.
   record_clock_lead(int64_t(highest_upper_bound_ms(node.disk())) -
@@ -502,10 +502,10 @@ void World::boot(uint32_t index) {
   machine.last_boot_us = now_us_;
   const uint32_t failed = machine.failed_boots;
   node.boot();
-  if (node.up()) {
+  if (node.is_up()) {
     machine.failed_boots = 0;
-    trace_.comment(now_us_, {EventSource::Kind::kNode, index, kStarts}, "is up");
-    findings_.record_check(Property::kRestarts, node.boots() > 1);
+    trace_.comment(now_us_, {EventSource::Kind::kNode, index, kNodeStart}, "is up");
+    findings_.record_check(Property::kRestarts, node.boot_count() > 1);
   } else if (machine.failed_boots == failed) {
     ++machine.failed_boots;
   }
@@ -513,7 +513,7 @@ void World::boot(uint32_t index) {
 
 std::shared_ptr<const Knobs> World::knobs_at_start(uint32_t index) {
   // Processes that start after the faults have stopped use the default knobs.
-  if (!random_knobs_ || phase_ > Phase::kLoad) return std::make_shared<const Knobs>();
+  if (!has_random_knobs_ || phase_ > Phase::kLoad) return std::make_shared<const Knobs>();
   auto knobs = std::make_shared<const Knobs>(draw_knobs(
       chooser_.stream(StreamKind::kKnobs, index + 1), scenario_.faults.random_knobs_max));
   const std::string non_default = text_of(*knobs);
@@ -524,13 +524,13 @@ std::shared_ptr<const Knobs> World::knobs_at_start(uint32_t index) {
 
 void World::on_process_exit(uint32_t index) {
   Machine& machine = machines_[index];
-  if (machine.node->up()) return crash(index, SimDiskImage::Crash::kKill, "process exit");
+  if (machine.node->is_up()) return crash(index, SimDiskImage::CrashKind::kKill, "process exit");
   // The process failed to start.
   ++machine.failed_boots;
-  machine.node->crash(SimDiskImage::Crash::kKill);
+  machine.node->crash(SimDiskImage::CrashKind::kKill);
   if (faults_->is_corrupt(index)) {
-    node_lost_ = true;
-  } else if (faults_->no_space(index)) {
+    is_node_lost_ = true;
+  } else if (faults_->is_low_on_space(index)) {
     schedule_boot(index, 200'000);
   } else {
     findings_.record_violation(Property::kRestarts,
@@ -538,17 +538,17 @@ void World::on_process_exit(uint32_t index) {
   }
 }
 
-void World::crash(uint32_t index, SimDiskImage::Crash kind, const char* reason) {
+void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reason) {
   Machine& machine = machines_[index];
-  if (!machine.node->up()) return;
-  trace_.note(now_us_, {EventSource::Kind::kNode, index, kStops}, reason);
+  if (!machine.node->is_up()) return;
+  trace_.note(now_us_, {EventSource::Kind::kNode, index, kNodeStop}, reason);
   add_uptime(machine);
   record_clock_lead(machine.node->time().highest_lead_ms());
   machine.node->crash(kind);
-  machine.last_crash_us = unhealthy_us_ = now_us_;
+  machine.last_crash_us = last_unhealthy_us_ = now_us_;
   disk_oracle_.inspect(index, machine.node->disk());
   oracles_->on_crash(step());
-  operators_->on_crash(index);
+  sim_operator_->on_crash(index);
   for (uint32_t client = 0; client < clients_.size(); ++client) {
     clients_[client].on_node_crash(index);
     if (is_single_node()) clients_[client].on_settled();
@@ -561,27 +561,27 @@ void World::crash(uint32_t index, SimDiskImage::Crash kind, const char* reason) 
     queue_.push(event);
   }
   // Usually restart soon, but sometimes only after data with a TTL has expired.
-  const Choices choices = chooser_.stream(StreamKind::kMachine, index);
+  const ChoiceStream choices = chooser_.stream(StreamKind::kMachine, index);
   const uint64_t wait_us_max =
-      choices.chance(Decision::kRestartIsLate, 150'000) ? 2'500'000 : 200'000;
+      choices.chance(Decision::kIsRestartLate, 150'000) ? 2'500'000 : 200'000;
   schedule_boot(index, 1'000 + choices.below(Decision::kRestartWait, wait_us_max));
 }
 
 void World::add_uptime(Machine& machine) {
-  if (phase_ != Phase::kLoad || !machine.node->up()) return;
-  machine.up_us += now_us_ - std::max(machine.last_boot_us, phase_since_us_);
+  if (phase_ != Phase::kLoad || !machine.node->is_up()) return;
+  machine.uptime_us += now_us_ - std::max(machine.last_boot_us, phase_since_us_);
 }
 
 void World::upgrade(uint32_t machine) {
   machines_[machine].node->upgrade();
-  crash(machine, SimDiskImage::Crash::kKill, "restart for an upgrade");
+  crash(machine, SimDiskImage::CrashKind::kKill, "restart for an upgrade");
 }
 
-void World::change_disk(uint32_t machine, const SimRecords* older, bool loses_replica) {
+void World::change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) {
   SimNode& node = *machines_[machine].node;
-  VORDB_ASSERT(!node.up(), "cannot replace the disk of a running machine");
-  if (older != nullptr) {
-    node.disk().restore(*older);
+  VORDB_ASSERT(!node.is_up(), "cannot replace the disk of a running machine");
+  if (backup != nullptr) {
+    node.disk().restore(*backup);
   } else {
     node.disk().wipe();
   }
@@ -613,21 +613,21 @@ const char* name_of(int phase) {
 
 }  // namespace
 
-bool World::clients_done() const {
-  return open_loop_.idle() && std::all_of(clients_.begin(), clients_.end(),
-                                          [](const SimClient& client) { return client.done(); });
+bool World::are_clients_done() const {
+  return open_loop_.is_idle() && std::all_of(clients_.begin(), clients_.end(),
+                                          [](const SimClient& client) { return client.is_done(); });
 }
 
-void World::update_horizon() {
+void World::prune_oracle_history() {
   Step oldest = step();
-  for (const SimClient& client : clients_) oldest = std::min(oldest, client.oldest_open());
+  for (const SimClient& client : clients_) oldest = std::min(oldest, client.current_call_step());
   oracles_->prune_before(oldest);
 }
 
-std::vector<const SimNode*> World::serving() const {
+std::vector<const SimNode*> World::serving_nodes() const {
   std::vector<const SimNode*> found;
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
-    if (operators_->role(machine) == MachineRole::kServing)
+    if (sim_operator_->role(machine) == MachineRole::kServing)
       found.push_back(&*machines_[machine].node);
   }
   return found;
@@ -646,9 +646,9 @@ const char* World::phase() const { return name_of(int(phase_)); }
 
 std::string World::status_text() const {
   std::string text = std::to_string(now_us_) + " us, " + name_of(int(phase_));
-  if (!waits_for_.empty()) text += " (at the last check: " + waits_for_ + ")";
+  if (!wait_reason_.empty()) text += " (at the last check: " + wait_reason_ + ")";
   for (const Machine& machine : machines_)
-    text += ", n" + std::to_string(machine.node->number()) + (machine.node->up() ? " up" : " down");
+    text += ", n" + std::to_string(machine.node->number()) + (machine.node->is_up() ? " up" : " down");
   return text;
 }
 
@@ -659,15 +659,15 @@ void World::enter_phase(Phase phase) {
   trace_.note(now_us_, {EventSource::Kind::kRun, 0, "phase"}, name_of(int(phase)));
   SimClient::Mode mode = SimClient::Mode::kIdle;
   std::vector<Call> calls;
-  if (phase == Phase::kForm && scenario_.nodes.bootstrap != Scenario::Bootstrap::kJoin) {
-    form_faults_until_us_ =
+  if (phase == Phase::kBootstrap && scenario_.nodes.bootstrap != Scenario::Bootstrap::kJoin) {
+    bootstrap_faults_until_us_ =
         now_us_ +
-        chooser_.stream(StreamKind::kWorld).below(Decision::kFormFaultsEnd, kFormFaultsUsMax);
+        chooser_.stream(StreamKind::kWorld).below(Decision::kBootstrapFaultsEnd, kFormFaultsUsMax);
     faults_->start(now_us_);
   } else if (phase == Phase::kSetup) {
     mode = SimClient::Mode::kScript;
-    for (uint32_t bucket = 0; bucket < catalogue_->buckets().size(); ++bucket) {
-      if (catalogue_->bucket(bucket).is_default) continue;
+    for (uint32_t bucket = 0; bucket < keyspace_->buckets().size(); ++bucket) {
+      if (keyspace_->bucket(bucket).is_default) continue;
       Call call;
       call.bucket = bucket;
       call.operation = Operation::kCreateBucket;
@@ -680,19 +680,19 @@ void World::enter_phase(Phase phase) {
       open_loop_.start(chooser_.stream(StreamKind::kOpenLoop), now_us_);
       schedule_open_loop();
     }
-  } else if (phase == Phase::kPermanent) {
+  } else if (phase == Phase::kPermanentFaults) {
     mode = SimClient::Mode::kLoad;
-    permanent_.start(*this, chooser_.stream(StreamKind::kPermanent), now_us_);
+    permanent_faults_.start(*this, chooser_.stream(StreamKind::kPermanentFaults), now_us_);
   } else if (phase == Phase::kRecover || phase == Phase::kSettle) {
     faults_->stop(now_us_);
-    for (uint32_t machine = 0; machine < nodes(); ++machine) {
+    for (uint32_t machine = 0; machine < node_count(); ++machine) {
       machines_[machine].node->set_knobs(std::make_shared<const Knobs>());
-      if (permanent_.is_dead(machine)) schedule_boot(machine, 0);
+      if (permanent_faults_.is_dead(machine)) schedule_boot(machine, 0);
     }
-    permanent_.stop(*this);
-    if (scenario_.canary) check_canary();
+    permanent_faults_.stop(*this);
+    if (scenario_.enable_canary) check_canary();
     quiet_from_us_ =
-        std::max({links_->last_arrival_us(), faults_->stalled_until_us(), permanent_.drained_us()});
+        std::max({links_->last_arrival_us(), faults_->stalled_until_us(), permanent_faults_.disks_drained_us()});
     // Time-based garbage collection waits for the slowest clock.
     const ClockBounds now = clock_bounds();
     settle_us_max_ = (scenario_.converge_ms + now.high_ms - now.low_ms) * 1000;
@@ -700,8 +700,8 @@ void World::enter_phase(Phase phase) {
     mode = SimClient::Mode::kScript;
     oracles_->on_converged(step());
     std::vector<uint32_t> nodes;
-    for (const SimNode* node : serving()) nodes.push_back(node->number());
-    calls = workload_.audit(nodes);
+    for (const SimNode* node : serving_nodes()) nodes.push_back(node->number());
+    calls = workload_.audit_calls(nodes);
     open_loop_.audit(*this, findings_);
   }
   for (SimClient& client : clients_) client.set_mode(mode);
@@ -716,14 +716,14 @@ void World::enter_phase(Phase phase) {
 std::string World::why_membership_unsettled() const {
   if (is_single_node()) return "";
   std::vector<const SimNode*> nodes;
-  for (const uint32_t machine : operators_->in_service())
+  for (const uint32_t machine : sim_operator_->machines_in_service())
     nodes.push_back(&*machines_[machine].node);
   return why_not_settled(nodes);
 }
 
 std::string World::why_not_quiescent() const {
   if (is_single_node()) return "";
-  const std::string pending = operators_->pending();
+  const std::string pending = sim_operator_->describe_pending_changes();
   const std::string reason = why_membership_unsettled();
   return pending.empty() || reason.empty() ? pending + reason : pending + ": " + reason;
 }
@@ -731,42 +731,42 @@ std::string World::why_not_quiescent() const {
 // Reuses the last result unless a disk has changed.
 std::string World::why_not_converged_now() {
   if (is_single_node()) return "";
-  const std::vector<const SimNode*> nodes = serving();
+  const std::vector<const SimNode*> nodes = serving_nodes();
   std::vector<std::pair<uint64_t, uint64_t>> disks;
   disks.reserve(nodes.size());
   for (const SimNode* node : nodes) disks.push_back(node->disk().records().digest());
-  if (disks == unconverged_disks_ && !unconverged_.empty()) return unconverged_;
-  unconverged_ = why_not_converged(nodes, *nodes[0]->shards()[0].configuration());
-  unconverged_disks_ = std::move(disks);
-  return unconverged_;
+  if (disks == convergence_digests_ && !divergence_reason_.empty()) return divergence_reason_;
+  divergence_reason_ = why_not_converged(nodes, *nodes[0]->shards()[0].configuration());
+  convergence_digests_ = std::move(disks);
+  return divergence_reason_;
 }
 
 // Why the clients or the cluster are not idle yet; empty if they are.
 std::string World::why_not_done() const {
-  if (!clients_done()) return "clients are waiting for responses";
-  if (is_single_node()) return machines_[0].node->up() ? "" : "the node is down";
+  if (!are_clients_done()) return "clients are waiting for responses";
+  if (is_single_node()) return machines_[0].node->is_up() ? "" : "the node is down";
   if (std::string reason = why_not_quiescent(); !reason.empty()) return reason;
-  for (const SimNode* node : serving()) {
-    if (!node->idle()) return "n" + std::to_string(node->number()) + " is not idle";
+  for (const SimNode* node : serving_nodes()) {
+    if (!node->is_idle()) return "n" + std::to_string(node->number()) + " is not idle";
   }
   return "";
 }
 
 void World::advance_phase() {
   const uint64_t elapsed_us = now_us_ - phase_since_us_;
-  Property property = Property::kRespondsInTime;
+  Property property = Property::kResponseWithinDeadline;
   std::string reason;
   uint64_t limit_us = kPhaseUsMax;
   switch (phase_) {
-    case Phase::kForm:
-      if (now_us_ < form_faults_until_us_) return;
-      if (faults_->running()) {
+    case Phase::kBootstrap:
+      if (now_us_ < bootstrap_faults_until_us_) return;
+      if (faults_->is_running()) {
         faults_->stop(now_us_);
         phase_since_us_ = now_us_;
         return;
       }
       reason = why_not_quiescent();
-      property = Property::kClusterSettles;
+      property = Property::kClusterConvergence;
       if (reason.empty()) return enter_phase(Phase::kSetup);
       break;
     case Phase::kSetup:
@@ -779,13 +779,13 @@ void World::advance_phase() {
     case Phase::kRecover:
       if (now_us_ < quiet_from_us_) return;
       limit_us = settle_us_max_;
-      property = Property::kClusterSettles;
+      property = Property::kClusterConvergence;
       reason = why_not_done();
-      if (reason.empty()) return enter_phase(Phase::kPermanent);
+      if (reason.empty()) return enter_phase(Phase::kPermanentFaults);
       break;
-    case Phase::kPermanent:
+    case Phase::kPermanentFaults:
       if (elapsed_us >= scenario_.permanent_faults_ms * 1000) return enter_phase(Phase::kSettle);
-      return permanent_.tick(*this, chooser_.stream(StreamKind::kPermanent), findings_, now_us_);
+      return permanent_faults_.tick(*this, chooser_.stream(StreamKind::kPermanentFaults), findings_, now_us_);
     case Phase::kSettle: {
       limit_us = settle_us_max_;
       const uint64_t waits_us =
@@ -793,12 +793,12 @@ void World::advance_phase() {
       const uint64_t quiet_us = is_single_node() ? 0 : quiet_from_us_ + waits_us;
       if (elapsed_us < scenario_.settle_ms * 1000 || now_us_ < quiet_us) return;
       reason = why_not_done();
-      if (!clients_done()) break;
-      property = Property::kClusterSettles;
+      if (!are_clients_done()) break;
+      property = Property::kClusterConvergence;
       if (!reason.empty()) break;
-      findings_.record_check(Property::kClusterSettles, !is_single_node());
+      findings_.record_check(Property::kClusterConvergence, !is_single_node());
       property = Property::kMembersConnected;
-      reason = why_not_connected(serving());
+      reason = why_not_connected(serving_nodes());
       if (!reason.empty()) break;
       findings_.record_check(Property::kMembersConnected, !is_single_node());
       property = Property::kConverged;
@@ -809,14 +809,14 @@ void World::advance_phase() {
       return enter_phase(Phase::kAudit);
     }
     case Phase::kAudit:
-      if (clients_done()) phase_ = Phase::kDone;
+      if (are_clients_done()) phase_ = Phase::kDone;
       reason = "clients are waiting for responses";
       break;
     case Phase::kDone:
       return;
   }
-  if (reason != waits_for_)
-    trace_.comment(now_us_, {EventSource::Kind::kRun, 0, "waiting"}, waits_for_ = reason);
+  if (reason != wait_reason_)
+    trace_.comment(now_us_, {EventSource::Kind::kRun, 0, "waiting"}, wait_reason_ = reason);
   if (phase_ != Phase::kDone && elapsed_us > limit_us)
     findings_.record_violation(property, std::string("timed out without active faults after ") +
                                              std::to_string(elapsed_us / 1'000'000) + " s in phase " +
@@ -827,40 +827,40 @@ void World::advance_phase() {
 // membership was stable.
 void World::track_quiescence() {
   if (is_single_node()) return oracles_->on_tick(step(), now_us_, true);
-  for (const uint32_t machine : operators_->in_service()) {
-    if (!machines_[machine].node->up()) unhealthy_us_ = now_us_;
+  for (const uint32_t machine : sim_operator_->machines_in_service()) {
+    if (!machines_[machine].node->is_up()) last_unhealthy_us_ = now_us_;
   }
-  if (now_us_ <= permanent_.drained_us()) unhealthy_us_ = now_us_;
-  if (!is_settled()) unsettled_us_ = now_us_;
+  if (now_us_ <= permanent_faults_.disks_drained_us()) last_unhealthy_us_ = now_us_;
+  if (!is_settled()) last_unsettled_us_ = now_us_;
   const uint64_t since_us = now_us_ - std::min(now_us_, kCheckEveryUs);
   oracles_->on_tick(step(), now_us_,
-                    unhealthy_us_ <= since_us && unsettled_us_ <= since_us &&
-                        !faults_->disturbed_since(since_us));
+                    last_unhealthy_us_ <= since_us && last_unsettled_us_ <= since_us &&
+                        !faults_->had_fault_since(since_us));
 }
 
 // The initial members and the nodes that joined them must all be in the same cluster.
 void World::check_single_cluster() {
   if (scenario_.nodes.bootstrap == Scenario::Bootstrap::kJoin) return;
   std::string cluster;
-  for (const SimNode* node : serving()) {
-    if (!node->up() || !operators_->accepts_clients(node->number())) continue;
+  for (const SimNode* node : serving_nodes()) {
+    if (!node->is_up() || !sim_operator_->accepts_clients(node->number())) continue;
     const std::string& own = node->shards()[0].configuration()->cluster_id;
     if (own.empty()) continue;
     if (cluster.empty()) cluster = own;
     if (own != cluster)
-      findings_.record_violation(Property::kClusterSettles, "n" + std::to_string(node->number()) +
+      findings_.record_violation(Property::kClusterConvergence, "n" + std::to_string(node->number()) +
                                                                 " is in a separate cluster");
   }
 }
 
-void World::check() {
+void World::run_periodic_checks() {
   for (uint32_t index = 0; index < machines_.size(); ++index) {
     Machine& machine = machines_[index];
     const SimDiskImage& disk = machine.node->disk();
     if (std::exchange(machine.inspected_digest, disk.records().digest()) != disk.records().digest())
       disk_oracle_.inspect(index, disk);
   }
-  operators_->poll();
+  sim_operator_->poll();
   change_users();
   track_quiescence();
   check_single_cluster();
@@ -870,9 +870,9 @@ void World::check() {
     clients_[client].on_tick();
     const auto since_us = clients_[client].waiting_since_us();
     if (!since_us.has_value()) continue;
-    findings_.record_check(Property::kRespondsInTime, true);
+    findings_.record_check(Property::kResponseWithinDeadline, true);
     if (now_us_ <= std::max(*since_us, faults_->stalled_until_us()) + timeout_us) continue;
-    findings_.record_violation(Property::kRespondsInTime,
+    findings_.record_violation(Property::kResponseWithinDeadline,
                                "client " + std::to_string(client) +
                                    " has been waiting for a response since " +
                                    std::to_string(*since_us));
@@ -888,10 +888,10 @@ void World::check_scrubs() {
   for (const Machine& machine : machines_) {
     for (const Shard& shard : machine.node->shards()) {
       const vnode::ScrubStats scrubbed = shard.scrub_stats();
-      findings_.record_check(Property::kScrubAgrees, scrubbed.ranges > 0);
+      findings_.record_check(Property::kScrubNoMismatch, scrubbed.matched_ranges > 0);
       if (scrubbed.differences == 0) continue;
       findings_.record_violation(
-          Property::kScrubAgrees,
+          Property::kScrubNoMismatch,
           machine.node->options().node_id +
               " found a replica with the same vnode clock but different entries");
     }
@@ -902,7 +902,7 @@ void World::check_scrubs() {
 // be either.
 void World::check_canary() {
   findings_.record_check(Property::kCanary, true);
-  if (canary_fails_) findings_.record_violation(Property::kCanary, "this run fails on purpose, to test failure reporting");
+  if (should_fail_canary_) findings_.record_violation(Property::kCanary, "this run fails on purpose, to test failure reporting");
 }
 
 RunResult World::result() {
@@ -911,22 +911,22 @@ RunResult World::result() {
                 violation.text);
   RunResult result;
   result.hash = trace_.hash();
-  result.events = trace_.events();
-  result.draws = chooser_.draws();
+  result.events = trace_.event_count();
+  result.random_draws = chooser_.draws();
   result.simulated_us = now_us_;
-  result.nodes = nodes();
-  result.buffered = buffered_;
-  result.node_lost = node_lost_;
+  result.nodes = node_count();
+  result.is_buffered = is_buffered_;
+  result.is_node_lost = is_node_lost_;
   result.clients = client_stats_;
   result.faults = faults_->stats(now_us_);
   result.sites = sites_.stats();
   result.network = links_->stats();
-  result.operators = operators_->stats();
+  result.operators = sim_operator_->stats();
   for (const Machine& machine : machines_) {
-    result.boots += machine.node->boots();
-    result.up_us = std::max(result.up_us, machine.up_us);
-    result.disk.add(machine.node->disk().counts());
-    result.messages.add(machine.node->messages());
+    result.boots += machine.node->boot_count();
+    result.uptime_us = std::max(result.uptime_us, machine.uptime_us);
+    result.disk.add(machine.node->disk().fault_counts());
+    result.messages.add(machine.node->message_coverage());
   }
   result.findings = findings_;
   evaluate_outcome(scenario_, result);
@@ -951,12 +951,12 @@ std::string user_change_text(const UserChange& change) {
 
 void World::change_users() {
   if (scenario_.workload.users == 0 || phase_ != Phase::kLoad) return;
-  const Choices choices = chooser_.stream(StreamKind::kUsers);
-  for (uint64_t left = choices.below(Decision::kUserChanges, kUserChangesAtOnceMax + 1); left > 0;
+  const ChoiceStream choices = chooser_.stream(StreamKind::kUsers);
+  for (uint64_t left = choices.below(Decision::kUserChangeCount, kUserChangesAtOnceMax + 1); left > 0;
        --left) {
-    SimNode& node = machine(uint32_t(choices.below(Decision::kMachine, nodes())));
-    const bool runs = node.up() && node.paused_until_us() <= now_us_;
-    if (!runs || !operators_->accepts_clients(node.number())) continue;
+    SimNode& node = machine(uint32_t(choices.below(Decision::kMachine, node_count())));
+    const bool runs = node.is_up() && node.paused_until_us() <= now_us_;
+    if (!runs || !sim_operator_->accepts_clients(node.number())) continue;
     const std::shared_ptr<const Configuration> known = node.shards()[0].configuration();
     const ClusterChange change = users_.next_change(*known, choices);
     trace_operator(absl::StrCat("user change ", change.request - kFirstUserRequest, " at ",

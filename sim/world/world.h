@@ -62,13 +62,13 @@ class World : public ClientHost,
   // `listener` must outlive the world or be removed first. Copies do not inherit it.
   void set_listener(TraceListener* listener) { trace_.set_listener(listener); }
   // Branches the run: later random decisions come from `prefix`, if given, and then from `seed`.
-  void reseed(uint64_t seed, std::shared_ptr<const Script> first = nullptr) {
-    chooser_.reseed(seed, std::move(first));
+  void reseed(uint64_t seed, std::shared_ptr<const Script> prefix = nullptr) {
+    chooser_.reseed(seed, std::move(prefix));
   }
 
   // ---- Inspection of the state after the last event. Meaningless before the first event.
   const uint64_t& now_us() const override { return now_us_; }
-  uint32_t nodes() const override { return uint32_t(machines_.size()); }
+  uint32_t node_count() const override { return uint32_t(machines_.size()); }
   const char* phase() const;
   const Event& last_event() const { return last_event_; }
   const Event* next_event() const { return queue_.next(); }
@@ -87,7 +87,7 @@ class World : public ClientHost,
   // are up.
   std::string status_text() const;
   // The position in the run, for reports of failed assertions.
-  uint64_t events() const { return trace_.events(); }
+  uint64_t event_count() const { return trace_.event_count(); }
   TraceHash trace_hash() const { return trace_.hash(); }
   // A hash of the shards and disks of all machines, independent of the path to this state.
   std::pair<uint64_t, uint64_t> fingerprint() const;
@@ -99,10 +99,10 @@ class World : public ClientHost,
  private:
   // ---- ClientHost
   bool send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) override;
-  UserId pick_user(const Choices& choices) const override { return users_.pick_user(choices); }
+  UserId pick_user(const ChoiceStream& choices) const override { return users_.pick_user(choices); }
   void schedule_wakeup(uint32_t client, uint64_t delay_us) override;
-  uint64_t next_call_id() override { return ++last_call_; }
-  Step step() const override { return trace_.events(); }
+  uint64_t next_call_id() override { return ++last_call_id_; }
+  Step step() const override { return trace_.event_count(); }
   ClockBounds clock_bounds() const override;
   uint32_t clock_steps() const override;
   ErrorCauses error_causes(uint32_t node, uint64_t since_us) const override;
@@ -121,12 +121,12 @@ class World : public ClientHost,
   void send_to_client(uint32_t node, uint32_t client, std::string bytes) override;
   void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) override;
   void on_operator_response(uint32_t node, ClusterChangeReply&& reply) override;
-  void on_crash_point(uint32_t node, CrashPoint moment) override {
-    faults_->on_crash_point(node, moment);
+  void on_crash_point(uint32_t node, CrashPoint point) override {
+    faults_->on_crash_point(node, point);
   }
-  void on_configuration_change(uint32_t node, uint64_t before,
+  void on_configuration_change(uint32_t node, uint64_t previous_epoch,
                                const Configuration& configuration) override {
-    configuration_oracle_.on_configuration(node, before, configuration);
+    configuration_oracle_.on_configuration(node, previous_epoch, configuration);
     user_oracle_.on_configuration(configuration, findings_);
     users_.on_configuration(configuration);
   }
@@ -135,18 +135,18 @@ class World : public ClientHost,
   void on_process_exit(uint32_t index) override;
 
   // ---- FaultHost, OperatorHost
-  std::vector<uint32_t> in_service() const override { return operators_->in_service(); }
+  std::vector<uint32_t> machines_in_service() const override { return sim_operator_->machines_in_service(); }
   SimNode& machine(uint32_t index) override { return *machines_[index].node; }
-  Links& links() override { return *links_; }
-  void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool ends) override;
-  void crash(uint32_t index, SimDiskImage::Crash kind, const char* reason) override;
+  LinkMatrix& links() override { return *links_; }
+  void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) override;
+  void crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reason) override;
   void upgrade(uint32_t machine) override;
-  bool change_membership(FaultKind kind) override { return operators_->begin(kind); }
+  bool change_membership(FaultKind kind) override { return sim_operator_->begin(kind); }
   void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) override;
   bool is_settled() const override { return why_membership_unsettled().empty(); }
-  bool is_disturbed() const override { return faults_->disturbed_since(now_us_); }
+  bool has_active_fault() const override { return faults_->had_fault_since(now_us_); }
   void schedule_boot(uint32_t machine, uint64_t delay_us) override;
-  void change_disk(uint32_t machine, const SimRecords* older, bool loses_replica) override;
+  void change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) override;
   void set_disk_corrupt(uint32_t machine, bool corrupt) override;
   void trace_operator(const std::string& text) override;
 
@@ -156,7 +156,7 @@ class World : public ClientHost,
   // Called before the machine stops, and at the end of the load.
   void add_uptime(Machine& machine);
   void record_clock_lead(int64_t lead_ms);
-  void check();
+  void run_periodic_checks();
   void schedule_open_loop();
   bool is_single_node() const { return machines_.size() == 1; }
   void change_users();
@@ -170,9 +170,9 @@ class World : public ClientHost,
   std::string why_not_converged_now();
   void track_quiescence();
   void check_single_cluster();
-  bool clients_done() const;
-  void update_horizon();
-  std::vector<const SimNode*> serving() const;
+  bool are_clients_done() const;
+  void prune_oracle_history();
+  std::vector<const SimNode*> serving_nodes() const;
   void check_scrubs();
   void check_canary();
 };

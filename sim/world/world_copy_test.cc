@@ -38,14 +38,14 @@ FinalState run_to_end(World& world) {
   end.hash = result.hash;
   end.fingerprint = world.fingerprint();
   end.events = result.events;
-  end.draws = result.draws;
+  end.draws = result.random_draws;
   return end;
 }
 
 std::unique_ptr<World> run_until(const Scenario& scenario, uint64_t seed, uint64_t events) {
   auto world = std::make_unique<World>(scenario, seed);
   world->start();
-  while (world->events() < events && world->advance()) {
+  while (world->event_count() < events && world->advance()) {
   }
   return world;
 }
@@ -109,7 +109,7 @@ TEST_CASE("world copy: copying at every step does not change the run" *
       more = copy->advance();
       world = std::move(copy);
     }
-    keep = world->events() % 3 == 0;
+    keep = world->event_count() % 3 == 0;
   }
   CHECK(world->trace_hash() == expected.hash);
 }

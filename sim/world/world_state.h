@@ -32,18 +32,18 @@
 namespace vordb::sim {
 
 struct WorldState {
-  enum class Phase : uint8_t { kForm, kSetup, kLoad, kRecover, kPermanent, kSettle, kAudit, kDone };
+  enum class Phase : uint8_t { kBootstrap, kSetup, kLoad, kRecover, kPermanentFaults, kSettle, kAudit, kDone };
 
   struct Machine {
     Box<SimNode> node;
     uint64_t last_boot_us = 0;
     uint64_t last_crash_us = 0;
-    uint64_t up_us = 0;  // during the load phase
+    uint64_t uptime_us = 0;  // during the load phase
     uint32_t failed_boots = 0;
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
   };
   struct InFlightMessage {
-    uint32_t from = 0;
+    uint32_t sender = 0;
     uint32_t start_id = 0;  // of the sending process
     uint32_t connection = 0;
     PeerBytes message;
@@ -56,48 +56,48 @@ struct WorldState {
   Chooser chooser_;
   Trace trace_;
   Findings findings_;
-  std::shared_ptr<const Catalogue> catalogue_;  // immutable, so copies share it
+  std::shared_ptr<const WorkloadKeyspace> keyspace_;  // immutable, so copies share it
   Workload workload_;
   UserWorkload users_;
   UserOracle user_oracle_;
   DiskOracle disk_oracle_;
   ConfigurationOracle configuration_oracle_;
-  const bool canary_fails_;
+  const bool should_fail_canary_;
   ClientStats client_stats_;
   uint64_t now_us_ = 0;
   EventQueue queue_;
   Event last_event_;
   std::vector<Machine> machines_;
-  Box<Links> links_;
-  Box<Operators> operators_;
+  Box<LinkMatrix> links_;
+  Box<SimOperator> sim_operator_;
   Box<FaultInjector> faults_;
-  PermanentFaults permanent_;
+  PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
-  SiteFaults sites_;
-  const bool random_knobs_;
-  Box<Oracles> oracles_;
+  FaultPointInjector sites_;
+  const bool has_random_knobs_;
+  Box<OracleDispatcher> oracles_;
   std::vector<SimClient> clients_;
   std::vector<uint64_t> last_reply_us_;  // by client; keeps each connection in order
   Pool<std::string> replies_;
   Pool<InFlightMessage> in_flight_;
   Pool<ClusterChangeReply> operator_replies_;
-  Phase phase_ = Phase::kForm;
-  std::string waits_for_;  // why the next phase has not started
-  std::string unconverged_;  // cached for `convergence_digests_`
-  std::vector<std::pair<uint64_t, uint64_t>> unconverged_disks_;
+  Phase phase_ = Phase::kBootstrap;
+  std::string wait_reason_;  // why the next phase has not started
+  std::string divergence_reason_;  // cached for `convergence_digests_`
+  std::vector<std::pair<uint64_t, uint64_t>> convergence_digests_;
   uint64_t settle_us_max_ = 0;
   uint64_t phase_since_us_ = 0;
-  uint64_t form_faults_until_us_ = 0;  // the end of faults in the kBootstrap phase
-  uint64_t last_call_ = 0;
+  uint64_t bootstrap_faults_until_us_ = 0;  // the end of faults in the kBootstrap phase
+  uint64_t last_call_id_ = 0;
   int64_t highest_lead_ms_ = INT64_MIN;  // the furthest a clock was ahead at a boot or crash
-  uint64_t unsettled_us_ = 0;            // when the membership was last seen changing
-  uint64_t unhealthy_us_ = 0;            // when some node was last seen down, stalled or cut off
+  uint64_t last_unsettled_us_ = 0;            // when the membership was last seen changing
+  uint64_t last_unhealthy_us_ = 0;            // when some node was last seen down, stalled or cut off
   uint64_t false_suspicion_us_ = 0;      // when a node may last have been falsely suspected
   uint64_t preferred_remote_us_ = 0;     // when a node may last have preferred a remote replica
   uint64_t disk_changed_us_ = 0;
   uint64_t quiet_from_us_ = 0;  // when the delays caused by faults have all ended
-  bool buffered_ = false;
-  bool node_lost_ = false;
+  bool is_buffered_ = false;
+  bool is_node_lost_ = false;
 };
 
 }  // namespace vordb::sim

@@ -8,7 +8,7 @@
 
 namespace vordb {
 
-bool has_right(const Configuration& configuration, UserId user, Right right,
+bool has_permission(const Configuration& configuration, UserId user, Right right,
                std::string_view bucket) {
   if (user == kAdminUser || right == Right::kNone) return true;
   const User* known = configuration.user(user);
@@ -21,7 +21,7 @@ bool has_right(const Configuration& configuration, UserId user, Right right,
 
 bool can_see_bucket(const Configuration& configuration, UserId user, std::string_view bucket) {
   for (const Right right : {Right::kRead, Right::kWrite, Right::kBuckets, Right::kMonitor}) {
-    if (has_right(configuration, user, right, bucket)) return true;
+    if (has_permission(configuration, user, right, bucket)) return true;
   }
   return false;
 }

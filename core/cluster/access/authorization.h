@@ -11,7 +11,7 @@
 namespace vordb {
 
 // Whether the user has the permission. An unknown user has only Permission::kNone.
-bool has_right(const Configuration& configuration, UserId user, Right right,
+bool has_permission(const Configuration& configuration, UserId user, Right right,
                std::string_view bucket = {});
 
 // Whether the user may see the bucket's existence and settings. Requires any permission on the

@@ -26,7 +26,7 @@ struct Users {
   std::string try_change(const UserChange& change) {
     absl::StatusOr<Configuration> next = change_user(current, change);
     if (!next.ok()) {
-      const ClientError error = to_client_error(next.status(), ConfigOperation::Kind::kUser);
+      const ClientError error = to_client_error(next.status(), ConfigOperation::Kind::kChangeUser);
       return std::string(http_error_code(error.code)) + ": " + error.message;
     }
     current = *std::move(next);
@@ -49,18 +49,18 @@ TEST_CASE("users: a user recreated with the same name has a new ID") {
   Users users;
   REQUIRE(users.try_change(Kind::kCreate, "shop", {"admin"}) == "ok");
   const UserId first = users.current.epoch;
-  CHECK(has_right(users.current, first, Right::kMonitor));
+  CHECK(has_permission(users.current, first, Right::kMonitor));
   CHECK(users.try_change(Kind::kCreate, "shop", {"admin"}) ==
         "conflict: the user shop already exists");
   REQUIRE(users.try_change(Kind::kDelete, "shop") == "ok");
   CHECK(users.try_change(Kind::kDelete, "shop") == "bad_request: no such user: shop");
   REQUIRE(users.try_change(Kind::kCreate, "shop", {"admin"}) == "ok");
-  CHECK_FALSE(has_right(users.current, first, Right::kMonitor));
+  CHECK_FALSE(has_permission(users.current, first, Right::kMonitor));
 }
 
 TEST_CASE("users: admin is built in, and only anonymous has no secret") {
-  CHECK(has_right({}, kAdminUser, Right::kAdmin));
-  CHECK(has_right({}, kNoUser, Right::kNone));
+  CHECK(has_permission({}, kAdminUser, Right::kAdmin));
+  CHECK(has_permission({}, kNoUser, Right::kNone));
   Users users;
   for (const char* name : {"admin", "", "a b", "a:b", "anonymous"})
     CHECK(users.try_change(Kind::kCreate, name).starts_with("bad_request"));

@@ -30,7 +30,7 @@ Configuration successor(const Configuration& current) {
   return next;
 }
 
-std::vector<const Member*> staying_members(const Configuration& configuration) {
+std::vector<const Member*> remaining_members(const Configuration& configuration) {
   std::vector<const Member*> staying;
   for (const Member& m : configuration.members) {
     if (m.status != MemberStatus::kLeaving && m.status != MemberStatus::kRemoved)
@@ -40,7 +40,7 @@ std::vector<const Member*> staying_members(const Configuration& configuration) {
 }
 
 Features features_to_enable(const Configuration& configuration) {
-  const std::vector<const Member*> staying = staying_members(configuration);
+  const std::vector<const Member*> staying = remaining_members(configuration);
   if (staying.empty()) return {};
   Features common = missing_features(staying.front()->features, configuration.enabled_features);
   for (const Member* m : staying) {
@@ -119,7 +119,7 @@ std::span<const NodeNumber> Configuration::owners(PlacementId placement) const {
 
 std::span<const NodeNumber> Configuration::next_owners(PlacementId placement) const {
   if (placement.partition >= partitions.size()) return {};
-  return first_n(partition(placement).next, placement.n);
+  return first_n(partition(placement).next_owners, placement.n);
 }
 
 NodeNumber Configuration::idempotency_owner(PlacementId placement) const {
@@ -152,7 +152,7 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
   initial.cluster_id = std::move(cluster_id);
   initial.ring_size = ring_size;
   for (Member& m : members) {
-    m.admitted = kFirstEpoch;
+    m.admission_epoch = kFirstEpoch;
     m.status = MemberStatus::kUp;
   }
   initial.last_node = members.back().node;
@@ -236,7 +236,7 @@ absl::Status check_members(const Configuration& configuration) {
       return absl::DataLossError("invalid configuration: member numbers are out of order or range");
     }
     previous = m.node;
-    if (m.admitted < kFirstEpoch || m.admitted > configuration.epoch || m.node_id.empty()) {
+    if (m.admission_epoch < kFirstEpoch || m.admission_epoch > configuration.epoch || m.node_id.empty()) {
       return absl::DataLossError(
           "invalid configuration: a member has an empty name or a bad epoch");
     }
@@ -261,7 +261,7 @@ absl::Status check_features(const Configuration& configuration) {
   bool ordered = is_ascending(configuration.enabled_features);
   for (const Member& m : configuration.members) ordered = ordered && is_ascending(m.features);
   if (!ordered) return absl::DataLossError("invalid configuration: features are not sorted");
-  for (const Member* m : staying_members(configuration)) {
+  for (const Member* m : remaining_members(configuration)) {
     if (missing_features(configuration.enabled_features, m->features).empty()) continue;
     return absl::DataLossError("invalid configuration: a member lacks an enabled feature");
   }
@@ -299,13 +299,13 @@ bool is_valid_owner_list(const Configuration& configuration, const std::vector<N
 
 bool is_valid_partition(const Configuration& configuration, const Partition& partition) {
   if (partition.pv < kFirstEpoch || partition.pv > configuration.epoch) return false;
-  if (partition.move > partition.pv) return false;
+  if (partition.move_epoch > partition.pv) return false;
   if (partition.idempotency_owner_since > configuration.epoch) return false;
-  if ((partition.move == 0) != partition.next.empty()) return false;
+  if ((partition.move_epoch == 0) != partition.next_owners.empty()) return false;
   if (partition.owners.empty() || !is_valid_owner_list(configuration, partition.owners))
     return false;
-  if (!is_valid_owner_list(configuration, partition.next)) return false;
-  const std::vector<NodeNumber>& draining = partition.draining;
+  if (!is_valid_owner_list(configuration, partition.next_owners)) return false;
+  const std::vector<NodeNumber>& draining = partition.draining_owners;
   for (const NodeNumber node : draining) {
     if (!configuration.is_member(node)) return false;
   }
@@ -401,7 +401,7 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
     out->set_address(m.address);
     out->set_zone(m.zone);
     out->set_status(uint32_t(m.status));
-    out->set_admitted(m.admitted);
+    out->set_admitted(m.admission_epoch);
     out->set_nonce(m.nonce);
     out->set_disk_id(m.disk_id);
     out->mutable_features()->Assign(m.features.begin(), m.features.end());
@@ -411,10 +411,10 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
   for (const Partition& p : from.partitions) {
     pb::PartitionRecord* out = to->add_partitions();
     out->set_pv(p.pv);
-    out->set_move(p.move);
+    out->set_move(p.move_epoch);
     out->mutable_owners()->Assign(p.owners.begin(), p.owners.end());
-    out->mutable_next()->Assign(p.next.begin(), p.next.end());
-    out->mutable_draining()->Assign(p.draining.begin(), p.draining.end());
+    out->mutable_next()->Assign(p.next_owners.begin(), p.next_owners.end());
+    out->mutable_draining()->Assign(p.draining_owners.begin(), p.draining_owners.end());
     out->set_idempotency_owner_since(p.idempotency_owner_since);
   }
   to->mutable_replication_since()->Assign(from.replication_since.begin(),
@@ -480,10 +480,10 @@ void partitions_from_pb(const pb::Configuration& from, Configuration* to) {
   for (const pb::PartitionRecord& p : from.partitions()) {
     Partition partition;
     partition.pv = p.pv();
-    partition.move = p.move();
+    partition.move_epoch = p.move();
     partition.owners.assign(p.owners().begin(), p.owners().end());
-    partition.next.assign(p.next().begin(), p.next().end());
-    partition.draining.assign(p.draining().begin(), p.draining().end());
+    partition.next_owners.assign(p.next().begin(), p.next().end());
+    partition.draining_owners.assign(p.draining().begin(), p.draining().end());
     partition.idempotency_owner_since = p.idempotency_owner_since();
     to->partitions.push_back(std::move(partition));
   }

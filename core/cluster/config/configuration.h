@@ -32,7 +32,7 @@ struct Bucket {
   uint64_t ttl_ms() const { return config.ttl_seconds * 1000; }
   // Whether each key has a separate expiry entry and expires as a whole. Registers store their
   // expiration time with the value instead.
-  bool has_deadlines() const { return config.type != BucketType::kLww && config.ttl_seconds > 0; }
+  bool has_expiry_entries() const { return config.type != BucketType::kLww && config.ttl_seconds > 0; }
   bool operator==(const Bucket&) const = default;
   VORDB_FIELDS(Bucket, id, config)
 };
@@ -48,28 +48,28 @@ struct Member {
   std::string address;  // host:port of its cluster port
   std::string zone;
   MemberStatus status = MemberStatus::kUp;
-  uint64_t admitted = 0;  // epoch of its admission
+  uint64_t admission_epoch = 0;  // epoch of its admission
   uint64_t nonce = 0;     // random ID of its join attempt
   std::string disk_id;    // initial members only
   Features features;      // as last reported by its binary
   bool operator==(const Member&) const = default;
-  VORDB_FIELDS(Member, node, node_id, address, zone, status, admitted, nonce, disk_id, features)
+  VORDB_FIELDS(Member, node, node_id, address, zone, status, admission_epoch, nonce, disk_id, features)
 };
 
 // The owners of one partition. The first n of `owners` store its placement for n: the data of the
 // buckets with n replicas. During a move, the first n of `next_owners` are the pending owners.
 struct Partition {
   uint64_t pv = 0;  // epoch of the last change to its owner sets or idempotency owner
-  uint64_t move = 0;  // epoch at which the current move began; 0: not moving
+  uint64_t move_epoch = 0;  // epoch at which the current move began; 0: not moving
   std::vector<NodeNumber> owners;
-  std::vector<NodeNumber> next;
+  std::vector<NodeNumber> next_owners;
   // Former owners that have not yet reported a complete handoff. They are not part of any quorum,
   // but garbage collection waits for them, because they may hold data that no other node has.
-  std::vector<NodeNumber> draining;  // ascending
+  std::vector<NodeNumber> draining_owners;  // ascending
   // The epoch at which the idempotency owner last changed; 0: never.
   uint64_t idempotency_owner_since = 0;
   bool operator==(const Partition&) const = default;
-  VORDB_FIELDS(Partition, pv, move, owners, next, draining, idempotency_owner_since)
+  VORDB_FIELDS(Partition, pv, move_epoch, owners, next_owners, draining_owners, idempotency_owner_since)
 };
 
 inline constexpr uint8_t kReplicationMax = 9;
@@ -147,7 +147,7 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
 Configuration successor(const Configuration& current);
 
 // Returns the members that are neither leaving nor removed.
-std::vector<const Member*> staying_members(const Configuration& configuration);
+std::vector<const Member*> remaining_members(const Configuration& configuration);
 // Returns the disabled features that all remaining members support.
 Features features_to_enable(const Configuration& configuration);
 

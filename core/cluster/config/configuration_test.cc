@@ -47,7 +47,7 @@ TEST_CASE("configuration: a new cluster has one member and the three default buc
   const Configuration c = single_node();
   CHECK(c.epoch == kFirstEpoch);
   REQUIRE(c.members.size() == 1);
-  CHECK(c.members[0].admitted == kFirstEpoch);
+  CHECK(c.members[0].admission_epoch == kFirstEpoch);
   CHECK(c.buckets.size() == 3);
   const std::pair<BucketId, BucketType> defaults[] = {{kDefaultLww, BucketType::kLww},
                                                       {kDefaultSet, BucketType::kOrswot},

@@ -16,8 +16,8 @@ Nodes first_n(const Nodes& nodes, size_t n) {
 }
 
 bool has_role_in(const Partition& partition, NodeNumber node) {
-  return contains(partition.owners, node) || contains(partition.next, node) ||
-         contains(partition.draining, node);
+  return contains(partition.owners, node) || contains(partition.next_owners, node) ||
+         contains(partition.draining_owners, node);
 }
 
 bool is_replication_in_use(const Configuration& configuration, size_t n) {
@@ -43,10 +43,10 @@ void mark_draining(Configuration& next, Partition& partition, const Nodes& befor
   for (size_t n = 1; n <= kReplicationMax; ++n) {
     if (!is_replication_in_use(next, n)) continue;
     const Nodes owners = first_n(partition.owners, n);
-    const Nodes pending = first_n(partition.next, n);
+    const Nodes pending = first_n(partition.next_owners, n);
     for (const NodeNumber node : first_n(before, n)) {
       if (!next.is_member(node) || contains(owners, node) || contains(pending, node)) continue;
-      Nodes& draining = partition.draining;
+      Nodes& draining = partition.draining_owners;
       const auto at = std::lower_bound(draining.begin(), draining.end(), node);
       if (at == draining.end() || *at != node) draining.insert(at, node);
     }
@@ -76,24 +76,24 @@ OwnerLists target_owners(const Configuration& configuration) {
   OwnerLists lists;
   lists.reserve(configuration.partitions.size());
   for (const Partition& p : configuration.partitions) {
-    lists.push_back(p.move == 0 ? p.owners : p.next);
+    lists.push_back(p.move_epoch == 0 ? p.owners : p.next_owners);
   }
   return lists;
 }
 
 void move_partition(Configuration& next, uint16_t partition_index, std::vector<NodeNumber> target) {
   Partition& partition = next.partitions[partition_index];
-  const Nodes current_target = partition.move == 0 ? partition.owners : partition.next;
+  const Nodes current_target = partition.move_epoch == 0 ? partition.owners : partition.next_owners;
   if (same_owners(next, current_target, target)) {
-    if (partition.move != 0 || current_target == target) return;
+    if (partition.move_epoch != 0 || current_target == target) return;
     partition.owners = std::move(target);  // only the order changes: no data moves
     partition.pv = next.epoch;
     return;
   }
-  const Nodes aborted = std::move(partition.next);
+  const Nodes aborted = std::move(partition.next_owners);
   const bool cancels = same_owners(next, partition.owners, target);
-  partition.next = cancels ? Nodes{} : std::move(target);
-  partition.move = cancels ? 0 : next.epoch;
+  partition.next_owners = cancels ? Nodes{} : std::move(target);
+  partition.move_epoch = cancels ? 0 : next.epoch;
   partition.pv = next.epoch;
   mark_draining(next, partition, aborted);
 }
@@ -106,13 +106,13 @@ void rebalance(Configuration& next) {
   }
 }
 
-void extend_owner_lists(Configuration& next, size_t before) {
+void extend_owner_lists(Configuration& next, size_t previous_n) {
   const std::vector<RingMember> members = ring_members(next);
   const size_t width = std::min(replication_in_use(next), members.size());
   std::vector<size_t> load(next.last_node + 1);
   const auto extend = [&](Nodes& nodes) {
     bool longer = false;
-    while (nodes.size() >= before && nodes.size() < width) {
+    while (nodes.size() >= previous_n && nodes.size() < width) {
       const RingMember* best = nullptr;
       for (const RingMember& m : members) {
         const bool better = !best || load[m.node] < load[best->node];
@@ -130,23 +130,23 @@ void extend_owner_lists(Configuration& next, size_t before) {
   }
   for (Partition& p : next.partitions) {
     const bool owners_longer = extend(p.owners);
-    const bool next_longer = p.move != 0 && extend(p.next);
+    const bool next_longer = p.move_epoch != 0 && extend(p.next_owners);
     if (owners_longer || next_longer) p.pv = next.epoch;
   }
 }
 
 void cut_over(Configuration& next, uint16_t partition) {
   Partition& p = next.partitions[partition];
-  VORDB_ASSERT(p.move != 0 && !p.next.empty(), "cutover of a partition that is not moving");
-  const Nodes before = std::exchange(p.owners, std::move(p.next));
-  p.next.clear();
-  p.move = 0;
+  VORDB_ASSERT(p.move_epoch != 0 && !p.next_owners.empty(), "cutover of a partition that is not moving");
+  const Nodes before = std::exchange(p.owners, std::move(p.next_owners));
+  p.next_owners.clear();
+  p.move_epoch = 0;
   p.pv = next.epoch;
   mark_draining(next, p, before);
 }
 
 void stop_draining(Configuration& next, NodeNumber node) {
-  for (Partition& p : next.partitions) std::erase(p.draining, node);
+  for (Partition& p : next.partitions) std::erase(p.draining_owners, node);
 }
 
 bool has_role_in_ring(const Configuration& configuration, NodeNumber node) {
@@ -157,12 +157,12 @@ bool has_role_in_ring(const Configuration& configuration, NodeNumber node) {
 }
 
 std::vector<NodeNumber> blocking_members(const Configuration& configuration,
-                                         const std::vector<NodeNumber>& silent) {
+                                         const std::vector<NodeNumber>& unresponsive_nodes) {
   std::vector<NodeNumber> blocking;
-  for (const NodeNumber node : silent) {
+  for (const NodeNumber node : unresponsive_nodes) {
     const bool blocks = std::any_of(
         configuration.partitions.begin(), configuration.partitions.end(), [&](const Partition& p) {
-          return (p.move != 0 || !p.draining.empty()) && has_role_in(p, node);
+          return (p.move_epoch != 0 || !p.draining_owners.empty()) && has_role_in(p, node);
         });
     if (blocks) blocking.push_back(node);
   }

@@ -33,7 +33,7 @@ void rebalance(Configuration& next);
 // Extends the owner lists after a bucket has raised the largest replication_n above `previous_n`.
 // The new positions hold no data, so nothing moves. Lists shorter than `previous_n` are left
 // unchanged until their move completes, because their missing positions already have data.
-void extend_owner_lists(Configuration& next, size_t before);
+void extend_owner_lists(Configuration& next, size_t previous_n);
 
 // Promotes the pending owners to owners. Former owners start draining (handing off their data).
 void cut_over(Configuration& next, uint16_t partition);
@@ -46,6 +46,6 @@ bool has_role_in_ring(const Configuration& configuration, NodeNumber node);
 
 // Returns those of `unresponsive_nodes` that have a role in a moving or draining partition.
 std::vector<NodeNumber> blocking_members(const Configuration& configuration,
-                                         const std::vector<NodeNumber>& silent);
+                                         const std::vector<NodeNumber>& unresponsive_nodes);
 
 }  // namespace vordb::cluster

@@ -9,8 +9,8 @@
 namespace vordb {
 
 // Any two majorities of one group share a member.
-constexpr bool is_majority(size_t some, size_t all) { return 2 * some > all; }
-constexpr size_t smallest_majority(size_t all) { return all / 2 + 1; }
+constexpr bool is_majority(size_t subset_size, size_t group_size) { return 2 * subset_size > group_size; }
+constexpr size_t smallest_majority(size_t group_size) { return group_size / 2 + 1; }
 
 // Whether every write quorum of w and read quorum of r among n owners overlap.
 constexpr bool quorums_overlap(size_t w, size_t r, size_t n) { return w + r > n; }
@@ -22,8 +22,8 @@ namespace quorum_laws {
 
 // The size of the largest subset of n members that is disjoint from a given subset, found by brute
 // force. By symmetry, it suffices to take the first `subset_size` members as the given subset.
-constexpr size_t largest_disjoint(size_t some, size_t n) {
-  const unsigned first = (1u << some) - 1;
+constexpr size_t largest_disjoint(size_t subset_size, size_t n) {
+  const unsigned first = (1u << subset_size) - 1;
   int largest = 0;
   for (unsigned subset = 0; subset < 1u << n; ++subset) {
     if ((subset & first) == 0) largest = std::max(largest, std::popcount(subset));
@@ -33,13 +33,13 @@ constexpr size_t largest_disjoint(size_t some, size_t n) {
 
 // Whether property(a, b, n, overlap) holds for every group size n and all subset sizes a and b.
 // `overlap`: every subset of size a intersects every subset of size b.
-template <typename Law>
-constexpr bool holds_for_all(Law law) {
+template <typename Property>
+constexpr bool holds_for_all(Property property) {
   for (size_t n = 1; n <= 9; ++n) {
     for (size_t a = 1; a <= n; ++a) {
       const size_t disjoint = largest_disjoint(a, n);
       for (size_t b = 1; b <= n; ++b) {
-        if (!law(a, b, n, b > disjoint)) return false;
+        if (!property(a, b, n, b > disjoint)) return false;
       }
     }
   }

@@ -15,24 +15,24 @@ void to_pb(const Ballot& from, pb::Ballot* to) {
 
 Ballot from_pb(const pb::Ballot& from) { return Ballot{from.round(), from.node(), from.boot()}; }
 
-void to_pb(const Votes& from, pb::AcceptorRecord* to) {
+void to_pb(const AcceptorState& from, pb::AcceptorRecord* to) {
   to->set_epoch(from.epoch);
-  to->set_promised_round(from.promised.round);
-  to->set_promised_node(from.promised.node);
-  to->set_promised_boot(from.promised.boot);
+  to->set_promised_round(from.promised_ballot.round);
+  to->set_promised_node(from.promised_ballot.node);
+  to->set_promised_boot(from.promised_ballot.boot);
   if (!from.value) return;
-  to->set_accepted_round(from.accepted.round);
-  to->set_accepted_node(from.accepted.node);
-  to->set_accepted_boot(from.accepted.boot);
+  to->set_accepted_round(from.accepted_ballot.round);
+  to->set_accepted_node(from.accepted_ballot.node);
+  to->set_accepted_boot(from.accepted_ballot.boot);
   to_pb(*from.value, to->mutable_accepted());
 }
 
-absl::StatusOr<Votes> from_pb(const pb::AcceptorRecord& from) {
-  Votes votes;
+absl::StatusOr<AcceptorState> from_pb(const pb::AcceptorRecord& from) {
+  AcceptorState votes;
   votes.epoch = from.epoch();
-  votes.promised = {from.promised_round(), from.promised_node(), from.promised_boot()};
+  votes.promised_ballot = {from.promised_round(), from.promised_node(), from.promised_boot()};
   if (!from.has_accepted()) return votes;
-  votes.accepted = {from.accepted_round(), from.accepted_node(), from.accepted_boot()};
+  votes.accepted_ballot = {from.accepted_round(), from.accepted_node(), from.accepted_boot()};
   absl::StatusOr<Configuration> value = vordb::from_pb(from.accepted());
   if (!value.ok()) return value.status();
   votes.value = std::make_shared<const Configuration>(*std::move(value));

@@ -30,18 +30,18 @@ struct Ballot {
   VORDB_FIELDS(Ballot, round, node, boot)
 };
 
-struct Votes {
+struct AcceptorState {
   uint64_t epoch = 0;  // epoch being decided; votes for earlier epochs are obsolete
-  Ballot promised;
-  Ballot accepted;
+  Ballot promised_ballot;
+  Ballot accepted_ballot;
   std::shared_ptr<const Configuration> value;  // the accepted value; null: none
-  VORDB_FIELDS(Votes, epoch, promised, accepted, value)
+  VORDB_FIELDS(AcceptorState, epoch, promised_ballot, accepted_ballot, value)
 };
 
 void to_pb(const Ballot& from, pb::Ballot* to);
 Ballot from_pb(const pb::Ballot& from);
-void to_pb(const Votes& from, pb::AcceptorRecord* to);
-absl::StatusOr<Votes> from_pb(const pb::AcceptorRecord& from);
+void to_pb(const AcceptorState& from, pb::AcceptorRecord* to);
+absl::StatusOr<AcceptorState> from_pb(const pb::AcceptorRecord& from);
 
 }  // namespace cluster
 }  // namespace vordb

@@ -43,7 +43,7 @@ void ChangeQueue::add(ConfigOperation operation, Requester requester, uint64_t n
 }
 
 void ChangeQueue::wait_for(uint64_t epoch, Requester requester) {
-  decided_.push_back({std::move(requester), std::nullopt, epoch, 0});
+  decided_changes_.push_back({std::move(requester), std::nullopt, epoch, 0});
 }
 
 ChangeEffects ChangeQueue::advance(const Configuration& current, uint64_t now_us) {
@@ -87,7 +87,7 @@ void ChangeQueue::finish_first(const absl::Status& status, uint64_t epoch, uint6
   if (kind == ConfigOperation::Kind::kLeaveForRebuild) effects.rebuild_approved = status.ok();
   const bool already_applied =
       kind != ConfigOperation::Kind::kCreateBucket && absl::IsAlreadyExists(status);
-  Decided decided{change.requester, std::nullopt, epoch, 0};
+  DecidedChange decided{change.requester, std::nullopt, epoch, 0};
   if (!status.ok() && !already_applied) {
     if (change.requester.kind == Requester::Kind::kInternal)
       effects.rejection = std::string(status.message());
@@ -98,7 +98,7 @@ void ChangeQueue::finish_first(const absl::Status& status, uint64_t epoch, uint6
   const bool by_operator = change.requester.kind == Requester::Kind::kOperator;
   if (kind == ConfigOperation::Kind::kLeave && by_operator && !decided.rejection)
     decided.leaving_node = change.operation.node;
-  decided_.push_back(std::move(decided));
+  decided_changes_.push_back(std::move(decided));
   respond_to_decided(now_us, effects);
 }
 
@@ -116,7 +116,7 @@ ChangeEffects ChangeQueue::on_shard_epoch(uint16_t shard, uint64_t epoch, uint64
 
 void ChangeQueue::respond_to_decided(uint64_t now_us, ChangeEffects& effects) {
   const uint64_t epoch = min_shard_epoch();
-  for (const Decided& decided : decided_) {
+  for (const DecidedChange& decided : decided_changes_) {
     if (decided.epoch > epoch) continue;
     if (decided.leaving_node != 0) {
       pending_leaves_.push_back(
@@ -125,7 +125,7 @@ void ChangeQueue::respond_to_decided(uint64_t now_us, ChangeEffects& effects) {
       effects.responses.push_back({decided.requester, decided.rejection});
     }
   }
-  std::erase_if(decided_, [&](const Decided& decided) { return decided.epoch <= epoch; });
+  std::erase_if(decided_changes_, [&](const DecidedChange& decided) { return decided.epoch <= epoch; });
 }
 
 ChangeEffects ChangeQueue::expire(uint64_t now_us) {
@@ -155,7 +155,7 @@ ChangeEffects ChangeQueue::abort_all() {
   const ClientError unknown{ErrorCode::kNotReady, Outcome::kUnknown, reason, ""};
   ChangeEffects effects;
   reject_all(queue_, unknown, effects);
-  reject_all(decided_, unknown, effects);
+  reject_all(decided_changes_, unknown, effects);
   reject_all(pending_leaves_, {ErrorCode::kConflict, Outcome::kRejected, reason, ""}, effects);
   return effects;
 }
@@ -177,7 +177,7 @@ ChangeEffects ChangeQueue::reject_leaves(const ClientError& error) {
   return effects;
 }
 
-bool ChangeQueue::has_internal(ConfigOperation::Kind kind, NodeNumber node) const {
+bool ChangeQueue::has_internal_change(ConfigOperation::Kind kind, NodeNumber node) const {
   return std::any_of(queue_.begin(), queue_.end(), [&](const Change& change) {
     return change.operation.kind == kind && change.operation.node == node &&
            change.requester.kind == Requester::Kind::kInternal;
@@ -190,18 +190,18 @@ bool ChangeQueue::is_admitting(uint64_t nonce) const {
   });
 }
 
-bool ChangeQueue::has_clients() const {
+bool ChangeQueue::has_client_changes() const {
   const auto is_client = [](const auto& waiting) {
     return waiting.requester.kind == Requester::Kind::kClient;
   };
   return std::any_of(queue_.begin(), queue_.end(), is_client) ||
-         std::any_of(decided_.begin(), decided_.end(), is_client);
+         std::any_of(decided_changes_.begin(), decided_changes_.end(), is_client);
 }
 
 void ChangeQueue::check() const {
   VORDB_ASSERT(queue_.size() < 2 || queue_[1].proposed_epoch == 0,
                "more than one change is being proposed");
-  VORDB_ASSERT(decided_.empty() || decided_.front().epoch > min_shard_epoch(),
+  VORDB_ASSERT(decided_changes_.empty() || decided_changes_.front().epoch > min_shard_epoch(),
                "a change that all shards use has no response");
   VORDB_ASSERT(pending_leaves_.empty() ||
                    pending_leaves_.front().requester.kind == Requester::Kind::kOperator,

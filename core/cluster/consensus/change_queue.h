@@ -77,10 +77,10 @@ class ChangeQueue {
   ChangeEffects reject_leaves(const ClientError& error);
 
   // Whether this node has queued such a change automatically.
-  bool has_internal(ConfigOperation::Kind kind, NodeNumber node) const;
+  bool has_internal_change(ConfigOperation::Kind kind, NodeNumber node) const;
   bool is_admitting(uint64_t nonce) const;  // whether this joiner's admission is queued
-  bool is_empty() const { return queue_.empty() && decided_.empty(); }
-  bool has_clients() const;
+  bool is_empty() const { return queue_.empty() && decided_changes_.empty(); }
+  bool has_client_changes() const;
 
   void check() const;  // asserts the invariants
 
@@ -92,12 +92,12 @@ class ChangeQueue {
     uint64_t proposed_epoch = 0;  // first epoch that it was proposed for; 0: none
     VORDB_FIELDS(Change, operation, requester, deadline_us, proposed_epoch)
   };
-  struct Decided {
+  struct DecidedChange {
     Requester requester;
     std::optional<ClientError> rejection;
     uint64_t epoch = 0;           // must be in use before the response
     NodeNumber leaving_node = 0;  // member that starts leaving; 0: none
-    VORDB_FIELDS(Decided, requester, rejection, epoch, leaving_node)
+    VORDB_FIELDS(DecidedChange, requester, rejection, epoch, leaving_node)
   };
   struct PendingLeave {
     NodeNumber node = 0;
@@ -111,10 +111,10 @@ class ChangeQueue {
   void respond_to_decided(uint64_t now_us, ChangeEffects& effects);
 
   std::deque<Change> queue_;  // only the first is being proposed
-  std::vector<Decided> decided_;
+  std::vector<DecidedChange> decided_changes_;
   std::vector<PendingLeave> pending_leaves_;
   std::vector<uint64_t> shard_epochs_;  // by shard
-  VORDB_FIELDS(ChangeQueue, queue_, decided_, pending_leaves_, shard_epochs_)
+  VORDB_FIELDS(ChangeQueue, queue_, decided_changes_, pending_leaves_, shard_epochs_)
 };
 
 }  // namespace vordb::cluster

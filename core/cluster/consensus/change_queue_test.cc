@@ -67,7 +67,7 @@ TEST_CASE("changes: a client gets its response once every shard uses the result"
   queue.changes.add(bucket("b", 1), kClient, 0);
   CHECK(queue.choose().responses.empty());
   CHECK_FALSE(queue.changes.has_next());
-  CHECK(queue.changes.has_clients());
+  CHECK(queue.changes.has_client_changes());
   const ChangeEffects effects = queue.use(queue.current.epoch);
   REQUIRE(effects.responses.size() == 1);
   CHECK(effects.responses[0].to.request == kClient.request);
@@ -147,8 +147,8 @@ TEST_CASE("changes: the outcome is unknown once the proposal predates the recent
 TEST_CASE("changes: the result of a leave for rebuild is reported") {
   Queue queue;
   queue.changes.add(member_operation(Kind::kLeaveForRebuild, 2, 1), {}, 0);
-  CHECK(queue.changes.has_internal(Kind::kLeaveForRebuild, 2));
-  CHECK_FALSE(queue.changes.has_internal(Kind::kLeaveForRebuild, 1));
+  CHECK(queue.changes.has_internal_change(Kind::kLeaveForRebuild, 2));
+  CHECK_FALSE(queue.changes.has_internal_change(Kind::kLeaveForRebuild, 1));
   CHECK(queue.choose().rebuild_approved == true);
   queue.changes.add(member_operation(Kind::kLeaveForRebuild, 2, 2), {}, 0);
   const ChangeEffects rejected = queue.changes.advance(queue.current, 0);

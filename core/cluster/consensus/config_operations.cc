@@ -52,7 +52,7 @@ Result admit(const Joiner& joiner, const Configuration& current) {
   // If the member with this name was admitted after the request was sent, the request may come from
   // the disk that it replaced.
   const Member* previous = member_by_id(current, joiner.node_id);
-  if (previous && previous->node != joiner.replaces)
+  if (previous && previous->node != joiner.replaced_node)
     return absl::UnavailableError("another disk with this node name was admitted concurrently");
   Configuration next = successor(current);
   // The node has a new disk, so its previous disk is considered lost.
@@ -63,7 +63,7 @@ Result admit(const Joiner& joiner, const Configuration& current) {
   member.address = joiner.address;
   member.zone = joiner.zone;
   member.status = MemberStatus::kJoining;
-  member.admitted = next.epoch;
+  member.admission_epoch = next.epoch;
   member.nonce = joiner.nonce;
   member.features = joiner.features;
   next.members.push_back(std::move(member));
@@ -116,7 +116,7 @@ Result begin_rebuild_leave(NodeNumber node, bool exclusive, const Configuration&
         absl::StrCat(m.node_id, " is ", to_string(m.status), "; the rebuild must wait"));
   }
   for (const Partition& p : current.partitions) {
-    if (p.move != 0 || (exclusive && !p.draining.empty()))
+    if (p.move_epoch != 0 || (exclusive && !p.draining_owners.empty()))
       return absl::FailedPreconditionError("partitions are moving; the rebuild must wait");
   }
   return leave(node, current);
@@ -195,18 +195,18 @@ Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
 Result progress(const ConfigOperation& operation, const Configuration& current) {
   Configuration next = successor(current);
   bool changed = false;
-  for (const CompletedMove& completed : operation.completed) {
-    if (completed.partition >= next.ring_size || completed.move == 0) continue;
-    if (next.partitions[completed.partition].move != completed.move) continue;
+  for (const CompletedMove& completed : operation.completed_moves) {
+    if (completed.partition >= next.ring_size || completed.move_epoch == 0) continue;
+    if (next.partitions[completed.partition].move_epoch != completed.move_epoch) continue;
     cut_over(next, completed.partition);
     changed = true;
   }
-  for (const Drained& drained : operation.drained) {
+  for (const CompletedHandoff& drained : operation.completed_handoffs) {
     if (drained.partition >= next.ring_size) continue;
     Partition& partition = next.partitions[drained.partition];
     // The report predates the partition's version, so there may be more data to hand off.
     if (partition.pv > drained.epoch) continue;
-    changed |= std::erase(partition.draining, drained.node) > 0;
+    changed |= std::erase(partition.draining_owners, drained.node) > 0;
   }
   if (!changed)
     return absl::AlreadyExistsError("the reported progress is already applied or obsolete");
@@ -243,7 +243,7 @@ Result set_features(NodeNumber node, const Features& features, const Configurati
 Result enable_features(const Features& features, const Configuration& current) {
   const Features disabled = missing_features(features, current.enabled_features);
   if (disabled.empty()) return absl::AlreadyExistsError("the features are already enabled");
-  for (const Member* m : staying_members(current)) {
+  for (const Member* m : remaining_members(current)) {
     const Features missing = missing_features(disabled, m->features);
     if (missing.empty()) continue;
     return absl::FailedPreconditionError(
@@ -269,12 +269,12 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
     case Kind::kLeave:
       return leave(operation.node, current);
     case Kind::kLeaveForRebuild:
-      return begin_rebuild_leave(operation.node, operation.exclusive, current);
+      return begin_rebuild_leave(operation.node, operation.is_exclusive, current);
     case Kind::kFinishLeave:
       return finish_leave(operation.node, current);
-    case Kind::kDown:
+    case Kind::kMarkDown:
       return set_status(operation.node, MemberStatus::kUp, MemberStatus::kDown, current);
-    case Kind::kUp:
+    case Kind::kMarkUp:
       return set_status(operation.node, MemberStatus::kDown, MemberStatus::kUp, current);
     case Kind::kRemove:
       return remove(operation.node, operation.accept_loss, false, current);
@@ -288,7 +288,7 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
       return set_features(operation.node, operation.features, current);
     case Kind::kEnableFeatures:
       return enable_features(operation.features, current);
-    case Kind::kUser:
+    case Kind::kChangeUser:
       return change_user(current, operation.user);
   }
   return absl::InvalidArgumentError("unknown operation");
@@ -334,9 +334,9 @@ Configuration force_single_member(const Configuration& current, NodeNumber node,
   find(next, node)->status = MemberStatus::kUp;
   for (Partition& p : next.partitions) {
     p.owners = {node};
-    p.next.clear();
-    p.draining.clear();
-    p.move = 0;
+    p.next_owners.clear();
+    p.draining_owners.clear();
+    p.move_epoch = 0;
     p.pv = next.epoch;
   }
   update_idempotency_owners(current, next);
@@ -450,7 +450,7 @@ bool has_cutover_quorum(const Configuration& configuration, uint16_t partition,
     // A sole remaining owner has no other replica to catch up from.
     const auto owners = configuration.owners(placement);
     const bool is_sole_owner = remaining == 1 &&
-                               configuration.partition(placement).draining.empty() &&
+                               configuration.partition(placement).draining_owners.empty() &&
                                std::all_of(owners.begin(), owners.end(), [&](NodeNumber node) {
                                  return node == last || !configuration.is_member(node);
                                });

@@ -36,25 +36,25 @@ struct Joiner {
   uint32_t ring_size = 0;
   uint64_t nonce = 0;  // identifies the disk
   Features features;
-  NodeNumber replaces = 0;  // the lost member with the same name; 0: none
-  VORDB_FIELDS(Joiner, node_id, address, zone, ring_size, nonce, features, replaces)
+  NodeNumber replaced_node = 0;  // the lost member with the same name; 0: none
+  VORDB_FIELDS(Joiner, node_id, address, zone, ring_size, nonce, features, replaced_node)
 };
 
 // A move that has a cutover quorum.
 struct CompletedMove {
   uint16_t partition = 0;
-  uint64_t move = 0;
+  uint64_t move_epoch = 0;
   bool operator==(const CompletedMove&) const = default;
-  VORDB_FIELDS(CompletedMove, partition, move)
+  VORDB_FIELDS(CompletedMove, partition, move_epoch)
 };
 
 // As of `epoch`, `node` has handed off and deleted its data of the partition.
-struct Drained {
+struct CompletedHandoff {
   NodeNumber node = 0;
   uint16_t partition = 0;
   uint64_t epoch = 0;
-  bool operator==(const Drained&) const = default;
-  VORDB_FIELDS(Drained, node, partition, epoch)
+  bool operator==(const CompletedHandoff&) const = default;
+  VORDB_FIELDS(CompletedHandoff, node, partition, epoch)
 };
 
 struct ConfigOperation {
@@ -67,15 +67,15 @@ struct ConfigOperation {
     kLeave,            // node: starts handing off its partitions
     kLeaveForRebuild,  // node, is_exclusive: like kLeave, but rejected while partitions move
     kFinishLeave,      // node: removes it after its handoff
-    kDown,             // node: marks it as down
-    kUp,               // node: marks it as up again
+    kMarkDown,             // node: marks it as down
+    kMarkUp,               // node: marks it as up again
     kRemove,           // node, accept_loss: its disk is lost
     kReplace,          // like kRemove, but requires a member that can take its place
     kProgress,  // completed_moves, completed_handoffs
     kSetLocation,      // node, address, zone
     kSetFeatures,      // node, features: those that its binary supports
     kEnableFeatures,  // features: all remaining members must support them
-    kUser,             // user
+    kChangeUser,             // user
   };
   Kind kind = Kind::kProgress;
   uint64_t id = 0;  // random; the same for all attempts
@@ -84,15 +84,15 @@ struct ConfigOperation {
   NodeNumber node = 0;
   uint64_t nonce = 0;
   bool accept_loss = false;
-  bool exclusive = false;  // fail if another member is joining or leaving
+  bool is_exclusive = false;  // fail if another member is joining or leaving
   std::string address;
   std::string zone;
   Features features;
-  std::vector<CompletedMove> completed;
-  std::vector<Drained> drained;
+  std::vector<CompletedMove> completed_moves;
+  std::vector<CompletedHandoff> completed_handoffs;
   UserChange user;
-  VORDB_FIELDS(ConfigOperation, kind, id, bucket, joiner, node, nonce, accept_loss, exclusive,
-               address, zone, features, completed, drained, user)
+  VORDB_FIELDS(ConfigOperation, kind, id, bucket, joiner, node, nonce, accept_loss, is_exclusive,
+               address, zone, features, completed_moves, completed_handoffs, user)
 };
 
 // Returns the next configuration, or:

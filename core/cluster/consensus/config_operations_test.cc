@@ -65,12 +65,12 @@ Configuration settled(Configuration current) {
     ConfigOperation progress = make_operation(ConfigOperation::Kind::kProgress, 0);
     for (uint16_t p = 0; p < kRing; ++p) {
       const Partition& partition = current.partitions[p];
-      if (partition.move != 0) progress.completed.push_back({p, partition.move});
-      for (const NodeNumber node : partition.draining) {
-        progress.drained.push_back({node, p, current.epoch});
+      if (partition.move_epoch != 0) progress.completed_moves.push_back({p, partition.move_epoch});
+      for (const NodeNumber node : partition.draining_owners) {
+        progress.completed_handoffs.push_back({node, p, current.epoch});
       }
     }
-    if (progress.completed.empty() && progress.drained.empty()) break;
+    if (progress.completed_moves.empty() && progress.completed_handoffs.empty()) break;
     current = must_apply(progress, current);
   }
   return current;
@@ -98,8 +98,8 @@ TEST_CASE("operations: a joiner has no partitions and no vote until it is confir
   const Configuration admitted = must_apply(admission("n2", 7), single_node());
   REQUIRE(admitted.member(2));
   CHECK(admitted.member(2)->status == MemberStatus::kJoining);
-  CHECK(admitted.member(2)->admitted == admitted.epoch);
-  for (const Partition& p : admitted.partitions) CHECK(p.move == 0);
+  CHECK(admitted.member(2)->admission_epoch == admitted.epoch);
+  for (const Partition& p : admitted.partitions) CHECK(p.move_epoch == 0);
   CHECK(error_of(admission("n2", 7), admitted) == absl::StatusCode::kAlreadyExists);
 
   ConfigOperation confirm = make_operation(ConfigOperation::Kind::kConfirm, 2);
@@ -109,8 +109,8 @@ TEST_CASE("operations: a joiner has no partitions and no vote until it is confir
   const Configuration up = must_apply(confirm, admitted);
   for (const Partition& p : up.partitions) {
     CHECK(p.owners == std::vector<NodeNumber>{1});
-    CHECK(set_of(p.next) == std::set<NodeNumber>{1, 2});
-    CHECK(p.move == up.epoch);
+    CHECK(set_of(p.next_owners) == std::set<NodeNumber>{1, 2});
+    CHECK(p.move_epoch == up.epoch);
     CHECK(p.pv == up.epoch);
   }
   CHECK(error_of(confirm, up) == absl::StatusCode::kAlreadyExists);
@@ -129,7 +129,7 @@ TEST_CASE("operations: a node with a new disk is a new member that replaces the 
   ConfigOperation again = admission("n2", 99);
   // The request predates the admission of the member with this name.
   CHECK(error_of(again, three) == absl::StatusCode::kUnavailable);
-  again.joiner.replaces = 2;
+  again.joiner.replaced_node = 2;
   const Configuration admitted = must_apply(again, three);
   CHECK(admitted.member(2)->status == MemberStatus::kRemoved);
   CHECK(admitted.removed_epoch == admitted.epoch);
@@ -139,12 +139,12 @@ TEST_CASE("operations: a node with a new disk is a new member that replaces the 
   const Configuration up = must_apply(confirm, admitted);
   for (const Partition& p : up.partitions) {
     CHECK(set_of(p.owners) == std::set<NodeNumber>{1, 2, 3});
-    CHECK(set_of(p.next) == std::set<NodeNumber>{1, 3, 4});
+    CHECK(set_of(p.next_owners) == std::set<NodeNumber>{1, 3, 4});
   }
   const Configuration finished = settled(up);
   for (const Partition& p : finished.partitions) {
     CHECK(set_of(p.owners) == std::set<NodeNumber>{1, 3, 4});
-    CHECK(p.draining.empty());  // the lost disk has nothing to hand off
+    CHECK(p.draining_owners.empty());  // the lost disk has nothing to hand off
   }
   // The previous disk is permanently excluded.
   CHECK(error_of(admission("n2", 1002), finished) == absl::StatusCode::kFailedPrecondition);
@@ -163,25 +163,25 @@ TEST_CASE("operations: silent members block only moves of partitions in which th
 TEST_CASE("operations: a cutover belongs to one move and leaves the old owners draining") {
   const Configuration up = joined(cluster_of(3), "n4", 1004);
   uint16_t moving = 0;
-  while (up.partitions[moving].move == 0) ++moving;
+  while (up.partitions[moving].move_epoch == 0) ++moving;
   ConfigOperation stale = make_operation(ConfigOperation::Kind::kProgress, 0);
-  stale.completed.push_back({moving, up.partitions[moving].move - 1});
+  stale.completed_moves.push_back({moving, up.partitions[moving].move_epoch - 1});
   CHECK(error_of(stale, up) == absl::StatusCode::kAlreadyExists);
   ConfigOperation cutover = make_operation(ConfigOperation::Kind::kProgress, 0);
-  cutover.completed.push_back({moving, up.partitions[moving].move});
+  cutover.completed_moves.push_back({moving, up.partitions[moving].move_epoch});
   const Configuration next = must_apply(cutover, up);
   const Partition& p = next.partitions[moving];
-  CHECK(p.owners == up.partitions[moving].next);
-  CHECK(p.move == 0);
+  CHECK(p.owners == up.partitions[moving].next_owners);
+  CHECK(p.move_epoch == 0);
   CHECK(p.pv == next.epoch);
-  REQUIRE(p.draining.size() == 1);
-  CHECK_FALSE(set_of(p.owners).contains(p.draining[0]));
+  REQUIRE(p.draining_owners.size() == 1);
+  CHECK_FALSE(set_of(p.owners).contains(p.draining_owners[0]));
   // A report that predates the cutover does not cover the handoff that the cutover requires.
   ConfigOperation drained = make_operation(ConfigOperation::Kind::kProgress, 0);
-  drained.drained.push_back({p.draining[0], moving, up.epoch});
+  drained.completed_handoffs.push_back({p.draining_owners[0], moving, up.epoch});
   CHECK(error_of(drained, next) == absl::StatusCode::kAlreadyExists);
-  drained.drained[0].epoch = next.epoch;
-  CHECK(must_apply(drained, next).partitions[moving].draining.empty());
+  drained.completed_handoffs[0].epoch = next.epoch;
+  CHECK(must_apply(drained, next).partitions[moving].draining_owners.empty());
 }
 
 TEST_CASE("operations: removing a pending owner retargets the move") {
@@ -190,10 +190,10 @@ TEST_CASE("operations: removing a pending owner retargets the move") {
   ConfigOperation removal = make_operation(ConfigOperation::Kind::kRemove, 4);
   const Configuration next = must_apply(removal, up);
   for (uint32_t p = 0; p < kRing; ++p) {
-    CHECK_FALSE(set_of(next.partitions[p].next).contains(4));
+    CHECK_FALSE(set_of(next.partitions[p].next_owners).contains(4));
     CHECK_FALSE(set_of(next.partitions[p].owners).contains(4));
-    if (!set_of(up.partitions[p].next).contains(4)) continue;
-    CHECK(next.partitions[p].move != up.partitions[p].move);
+    if (!set_of(up.partitions[p].next_owners).contains(4)) continue;
+    CHECK(next.partitions[p].move_epoch != up.partitions[p].move_epoch);
     CHECK(next.partitions[p].pv == next.epoch);
   }
 }
@@ -224,7 +224,7 @@ TEST_CASE("operations: a removal that could lose acknowledged writes requires ac
   const Configuration one = must_apply(another, two);
   for (const Partition& p : one.partitions) {
     CHECK(p.owners.size() == 3);  // quorums are not lowered during the move
-    CHECK(p.next == std::vector<NodeNumber>{1});
+    CHECK(p.next_owners == std::vector<NodeNumber>{1});
   }
   CHECK(handoff_quorum(one, {3, 0}) == 1);
   CHECK(full_handoff_quorum(one, {3, 0}) == 2);
@@ -237,14 +237,14 @@ TEST_CASE("operations: a removal that could lose acknowledged writes requires ac
 
 TEST_CASE("operations: a member can be marked down and up again") {
   const Configuration two = cluster_of(2);
-  const Configuration down = must_apply(make_operation(ConfigOperation::Kind::kDown, 2), two);
+  const Configuration down = must_apply(make_operation(ConfigOperation::Kind::kMarkDown, 2), two);
   CHECK(down.member(2)->status == MemberStatus::kDown);
   CHECK(down.partitions == two.partitions);
-  CHECK(error_of(make_operation(ConfigOperation::Kind::kDown, 2), down) ==
+  CHECK(error_of(make_operation(ConfigOperation::Kind::kMarkDown, 2), down) ==
         absl::StatusCode::kAlreadyExists);
-  CHECK(must_apply(make_operation(ConfigOperation::Kind::kUp, 2), down).member(2)->status ==
+  CHECK(must_apply(make_operation(ConfigOperation::Kind::kMarkUp, 2), down).member(2)->status ==
         MemberStatus::kUp);
-  CHECK(error_of(make_operation(ConfigOperation::Kind::kUp, 9), down) ==
+  CHECK(error_of(make_operation(ConfigOperation::Kind::kMarkUp, 9), down) ==
         absl::StatusCode::kNotFound);
 }
 
@@ -265,7 +265,7 @@ TEST_CASE("operations: overlapping bucket quorums determine the handoff and cuto
   CHECK(handoff_quorum(with(3, 1), {3, 0}) == 3);
   Configuration moving = joined(with(3, 1), "n5", 1005);
   uint16_t p = 0;
-  while (moving.partitions[p].move == 0) ++p;
+  while (moving.partitions[p].move_epoch == 0) ++p;
   CHECK(cutover_quorum(moving, {3, p}) == 3);
   moving = joined(c, "n5", 1005);
   CHECK(cutover_quorum(moving, {3, p}) == 2);
@@ -279,7 +279,7 @@ TEST_CASE("operations: a higher replication_n extends the owner lists without mo
   const Configuration next = must_apply(create, six);
   for (uint32_t p = 0; p < kRing; ++p) {
     CHECK(next.partitions[p].owners.size() == 5);
-    CHECK(next.partitions[p].move == 0);
+    CHECK(next.partitions[p].move_epoch == 0);
     CHECK(std::equal(six.partitions[p].owners.begin(), six.partitions[p].owners.end(),
                      next.partitions[p].owners.begin()));
   }
@@ -330,7 +330,7 @@ TEST_CASE("operations: random sequences keep every configuration valid and settl
           break;
         case 5:
           operation.kind =
-              below(3) == 0 ? ConfigOperation::Kind::kRemove : ConfigOperation::Kind::kDown;
+              below(3) == 0 ? ConfigOperation::Kind::kRemove : ConfigOperation::Kind::kMarkDown;
           break;
         case 6:
           operation.kind = ConfigOperation::Kind::kCreateBucket;
@@ -340,11 +340,11 @@ TEST_CASE("operations: random sequences keep every configuration valid and settl
         default:
           for (uint16_t p = 0; p < kRing; ++p) {
             const Partition& partition = current.partitions[p];
-            if (partition.move != 0 && below(2) == 0) {
-              operation.completed.push_back({p, partition.move});
+            if (partition.move_epoch != 0 && below(2) == 0) {
+              operation.completed_moves.push_back({p, partition.move_epoch});
             }
-            for (const NodeNumber node : partition.draining) {
-              if (below(2) == 0) operation.drained.push_back({node, p, current.epoch});
+            for (const NodeNumber node : partition.draining_owners) {
+              if (below(2) == 0) operation.completed_handoffs.push_back({node, p, current.epoch});
             }
           }
       }
@@ -363,8 +363,8 @@ TEST_CASE("operations: random sequences keep every configuration valid and settl
     }
     current = settled(current);
     for (const Partition& p : current.partitions) {
-      CHECK(p.move == 0);
-      CHECK(p.draining.empty());
+      CHECK(p.move_epoch == 0);
+      CHECK(p.draining_owners.empty());
     }
   }
 }

@@ -16,19 +16,19 @@ std::vector<NodeNumber> acceptors(const Configuration& configuration) {
   for (const Member& m : configuration.members) {
     if (m.status == MemberStatus::kJoining || m.status == MemberStatus::kRemoved) continue;
     nodes.push_back(m.node);
-    if (!latest || m.admitted > latest->admitted) latest = &m;
+    if (!latest || m.admission_epoch > latest->admission_epoch) latest = &m;
   }
   if (nodes.size() % 2 == 0 && latest) std::erase(nodes, latest->node);
   return nodes;
 }
 
 Paxos::Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current,
-             Votes votes)
+             AcceptorState votes)
     : self_(self), boot_(boot), votes_(std::move(votes)) {
-  Votes stored = votes_;
+  AcceptorState stored = votes_;
   advance_to(std::move(current));
   if (stored.epoch == epoch()) votes_ = std::move(stored);
-  highest_round_ = votes_.promised.round;
+  highest_round_ = votes_.promised_ballot.round;
 }
 
 void Paxos::advance_to(std::shared_ptr<const Configuration> current) {
@@ -73,8 +73,8 @@ void Paxos::on_prepare(const pb::Prepare& prepare, NodeNumber from, PaxosEffects
   if (prepare.epoch() != epoch() || !is_acceptor(self_)) return;
   const Ballot ballot = from_pb(prepare.ballot());
   highest_round_ = std::max(highest_round_, ballot.round);
-  if (ballot > votes_.promised) {
-    votes_.promised = ballot;
+  if (ballot > votes_.promised_ballot) {
+    votes_.promised_ballot = ballot;
     effects.votes_changed = true;
   }
   OutgoingMessage& outgoing = effects.responses.emplace_back();
@@ -82,9 +82,9 @@ void Paxos::on_prepare(const pb::Prepare& prepare, NodeNumber from, PaxosEffects
   pb::Promise* promise = outgoing.message.mutable_promise();
   promise->set_epoch(epoch());
   *promise->mutable_ballot() = prepare.ballot();
-  to_pb(votes_.promised, promise->mutable_promised());
-  if (!votes_.value || ballot < votes_.promised) return;
-  to_pb(votes_.accepted, promise->mutable_accepted());
+  to_pb(votes_.promised_ballot, promise->mutable_promised());
+  if (!votes_.value || ballot < votes_.promised_ballot) return;
+  to_pb(votes_.accepted_ballot, promise->mutable_accepted());
   to_pb(*votes_.value, promise->mutable_value());
 }
 
@@ -92,10 +92,10 @@ void Paxos::on_accept(const pb::Accept& accept, NodeNumber from, PaxosEffects& e
   if (accept.epoch() != epoch() || !is_acceptor(self_)) return;
   const Ballot ballot = from_pb(accept.ballot());
   highest_round_ = std::max(highest_round_, ballot.round);
-  if (ballot >= votes_.promised && ballot != votes_.accepted) {
+  if (ballot >= votes_.promised_ballot && ballot != votes_.accepted_ballot) {
     absl::StatusOr<Configuration> value = vordb::from_pb(accept.value());
     if (!value.ok() || !is_successor(*value)) return;
-    votes_.promised = votes_.accepted = ballot;
+    votes_.promised_ballot = votes_.accepted_ballot = ballot;
     votes_.value = std::make_shared<const Configuration>(*std::move(value));
     effects.votes_changed = true;
   }
@@ -104,40 +104,40 @@ void Paxos::on_accept(const pb::Accept& accept, NodeNumber from, PaxosEffects& e
   pb::Accepted* out = outgoing.message.mutable_accepted();
   out->set_epoch(epoch());
   *out->mutable_ballot() = accept.ballot();
-  to_pb(votes_.promised, out->mutable_promised());
+  to_pb(votes_.promised_ballot, out->mutable_promised());
 }
 
 // ---- Proposer
 
-void Paxos::propose(std::shared_ptr<const Configuration> value, const Now& now,
+void Paxos::propose(std::shared_ptr<const Configuration> value, const Inputs& inputs,
                     PaxosEffects& effects) {
   VORDB_ASSERT(!is_proposing() && is_successor(*value),
                "already proposing, or the value is not a successor of the current configuration");
   // A sole acceptor decides by storing the value. Any value that it has accepted is already chosen.
   if (acceptors_.size() == 1 && acceptors_[0] == self_) {
-    effects.chosen = votes_.value ? votes_.value : std::move(value);
+    effects.chosen_configuration = votes_.value ? votes_.value : std::move(value);
     return;
   }
   proposal_.own_value = std::move(value);
-  begin_ballot(now, effects);
+  begin_ballot(inputs, effects);
 }
 
-void Paxos::begin_ballot(const Now& now, PaxosEffects& effects) {
+void Paxos::begin_ballot(const Inputs& inputs, PaxosEffects& effects) {
   proposal_.phase = Phase::kPreparing;
   proposal_.value = nullptr;
-  proposal_.accepted = {};
-  proposal_.responded.clear();
+  proposal_.accepted_ballot = {};
+  proposal_.responders.clear();
   proposal_.ballot = {++highest_round_, self_, boot_};
-  proposal_.started_us = now.us;
-  proposal_.retry_us = now.us + now.knobs.paxos_resend_us;
-  proposal_.timeout_us = now.knobs.paxos_timeout_us + now.random % now.knobs.paxos_timeout_us;
+  proposal_.started_us = inputs.now_us;
+  proposal_.retry_us = inputs.now_us + inputs.knobs.paxos_resend_us;
+  proposal_.timeout_us = inputs.knobs.paxos_timeout_us + inputs.random % inputs.knobs.paxos_timeout_us;
   send(effects);
 }
 
 // Sends the current phase's request to the acceptors that have not responded.
 void Paxos::send(PaxosEffects& effects) {
   for (const NodeNumber acceptor : acceptors_) {
-    if (proposal_.responded.contains(acceptor)) continue;
+    if (proposal_.responders.contains(acceptor)) continue;
     OutgoingMessage& outgoing = effects.requests.emplace_back();
     outgoing.to = acceptor;
     if (proposal_.phase == Phase::kPreparing) {
@@ -164,17 +164,17 @@ void Paxos::on_promise(const pb::Promise& promise, NodeNumber from, PaxosEffects
   highest_round_ = std::max(highest_round_, highest.round);
   if (proposal_.phase != Phase::kPreparing || ballot != proposal_.ballot) return;
   if (highest > ballot) return on_rejection();
-  if (promise.has_value() && from_pb(promise.accepted()) > proposal_.accepted) {
+  if (promise.has_value() && from_pb(promise.accepted()) > proposal_.accepted_ballot) {
     absl::StatusOr<Configuration> value = vordb::from_pb(promise.value());
     if (!value.ok() || !is_successor(*value)) return;
-    proposal_.accepted = from_pb(promise.accepted());
+    proposal_.accepted_ballot = from_pb(promise.accepted());
     proposal_.value = std::make_shared<const Configuration>(*std::move(value));
   }
-  proposal_.responded.insert(from);
-  if (!is_majority(proposal_.responded.size(), acceptors_.size())) return;
+  proposal_.responders.insert(from);
+  if (!is_majority(proposal_.responders.size(), acceptors_.size())) return;
   if (!proposal_.value) proposal_.value = proposal_.own_value;
   proposal_.phase = Phase::kAccepting;
-  proposal_.responded.clear();
+  proposal_.responders.clear();
   send(effects);
 }
 
@@ -185,29 +185,29 @@ void Paxos::on_accepted(const pb::Accepted& accepted, NodeNumber from, PaxosEffe
   highest_round_ = std::max(highest_round_, highest.round);
   if (proposal_.phase != Phase::kAccepting || ballot != proposal_.ballot) return;
   if (highest > ballot) return on_rejection();
-  proposal_.responded.insert(from);
-  if (!is_majority(proposal_.responded.size(), acceptors_.size())) return;
-  effects.chosen = proposal_.value;
+  proposal_.responders.insert(from);
+  if (!is_majority(proposal_.responders.size(), acceptors_.size())) return;
+  effects.chosen_configuration = proposal_.value;
   proposal_ = {};
 }
 
-void Paxos::tick(const Now& now, PaxosEffects& effects) {
+void Paxos::tick(const Inputs& inputs, PaxosEffects& effects) {
   switch (proposal_.phase) {
     case Phase::kNone:
       return;
     case Phase::kBackingOff:
       if (proposal_.retry_us == 0) {
         proposal_.retry_us =
-            now.us + now.knobs.paxos_backoff_us + now.random % (now.knobs.paxos_backoff_us * 4);
-      } else if (now.us >= proposal_.retry_us) {
-        begin_ballot(now, effects);
+            inputs.now_us + inputs.knobs.paxos_backoff_us + inputs.random % (inputs.knobs.paxos_backoff_us * 4);
+      } else if (inputs.now_us >= proposal_.retry_us) {
+        begin_ballot(inputs, effects);
       }
       return;
     default:
-      if (now.us >= proposal_.started_us + proposal_.timeout_us) {
-        begin_ballot(now, effects);
-      } else if (now.us >= proposal_.retry_us) {
-        proposal_.retry_us = now.us + now.knobs.paxos_resend_us;
+      if (inputs.now_us >= proposal_.started_us + proposal_.timeout_us) {
+        begin_ballot(inputs, effects);
+      } else if (inputs.now_us >= proposal_.retry_us) {
+        proposal_.retry_us = inputs.now_us + inputs.knobs.paxos_resend_us;
         send(effects);
       }
   }

@@ -38,36 +38,36 @@ struct PaxosEffects {
   std::vector<OutgoingMessage> requests;        // may be sent immediately
   std::vector<OutgoingMessage> responses;       // may be sent once votes() is durable
   bool votes_changed = false;                   // votes() must be persisted
-  std::shared_ptr<const Configuration> chosen;  // must be persisted before use
+  std::shared_ptr<const Configuration> chosen_configuration;  // must be persisted before use
 };
 
 class Paxos {
  public:
   // Inputs from the environment: monotonic time, a random number for jitter, and the knobs.
-  struct Now {
-    uint64_t us = 0;
+  struct Inputs {
+    uint64_t now_us = 0;
     uint64_t random = 0;
     const MembershipKnobs& knobs;
   };
 
-  Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current, Votes votes);
+  Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current, AcceptorState votes);
 
   // Proposes `value`, which must be a successor of the current configuration. A different value may
   // be chosen instead.
-  void propose(std::shared_ptr<const Configuration> value, const Now& now, PaxosEffects& effects);
+  void propose(std::shared_ptr<const Configuration> value, const Inputs& inputs, PaxosEffects& effects);
   bool is_proposing() const { return proposal_.phase != Phase::kNone; }
   // Stops proposing. Another proposer may still complete the proposal.
   void abandon() { proposal_ = {}; }
 
   // Handles a Paxos message from a member. Messages for other epochs are ignored.
   void step(NodeNumber from, const pb::ClusterMessage& message, PaxosEffects& effects);
-  void tick(const Now& now, PaxosEffects& effects);
+  void tick(const Inputs& inputs, PaxosEffects& effects);
 
   // Starts the instance for the successor of `current`, which must be durable.
   void advance_to(std::shared_ptr<const Configuration> current);
 
   uint64_t epoch() const { return current_->epoch + 1; }  // the epoch being decided
-  const Votes& votes() const { return votes_; }
+  const AcceptorState& votes() const { return votes_; }
 
  private:
   enum class Phase : uint8_t { kNone, kBackingOff, kPreparing, kAccepting };
@@ -76,12 +76,12 @@ class Paxos {
     std::shared_ptr<const Configuration> own_value;  // this node's proposal
     std::shared_ptr<const Configuration> value;      // the value of this ballot
     Ballot ballot;
-    Ballot accepted;  // highest accepted ballot in any promise
-    std::set<NodeNumber> responded;
+    Ballot accepted_ballot;  // highest accepted ballot in any promise
+    std::set<NodeNumber> responders;
     uint64_t started_us = 0;  // start of the ballot
     uint64_t retry_us = 0;    // time of the next resend or ballot
     uint64_t timeout_us = 0;
-    VORDB_FIELDS(Proposal, phase, own_value, value, ballot, accepted, responded, started_us,
+    VORDB_FIELDS(Proposal, phase, own_value, value, ballot, accepted_ballot, responders, started_us,
                  retry_us, timeout_us)
   };
 
@@ -89,7 +89,7 @@ class Paxos {
   void on_accept(const pb::Accept& accept, NodeNumber from, PaxosEffects& effects);
   void on_promise(const pb::Promise& promise, NodeNumber from, PaxosEffects& effects);
   void on_accepted(const pb::Accepted& accepted, NodeNumber from, PaxosEffects& effects);
-  void begin_ballot(const Now& now, PaxosEffects& effects);
+  void begin_ballot(const Inputs& inputs, PaxosEffects& effects);
   void send(PaxosEffects& effects);
   void on_rejection();
   bool is_acceptor(NodeNumber node) const;
@@ -100,7 +100,7 @@ class Paxos {
   std::shared_ptr<const Configuration> current_;
   std::vector<NodeNumber> acceptors_;
   uint64_t checksum_ = 0;  // of current_
-  Votes votes_;
+  AcceptorState votes_;
   Proposal proposal_;
   uint64_t highest_round_ = 0;  // highest round seen in this epoch
   VORDB_FIELDS(Paxos, self_, boot_, current_, acceptors_, checksum_, votes_, proposal_,

@@ -53,7 +53,7 @@ TEST_CASE("paxos: the next ballot exceeds all ballots reported in rejections") {
   const auto current = three_members();
   Paxos paxos(kSelf, 1, current, {});
   PaxosEffects first;
-  paxos.propose(successor_of(*current), {.us = 0, .knobs = kKnobs}, first);
+  paxos.propose(successor_of(*current), {.now_us = 0, .knobs = kKnobs}, first);
   REQUIRE(first.requests.size() == 3);
   const pb::Prepare prepare = first.requests[0].message.prepare();
   PaxosEffects none;
@@ -64,7 +64,7 @@ TEST_CASE("paxos: the next ballot exceeds all ballots reported in rejections") {
   PaxosEffects next;
   for (uint64_t us = 1; next.requests.empty(); us += 50'000) {
     REQUIRE(us < 1'000'000);
-    paxos.tick({.us = us, .knobs = kKnobs}, next);
+    paxos.tick({.now_us = us, .knobs = kKnobs}, next);
   }
   CHECK(next.requests[0].message.prepare().ballot().round() > 7);
 }

@@ -13,9 +13,9 @@ constexpr size_t kReportedAddressesMax = 1024;
 }  // namespace
 
 AddressProber::AddressProber(const NodeOptions& options)
-    : heartbeat_us_(options.heartbeat_us()), configured_(seed_addresses(options.seed_nodes)) {
+    : heartbeat_us_(options.heartbeat_us()), configured_addresses_(seed_addresses(options.seed_nodes)) {
   for (const std::string& text : options.initial_members) {
-    if (const auto member = parse_initial_member(text)) configured_.insert(member->address);
+    if (const auto member = parse_initial_member(text)) configured_addresses_.insert(member->address);
   }
 }
 
@@ -44,12 +44,12 @@ std::optional<uint64_t> AddressProber::nonce_sent_us(const std::string& address,
 }
 
 void AddressProber::add_hint(const std::string& address) {
-  if (reported_.size() < kReportedAddressesMax) reported_.insert(address);
+  if (reported_addresses_.size() < kReportedAddressesMax) reported_addresses_.insert(address);
 }
 
 std::set<std::string> AddressProber::hints() const {
-  std::set<std::string> addresses = configured_;
-  addresses.insert(reported_.begin(), reported_.end());
+  std::set<std::string> addresses = configured_addresses_;
+  addresses.insert(reported_addresses_.begin(), reported_addresses_.end());
   return addresses;
 }
 

@@ -35,7 +35,7 @@ class AddressProber {
   // Adds an address at which another member has seen a member.
   void add_hint(const std::string& address);
   // Drops the reported addresses. Called when no member is missing.
-  void clear_hints() { reported_.clear(); }
+  void clear_hints() { reported_addresses_.clear(); }
   // Returns the configured and the reported addresses.
   std::set<std::string> hints() const;
 
@@ -46,10 +46,10 @@ class AddressProber {
     VORDB_FIELDS(Nonce, value, sent_us)
   };
   uint64_t heartbeat_us_;
-  std::set<std::string> configured_;
-  std::set<std::string> reported_;
+  std::set<std::string> configured_addresses_;
+  std::set<std::string> reported_addresses_;
   std::map<std::string, std::vector<Nonce>> nonces_;  // by address, oldest first
-  VORDB_FIELDS(AddressProber, heartbeat_us_, configured_, reported_, nonces_)
+  VORDB_FIELDS(AddressProber, heartbeat_us_, configured_addresses_, reported_addresses_, nonces_)
 };
 
 }  // namespace vordb::cluster

@@ -6,7 +6,7 @@ namespace vordb::cluster {
 
 std::vector<ConfigOperation> automatic_changes(const Configuration& current, NodeNumber self,
                                                const NodeOptions& options,
-                                               const std::vector<NodeNumber>& silent) {
+                                               const std::vector<NodeNumber>& unresponsive_nodes) {
   std::vector<ConfigOperation> changes;
   const auto add = [&](ConfigOperation::Kind kind, NodeNumber node) -> ConfigOperation& {
     ConfigOperation& operation = changes.emplace_back();
@@ -20,12 +20,12 @@ std::vector<ConfigOperation> automatic_changes(const Configuration& current, Nod
     return changes;
   }
   for (const Member& m : current.members) {
-    const bool is_responsible = m.node == self || contains(silent, m.node);
+    const bool is_responsible = m.node == self || contains(unresponsive_nodes, m.node);
     if (m.status != MemberStatus::kLeaving || !is_responsible) continue;
     if (!has_role_in_ring(current, m.node)) add(ConfigOperation::Kind::kFinishLeave, m.node);
   }
   // This node is running, so correct its status and location if they are out of date.
-  if (own.status == MemberStatus::kDown) add(ConfigOperation::Kind::kUp, self);
+  if (own.status == MemberStatus::kDown) add(ConfigOperation::Kind::kMarkUp, self);
   const bool moved = own.address != options.address || own.zone != options.zone;
   if (!options.address.empty() && moved) {
     ConfigOperation& operation = add(ConfigOperation::Kind::kSetLocation, self);

@@ -14,6 +14,6 @@ namespace vordb::cluster {
 // `unresponsive_nodes`, which cannot do so themselves.
 std::vector<ConfigOperation> automatic_changes(const Configuration& current, NodeNumber self,
                                                const NodeOptions& options,
-                                               const std::vector<NodeNumber>& silent);
+                                               const std::vector<NodeNumber>& unresponsive_nodes);
 
 }  // namespace vordb::cluster

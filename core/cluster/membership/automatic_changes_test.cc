@@ -52,7 +52,7 @@ TEST_CASE("automatic changes: a member updates its status, location and features
   node.current.members[0].status = MemberStatus::kDown;
   node.options.zone = "z";
   node.options.features = {};
-  CHECK(node.changes() == std::vector<Kind>{Kind::kUp, Kind::kSetLocation, Kind::kSetFeatures});
+  CHECK(node.changes() == std::vector<Kind>{Kind::kMarkUp, Kind::kSetLocation, Kind::kSetFeatures});
 }
 
 TEST_CASE("automatic changes: other members finish a leave only if the leaving member is silent") {

@@ -120,8 +120,8 @@ void Bootstrap::set_members(const std::vector<DiscoveredNode>& nodes) {
   members_.clear();
   for (const DiscoveredNode& discovered : nodes) {
     members_.push_back({discovered.node_id, discovered.address});
-    const auto bound = bound_.find(discovered.node_id);
-    if (bound != bound_.end() && bound->second.disk_id != discovered.disk_id) bound_.erase(bound);
+    const auto bound = bound_members_.find(discovered.node_id);
+    if (bound != bound_members_.end() && bound->second.disk_id != discovered.disk_id) bound_members_.erase(bound);
   }
 }
 
@@ -134,8 +134,8 @@ void Bootstrap::tick(uint64_t now_us, Random& random, BootstrapEffects& effects)
   check_chosen(effects);
   if (now_us < retry_us_) return;
   retry_us_ = now_us + kHelloIntervalUs + random.next() % kHelloIntervalUs;
-  rejected_.clear();
-  if (record_.entry && !writing_) send_entries(effects);
+  rejected_nodes_.clear();
+  if (record_.entry && !is_writing_) send_entries(effects);
   for (const Seed& member : members_) {
     if (member.name != options_.node_id) send_hello(member.address, effects);
   }
@@ -165,7 +165,7 @@ void Bootstrap::receive_probe(const pb::DiscoveryProbe& probe, uint64_t now_us,
 }
 
 void Bootstrap::on_durable(BootstrapEffects& effects) {
-  writing_ = false;
+  is_writing_ = false;
   if (!is_leader()) {
     if (!members_.empty()) send_hello(members_.front().address, effects);
     return;
@@ -176,15 +176,15 @@ void Bootstrap::on_durable(BootstrapEffects& effects) {
 
 // The entry is chosen once a majority of the initial members have stored it.
 void Bootstrap::check_chosen(BootstrapEffects& effects) const {
-  if (!record_.entry || writing_) return;
-  if (is_majority(1 + stored_.size(), record_.entry->members.size()))
-    effects.chosen = record_.entry;
+  if (!record_.entry || is_writing_) return;
+  if (is_majority(1 + confirmed_disks_.size(), record_.entry->members.size()))
+    effects.chosen_configuration = record_.entry;
 }
 
 void Bootstrap::receive_hello(const pb::BootstrapHello& hello, BootstrapEffects& effects) {
   const auto reject = [&](std::string reason) {
     warn_once(reason, effects);
-    if (!rejected_.insert(hello.node_id()).second) return;
+    if (!rejected_nodes_.insert(hello.node_id()).second) return;
     effects.messages.emplace_back(hello.reply_address(),
                                   make_bootstrap_rejection(hello, std::move(reason)));
   };
@@ -195,7 +195,7 @@ void Bootstrap::receive_hello(const pb::BootstrapHello& hello, BootstrapEffects&
   }
   if (hello.node_id() == options_.node_id || members_.empty()) return;
   if (hello.node_id() != members_.front().name) {
-    if (!is_leader() || writing_) return;
+    if (!is_leader() || is_writing_) return;
     if (record_.entry) {
       const Member* member = member_by_id(*record_.entry, hello.node_id());
       if (member && member->disk_id == hello.disk_id()) return;
@@ -205,9 +205,9 @@ void Bootstrap::receive_hello(const pb::BootstrapHello& hello, BootstrapEffects&
                        "the member once the cluster is serving. If it never serves, empty the data "
                        "directories of all initial members and restart them"));
     }
-    bound_.erase(hello.node_id());
+    bound_members_.erase(hello.node_id());
     if (hello.leader_disk_id() == record_.disk_id) {
-      bound_[hello.node_id()] =
+      bound_members_[hello.node_id()] =
           BoundMember{hello.disk_id(), hello.zone(),
                       Features(hello.features().begin(), hello.features().end())};
     }
@@ -215,13 +215,13 @@ void Bootstrap::receive_hello(const pb::BootstrapHello& hello, BootstrapEffects&
   }
   if (record_.leader_disk_id.empty()) {
     record_.leader_disk_id = hello.disk_id();
-    writing_ = effects.record_changed = true;
+    is_writing_ = effects.record_changed = true;
   } else if (record_.leader_disk_id != hello.disk_id()) {
     reject(absl::StrCat("bootstrap: ", options_.node_id, " is bound to a lost disk of ",
                         hello.node_id(),
                         ". If no initial member is serving, no write was acknowledged: empty the "
                         "data directories of all initial members and restart them"));
-  } else if (!writing_) {
+  } else if (!is_writing_) {
     send_hello(hello.reply_address(), effects);
   }
 }
@@ -232,8 +232,8 @@ void Bootstrap::try_create_entry(Random& random, BootstrapEffects& effects) {
   std::vector<Member> members;
   for (const Seed& listed : members_) {
     const bool is_self = listed.name == options_.node_id;
-    const auto bound = bound_.find(listed.name);
-    if (!is_self && bound == bound_.end()) return;
+    const auto bound = bound_members_.find(listed.name);
+    if (!is_self && bound == bound_members_.end()) return;
     Member member;
     member.node = NodeNumber(members.size() + 1);
     member.node_id = listed.name;
@@ -247,12 +247,12 @@ void Bootstrap::try_create_entry(Random& random, BootstrapEffects& effects) {
   record_.entry = std::make_shared<const Configuration>(
       make_bootstrap_entry(options_, std::move(members), random));
   record_.leader_disk_id = record_.disk_id;
-  writing_ = effects.record_changed = true;
+  is_writing_ = effects.record_changed = true;
 }
 
 void Bootstrap::receive_entry(const pb::BootstrapEntry& entry, BootstrapEffects& effects) {
   // The leader only waits for confirmations of its own entry.
-  if (is_leader() || writing_) return;
+  if (is_leader() || is_writing_) return;
   absl::StatusOr<Configuration> received = vordb::from_pb(entry.configuration());
   if (!received.ok() || received->ring_size != options_.ring_size) {
     return warn_once("bootstrap: rejected a malformed initial configuration", effects);
@@ -263,13 +263,13 @@ void Bootstrap::receive_entry(const pb::BootstrapEntry& entry, BootstrapEffects&
     return warn_once("bootstrap: rejected an initial configuration that is not for this disk",
                      effects);
   }
-  effects.chosen = std::make_shared<const Configuration>(*std::move(received));
+  effects.chosen_configuration = std::make_shared<const Configuration>(*std::move(received));
 }
 
 void Bootstrap::receive_stored(const pb::BootstrapStored& stored) {
   if (!record_.entry || stored.leader_disk_id() != record_.disk_id) return;
   for (const Member& m : record_.entry->members) {
-    if (m.disk_id == stored.disk_id() && m.disk_id != record_.disk_id) stored_.insert(m.disk_id);
+    if (m.disk_id == stored.disk_id() && m.disk_id != record_.disk_id) confirmed_disks_.insert(m.disk_id);
   }
 }
 
@@ -280,7 +280,7 @@ void Bootstrap::send_hello(const std::string& address, BootstrapEffects& effects
   hello->set_node_id(options_.node_id);
   hello->set_disk_id(record_.disk_id);
   hello->set_zone(options_.zone);
-  if (!writing_) hello->set_leader_disk_id(leader_disk_id());
+  if (!is_writing_) hello->set_leader_disk_id(leader_disk_id());
   hello->set_settings(settings_);
   hello->set_reply_address(options_.address);
   hello->mutable_features()->Assign(options_.features.begin(), options_.features.end());
@@ -297,14 +297,14 @@ void Bootstrap::send_entries(BootstrapEffects& effects) const {
     return;
   }
   for (const Member& m : record_.entry->members) {
-    if (m.disk_id == record_.disk_id || stored_.contains(m.disk_id)) continue;
+    if (m.disk_id == record_.disk_id || confirmed_disks_.contains(m.disk_id)) continue;
     effects.messages.emplace_back(m.address,
                                   entry_message(*record_.entry, record_.disk_id, options_.address));
   }
 }
 
 void Bootstrap::warn_once(const std::string& text, BootstrapEffects& effects) {
-  if (warned_.size() < kWarningsMax && warned_.insert(text).second) {
+  if (logged_warnings_.size() < kWarningsMax && logged_warnings_.insert(text).second) {
     effects.warnings.push_back(text);
   }
 }

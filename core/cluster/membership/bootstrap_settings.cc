@@ -29,13 +29,13 @@ std::string bootstrap_settings(const NodeOptions& options) {
 }
 
 std::string settings_difference(const std::string& name, const std::string& settings,
-                                const std::string& other_name, const std::string& other) {
+                                const std::string& other_name, const std::string& other_settings) {
   const std::vector<std::string> lines = absl::StrSplit(settings, '\n');
-  const std::vector<std::string> others = absl::StrSplit(other, '\n');
+  const std::vector<std::string> others = absl::StrSplit(other_settings, '\n');
   for (size_t i = 0; i < lines.size(); ++i) {
-    const std::string theirs = i < others.size() ? others[i] : "no such setting";
-    if (lines[i] == theirs) continue;
-    return absl::StrCat(name, " has ", lines[i], ", but ", other_name, " has ", theirs);
+    const std::string other_line = i < others.size() ? others[i] : "no such setting";
+    if (lines[i] == other_line) continue;
+    return absl::StrCat(name, " has ", lines[i], ", but ", other_name, " has ", other_line);
   }
   return absl::StrCat(other_name, " has settings that ", name, " does not recognize");
 }

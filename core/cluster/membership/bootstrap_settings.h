@@ -12,6 +12,6 @@ std::string bootstrap_settings(const NodeOptions& options);
 
 // Describes the first differing line, for the log. `name` and `other_name` are node IDs.
 std::string settings_difference(const std::string& name, const std::string& settings,
-                                const std::string& other_name, const std::string& other);
+                                const std::string& other_name, const std::string& other_settings);
 
 }  // namespace vordb::cluster

@@ -60,10 +60,10 @@ std::optional<int64_t> ClockMonitor::lead_ms(std::string_view peer) const {
 
 void ClockMonitor::defer_to_peers() {
   previous_offset_ms_.reset();
-  joining_ = true;
+  is_joining_ = true;
 }
 
-void ClockMonitor::forget_history() {
+void ClockMonitor::reset_history() {
   stored_ms_ = 0;
   hlc_ = HlcClock();
   verdict_ = Verdict::kUnconfirmed;
@@ -102,7 +102,7 @@ int64_t ClockMonitor::median(std::span<int64_t> offsets, int64_t drift_ms,
   // The clocks split evenly into two groups. The one that continues the cluster's history wins.
   if (const std::optional<int64_t> previous = previous_offset_ms_)
     return std::abs(upper - *previous) < std::abs(lower - *previous) ? upper : lower;
-  if (joining_) return lower == clock_offset_ms(now) ? upper : lower;
+  if (is_joining_) return lower == clock_offset_ms(now) ? upper : lower;
   if (lower + drift_ms < clock_offset_ms({stored_ms_, now.monotonic_us})) return upper;
   // If wrong, the earlier time shortens the TTLs of new writes only; the later one expires stored
   // keys.
@@ -137,7 +137,7 @@ bool ClockMonitor::update(std::span<const std::string_view> peers, uint64_t drif
   }
   const int64_t error_ms = own - cluster_offset_ms_.value_or(own);
   if (!previous_offset_ms_) {
-    state_ = State::kUncompared;
+    state_ = State::kAwaitingPeer;
   } else if (std::abs(error_ms) <= drift_ms) {
     state_ = State::kInSync;
   } else if (isolated) {

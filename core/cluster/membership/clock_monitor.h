@@ -43,7 +43,7 @@ class ClockMonitor {
   // Called when the HLCs of the vnodes start to run.
   void start(uint64_t now_us) { observe(stored_ms_, now_us); }
   // Called when the node has become a member with an empty store.
-  void forget_history();
+  void reset_history();
   // Called when the node joins an established cluster: the next tie goes to the peers' clocks.
   void defer_to_peers();
 
@@ -67,7 +67,7 @@ class ClockMonitor {
     kAhead,       // of the cluster time, by more than the allowed drift
     kBehind,      // likewise
     kUnverified,  // the wall clock has stepped, and no peer is reachable
-    kUncompared,  // no peer has been reachable since the start
+    kAwaitingPeer,  // no peer has been reachable since the start
   };
   // Recomputes the estimate from recent readings of `peers`, the other members. Returns true if
   // state(), cluster_offset_ms() or verdict() has changed.
@@ -106,12 +106,12 @@ class ClockMonitor {
   std::optional<int64_t> cluster_offset_ms_;
   std::optional<int64_t> previous_offset_ms_;  // the last estimate, or the clock of a single node
   uint64_t stored_ms_;
-  bool joining_ = false;
+  bool is_joining_ = false;
   State state_ = State::kInSync;
   HlcClock hlc_;
   Verdict verdict_;
   VORDB_FIELDS(ClockMonitor, samples_, cluster_offset_ms_, previous_offset_ms_, stored_ms_,
-               joining_, state_, hlc_, verdict_)
+               is_joining_, state_, hlc_, verdict_)
 };
 
 }  // namespace vordb::cluster

@@ -96,7 +96,7 @@ TEST_CASE("clock monitor: after a restart, a clock behind the stored time loses 
   for (const int64_t error_ms : {50'000, -50'000}) {
     Fixture f;
     f.monitor = ClockMonitor(f.reading(-25'000).wall_ms);
-    CHECK(f.update(error_ms) == State::kUncompared);
+    CHECK(f.update(error_ms) == State::kAwaitingPeer);
     f.receive("a", 0);
     f.update(error_ms);
     CHECK(f.estimate_error_ms() == 0);

@@ -17,7 +17,7 @@ constexpr uint64_t kPauseIntervals = 3;
 constexpr uint64_t kHoldRequestsUs = 2'000'000;
 
 bool is_fresh(const CloneDetector::PeerReport& report, uint64_t now_us, const Timeouts& timeouts) {
-  return report.received_us != 0 && now_us < report.received_us + 2 * timeouts.silence_us;
+  return report.received_us != 0 && now_us < report.received_us + 2 * timeouts.unresponsive_us;
 }
 
 bool conflicts_with(const CloneDetector::PeerReport& report, const StartHistory& history) {
@@ -50,7 +50,7 @@ bool CloneDetector::is_accepted_by(NodeNumber node, uint64_t now_us,
                                    const Timeouts& timeouts) const {
   const auto at = peers_.find(node);
   return at != peers_.end() && at->second.accepted_us != 0 &&
-         now_us < at->second.accepted_us + timeouts.silence_us;
+         now_us < at->second.accepted_us + timeouts.unresponsive_us;
 }
 
 void CloneDetector::record_handshake(NodeNumber from, NodeNumber self,
@@ -68,44 +68,44 @@ void CloneDetector::record_handshake(NodeNumber from, NodeNumber self,
 }
 
 CloneDetector::Action CloneDetector::evaluate(const Configuration& configuration, NodeNumber self,
-                                              const std::string& address, const Now& now) {
+                                              const std::string& address, const Inputs& inputs) {
   if (has_no_vnodes(service_)) return Action::kNone;
   // A removed member needs no acceptance, because it only hands off its data.
-  if (!configuration.is_member(self)) return is_held(service_) ? Action::kServe : Action::kNone;
-  const Verdict verdict = this->verdict(configuration, self, now.us, now.timeouts);
+  if (!configuration.is_member(self)) return is_waiting_to_serve(service_) ? Action::kServe : Action::kNone;
+  const Verdict verdict = this->verdict(configuration, self, inputs.now_us, inputs.timeouts);
   if (verdict == Verdict::kClone) return Action::kMarkClone;
   // While it waits for its clock, a start must keep renewing its acceptances.
-  const bool clock_is_behind = is_held(service_) && must_wait_for_clock(now);
+  const bool clock_is_behind = is_waiting_to_serve(service_) && must_wait_for_clock(inputs);
   if (verdict == Verdict::kServe && !clock_is_behind) has_majority_ = true;
-  if (!is_held(service_)) return Action::kNone;
-  awaited_ = find_awaited(configuration, self, now.us, now.timeouts);
+  if (!is_waiting_to_serve(service_)) return Action::kNone;
+  awaited_members_ = find_awaited(configuration, self, inputs.now_us, inputs.timeouts);
   // Without a majority, it serves only at the address where the other members will probe for it.
   const bool may_serve =
       verdict == Verdict::kServe ||
       (verdict == Verdict::kServeWithoutVote && configuration.member(self)->address == address);
   if (may_serve && !clock_is_behind) return Action::kServe;
-  const bool hold_expired = now.us >= now.started_us + kHoldRequestsUs;
-  return service_ == Service::kHeld && hold_expired ? Action::kRejectRequests : Action::kNone;
+  const bool hold_expired = inputs.now_us >= inputs.started_us + kHoldRequestsUs;
+  return service_ == ServiceLevel::kStarting && hold_expired ? Action::kRejectRequests : Action::kNone;
 }
 
 // New timestamps start above the HLC upper bound (core/vnode/state/hlc_upper_bound.h), which is
 // ahead of the wall clock, so they would win over later writes through other members. The node
 // therefore waits for its clock to pass the bound. The wait is limited, in case the clock was set
 // back.
-bool CloneDetector::must_wait_for_clock(const Now& now) const {
-  const uint64_t waited_ms = (now.us - now.started_us) / 1000;
-  return now.wall_ms < hlc_bound_ms_ && waited_ms < now.clock_wait_ms_max;
+bool CloneDetector::must_wait_for_clock(const Inputs& inputs) const {
+  const uint64_t waited_ms = (inputs.now_us - inputs.started_us) / 1000;
+  return inputs.wall_ms < hlc_bound_ms_ && waited_ms < inputs.clock_wait_ms_max;
 }
 
 CloneDetector::PeerStatus CloneDetector::status_of(const Member& member, uint64_t now_us,
                                                    const Timeouts& timeouts) const {
-  if (is_accepted_by(member.node, now_us, timeouts)) return PeerStatus::kAccepts;
+  if (is_accepted_by(member.node, now_us, timeouts)) return PeerStatus::kAccepted;
   const auto at = peers_.find(member.node);
   // A member that cannot receive handshakes, or cannot store their result, may send heartbeats
   // indefinitely. Only its responses extend the wait.
   const uint64_t responded_us = at == peers_.end() ? 0 : at->second.responded_us;
   const bool is_silent = now_us >= std::max(responded_us, wait_start_us_) + timeouts.wait_us;
-  return member.status == MemberStatus::kDown || is_silent ? PeerStatus::kSilent
+  return member.status == MemberStatus::kDown || is_silent ? PeerStatus::kUnresponsive
                                                            : PeerStatus::kAwaited;
 }
 
@@ -126,7 +126,7 @@ CloneDetector::Verdict CloneDetector::verdict(const Configuration& configuration
   size_t accepting = 0, conflicting = 0;
   for (const NodeNumber voter : voters) {
     const bool accepts = voter == self || status_of(*configuration.member(voter), now_us,
-                                                    timeouts) == PeerStatus::kAccepts;
+                                                    timeouts) == PeerStatus::kAccepted;
     accepting += accepts;
   }
   for (const auto& [node, peer] : peers_) {

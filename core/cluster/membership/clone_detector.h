@@ -26,36 +26,36 @@ namespace vordb::cluster {
 
 struct Timeouts {
   uint64_t heartbeat_us = 0;
-  uint64_t silence_us = 0;  // without a message for this long, a member is unresponsive
+  uint64_t unresponsive_us = 0;  // without a message for this long, a member is unresponsive
   uint64_t wait_us = 0;  // after this longer time, a member is no longer awaited
 };
 
 class CloneDetector {
  public:
   // `hlc_bound_ms`: an upper bound of all timestamps that the node issued before this start.
-  CloneDetector(const StartHistory& history, Service service, uint64_t hlc_bound_ms)
+  CloneDetector(const StartHistory& history, ServiceLevel service, uint64_t hlc_bound_ms)
       : history_(history),
         service_(service),
-        has_majority_(!is_held(service)),
+        has_majority_(!is_waiting_to_serve(service)),
         hlc_bound_ms_(hlc_bound_ms) {}
 
   const StartHistory& history() const { return history_; }
-  Service service() const { return service_; }
-  bool is_serving() const { return !is_held(service_) && !has_no_vnodes(service_); }
+  ServiceLevel service() const { return service_; }
+  bool is_serving() const { return !is_waiting_to_serve(service_) && !has_no_vnodes(service_); }
   // Whether a majority of the acceptors has accepted this start. It never reverts to false.
   bool has_majority() const { return has_majority_; }
   bool can_vote() const { return has_majority_ && is_serving(); }
   // The members that must still accept this start before it serves.
-  const std::vector<NodeNumber>& awaited() const { return awaited_; }
+  const std::vector<NodeNumber>& awaited_members() const { return awaited_members_; }
 
-  void set_service(Service service) { service_ = service; }
+  void set_service(ServiceLevel service) { service_ = service; }
   // Makes this the last serving start. The caller must persist history().
   void mark_serving() { history_.last_serving = history_.current; }
 
   // The action that the caller must take.
   enum class Action { kNone, kServe, kRejectRequests, kMarkClone };
-  struct Now {
-    uint64_t us = 0;
+  struct Inputs {
+    uint64_t now_us = 0;
     uint64_t wall_ms = 0;
     uint64_t started_us = 0;
     uint64_t clock_wait_ms_max = 0;
@@ -63,7 +63,7 @@ class CloneDetector {
   };
   // Returns the next action, given the reports so far. `address` is the node's current address.
   Action evaluate(const Configuration& configuration, NodeNumber self, const std::string& address,
-                  const Now& now);
+                  const Inputs& inputs);
 
   enum class Verdict {
     kWait,              // for reachable members that have not accepted this start
@@ -113,11 +113,11 @@ class CloneDetector {
   void record_duplicate(uint64_t now_us) { duplicate_seen_us_ = now_us; }
 
  private:
-  enum class PeerStatus { kAccepts, kAwaited, kSilent };
+  enum class PeerStatus { kAccepted, kAwaited, kUnresponsive };
   PeerStatus status_of(const Member& member, uint64_t now_us, const Timeouts& timeouts) const;
   std::vector<NodeNumber> find_awaited(const Configuration& configuration, NodeNumber self,
                                        uint64_t now_us, const Timeouts& timeouts) const;
-  bool must_wait_for_clock(const Now& now) const;
+  bool must_wait_for_clock(const Inputs& inputs) const;
 
   struct Peer {
     uint64_t responded_us = 0;
@@ -126,16 +126,16 @@ class CloneDetector {
     VORDB_FIELDS(Peer, responded_us, accepted_us, report)
   };
   StartHistory history_;
-  Service service_;
+  ServiceLevel service_;
   bool has_majority_;
   uint64_t hlc_bound_ms_;
-  std::vector<NodeNumber> awaited_;
+  std::vector<NodeNumber> awaited_members_;
   std::map<NodeNumber, Peer> peers_;
   uint64_t wait_start_us_ = 0;
   uint64_t last_run_us_ = 0;
   uint64_t duplicate_seen_us_ = 0;
   uint64_t restored_since_us_ = 0;  // first evidence of a restored backup; 0: none
-  VORDB_FIELDS(CloneDetector, history_, service_, has_majority_, hlc_bound_ms_, awaited_, peers_,
+  VORDB_FIELDS(CloneDetector, history_, service_, has_majority_, hlc_bound_ms_, awaited_members_, peers_,
                wait_start_us_, last_run_us_, duplicate_seen_us_, restored_since_us_)
 };
 

@@ -7,7 +7,7 @@ namespace vordb::cluster::clone_detector_test {
 using Action = CloneDetector::Action;
 using Verdict = CloneDetector::Verdict;
 
-const Timeouts kLimits{.heartbeat_us = 10, .silence_us = 50, .wait_us = 90};
+const Timeouts kLimits{.heartbeat_us = 10, .unresponsive_us = 50, .wait_us = 90};
 const StartHistory kHistory{.current = {22, 4, 91}, .last_serving = {11, 3, 90}};
 constexpr uint64_t kHlcBoundMs = 1000;
 const CloneDetector::PeerReport kConflictingReport{
@@ -15,18 +15,18 @@ const CloneDetector::PeerReport kConflictingReport{
 
 struct Fixture {
   explicit Fixture(NodeNumber count, const StartHistory& history = kHistory)
-      : clone_detector(history, Service::kHeld, kHlcBoundMs) {
+      : clone_detector(history, ServiceLevel::kStarting, kHlcBoundMs) {
     for (NodeNumber node = 1; node <= count; ++node) {
       Member member;
       member.node = node;
-      member.admitted = node;
+      member.admission_epoch = node;
       member.status = MemberStatus::kUp;
       configuration.members.push_back(member);
     }
     clone_detector.detect_pause(100, kLimits);
   }
   Verdict verdict_at(uint64_t now_us, bool serving = false) {
-    clone_detector.set_service(serving ? Service::kFull : Service::kHeld);
+    clone_detector.set_service(serving ? ServiceLevel::kFull : ServiceLevel::kStarting);
     return clone_detector.verdict(configuration, 1, now_us, kLimits);
   }
   void receive_report(NodeNumber node, CloneDetector::PeerReport report, uint64_t now_us) {
@@ -118,12 +118,12 @@ struct Start : Fixture {
 TEST_CASE("clone detector: a start serves and votes once the other members accept it") {
   Start start;
   CHECK(start.evaluate(101) == Action::kNone);
-  CHECK(start.clone_detector.awaited() == std::vector<NodeNumber>{2, 3});
+  CHECK(start.clone_detector.awaited_members() == std::vector<NodeNumber>{2, 3});
   start.clone_detector.record_acceptance(2, 101);
   start.clone_detector.record_acceptance(3, 101);
   CHECK(start.evaluate(102) == Action::kServe);
   CHECK_FALSE(start.clone_detector.can_vote());
-  start.clone_detector.set_service(Service::kFull);
+  start.clone_detector.set_service(ServiceLevel::kFull);
   CHECK(start.clone_detector.can_vote());
   CHECK(start.evaluate(103) == Action::kNone);
 }
@@ -133,7 +133,7 @@ TEST_CASE("clone detector: an isolated start serves only at its known address an
   CHECK(start.evaluate(200) == Action::kNone);
   start.configuration.members[0].address = "h:1";
   CHECK(start.evaluate(200) == Action::kServe);
-  start.clone_detector.set_service(Service::kFull);
+  start.clone_detector.set_service(ServiceLevel::kFull);
   CHECK(start.clone_detector.is_serving());
   CHECK_FALSE(start.clone_detector.can_vote());
 }
@@ -159,7 +159,7 @@ TEST_CASE("clone detector: requests are rejected once a start has waited too lon
   };
   CHECK(evaluate(2'000'099) == Action::kNone);
   CHECK(evaluate(2'000'100) == Action::kRejectRequests);
-  start.clone_detector.set_service(Service::kUnconfirmed);
+  start.clone_detector.set_service(ServiceLevel::kUnconfirmed);
   CHECK(evaluate(2'000'101) == Action::kNone);
   start.receive_report(2, kConflictingReport, 2'000'102);
   CHECK(start.evaluate(2'000'102) == Action::kMarkClone);

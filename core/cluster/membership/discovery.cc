@@ -95,7 +95,7 @@ std::vector<std::string> Discovery::seeds() const {
 }
 
 std::string Discovery::wait_reason(uint64_t now_us) const {
-  std::vector<std::string> silent;
+  std::vector<std::string> unresponsive_nodes;
   std::map<std::string, std::string> seed_of;  // by disk ID
   std::string problem;
   const auto set_problem = [&](std::string text) {
@@ -104,7 +104,7 @@ std::string Discovery::wait_reason(uint64_t now_us) const {
   for (const auto& [seed, unused] : responses_) {
     const Response* response = find_response(seed, now_us);
     if (!response) {
-      silent.push_back(seed);
+      unresponsive_nodes.push_back(seed);
       continue;
     }
     const std::string& name = response->from.node_id;
@@ -121,8 +121,8 @@ std::string Discovery::wait_reason(uint64_t now_us) const {
   if (lists_itself && responses_.size() == 1)
     return "seed_nodes lists only this node; list a member to join, or leave it empty to create a "
            "cluster";
-  if (!silent.empty())
-    return no_response_message(absl::StrJoin(silent, ", ") + " (seed_nodes)", self_.address);
+  if (!unresponsive_nodes.empty())
+    return no_response_message(absl::StrJoin(unresponsive_nodes, ", ") + " (seed_nodes)", self_.address);
   if (!lists_itself)
     set_problem(absl::StrCat("seed_nodes does not list this node, ", self_.address));
   if (responses_.size() > kInitialMembersMax)
@@ -133,8 +133,8 @@ std::string Discovery::wait_reason(uint64_t now_us) const {
       ". Give every node the same seed_nodes, listing all of them, or use initial_members");
 }
 
-std::string no_response_message(const std::string& silent, const std::string& address) {
-  return absl::StrCat("no response from ", silent,
+std::string no_response_message(const std::string& unresponsive_nodes, const std::string& address) {
+  return absl::StrCat("no response from ", unresponsive_nodes,
                       "; check that they are running and can reach this node at ", address);
 }
 

@@ -62,7 +62,7 @@ class Discovery {
 };
 
 // Returns a message for the operator of the node at `address`, naming `unresponsive_nodes`.
-std::string no_response_message(const std::string& silent, const std::string& address);
+std::string no_response_message(const std::string& unresponsive_nodes, const std::string& address);
 
 // Builds the response to a probe.
 pb::ClusterMessage make_probe_response(const pb::DiscoveryProbe& probe,

@@ -21,10 +21,10 @@ void FailureDetector::reset(uint64_t now_us) {
 }
 
 bool FailureDetector::is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const {
-  return started_us_ != 0 && now_us > started_us_ + timeouts.silence_us;
+  return started_us_ != 0 && now_us > started_us_ + timeouts.unresponsive_us;
 }
 
-bool FailureDetector::is_due(uint64_t now_us, const Timeouts& timeouts) {
+bool FailureDetector::should_send_heartbeats(uint64_t now_us, const Timeouts& timeouts) {
   if (now_us < due_us_) return false;
   due_us_ = now_us + timeouts.heartbeat_us;
   return true;
@@ -41,7 +41,7 @@ bool FailureDetector::is_reachable(NodeNumber node, uint64_t now_us,
                                    const Timeouts& timeouts) const {
   const auto peer = peers_.find(node);
   return peer != peers_.end() && peer->second.last_message_us != 0 &&
-         now_us <= peer->second.last_message_us + timeouts.silence_us;
+         now_us <= peer->second.last_message_us + timeouts.unresponsive_us;
 }
 
 bool FailureDetector::was_seen_recently(NodeNumber node, uint64_t now_us,
@@ -73,32 +73,32 @@ bool FailureDetector::may_send_update(NodeNumber to, uint64_t now_us, uint64_t i
 }
 
 bool FailureDetector::update_suspects(const Configuration& current, NodeNumber self,
-                                      const std::vector<NodeNumber>& silent) {
-  PeersSuspected health;
+                                      const std::vector<NodeNumber>& unresponsive_nodes) {
+  PeerHealth health;
   for (const Member& m : current.members) {
     if (m.node == self || m.status == MemberStatus::kRemoved) continue;
     const HealthReport& report = peers_[m.node].health;
-    const bool is_silent = contains(silent, m.node);
-    const bool drops_data = report.disk_stalled || report.quarantined;
-    const bool is_blocked = !is_silent && (drops_data || contains(report.silent, self));
-    if (is_blocked) health.blocked.push_back(m.node);
-    if (is_silent || is_blocked || m.status == MemberStatus::kDown) health.nodes.push_back(m.node);
-    if (!is_silent && report.slow) health.slow.push_back(m.node);
-    for (const NodeNumber other : report.silent)
+    const bool is_unresponsive = contains(unresponsive_nodes, m.node);
+    const bool drops_data = report.disk_stalled || report.is_quarantined;
+    const bool is_blocked = !is_unresponsive && (drops_data || contains(report.unresponsive_nodes, self));
+    if (is_blocked) health.blocked_nodes.push_back(m.node);
+    if (is_unresponsive || is_blocked || m.status == MemberStatus::kDown) health.suspected_nodes.push_back(m.node);
+    if (!is_unresponsive && report.is_slow) health.slow_nodes.push_back(m.node);
+    for (const NodeNumber other : report.unresponsive_nodes)
       health.broken_links.emplace_back(std::minmax(m.node, other));
   }
-  std::erase_if(health.broken_links, [&](const PeersSuspected::Link& link) {
+  std::erase_if(health.broken_links, [&](const PeerHealth::Link& link) {
     return health.is_suspected(link.first) || health.is_suspected(link.second);
   });
   sort_unique(health.broken_links);
-  if (health == suspected_) return false;
-  suspected_ = std::move(health);
+  if (health == peer_health_) return false;
+  peer_health_ = std::move(health);
   return true;
 }
 
 void FailureDetector::check() const {
   VORDB_ASSERT(started_us_ != 0 || due_us_ == 0, "heartbeats were scheduled before the start");
-  VORDB_ASSERT(std::is_sorted(suspected().begin(), suspected().end()),
+  VORDB_ASSERT(std::is_sorted(suspected_nodes().begin(), suspected_nodes().end()),
                "the suspected members are not sorted");
 }
 

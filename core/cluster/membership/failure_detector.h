@@ -20,12 +20,12 @@ namespace vordb::cluster {
 // The health that a member reports in each heartbeat (pb::Heartbeat).
 struct HealthReport {
   bool disk_stalled = false;
-  bool slow = false;  // it is starting, or its disk was slow recently
-  std::vector<NodeNumber> silent = {};
-  bool quarantined = false;  // its timestamps are too far ahead, so it rejects requests
+  bool is_slow = false;  // it is starting, or its disk was slow recently
+  std::vector<NodeNumber> unresponsive_nodes = {};
+  bool is_quarantined = false;  // its timestamps are too far ahead, so it rejects requests
 
   bool operator==(const HealthReport&) const = default;
-  VORDB_FIELDS(HealthReport, disk_stalled, slow, silent, quarantined)
+  VORDB_FIELDS(HealthReport, disk_stalled, is_slow, unresponsive_nodes, is_quarantined)
 };
 
 class FailureDetector {
@@ -39,15 +39,15 @@ class FailureDetector {
   bool is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const;
 
   // Whether heartbeats are due. If so, also schedules the next round.
-  bool is_due(uint64_t now_us, const Timeouts& timeouts);
+  bool should_send_heartbeats(uint64_t now_us, const Timeouts& timeouts);
   // Makes the next heartbeats due immediately.
-  void make_due() { due_us_ = 0; }
+  void schedule_heartbeats_now() { due_us_ = 0; }
 
   // Records a message from a member that uses `epoch`. The message proves liveness only if
   // `is_verified`: it is from the member's accepted process and addressed to this node (C24, C27).
   void record_message(NodeNumber from, uint64_t epoch, bool is_verified, uint64_t now_us);
   bool is_reachable(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
-  bool is_silent(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const {
+  bool is_unresponsive(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const {
     return is_past_grace_period(now_us, timeouts) && !is_reachable(node, now_us, timeouts);
   }
   // Records a handshake from a process (start) of the member that this node has not accepted.
@@ -72,9 +72,9 @@ class FailureDetector {
   // Recomputes peer_health() from the members' last reports and from the members that this node
   // receives no messages from. Returns true if it has changed.
   bool update_suspects(const Configuration& current, NodeNumber self,
-                       const std::vector<NodeNumber>& silent);
-  const PeersSuspected& peer_health() const { return suspected_; }
-  const std::vector<NodeNumber>& suspected() const { return suspected_.nodes; }
+                       const std::vector<NodeNumber>& unresponsive_nodes);
+  const PeerHealth& peer_health() const { return peer_health_; }
+  const std::vector<NodeNumber>& suspected_nodes() const { return peer_health_.suspected_nodes; }
 
   void check() const;  // asserts the invariants
 
@@ -89,10 +89,10 @@ class FailureDetector {
   };
 
   std::map<NodeNumber, Peer> peers_;
-  PeersSuspected suspected_;
+  PeerHealth peer_health_;
   uint64_t started_us_ = 0;
   uint64_t due_us_ = 0;
-  VORDB_FIELDS(FailureDetector, peers_, suspected_, started_us_, due_us_)
+  VORDB_FIELDS(FailureDetector, peers_, peer_health_, started_us_, due_us_)
 };
 
 }  // namespace vordb::cluster

@@ -9,7 +9,7 @@
 namespace vordb::cluster::failure_detector_test {
 namespace {
 
-constexpr Timeouts kLimits{.heartbeat_us = 10, .silence_us = 50, .wait_us = 90};
+constexpr Timeouts kLimits{.heartbeat_us = 10, .unresponsive_us = 50, .wait_us = 90};
 constexpr uint64_t kStartUs = 100;
 
 Configuration members(NodeNumber count) {
@@ -17,7 +17,7 @@ Configuration members(NodeNumber count) {
   configuration.epoch = 5;
   for (NodeNumber node = 1; node <= count; ++node) {
     Member member;
-    member.node = member.admitted = node;
+    member.node = member.admission_epoch = node;
     member.status = MemberStatus::kUp;
     configuration.members.push_back(member);
   }
@@ -33,23 +33,23 @@ FailureDetector started() {
 TEST_CASE("failure detector: a member is silent after a timeout, but not during the grace period") {
   FailureDetector detector = started();
   detector.start(140);
-  CHECK_FALSE(detector.is_silent(2, 150, kLimits));
-  CHECK(detector.is_silent(2, 151, kLimits));
+  CHECK_FALSE(detector.is_unresponsive(2, 150, kLimits));
+  CHECK(detector.is_unresponsive(2, 151, kLimits));
   detector.record_message(2, 5, true, 151);
-  CHECK_FALSE(detector.is_silent(2, 201, kLimits));
-  CHECK(detector.is_silent(2, 202, kLimits));
+  CHECK_FALSE(detector.is_unresponsive(2, 201, kLimits));
+  CHECK(detector.is_unresponsive(2, 202, kLimits));
   detector.record_message(2, 5, false, 202);
-  CHECK_MESSAGE(detector.is_silent(2, 202, kLimits), "the message came from another process");
+  CHECK_MESSAGE(detector.is_unresponsive(2, 202, kLimits), "the message came from another process");
   detector.check();
 }
 
 TEST_CASE("failure detector: heartbeats are due once per interval, or immediately on demand") {
   FailureDetector detector = started();
-  CHECK(detector.is_due(100, kLimits));
-  CHECK_FALSE(detector.is_due(109, kLimits));
-  CHECK(detector.is_due(110, kLimits));
-  detector.make_due();
-  CHECK(detector.is_due(111, kLimits));
+  CHECK(detector.should_send_heartbeats(100, kLimits));
+  CHECK_FALSE(detector.should_send_heartbeats(109, kLimits));
+  CHECK(detector.should_send_heartbeats(110, kLimits));
+  detector.schedule_heartbeats_now();
+  CHECK(detector.should_send_heartbeats(111, kLimits));
 }
 
 TEST_CASE("failure detector: a member can be replaced once none of its starts was seen recently") {
@@ -83,32 +83,32 @@ TEST_CASE("failure detector: configuration updates are rate-limited per member")
 
 TEST_CASE("failure detector: a reset forgets all peers") {
   FailureDetector detector = started();
-  CHECK(detector.is_due(200, kLimits));
+  CHECK(detector.should_send_heartbeats(200, kLimits));
   detector.record_message(2, 5, true, 200);
   CHECK(detector.update_suspects(members(3), 1, {3}));
   CHECK_FALSE(detector.update_suspects(members(3), 1, {3}));
   detector.reset(205);
-  CHECK(detector.suspected().empty());
+  CHECK(detector.suspected_nodes().empty());
   CHECK_FALSE(detector.is_reachable(2, 205, kLimits));
   CHECK(detector.started_us() == 205);
-  CHECK_MESSAGE(!detector.is_due(205, kLimits), "heartbeats were sent recently");
+  CHECK_MESSAGE(!detector.should_send_heartbeats(205, kLimits), "heartbeats were sent recently");
 }
 
 TEST_CASE("failure detector: a member that is not silent may still be unable to serve (C34)") {
   using Nodes = std::vector<NodeNumber>;
   FailureDetector detector = started();
   detector.record_health(2, {.disk_stalled = true});
-  detector.record_health(3, {.silent = {1, 4}});
-  detector.record_health(4, {.slow = true});
-  detector.record_health(5, {.silent = {4, 6}});
+  detector.record_health(3, {.unresponsive_nodes = {1, 4}});
+  detector.record_health(4, {.is_slow = true});
+  detector.record_health(5, {.unresponsive_nodes = {4, 6}});
   detector.update_suspects(members(6), 1, {6});
-  CHECK(detector.suspected() == Nodes{2, 3, 6});
-  CHECK(detector.peer_health().blocked == Nodes{2, 3});
-  CHECK(detector.peer_health().slow == Nodes{4});
-  CHECK(detector.peer_health().broken_links == std::vector<PeersSuspected::Link>{{4, 5}});
+  CHECK(detector.suspected_nodes() == Nodes{2, 3, 6});
+  CHECK(detector.peer_health().blocked_nodes == Nodes{2, 3});
+  CHECK(detector.peer_health().slow_nodes == Nodes{4});
+  CHECK(detector.peer_health().broken_links == std::vector<PeerHealth::Link>{{4, 5}});
   detector.record_health(2, {});
   CHECK(detector.update_suspects(members(6), 1, {6}));
-  CHECK(detector.suspected() == Nodes{3, 6});
+  CHECK(detector.suspected_nodes() == Nodes{3, 6});
 }
 
 }  // namespace

@@ -28,7 +28,7 @@ JoinAttempt::JoinAttempt(const NodeOptions& options, const Seed& seed, uint64_t 
   seed_name_ = seed.name;
 }
 
-JoinAttempt JoinAttempt::by_seeds(const NodeOptions& options, uint64_t nonce) {
+JoinAttempt JoinAttempt::for_first_start(const NodeOptions& options, uint64_t nonce) {
   std::vector<std::string> seeds;
   for (const std::string& text : options.seed_nodes) {
     const std::optional<Seed> seed = parse_seed(text);
@@ -50,7 +50,7 @@ void JoinAttempt::pause() {
   empty_reports_.assign(options_.shards, 0);
 }
 
-void JoinAttempt::count_empty(uint16_t shard, uint64_t reports_needed) {
+void JoinAttempt::record_empty_report(uint16_t shard, uint64_t reports_needed) {
   uint8_t& count = empty_reports_[shard];
   if (count < reports_needed) ++count;
   const bool all = std::all_of(empty_reports_.begin(), empty_reports_.end(),
@@ -63,21 +63,21 @@ void JoinAttempt::confirm() {
   is_rejoin_ = false;
 }
 
-JoinEffects JoinAttempt::tick(const Now& now, const NodeState& node) {
+JoinEffects JoinAttempt::tick(const Inputs& inputs, const NodeState& node) {
   JoinEffects effects;
   const bool can_time_out = phase_ != Phase::kStoring;
-  if (deadline_us_ != 0 && now.us >= deadline_us_ && can_time_out) {
+  if (deadline_us_ != 0 && inputs.now_us >= deadline_us_ && can_time_out) {
     effects.failure = ClientError{
         ErrorCode::kUnavailable, phase_ == Phase::kPausing ? Outcome::kRejected : Outcome::kUnknown,
         "timed out waiting for the seed", ""};
     return effects;
   }
   if (phase_ != Phase::kRequesting) return effects;
-  if (now.us >= retry_us_ && !node.is_writing) send_request(now, node, effects);
-  wait_reason_ = find_wait_reason(now.us, node);
-  if (next_log_us_ == 0) next_log_us_ = now.us + kJoinLogDelayUs;
-  if (now.us < next_log_us_) return effects;
-  next_log_us_ = now.us + kJoinLogIntervalUs;
+  if (inputs.now_us >= retry_us_ && !node.is_writing) send_request(inputs, node, effects);
+  wait_reason_ = find_wait_reason(inputs.now_us, node);
+  if (next_log_us_ == 0) next_log_us_ = inputs.now_us + kJoinLogDelayUs;
+  if (inputs.now_us < next_log_us_) return effects;
+  next_log_us_ = inputs.now_us + kJoinLogIntervalUs;
   effects.warning = "the node has not joined a cluster yet: " + wait_reason_;
   return effects;
 }
@@ -88,9 +88,9 @@ std::string JoinAttempt::find_wait_reason(uint64_t now_us, const NodeState& node
   return no_response_message(absl::StrJoin(seeds_, ", "), options_.address);
 }
 
-void JoinAttempt::send_request(const Now& now, const NodeState& node, JoinEffects& effects) {
-  const uint64_t wait_us = now.knobs.join_retry_us;
-  retry_us_ = now.us + wait_us + now.random.next() % wait_us;
+void JoinAttempt::send_request(const Inputs& inputs, const NodeState& node, JoinEffects& effects) {
+  const uint64_t wait_us = inputs.knobs.join_retry_us;
+  retry_us_ = inputs.now_us + wait_us + inputs.random.next() % wait_us;
   if (seeds_.empty()) return;
   const std::optional<Seed> seed = parse_seed(seeds_[next_seed_++ % seeds_.size()]);
   if (!seed) return;

@@ -41,14 +41,14 @@ class JoinAttempt {
     const std::optional<Bootstrap>& bootstrap;
     bool is_writing = false;  // a membership write is not durable yet
   };
-  struct Now {
-    uint64_t us = 0;
+  struct Inputs {
+    uint64_t now_us = 0;
     Random& random;
     const MembershipKnobs& knobs;
   };
 
   // For a first start: tries seed_nodes until one admits the node. `nonce` identifies the disk.
-  static JoinAttempt by_seeds(const NodeOptions& options, uint64_t nonce);
+  static JoinAttempt for_first_start(const NodeOptions& options, uint64_t nonce);
   // For a node that discards its data and rejoins its cluster through these member addresses.
   static JoinAttempt for_rejoin(const NodeOptions& options, std::vector<std::string> members,
                                 uint64_t nonce);
@@ -60,13 +60,13 @@ class JoinAttempt {
   void pause();
   // Whether the attempt is waiting for this report. If so, and the shard is empty, the caller calls
   // record_empty_report(). The pause ends after `reports_needed` of them from every shard.
-  bool waits_for(const ShardReport& report) const {
-    return phase_ == Phase::kPausing && report.paused;
+  bool is_waiting_for(const ShardReport& report) const {
+    return phase_ == Phase::kPausing && report.is_paused;
   }
-  void count_empty(uint16_t shard, uint64_t reports_needed);
-  void reset_empty(uint16_t shard) { empty_reports_[shard] = 0; }
+  void record_empty_report(uint16_t shard, uint64_t reports_needed);
+  void reset_empty_reports(uint16_t shard) { empty_reports_[shard] = 0; }
 
-  JoinEffects tick(const Now& now, const NodeState& node);
+  JoinEffects tick(const Inputs& inputs, const NodeState& node);
   JoinEffects receive(const pb::JoinReply& reply, const NodeState& node);
   // Called when the admission is being persisted.
   void begin_storing() { phase_ = Phase::kStoring; }
@@ -94,7 +94,7 @@ class JoinAttempt {
 
   JoinAttempt(const NodeOptions& options, std::vector<std::string> seeds, uint64_t nonce);
   pb::ClusterMessage join_request(const NodeState& node) const;
-  void send_request(const Now& now, const NodeState& node, JoinEffects& effects);
+  void send_request(const Inputs& inputs, const NodeState& node, JoinEffects& effects);
   std::string find_wait_reason(uint64_t now_us, const NodeState& node) const;
 
   NodeOptions options_;

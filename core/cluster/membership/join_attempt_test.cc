@@ -87,7 +87,7 @@ Joining by_operator() {
 }
 
 TEST_CASE("join: a node tries its seeds in turn and skips itself") {
-  Joining node(JoinAttempt::by_seeds(options(), kNonce));
+  Joining node(JoinAttempt::for_first_start(options(), kNonce));
   CHECK(node.attempt.is_first_join(node.current));
   CHECK(node.request_target(0) == "h1:1");
   CHECK(node.request_target(kKnobs.join_retry_us - 1) == "none");
@@ -101,15 +101,15 @@ TEST_CASE(
   node.attempt.pause();
   CHECK(node.request_target(kSecondUs) == "none");
   ShardReport report;
-  CHECK_FALSE(node.attempt.waits_for(report));
-  report.paused = true;
-  CHECK(node.attempt.waits_for(report));
-  for (const uint16_t shard : {0, 0, 1}) node.attempt.count_empty(shard, 2);
-  node.attempt.reset_empty(0);
-  node.attempt.count_empty(1, 2);
+  CHECK_FALSE(node.attempt.is_waiting_for(report));
+  report.is_paused = true;
+  CHECK(node.attempt.is_waiting_for(report));
+  for (const uint16_t shard : {0, 0, 1}) node.attempt.record_empty_report(shard, 2);
+  node.attempt.reset_empty_reports(0);
+  node.attempt.record_empty_report(1, 2);
   CHECK(node.request_target(kSecondUs) == "none");
-  for (const uint16_t shard : {0, 0}) node.attempt.count_empty(shard, 2);
-  CHECK_FALSE(node.attempt.waits_for(report));
+  for (const uint16_t shard : {0, 0}) node.attempt.record_empty_report(shard, 2);
+  CHECK_FALSE(node.attempt.is_waiting_for(report));
   CHECK(node.request_target(kSecondUs) == "h1:1");
 }
 
@@ -123,7 +123,7 @@ TEST_CASE("join: a requested join fails on a permanent rejection or a timeout") 
   REQUIRE(node.tick(29 * kSecondUs).failure);
   node.attempt.begin_storing();
   CHECK_MESSAGE(!node.tick(29 * kSecondUs).failure, "the node has already been admitted");
-  Joining first_start(JoinAttempt::by_seeds(options(), kNonce));
+  Joining first_start(JoinAttempt::for_first_start(options(), kNonce));
   CHECK_FALSE(first_start.receive(rejection(ErrorCode::kConflict)).failure);
 }
 
@@ -145,7 +145,7 @@ TEST_CASE("join: an admission must match this node and this attempt") {
 TEST_CASE("join: a rejoining node names its cluster and keeps a newer configuration (C23)") {
   Joining node(JoinAttempt::for_rejoin(options(), {"h1:1"}, kNonce));
   node.current = with_joiner(21);
-  for (const uint16_t shard : {0, 1}) node.attempt.count_empty(shard, 1);
+  for (const uint16_t shard : {0, 1}) node.attempt.record_empty_report(shard, 1);
   const JoinEffects sent = node.tick(0);
   REQUIRE(sent.outgoing);
   CHECK(sent.outgoing->second.join().rejoin_cluster() == node.current.cluster_hash());

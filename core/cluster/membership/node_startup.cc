@@ -33,7 +33,7 @@ absl::Status read_record(Env& env, const std::string& key, google::protobuf::Mes
 absl::Status read_starts(Env& env, const pb::NodeRecord& node, StartState* state) {
   const uint64_t position = env.disk.position();
   pb::StartsRecord record;
-  absl::Status status = read_record(env, vnode::starts_record_key(), &record);
+  absl::Status status = read_record(env, vnode::start_history_key(), &record);
   if (!status.ok() && !absl::IsNotFound(status)) return status;
   state->peer_starts = cluster::StartTracker(record);
   state->history.current = {record.start_id(), node.boot(), position};
@@ -124,7 +124,7 @@ absl::Status read_configuration(Env& env, StartState* state) {
   if (!configuration.ok()) return configuration.status();
   const Member* self = configuration->member(state->node);
   if (!self) return absl::DataLossError("the stored configuration does not contain this node");
-  state->incarnation = self->admitted;
+  state->incarnation = self->admission_epoch;
   state->configuration = std::make_shared<const Configuration>(*std::move(configuration));
   return absl::OkStatus();
 }
@@ -166,7 +166,7 @@ absl::Status read_votes(Env& env, StartState* state) {
   absl::Status status = read_record(env, vnode::acceptor_record_key(), &record);
   if (absl::IsNotFound(status)) return absl::OkStatus();
   if (!status.ok()) return status;
-  absl::StatusOr<cluster::Votes> votes = cluster::from_pb(record);
+  absl::StatusOr<cluster::AcceptorState> votes = cluster::from_pb(record);
   if (!votes.ok()) return votes.status();
   state->votes = *std::move(votes);
   return absl::OkStatus();
@@ -184,7 +184,7 @@ absl::Status read_corruption_flag(Env& env, StartState* state) {
   pb::CorruptionRecord record;
   absl::Status status = read_record(env, vnode::corruption_record_key(), &record);
   if (absl::IsNotFound(status)) return absl::OkStatus();
-  state->corrupt = status.ok() && record.node() == state->node;
+  state->has_corruption = status.ok() && record.node() == state->node;
   return status;
 }
 
@@ -195,15 +195,15 @@ void put_node(const pb::NodeRecord& node, Batch* batch) {
   batch->put(kMetaFamily, key, encode_record(key, node));
 }
 
-void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& others,
+void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& peer_starts,
                 Batch* batch) {
-  const std::string key = vnode::starts_record_key();
+  const std::string key = vnode::start_history_key();
   pb::StartsRecord record;
   record.set_boot(history.current.boot);
   record.set_start_id(history.current.id);
   cluster::to_pb(history.last_serving, record.mutable_last_serving());
   record.set_serving(history.last_serving.id == history.current.id);
-  others.add_to(record);
+  peer_starts.add_to(record);
   batch->put(kMetaFamily, key, encode_record(key, record));
 }
 
@@ -257,17 +257,17 @@ absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options
   state.column_families = uint16_t(node.column_families());
   if (status = read_configuration(env, &state); !status.ok()) return status;
   if (node.outdated()) {
-    state.service = Service::kNoData;
-  } else if (env.knobs.membership.hold_intervals != 0 &&
+    state.service = ServiceLevel::kNoData;
+  } else if (env.knobs.membership.start_wait_intervals != 0 &&
              state.configuration->has_other_members(state.node)) {
-    state.service = Service::kHeld;
+    state.service = ServiceLevel::kStarting;
   }
   if (status = read_hlc_upper_bound(env, &state); !status.ok()) return status;
   if (status = check_features(options, state); !status.ok()) return status;
   if (status = read_bootstrap_record(node, &state); !status.ok()) return status;
   if (status = read_corruption_flag(env, &state); !status.ok()) return status;
   if (status = read_votes(env, &state); !status.ok()) return status;
-  if (shard != 0 || state.node == 0 || state.service != Service::kFull) return state;
+  if (shard != 0 || state.node == 0 || state.service != ServiceLevel::kFull) return state;
   state.history.last_serving = state.history.current;
   Batch batch;
   put_starts(state.history, state.peer_starts, &batch);

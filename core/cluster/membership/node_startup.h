@@ -29,13 +29,13 @@ struct StartState {
   cluster::StartTracker peer_starts;  // the accepted process of each other member
   uint64_t nonce = 0;                 // identifies this disk in join requests
   uint16_t column_families = 0;
-  Service service = Service::kFull;  // initial service level
+  ServiceLevel service = ServiceLevel::kFull;  // initial service level
   Hlc hlc_upper_bound;               // above all timestamps issued before this start
-  bool corrupt = false;              // corruption was recorded: the node must rebuild
-  cluster::Votes votes;
+  bool has_corruption = false;              // corruption was recorded: the node must rebuild
+  cluster::AcceptorState votes;
   cluster::BootstrapRecord bootstrap;  // empty unless started with initial_members or seed_nodes
   VORDB_FIELDS(StartState, configuration, node, incarnation, history, peer_starts, nonce,
-               column_families, service, hlc_upper_bound, corrupt, votes, bootstrap)
+               column_families, service, hlc_upper_bound, has_corruption, votes, bootstrap)
 };
 
 // Returns the node's identity record, with member number 0.
@@ -45,7 +45,7 @@ pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t n
 void put_node(const pb::NodeRecord& node, Batch* batch);
 // Records this disk's process starts and those accepted from other members. The current start is
 // marked as serving if it is also `history.last_serving`.
-void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& others,
+void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& peer_starts,
                 Batch* batch);
 void put_configuration(const Configuration& configuration, Batch* batch);
 

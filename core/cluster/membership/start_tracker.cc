@@ -51,28 +51,28 @@ bool StartTracker::accepts(NodeNumber node, uint64_t start_id) const {
 StartTracker::Verdict StartTracker::consider(const Candidate& candidate) {
   for (auto& [node, start] : starts_) {
     if (start.address == candidate.address && start.id != candidate.history.current.id)
-      start.gone = true;
+      start.has_ended = true;
   }
   const auto [at, is_first] = starts_.try_emplace(candidate.node);
   AcceptedStart& accepted = at->second;
   const bool is_accepted = accepted.id == candidate.history.current.id;
   if (!is_accepted && !is_first) {
-    const bool gone = accepted.gone || candidate.accepted_is_silent;
-    if (!gone || !descends_from(candidate.history, accepted.last_serving))
+    const bool has_ended = accepted.has_ended || candidate.is_accepted_unresponsive;
+    if (!has_ended || !descends_from(candidate.history, accepted.last_serving))
       return Verdict::kRejected;
   }
   const bool changed = !is_accepted || accepted.address != candidate.address;
   accepted.id = candidate.history.current.id;
   accepted.address = candidate.address;
-  accepted.gone = false;
+  accepted.has_ended = false;
   const bool newly_serving =
-      record_heartbeat(candidate.node, candidate.history.current, candidate.serving);
+      record_heartbeat(candidate.node, candidate.history.current, candidate.is_serving);
   return changed || newly_serving ? Verdict::kUpdated : Verdict::kUnchanged;
 }
 
-bool StartTracker::record_heartbeat(NodeNumber node, const StartPoint& start, bool serving) {
+bool StartTracker::record_heartbeat(NodeNumber node, const StartPoint& start, bool is_serving) {
   const auto at = starts_.find(node);
-  if (!serving || at == starts_.end() || at->second.id != start.id) return false;
+  if (!is_serving || at == starts_.end() || at->second.id != start.id) return false;
   AcceptedStart& accepted = at->second;
   const bool is_new = accepted.last_serving.id != start.id;
   const uint64_t before = is_new ? 0 : accepted.last_serving.position;
@@ -92,7 +92,7 @@ bool StartTracker::record_clone(NodeNumber node, uint64_t start_id) {
   }
   accepted.id = accepted.last_serving.id;
   accepted.address = accepted.serving_address;
-  accepted.gone = true;
+  accepted.has_ended = true;
   return true;
 }
 

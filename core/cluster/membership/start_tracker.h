@@ -22,8 +22,8 @@ struct AcceptedStart {
   std::string address;
   StartPoint last_serving;  // last start seen serving
   std::string serving_address;
-  bool gone = false;
-  VORDB_FIELDS(AcceptedStart, id, address, last_serving, serving_address, gone)
+  bool has_ended = false;
+  VORDB_FIELDS(AcceptedStart, id, address, last_serving, serving_address, has_ended)
 };
 
 class StartTracker {
@@ -44,8 +44,8 @@ class StartTracker {
     NodeNumber node = 0;
     StartHistory history;
     std::string address;
-    bool serving = false;
-    bool accepted_is_silent = false;  // the accepted start has sent nothing recently
+    bool is_serving = false;
+    bool is_accepted_unresponsive = false;  // the accepted start has sent nothing recently
   };
   // Considers a start whose address has been verified. It replaces the accepted start if that one
   // has ended and the candidate's disk descends from the last start seen serving. After kUpdated,
@@ -54,7 +54,7 @@ class StartTracker {
   Verdict consider(const Candidate& candidate);
   // Records a heartbeat of the accepted start. Returns true if it is seen serving for the first
   // time.
-  bool record_heartbeat(NodeNumber node, const StartPoint& start, bool serving);
+  bool record_heartbeat(NodeNumber node, const StartPoint& start, bool is_serving);
   // Records that a start has identified its disk as a clone. If it was the accepted start, reverts
   // to the last start seen serving and returns true.
   bool record_clone(NodeNumber node, uint64_t start_id);

@@ -20,8 +20,8 @@ namespace vordb::cluster {
 
 class MoveTracker {
  public:
-  struct Now {
-    uint64_t us = 0;
+  struct Inputs {
+    uint64_t now_us = 0;
     const MembershipKnobs& knobs;
   };
 
@@ -36,32 +36,32 @@ class MoveTracker {
   // Records the latest report of another member.
   void receive(NodeNumber from, const pb::MoveReport& report, uint32_t ring_size);
 
-  bool is_report_due(const Now& now) const;
+  bool is_report_due(const Inputs& inputs) const;
   // Builds and records this node's report; nullopt: there is nothing to report.
   std::optional<pb::MoveReport> make_report(uint64_t now_us);
   // The last time that this node's report changed or was empty.
-  uint64_t progress_seen_us() const { return progress_seen_us_; }
+  uint64_t last_progress_us() const { return last_progress_us_; }
 
-  bool is_proposal_due(const Now& now) const;
+  bool is_proposal_due(const Inputs& inputs) const;
   // Returns a kProgress operation with all cutovers and handoffs that are ready in `current`.
   // Cutovers do not wait for `unresponsive_nodes`.
-  ConfigOperation propose(const Configuration& current, const std::vector<NodeNumber>& silent,
-                          const Now& now);
+  ConfigOperation propose(const Configuration& current, const std::vector<NodeNumber>& unresponsive_nodes,
+                          const Inputs& inputs);
 
   // Returns the unresponsive members that have blocked moves for 30 s, at most once a minute.
   std::vector<NodeNumber> blockers_to_report(const Configuration& current,
-                                             const std::vector<NodeNumber>& silent,
+                                             const std::vector<NodeNumber>& unresponsive_nodes,
                                              uint64_t now_us);
 
   void check() const;  // asserts the invariants
 
  private:
-  struct Progress {
+  struct MemberReport {
     uint64_t epoch = 0;                            // lowest epoch among its shards
-    std::vector<ShardReport::CaughtUp> caught_up;  // sorted by placement
-    std::vector<uint16_t> drained;
-    bool operator==(const Progress&) const = default;
-    VORDB_FIELDS(Progress, epoch, caught_up, drained)
+    std::vector<ShardReport::CaughtUpVnode> caught_up_vnodes;  // sorted by placement
+    std::vector<uint16_t> drained_partitions;
+    bool operator==(const MemberReport&) const = default;
+    VORDB_FIELDS(MemberReport, epoch, caught_up_vnodes, drained_partitions)
   };
   struct ReadyMove {
     uint64_t move = 0;
@@ -69,21 +69,21 @@ class MoveTracker {
     VORDB_FIELDS(ReadyMove, move, since_us)
   };
 
-  Progress own_progress() const;
+  MemberReport own_progress() const;
   bool is_caught_up(NodeNumber node, PlacementId placement, uint64_t move) const;
   bool may_cut_over(const Configuration& current, uint16_t partition,
-                    const std::vector<NodeNumber>& silent, const Now& now);
+                    const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs);
 
   NodeNumber self_;
   std::vector<ShardReport> reports_;  // latest, by shard
-  std::map<NodeNumber, Progress> progress_;
-  std::map<uint16_t, ReadyMove> ready_;  // by partition: moves with a cutover quorum
-  uint64_t reported_us_ = 0;
-  uint64_t proposed_us_ = 0;
-  uint64_t progress_seen_us_ = 0;
+  std::map<NodeNumber, MemberReport> progress_;
+  std::map<uint16_t, ReadyMove> ready_moves_;  // by partition: moves with a cutover quorum
+  uint64_t last_report_us_ = 0;
+  uint64_t last_proposal_us_ = 0;
+  uint64_t last_progress_us_ = 0;
   uint64_t next_blocked_report_us_ = 0;  // next time to report blocking members
-  VORDB_FIELDS(MoveTracker, self_, reports_, progress_, ready_, reported_us_, proposed_us_,
-               progress_seen_us_, next_blocked_report_us_)
+  VORDB_FIELDS(MoveTracker, self_, reports_, progress_, ready_moves_, last_report_us_, last_proposal_us_,
+               last_progress_us_, next_blocked_report_us_)
 };
 
 }  // namespace vordb::cluster

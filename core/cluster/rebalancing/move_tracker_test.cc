@@ -27,9 +27,9 @@ Configuration moving() {
       initial_configuration(std::string(16, 'c'), 1, std::move(members), BucketConfig{});
   configuration.epoch = kMove;
   Partition& partition = configuration.partitions[0];
-  partition.pv = partition.move = kMove;
+  partition.pv = partition.move_epoch = kMove;
   partition.owners = {1, 2, 3};
-  partition.next = {1, 2, 4};
+  partition.next_owners = {1, 2, 4};
   return configuration;
 }
 
@@ -47,13 +47,13 @@ struct Tracker {
   std::vector<CompletedMove> completed(uint64_t now_us,
                                        const std::vector<NodeNumber>& silent = {}) {
     moves.check();
-    return moves.propose(current, silent, {now_us, kKnobs}).completed;
+    return moves.propose(current, silent, {now_us, kKnobs}).completed_moves;
   }
   // Reports the only local shard as caught up.
   void report_caught_up(uint64_t move) {
     ShardReport report;
     report.epoch = kMove;
-    report.caught_up = {{kPlacement, move}};
+    report.caught_up_vnodes = {{kPlacement, move}};
     moves.record_shard_report(std::move(report));
   }
 
@@ -67,8 +67,8 @@ TEST_CASE("moves: a cutover needs a quorum of caught-up owners and a grace perio
   CHECK(tracker.completed(1).empty());
   tracker.moves.receive(4, caught_up(kMove), 1);
   CHECK(tracker.completed(2).empty());
-  CHECK(tracker.completed(1 + kKnobs.move_laggards_us).empty());
-  CHECK(tracker.completed(2 + kKnobs.move_laggards_us) == std::vector<CompletedMove>{{0, kMove}});
+  CHECK(tracker.completed(1 + kKnobs.move_cutover_wait_us).empty());
+  CHECK(tracker.completed(2 + kKnobs.move_cutover_wait_us) == std::vector<CompletedMove>{{0, kMove}});
 }
 
 TEST_CASE("moves: a cutover is immediate if all reachable pending owners are caught up") {
@@ -95,25 +95,25 @@ TEST_CASE("moves: the grace period restarts with each move") {
   tracker.moves.receive(2, caught_up(kMove), 1);
   tracker.moves.receive(4, caught_up(kMove), 1);
   CHECK(tracker.completed(0).empty());
-  tracker.current.partitions[0].move = kMove + 1;
+  tracker.current.partitions[0].move_epoch = kMove + 1;
   tracker.moves.receive(2, caught_up(kMove + 1), 1);
   tracker.moves.receive(4, caught_up(kMove + 1), 1);
-  CHECK(tracker.completed(kKnobs.move_laggards_us).empty());
-  CHECK(tracker.completed(2 * kKnobs.move_laggards_us).size() == 1);
+  CHECK(tracker.completed(kKnobs.move_cutover_wait_us).empty());
+  CHECK(tracker.completed(2 * kKnobs.move_cutover_wait_us).size() == 1);
 }
 
 TEST_CASE("moves: a handoff report is ignored if it predates the partition version (C22)") {
   Tracker tracker;
-  tracker.current.partitions[0].draining = {3};
+  tracker.current.partitions[0].draining_owners = {3};
   pb::MoveReport report;
   report.add_drained(0);
   report.set_epoch(kMove - 1);
   tracker.moves.receive(3, report, 1);
-  CHECK(tracker.moves.propose(tracker.current, {}, {0, kKnobs}).drained.empty());
+  CHECK(tracker.moves.propose(tracker.current, {}, {0, kKnobs}).completed_handoffs.empty());
   report.set_epoch(kMove);
   tracker.moves.receive(3, report, 1);
-  CHECK(tracker.moves.propose(tracker.current, {}, {0, kKnobs}).drained ==
-        std::vector<Drained>{{3, 0, kMove}});
+  CHECK(tracker.moves.propose(tracker.current, {}, {0, kKnobs}).completed_handoffs ==
+        std::vector<CompletedHandoff>{{3, 0, kMove}});
 }
 
 TEST_CASE("moves: the progress time advances only when the report changes") {
@@ -122,10 +122,10 @@ TEST_CASE("moves: the progress time advances only when the report changes") {
   tracker.report_caught_up(kMove);
   CHECK(tracker.moves.make_report(2));
   CHECK(tracker.moves.make_report(3));
-  CHECK(tracker.moves.progress_seen_us() == 2);
+  CHECK(tracker.moves.last_progress_us() == 2);
   tracker.report_caught_up(kMove + 1);
   CHECK(tracker.moves.make_report(4)->caught_up(0).move() == kMove + 1);
-  CHECK(tracker.moves.progress_seen_us() == 4);
+  CHECK(tracker.moves.last_progress_us() == 4);
 }
 
 TEST_CASE("moves: silent members that block a move are reported periodically") {

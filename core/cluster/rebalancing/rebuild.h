@@ -10,7 +10,7 @@
 
 namespace vordb::cluster {
 
-class Rebuild {
+class RebuildController {
  public:
   enum class Action : uint8_t {
     kNone,
@@ -27,31 +27,31 @@ class Rebuild {
   };
 
   // `has_corruption`: an earlier start of the node has recorded corruption.
-  explicit Rebuild(bool corrupt) : corrupt_(corrupt), leaving_(corrupt) {}
+  explicit RebuildController(bool has_corruption) : is_corrupt_(has_corruption), is_leaving_(has_corruption) {}
 
   // Returns the action to take now. `found_corruption`: a local vnode has detected corruption.
-  Action next(const MemberState& state, bool found_corruption) const;
-  void set_corrupt(bool corrupt) { corrupt_ = corrupt; }
+  Action next_action(const MemberState& state, bool found_corruption) const;
+  void set_corrupt(bool has_corruption) { is_corrupt_ = has_corruption; }
   // Records an attempt to leave. Returns true if the leave must be exclusive, that is, no other
   // member may be joining or leaving. This restriction ends after `timeout_us`, because a leaving
   // member waits until all owners hold its data, which another corrupt owner never will.
   bool request_leave(uint64_t now_us, uint64_t timeout_us);
   // Sets whether the member leaves in order to rebuild. False if the proposal was rejected or an
   // operator requested the leave.
-  void set_leaving(bool leaving) { leaving_ = leaving; }
+  void set_leaving(bool leaving) { is_leaving_ = leaving; }
 
   // Whether corruption has been recorded.
-  bool is_corrupt() const { return corrupt_; }
+  bool is_corrupt() const { return is_corrupt_; }
   // Whether the node leaves in order to rebuild, rather than at an operator's request.
-  bool is_leaving() const { return leaving_; }
+  bool is_leaving() const { return is_leaving_; }
 
   void check() const;  // asserts the invariants
 
  private:
-  bool corrupt_;
-  bool leaving_;
+  bool is_corrupt_;
+  bool is_leaving_;
   uint64_t first_attempt_us_ = 0;  // time of the first attempt to leave
-  VORDB_FIELDS(Rebuild, corrupt_, leaving_, first_attempt_us_)
+  VORDB_FIELDS(RebuildController, is_corrupt_, is_leaving_, first_attempt_us_)
 };
 
 }  // namespace vordb::cluster

@@ -28,7 +28,7 @@ void restart(MembershipHarness& harness, const std::vector<std::pair<size_t, std
   for (const auto& [index, address] : moves) harness.nodes[index]->options.address = address;
   for (const auto& [index, address] : moves) {
     harness.start(index);
-    harness.run_ms(harness.below(1'000));
+    harness.run_ms(harness.random_below(1'000));
   }
 }
 
@@ -36,7 +36,7 @@ void restart(MembershipHarness& harness, const std::vector<std::pair<size_t, std
 bool is_connected(MembershipHarness& harness) {
   if (!harness.is_settled()) return false;
   for (const auto& node : harness.nodes) {
-    if (!node->suspected.empty()) return false;
+    if (!node->suspected_nodes.empty()) return false;
     for (const auto& other : harness.nodes) {
       if (node->configuration->member(other->number)->address != other->options.address)
         return false;
@@ -76,14 +76,14 @@ TEST_CASE("membership: a bare majority recovers after two of its members swap ad
   const auto harness = cluster_of(5, 1);
   harness->crash(3);
   harness->crash(4);
-  harness->cut = {{0, 2}, {1, 2}};
+  harness->blocked_links = {{0, 2}, {1, 2}};
   harness->crash(0);
   harness->crash(1);
   std::swap(harness->nodes[0]->options.address, harness->nodes[1]->options.address);
   harness->start(0);
   harness->start(1);
   harness->run_ms(500);
-  harness->cut.clear();
+  harness->blocked_links.clear();
   REQUIRE(harness->run_until(15'000, [&] {
     const Configuration& used = harness->configuration_of(2);
     return used.member(harness->nodes[0]->number)->address == harness->address(0) &&
@@ -161,7 +161,7 @@ TEST_CASE("membership: messages for a previous member at this address are ignore
   harness->crash(1);
   const auto second = [&] { return harness->nodes[1]->number; };
   const auto is_missing = [&] {
-    const std::vector<NodeNumber>& suspected = harness->nodes[0]->suspected;
+    const std::vector<NodeNumber>& suspected = harness->nodes[0]->suspected_nodes;
     return std::find(suspected.begin(), suspected.end(), second()) != suspected.end();
   };
   REQUIRE(harness->run_until(3'000, is_missing));
@@ -176,9 +176,9 @@ TEST_CASE("membership: messages for a previous member at this address are ignore
   prepare->set_epoch(harness->configuration_of(0).epoch + 1);
   prepare->mutable_ballot()->set_round(99);
   prepare->mutable_ballot()->set_node(second());
-  REQUIRE(harness->nodes[0]->pending.empty());
+  REQUIRE(harness->nodes[0]->pending_commits.empty());
   deliver(*harness, to_another, message);
-  CHECK(harness->nodes[0]->pending.empty());  // nothing was promised
+  CHECK(harness->nodes[0]->pending_commits.empty());  // nothing was promised
 }
 
 // Otherwise later writes through other members would lose to this member's writes.
@@ -192,9 +192,9 @@ TEST_CASE("membership: a start serves once its clock has passed the stored HLC u
     harness->nodes[0]->disk.write(batch);
     harness->start(0);
     harness->run_ms(300);
-    CHECK(harness->nodes[0]->paused);
+    CHECK(harness->nodes[0]->is_paused);
     harness->run_ms(400);
-    CHECK_FALSE(harness->nodes[0]->paused);
+    CHECK_FALSE(harness->nodes[0]->is_paused);
   }
 }
 

@@ -58,9 +58,9 @@ TEST_CASE("bootstrap: a member wiped after the entry names its disk must be repl
     CHECK(is_serving(harness, 2));
     CHECK_FALSE(is_serving(harness, 1));
     CHECK(has_logged(harness, 1, "n2 is a member with a disk that has been lost; replace"));
-    const uint64_t join = harness.change(1, ClusterChange::Kind::kJoin, harness.address(2));
+    const uint64_t join = harness.submit_change(1, ClusterChange::Kind::kJoin, harness.address(2));
     REQUIRE(harness.run_until(20'000, [&] { return harness.has_response(join); }));
-    CHECK(harness.ok(join));
+    CHECK(harness.has_succeeded(join));
     REQUIRE(harness.run_until(20'000, [&] { return harness.is_settled(); }));
     check_one_cluster(harness);
     CHECK(harness.nodes[1]->number == 4);
@@ -115,10 +115,10 @@ TEST_CASE("bootstrap: a leader wiped after another member stores the entry must 
   CHECK(is_serving(harness, 2));  // bound to the lost disk; got the entry from n2
   CHECK_FALSE(is_serving(harness, 0));
   CHECK(has_logged(harness, 0, "n1 is a member with a disk that has been lost; replace"));
-  const uint64_t join = harness.change(0, ClusterChange::Kind::kJoin, harness.address(1));
+  const uint64_t join = harness.submit_change(0, ClusterChange::Kind::kJoin, harness.address(1));
   REQUIRE(harness.run_until(20'000,
                             [&] { return harness.has_response(join) && harness.is_settled(); }));
-  CHECK(harness.ok(join));
+  CHECK(harness.has_succeeded(join));
   check_one_cluster(harness);
 }
 
@@ -133,11 +133,11 @@ TEST_CASE("bootstrap: a delayed entry from a wiped leader does not split the clu
     harness.delay_us = 3'000'000;
     start_all(harness);
     REQUIRE(harness.run_until(60'000, [&] { return has_entry(harness); }));
-    harness.run_ms(harness.below(1'000));
+    harness.run_ms(harness.random_below(1'000));
     crash_and_wipe(harness, 0);
-    const size_t other = 1 + harness.below(2);
+    const size_t other = 1 + harness.random_below(2);
     crash_and_wipe(harness, other);
-    if (harness.below(2) == 0) crash_and_wipe(harness, 3 - other);
+    if (harness.random_below(2) == 0) crash_and_wipe(harness, 3 - other);
     start_all(harness);
     for (int i = 0; i < 60; ++i) {
       harness.run_ms(500);

@@ -78,26 +78,26 @@ struct FaultPlan {
   int rounds = 40;
   uint64_t pause_ms = 400;  // maximum between rounds
   uint64_t timeout_ms = 30'000;
-  bool swaps = false;  // a stopped node may restart at the address of another
+  bool swap_addresses = false;  // a stopped node may restart at the address of another
 };
 inline void bootstrap_with_faults(const FaultPlan& faults, MembershipHarness& harness) {
   harness.loss_percent = 20;
   for (int i = 0; i < faults.rounds; ++i) {
-    const size_t at = harness.below(harness.nodes.size());
-    const size_t other = faults.swaps ? harness.below(harness.nodes.size()) : at;
+    const size_t at = harness.random_below(harness.nodes.size());
+    const size_t other = faults.swap_addresses ? harness.random_below(harness.nodes.size()) : at;
     if (!harness.nodes[at]->is_up()) {
       if (!harness.nodes[other]->is_up())
         std::swap(harness.nodes[at]->options.address, harness.nodes[other]->options.address);
       harness.start(at);
-    } else if (harness.below(2) == 0) {
+    } else if (harness.random_below(2) == 0) {
       harness.crash(at);
     } else {
-      harness.isolate(at, harness.below(2) == 0);
+      harness.isolate(at, harness.random_below(2) == 0);
     }
-    harness.run_ms(harness.below(faults.pause_ms));
+    harness.run_ms(harness.random_below(faults.pause_ms));
     check_one_cluster(harness);
   }
-  harness.cut.clear();
+  harness.blocked_links.clear();
   harness.loss_percent = 0;
   start_all(harness);
   CHECK(wait_until_all_serve(harness, faults.timeout_ms));

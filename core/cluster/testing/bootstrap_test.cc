@@ -71,7 +71,7 @@ TEST_CASE("bootstrap: a member reports its binding only once it is durable") {
         entry.mutable_bootstrap_entry()->mutable_configuration());
   BootstrapEffects none;
   member.step(entry, 1, none);
-  CHECK_FALSE(none.chosen);
+  CHECK_FALSE(none.chosen_configuration);
   BootstrapEffects durable;
   member.on_durable(durable);
   REQUIRE(durable.messages.size() == 1);
@@ -79,16 +79,16 @@ TEST_CASE("bootstrap: a member reports its binding only once it is durable") {
   CHECK(durable.messages[0].second.bootstrap_hello().leader_disk_id() == kDiskA);
   BootstrapEffects accepted;
   member.step(entry, 1, accepted);
-  CHECK(accepted.chosen);
+  CHECK(accepted.chosen_configuration);
   // Entries from another disk of the leader, or for a lost disk of this member, are rejected.
   entry.mutable_bootstrap_entry()->set_leader_disk_id(kDiskB);
   BootstrapEffects rejected;
   member.step(entry, 1, rejected);
-  CHECK_FALSE(rejected.chosen);
+  CHECK_FALSE(rejected.chosen_configuration);
   entry.mutable_bootstrap_entry()->set_leader_disk_id(kDiskA);
   entry.mutable_bootstrap_entry()->mutable_configuration()->mutable_members(0)->set_disk_id(kDiskA);
   member.step(entry, 1, rejected);
-  CHECK_FALSE(rejected.chosen);
+  CHECK_FALSE(rejected.chosen_configuration);
 }
 
 TEST_CASE("bootstrap: the leader discards the binding of a lost disk") {
@@ -157,7 +157,7 @@ TEST_CASE("bootstrap: one to nine nodes form a single cluster without a join") {
     }
     const uint64_t create = harness.create_bucket(count - 1, "b");
     REQUIRE(harness.run_until(10'000, [&] { return harness.has_response(create); }));
-    CHECK(harness.ok(create));
+    CHECK(harness.has_succeeded(create));
   }
 }
 
@@ -320,7 +320,7 @@ TEST_CASE("bootstrap: a member that missed the entry receives a later configurat
       harness.run_until(10'000, [&] { return is_serving(harness, 0) && is_serving(harness, 1); }));
   const uint64_t create = harness.create_bucket(0, "b");
   REQUIRE(harness.run_until(10'000, [&] { return harness.has_response(create); }));
-  REQUIRE(harness.ok(create));
+  REQUIRE(harness.has_succeeded(create));
   harness.crash(0);
   harness.start(2);
   REQUIRE(harness.run_until(10'000, [&] { return is_serving(harness, 2); }));
@@ -332,16 +332,16 @@ TEST_CASE("bootstrap: a member that missed the entry receives a later configurat
 
 TEST_CASE("bootstrap: an operator can make a waiting node join a cluster instead") {
   MembershipHarness harness(18);
-  harness.add("other");
+  harness.add_node("other");
   const size_t at = harness.create_node("n1");
   harness.nodes[at]->options.initial_members = {"n1=h1:1", "n2=h2:1"};
   harness.start(at);
   harness.run_ms(2'000);
   CHECK_FALSE(is_serving(harness, at));
-  const uint64_t join = harness.change(at, ClusterChange::Kind::kJoin, harness.address(0));
+  const uint64_t join = harness.submit_change(at, ClusterChange::Kind::kJoin, harness.address(0));
   REQUIRE(harness.run_until(20'000,
                             [&] { return harness.has_response(join) && harness.is_settled(); }));
-  CHECK(harness.ok(join));
+  CHECK(harness.has_succeeded(join));
   CHECK(harness.configuration_of(at).cluster_id == harness.configuration_of(0).cluster_id);
 }
 
@@ -355,7 +355,7 @@ TEST_CASE("bootstrap: initial and joining members compare clocks before they ser
   harness.create_initial_members(3);
   for (size_t i = 0; i < 3; ++i) harness.start(i);
   check_detected(2);
-  check_detected(harness.add("n4", {0}));
+  check_detected(harness.add_node("n4", {0}));
 }
 
 }  // namespace bootstrap_test

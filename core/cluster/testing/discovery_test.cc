@@ -94,7 +94,7 @@ TEST_CASE("discovery: one cluster forms despite crashes, swapped addresses and l
     MembershipHarness harness(seed);
     harness.create_seeded_nodes(2 + seed % 4);
     harness.delay_us = seed % 2 == 0 ? 20'000 : 2'000'000;
-    bootstrap_with_faults({.rounds = 60, .pause_ms = 900, .timeout_ms = 40'000, .swaps = true},
+    bootstrap_with_faults({.rounds = 60, .pause_ms = 900, .timeout_ms = 40'000, .swap_addresses = true},
                           harness);
   }
 }

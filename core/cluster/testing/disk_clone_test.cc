@@ -36,7 +36,7 @@ bool has_warning(const MembershipHarness& harness, size_t node, const std::strin
 }
 
 void check_original_serves(const MembershipHarness& harness) {
-  CHECK_FALSE(harness.nodes[kOriginal]->paused);
+  CHECK_FALSE(harness.nodes[kOriginal]->is_paused);
   CHECK(harness.nodes[kOriginal]->status() == MemberStatus::kUp);
   CHECK_FALSE(has_warning(harness, kOriginal, "stale"));
   CHECK(harness.configuration_of(0).last_node == 3);
@@ -55,7 +55,7 @@ TEST_CASE("clones: a clone started beside the original serves nothing and erases
     const size_t clone = start_clone(*harness, backup);
     for (int i = 0; i < 1'000; ++i) {
       harness->run_ms(10);
-      REQUIRE(harness->nodes[clone]->paused);
+      REQUIRE(harness->nodes[clone]->is_paused);
     }
     check_original_serves(*harness);
     CHECK(has_warning(*harness, clone, "this disk is a stale clone: member n3 has served at h2:1"));
@@ -71,16 +71,16 @@ TEST_CASE("clones: a clone of a removed member cannot join and erases nothing") 
   };
   REQUIRE(harness->run_until(10'000, logged_clone));
   harness->crash(kOriginal);
-  const uint64_t removal = harness->change(0, ClusterChange::Kind::kRemove, "n3");
+  const uint64_t removal = harness->submit_change(0, ClusterChange::Kind::kRemove, "n3");
   REQUIRE(harness->run_until(20'000, [&] { return harness->has_response(removal); }));
   REQUIRE(harness->run_until(
       20'000, [&] { return harness->nodes[clone]->status() == MemberStatus::kRemoved; }));
   const size_t records = harness->nodes[clone]->disk.records.size();
-  const uint64_t join = harness->change(clone, ClusterChange::Kind::kJoin, harness->address(0));
+  const uint64_t join = harness->submit_change(clone, ClusterChange::Kind::kJoin, harness->address(0));
   REQUIRE(harness->run_until(40'000, [&] { return harness->has_response(join); }));
   REQUIRE(harness->responses[join]);
   CHECK(harness->responses[join]->code == ErrorCode::kNotEmpty);
-  CHECK(harness->nodes[clone]->paused);
+  CHECK(harness->nodes[clone]->is_paused);
   CHECK(harness->nodes[clone]->disk.records.size() >= records);
 }
 
@@ -92,8 +92,8 @@ TEST_CASE(
     const harness::DiskImage backup = harness->nodes[kOriginal]->disk;
     harness->crash(kOriginal);
     const size_t clone = start_clone(*harness, backup);
-    harness->run_ms(harness->below(900));  // the clone may be accepted by then, but is not serving
-    if (harness->nodes[clone]->paused) {
+    harness->run_ms(harness->random_below(900));  // the clone may be accepted by then, but is not serving
+    if (harness->nodes[clone]->is_paused) {
       harness->crash(clone);
       harness->start(kOriginal);
       harness->run_ms(10'000);
@@ -109,7 +109,7 @@ TEST_CASE("clones: an up-to-date clone takes over, and the original stops but ke
     const auto harness = cluster_of_three(seed);
     harness->crash(kOriginal);
     const size_t clone = start_clone(*harness, harness->nodes[kOriginal]->disk);
-    REQUIRE(harness->run_until(10'000, [&] { return !harness->nodes[clone]->paused; }));
+    REQUIRE(harness->run_until(10'000, [&] { return !harness->nodes[clone]->is_paused; }));
     REQUIRE(harness->run_until(10'000, [&] {
       return harness->configuration_of(0).member(harness->nodes[clone]->number)->address ==
              harness->address(clone);
@@ -117,11 +117,11 @@ TEST_CASE("clones: an up-to-date clone takes over, and the original stops but ke
     const size_t records = harness->nodes[kOriginal]->disk.records.size();
     harness->start(kOriginal);
     harness->run_ms(10'000);
-    CHECK(harness->nodes[kOriginal]->paused);
+    CHECK(harness->nodes[kOriginal]->is_paused);
     CHECK(harness->nodes[kOriginal]->disk.records.size() >= records);
     CHECK(has_warning(*harness, kOriginal,
                       "this disk is a stale clone: member n3 has served at h3:1"));
-    CHECK_FALSE(harness->nodes[clone]->paused);
+    CHECK_FALSE(harness->nodes[clone]->is_paused);
     CHECK(harness->configuration_of(0).last_node == 3);
   }
 }
@@ -134,9 +134,9 @@ TEST_CASE("clones: a member that was isolated while its clone took over stops se
   harness->run_ms(2'000);
   const size_t clone = start_clone(*harness, backup);
   harness->isolate(kOriginal, true);
-  REQUIRE(harness->run_until(10'000, [&] { return !harness->nodes[clone]->paused; }));
+  REQUIRE(harness->run_until(10'000, [&] { return !harness->nodes[clone]->is_paused; }));
   harness->isolate(kOriginal, false);
-  REQUIRE(harness->run_until(10'000, [&] { return harness->nodes[kOriginal]->paused; }));
+  REQUIRE(harness->run_until(10'000, [&] { return harness->nodes[kOriginal]->is_paused; }));
   CHECK(has_warning(*harness, kOriginal, "this disk is a stale clone"));
   CHECK(harness->nodes[kOriginal]->disk.records.size() >= backup.records.size());
 }
@@ -148,7 +148,7 @@ TEST_CASE("clones: repeated restarts before serving do not mark a disk as a clon
     for (int i = 0; i < 10; ++i) {
       harness->crash(kOriginal);
       harness->start(kOriginal);
-      harness->run_ms(harness->below(60));
+      harness->run_ms(harness->random_below(60));
     }
     harness->run_ms(10'000);
     check_original_serves(*harness);
@@ -164,7 +164,7 @@ TEST_CASE("clones: a join request does not replace a running member") {
     request->set_node_id("n3");
     request->set_address(harness->address(kOriginal));
     request->set_reply_address(harness->address(kOriginal));
-    request->set_ring_size(MembershipHarness::kRing);
+    request->set_ring_size(MembershipHarness::kRingSize);
     request->set_nonce(5);
     // Without this field the request is from a first start, and may predate this member's
     // admission.
@@ -173,7 +173,7 @@ TEST_CASE("clones: a join request does not replace a running member") {
     request->mutable_features()->Assign(features.begin(), features.end());
     harness->with_membership(0, [&](Membership& m, Turn& turn) { m.step({{}, message}, turn); });
     // A rejoining disk is rejected temporarily; a new one gets a join challenge.
-    CHECK(harness->last_to_address.cluster_message().join_reply().failed() == rejoins);
+    CHECK(harness->last_message_to_address.cluster_message().join_reply().failed() == rejoins);
     harness->run_ms(5'000);
     check_original_serves(*harness);
   }
@@ -189,14 +189,14 @@ TEST_CASE(
     if (moved) harness->nodes[0]->options.address = "elsewhere:1";
     harness->start(0);
     harness->run_ms(1'000);
-    CHECK(harness->nodes[0]->paused);
+    CHECK(harness->nodes[0]->is_paused);
     harness->run_ms(5'000);
-    CHECK(harness->nodes[0]->paused == moved);
+    CHECK(harness->nodes[0]->is_paused == moved);
     const uint64_t epoch = harness->configuration_of(0).epoch;
     harness->start(1);
     harness->start(2);
     REQUIRE(harness->run_until(10'000, [&] {
-      return !harness->nodes[0]->paused && !harness->nodes[1]->paused && !harness->nodes[2]->paused;
+      return !harness->nodes[0]->is_paused && !harness->nodes[1]->is_paused && !harness->nodes[2]->is_paused;
     }));
     harness->create_bucket(0, "since");
     REQUIRE(harness->run_until(10'000, [&] { return harness->configuration_of(2).epoch > epoch; }));

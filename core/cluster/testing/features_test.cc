@@ -78,7 +78,7 @@ TEST_CASE("features: a feature is enabled once all staying members support it, o
     for (size_t index = 0; index < 4; ++index) {
       CHECK(harness.configuration_of(index).enabled_features.empty());
       // The leaving member is not upgraded.
-      if (index == 2) harness.change(2, ClusterChange::Kind::kLeave, "");
+      if (index == 2) harness.submit_change(2, ClusterChange::Kind::kLeave, "");
       if (index != 2) restart(harness, index, kNew);
       harness.run_ms(2'000);
     }

@@ -27,13 +27,13 @@ namespace vordb::cluster::harness {
 class MembershipHarness {
  public:
   static constexpr uint64_t kStepUs = 10'000;
-  static constexpr uint32_t kRing = 8;
+  static constexpr uint32_t kRingSize = 8;
 
-  explicit MembershipHarness(uint64_t seed) : state_(seed * 2 + 1) {}
+  explicit MembershipHarness(uint64_t seed) : random_state_(seed * 2 + 1) {}
 
-  uint64_t below(uint64_t n) {
-    state_ = state_ * 6364136223846793005u + 1442695040888963407u;
-    return (state_ >> 33) % n;
+  uint64_t random_below(uint64_t n) {
+    random_state_ = random_state_ * 6364136223846793005u + 1442695040888963407u;
+    return (random_state_ >> 33) % n;
   }
 
   struct Node;
@@ -48,11 +48,11 @@ class MembershipHarness {
       return harness.now_us / 1000 + harness.nodes[index]->wall_ahead_ms;
     }
     uint64_t monotonic_us() override { return harness.now_us; }
-    uint64_t next() override { return harness.below(UINT32_MAX); }
+    uint64_t next() override { return harness.random_below(UINT32_MAX); }
 
     void commit(ActorId, OpId op, Batch batch) override {
-      harness.nodes[index]->pending.push_back(
-          {op, harness.now_us + harness.below(30'000), std::move(batch)});
+      harness.nodes[index]->pending_commits.push_back(
+          {op, harness.now_us + harness.random_below(30'000), std::move(batch)});
     }
     void end_turn() override {}
     std::optional<ReadResult> read(ActorId, OpId, const ReadRequest& request) override {
@@ -80,20 +80,20 @@ class MembershipHarness {
                      to, message);
     }
     void send_to(std::string_view address, const pb::PeerMessage& message) override {
-      harness.last_to_address = message;
+      harness.last_message_to_address = message;
       harness.post(index, address, 0, message);
     }
-    void set_peers(const Peers&) override {}
+    void set_peers(const PeerDirectory&) override {}
     void send_local(Envelope&&) override {}
     void reply(ClientId, ClientReply&&) override {}
     void reply_to_operator(ClusterChangeReply&& reply) override {
       REQUIRE_FALSE(harness.responses.contains(reply.request));
       harness.responses[reply.request] = reply.error;
     }
-    void received(ActorKind, uint8_t) override {}
-    void sent(ActorKind, uint8_t) override {}
-    void transition(ActorKind, uint8_t) override {}
-    void violated(std::string_view) override {}
+    void record_received(ActorKind, uint8_t) override {}
+    void record_sent(ActorKind, uint8_t) override {}
+    void record_transition(ActorKind, uint8_t) override {}
+    void record_violation(std::string_view) override {}
     void log(LogLevel level, std::string_view text) override {
       if (level >= LogLevel::kWarning) harness.nodes[index]->warnings.emplace_back(text);
     }
@@ -108,19 +108,19 @@ class MembershipHarness {
     NodeOptions options;
     std::unique_ptr<NodeEnv> node_env;
     DiskImage disk;
-    std::deque<Commit> pending;
+    std::deque<Commit> pending_commits;
     std::optional<Membership> membership;
     std::shared_ptr<const Configuration> configuration;
     std::map<NodeNumber, MemberEndpoint> endpoints;
     NodeNumber number = 0;
     uint64_t start_id = 0;
-    std::vector<NodeNumber> suspected;
+    std::vector<NodeNumber> suspected_nodes;
     uint64_t wall_ahead_ms = 0;
     bool clock_ahead = false;
-    bool paused = false;
+    bool is_paused = false;
     bool has_data = false;
-    bool corrupt = false;
-    bool catches_up = true;  // whether its vnodes catch up in moves
+    bool has_corruption = false;
+    bool can_catch_up = true;  // whether its vnodes catch up in moves
     uint64_t ticks = 0;
     std::vector<std::string> warnings;
 
@@ -131,7 +131,7 @@ class MembershipHarness {
     }
   };
 
-  size_t add(const std::string& id, const std::vector<size_t>& seeds = {}) {
+  size_t add_node(const std::string& id, const std::vector<size_t>& seeds = {}) {
     const size_t index = create_node(id);
     for (const size_t seed : seeds) {
       nodes[index]->options.seed_nodes.push_back("h" + std::to_string(seed) + ":1");
@@ -167,7 +167,7 @@ class MembershipHarness {
     Node& node = *nodes.back();
     node.options.node_id = id;
     node.options.address = "h" + std::to_string(index) + ":1";
-    node.options.ring_size = kRing;
+    node.options.ring_size = kRingSize;
     node.options.column_families = 1;
     node.options.ring_gossip_interval_ms = 1000;
     node.options.features = features;
@@ -185,10 +185,10 @@ class MembershipHarness {
     REQUIRE(started.ok());
     node.configuration = started->configuration;
     node.number = started->node;
-    node.paused = started->service != Service::kFull;
+    node.is_paused = started->service != ServiceLevel::kFull;
     node.start_id = started->history.current.id;
     node.endpoints = started->peer_starts.endpoints();
-    node.suspected.clear();
+    node.suspected_nodes.clear();
     node.membership.emplace(*started, node.options);
     check_chosen(*node.configuration);
   }
@@ -196,17 +196,17 @@ class MembershipHarness {
   // Keeps a random prefix of the commits in flight and loses the rest.
   void crash(size_t index) {
     Node& node = *nodes[index];
-    uint64_t kept = below(node.pending.size() + 1);
+    uint64_t kept = random_below(node.pending_commits.size() + 1);
     for (; kept > 0; --kept) {
-      node.disk.write(node.pending.front().batch);
-      node.pending.pop_front();
+      node.disk.write(node.pending_commits.front().batch);
+      node.pending_commits.pop_front();
     }
-    node.pending.clear();
+    node.pending_commits.clear();
     node.membership.reset();
   }
   void wipe(size_t index) { nodes[index]->disk = {}; }
 
-  uint64_t change(size_t index, ClusterChange::Kind kind, const std::string& subject,
+  uint64_t submit_change(size_t index, ClusterChange::Kind kind, const std::string& subject,
                   bool accept_loss = false) {
     ClusterChange change;
     change.kind = kind;
@@ -226,7 +226,7 @@ class MembershipHarness {
   std::string address(size_t index) const { return nodes[index]->options.address; }
 
   bool has_response(uint64_t request) const { return responses.contains(request); }
-  bool ok(uint64_t request) const { return has_response(request) && !responses.at(request); }
+  bool has_succeeded(uint64_t request) const { return has_response(request) && !responses.at(request); }
 
   void run_ms(uint64_t ms) {
     for (const uint64_t end = now_us + ms * 1000; now_us < end;) step();
@@ -252,7 +252,7 @@ class MembershipHarness {
         if (m.status == MemberStatus::kJoining || m.status == MemberStatus::kLeaving) return false;
       }
       for (const Partition& p : node->configuration->partitions) {
-        if (p.move != 0 || !p.draining.empty()) return false;
+        if (p.move_epoch != 0 || !p.draining_owners.empty()) return false;
       }
     }
     return epoch != 0;
@@ -260,15 +260,15 @@ class MembershipHarness {
 
   const Configuration& configuration_of(size_t index) const { return *nodes[index]->configuration; }
 
-  template <typename Use>
-  void with_membership(size_t index, Use use) {
+  template <typename Callback>
+  void with_membership(size_t index, Callback callback) {
     Node& node = *nodes[index];
     if (!node.is_up()) return;
     NodeEnv& node_env = *node.node_env;
     Env env{node_env, node_env, node_env, node_env, node_env, *knobs};
     std::vector<Envelope> outbox;
     Turn turn{env, outbox};
-    use(*node.membership, turn);
+    callback(*node.membership, turn);
     node.membership->check();
     for (size_t i = 0; i < outbox.size(); ++i) {
       const Message message = outbox[i].message;
@@ -284,16 +284,16 @@ class MembershipHarness {
   const Knobs* knobs = &kDefaultKnobs;
   uint64_t loss_percent = 0;
   uint64_t delay_us = 20'000;
-  std::set<std::pair<size_t, size_t>> cut;  // (from, to) node indexes
-  pb::PeerMessage last_to_address;          // last message sent with send_to()
+  std::set<std::pair<size_t, size_t>> blocked_links;  // (from, to) node indexes
+  pb::PeerMessage last_message_to_address;          // last message sent with send_to()
 
   void isolate(size_t index, bool isolated) {
     for (size_t other = 0; other < nodes.size(); ++other) {
       for (const auto& link : {std::pair(index, other), std::pair(other, index)}) {
         if (isolated) {
-          cut.insert(link);
+          blocked_links.insert(link);
         } else {
-          cut.erase(link);
+          blocked_links.erase(link);
         }
       }
     }
@@ -303,14 +303,14 @@ class MembershipHarness {
   uint64_t change_bucket(size_t index, const std::string& name, bool create, BucketType type) {
     BucketChange change;
     change.op = ++last_request;
-    change.create = create;
+    change.is_create = create;
     change.config.name = name;
     change.config.type = type;
     with_membership(index, [&](Membership& m, Turn& turn) { m.step(change, turn); });
     return last_request;
   }
 
-  struct InFlight {
+  struct InFlightMessage {
     uint64_t due_us;
     size_t to;
     Addressing addressing;
@@ -320,19 +320,19 @@ class MembershipHarness {
   void post(size_t from, std::string_view address, NodeNumber member,
             const pb::PeerMessage& message) {
     for (size_t to = 0; to < nodes.size(); ++to) {
-      if (nodes[to]->options.address != address || cut.contains({from, to})) continue;
-      if (below(100) < loss_percent) continue;
-      in_flight_.push_back({now_us + below(delay_us),
+      if (nodes[to]->options.address != address || blocked_links.contains({from, to})) continue;
+      if (random_below(100) < loss_percent) continue;
+      in_flight_.push_back({now_us + random_below(delay_us),
                             to,
                             {member, nodes[from]->start_id},
                             message.SerializeAsString()});
-      if (below(100) < loss_percent) in_flight_.push_back(in_flight_.back());
+      if (random_below(100) < loss_percent) in_flight_.push_back(in_flight_.back());
     }
   }
 
   void check_chosen(const Configuration& configuration) {
     if (configuration.epoch == 0) return;
-    const auto [at, inserted] = chosen_.try_emplace({configuration.cluster_id, configuration.epoch},
+    const auto [at, inserted] = chosen_checksums_.try_emplace({configuration.cluster_id, configuration.epoch},
                                                     checksum(configuration));
     REQUIRE(at->second == checksum(configuration));
     const absl::Status valid = check_configuration(configuration);
@@ -351,16 +351,16 @@ class MembershipHarness {
     if (const auto* chosen = std::get_if<ConfigurationChosen>(&message)) use(chosen->configuration);
     if (const auto* rejoined = std::get_if<NodeRejoined>(&message)) {
       node.number = rejoined->node;
-      node.has_data = node.corrupt = false;
+      node.has_data = node.has_corruption = false;
       node.endpoints.clear();
       use(rejoined->configuration);
     }
     if (const auto* changed = std::get_if<ServiceChanged>(&message))
-      node.paused = changed->service != Service::kFull;
+      node.is_paused = changed->service != ServiceLevel::kFull;
     if (const auto* found = std::get_if<MemberEndpoints>(&message)) node.endpoints = found->members;
-    if (const auto* clock = std::get_if<ClockChecked>(&message)) node.clock_ahead = clock->ahead;
-    if (const auto* suspects = std::get_if<PeersSuspected>(&message)) {
-      node.suspected = suspects->nodes;
+    if (const auto* clock = std::get_if<ClockStatus>(&message)) node.clock_ahead = clock->is_ahead;
+    if (const auto* suspects = std::get_if<PeerHealth>(&message)) {
+      node.suspected_nodes = suspects->suspected_nodes;
     }
     if (const auto* reply = std::get_if<BucketChangeReply>(&message)) {
       REQUIRE_FALSE(responses.contains(reply->op));
@@ -371,20 +371,20 @@ class MembershipHarness {
   ShardReport report(const Node& node) const {
     ShardReport report;
     report.epoch = node.configuration->epoch;
-    report.paused = node.paused;
+    report.is_paused = node.is_paused;
     report.has_data = node.has_data;
-    report.corrupt = node.corrupt;
+    report.has_corruption = node.has_corruption;
     for (uint32_t p = 0; p < node.configuration->partitions.size(); ++p) {
       const Partition& partition = node.configuration->partitions[p];
       for (uint8_t n = 1; n <= kReplicationMax; ++n) {
         const PlacementId id{n, uint16_t(p)};
         const auto next = node.configuration->next_owners(id);
         const bool is_next = std::find(next.begin(), next.end(), node.number) != next.end();
-        if (is_next && node.catches_up) report.caught_up.push_back({id, partition.move});
+        if (is_next && node.can_catch_up) report.caught_up_vnodes.push_back({id, partition.move_epoch});
       }
-      const auto& draining = partition.draining;
+      const auto& draining = partition.draining_owners;
       if (std::find(draining.begin(), draining.end(), node.number) != draining.end()) {
-        report.drained.push_back(uint16_t(p));
+        report.drained_partitions.push_back(uint16_t(p));
       }
     }
     return report;
@@ -397,7 +397,7 @@ class MembershipHarness {
         ++i;
         continue;
       }
-      const InFlight sent = std::move(in_flight_[i]);
+      const InFlightMessage sent = std::move(in_flight_[i]);
       in_flight_.erase(in_flight_.begin() + ptrdiff_t(i));
       pb::PeerMessage message;
       REQUIRE(message.ParseFromString(sent.bytes));
@@ -407,9 +407,9 @@ class MembershipHarness {
     }
     for (size_t i = 0; i < nodes.size(); ++i) {
       Node& node = *nodes[i];
-      while (node.is_up() && !node.pending.empty() && node.pending.front().due_us <= now_us) {
-        const Commit commit = std::move(node.pending.front());
-        node.pending.pop_front();
+      while (node.is_up() && !node.pending_commits.empty() && node.pending_commits.front().due_us <= now_us) {
+        const Commit commit = std::move(node.pending_commits.front());
+        node.pending_commits.pop_front();
         node.disk.write(commit.batch);
         DiskEvent event;
         event.op = commit.op;
@@ -424,9 +424,9 @@ class MembershipHarness {
     }
   }
 
-  uint64_t state_;
-  std::vector<InFlight> in_flight_;
-  std::map<std::pair<std::string, uint64_t>, uint64_t> chosen_;  // checksum by cluster ID and epoch
+  uint64_t random_state_;
+  std::vector<InFlightMessage> in_flight_;
+  std::map<std::pair<std::string, uint64_t>, uint64_t> chosen_checksums_;  // checksum by cluster ID and epoch
 };
 
 inline size_t count_owned(const Configuration& configuration, NodeNumber node) {
@@ -439,9 +439,9 @@ inline size_t count_owned(const Configuration& configuration, NodeNumber node) {
 
 // Grows the cluster to `size` members. n1 creates it, and the others join through n1.
 inline void grow_to(MembershipHarness& harness, size_t size) {
-  if (harness.nodes.empty()) harness.add("n1");
+  if (harness.nodes.empty()) harness.add_node("n1");
   while (harness.nodes.size() < size) {
-    harness.add("n" + std::to_string(harness.nodes.size() + 1), {0});
+    harness.add_node("n" + std::to_string(harness.nodes.size() + 1), {0});
   }
   REQUIRE(harness.run_until(60'000, [&] {
     if (!harness.is_settled()) return false;

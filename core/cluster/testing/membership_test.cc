@@ -16,13 +16,13 @@ using Kind = ClusterChange::Kind;
 
 TEST_CASE("membership: a single node changes its buckets with one commit each") {
   MembershipHarness harness(1);
-  harness.add("n1");
+  harness.add_node("n1");
   const uint64_t first = harness.create_bucket(0, "b");
   const uint64_t again = harness.create_bucket(0, "b");
   CHECK_FALSE(harness.has_response(first));  // not durable yet
-  CHECK(harness.nodes[0]->pending.size() == 1);
+  CHECK(harness.nodes[0]->pending_commits.size() == 1);
   harness.run_ms(100);
-  CHECK(harness.ok(first));
+  CHECK(harness.has_succeeded(first));
   REQUIRE(harness.has_response(again));
   CHECK(harness.responses[again]->code == ErrorCode::kBucketExists);
   CHECK(harness.configuration_of(0).bucket("b")->id == kFirstEpoch + 1);
@@ -48,14 +48,14 @@ TEST_CASE("membership: several new nodes join through seeds concurrently over lo
 
 TEST_CASE("membership: a running node joins on request and abandons its own cluster") {
   MembershipHarness harness(7);
-  harness.add("n1");
-  harness.add("n2");
+  harness.add_node("n1");
+  harness.add_node("n2");
   harness.run_ms(100);
-  const uint64_t join = harness.change(1, Kind::kJoin, "n1@h0:1");
-  CHECK(harness.nodes[1]->paused);
+  const uint64_t join = harness.submit_change(1, Kind::kJoin, "n1@h0:1");
+  CHECK(harness.nodes[1]->is_paused);
   REQUIRE(harness.run_until(10'000, [&] { return harness.has_response(join); }));
-  CHECK(harness.ok(join));
-  CHECK_FALSE(harness.nodes[1]->paused);
+  CHECK(harness.has_succeeded(join));
+  CHECK_FALSE(harness.nodes[1]->is_paused);
   CHECK(harness.nodes[1]->status() == MemberStatus::kUp);
   CHECK(harness.configuration_of(1).cluster_id == harness.configuration_of(0).cluster_id);
   REQUIRE(harness.run_until(10'000, [&] { return harness.is_settled(); }));
@@ -63,32 +63,32 @@ TEST_CASE("membership: a running node joins on request and abandons its own clus
   harness.start(1);
   CHECK(harness.nodes[1]->number == 2);
   // Joining again succeeds, because the node is already a member.
-  const uint64_t again = harness.change(1, Kind::kJoin, "h0:1");
-  CHECK(harness.ok(again));
+  const uint64_t again = harness.submit_change(1, Kind::kJoin, "h0:1");
+  CHECK(harness.has_succeeded(again));
 }
 
 TEST_CASE("membership: a join with data or a bad seed fails and leaves the node unchanged") {
   MembershipHarness harness(3);
-  harness.add("n1");
-  harness.add("n2");
+  harness.add_node("n1");
+  harness.add_node("n2");
   harness.nodes[1]->has_data = true;
   harness.run_ms(100);
-  const uint64_t full = harness.change(1, Kind::kJoin, "h0:1");
+  const uint64_t full = harness.submit_change(1, Kind::kJoin, "h0:1");
   REQUIRE(harness.run_until(5'000, [&] { return harness.has_response(full); }));
   CHECK(harness.responses[full]->code == ErrorCode::kNotEmpty);
-  CHECK_FALSE(harness.nodes[1]->paused);
+  CHECK_FALSE(harness.nodes[1]->is_paused);
   harness.nodes[1]->has_data = false;
-  const uint64_t unreachable = harness.change(1, Kind::kJoin, "h9:1");
+  const uint64_t unreachable = harness.submit_change(1, Kind::kJoin, "h9:1");
   REQUIRE(harness.run_until(40'000, [&] { return harness.has_response(unreachable); }));
   CHECK(harness.responses[unreachable]->code == ErrorCode::kUnavailable);
-  CHECK_FALSE(harness.nodes[1]->paused);
-  const uint64_t wrong = harness.change(1, Kind::kJoin, "n7@h0:1");
+  CHECK_FALSE(harness.nodes[1]->is_paused);
+  const uint64_t wrong = harness.submit_change(1, Kind::kJoin, "n7@h0:1");
   REQUIRE(harness.run_until(5'000, [&] { return harness.has_response(wrong); }));
   CHECK(harness.responses[wrong]->code == ErrorCode::kConflict);
   CHECK(harness.configuration_of(1).members.size() == 1);
-  CHECK(harness.ok(harness.create_bucket(1, "mine")) == false);
+  CHECK(harness.has_succeeded(harness.create_bucket(1, "mine")) == false);
   harness.run_ms(100);
-  const uint64_t buckets = harness.change(1, Kind::kJoin, "h0:1");
+  const uint64_t buckets = harness.submit_change(1, Kind::kJoin, "h0:1");
   CHECK(harness.responses[buckets]->code == ErrorCode::kNotEmpty);
 }
 
@@ -98,16 +98,16 @@ TEST_CASE("membership: a leave completes once the handoff is done and a majority
     MembershipHarness harness(seed);
     grow_to(harness, 4);
     harness.loss_percent = 15;
-    const uint64_t leave = harness.change(0, Kind::kLeave, "");
+    const uint64_t leave = harness.submit_change(0, Kind::kLeave, "");
     REQUIRE(harness.run_until(60'000, [&] { return harness.has_response(leave); }));
-    REQUIRE(harness.ok(leave));
+    REQUIRE(harness.has_succeeded(leave));
     CHECK(harness.nodes[0]->status() == MemberStatus::kRemoved);
     // The other members can still reach consensus if n1 shuts down immediately.
     harness.crash(0);
     harness.loss_percent = 0;
     const uint64_t create = harness.create_bucket(1, "after");
     REQUIRE(harness.run_until(10'000, [&] { return harness.has_response(create); }));
-    CHECK(harness.ok(create));
+    CHECK(harness.has_succeeded(create));
     CHECK_FALSE(harness.configuration_of(1).is_member(1));
     CHECK(count_owned(harness.configuration_of(1), 1) == 0);
   }
@@ -116,13 +116,13 @@ TEST_CASE("membership: a leave completes once the handoff is done and a majority
 TEST_CASE("membership: the first of two members can leave, and the other then decides alone") {
   MembershipHarness harness(5);
   grow_to(harness, 2);
-  const uint64_t leave = harness.change(1, Kind::kLeave, "n1");
+  const uint64_t leave = harness.submit_change(1, Kind::kLeave, "n1");
   REQUIRE(harness.run_until(60'000, [&] { return harness.has_response(leave); }));
-  REQUIRE(harness.ok(leave));
+  REQUIRE(harness.has_succeeded(leave));
   harness.crash(0);
   const uint64_t create = harness.create_bucket(1, "alone");
   REQUIRE(harness.run_until(5'000, [&] { return harness.has_response(create); }));
-  CHECK(harness.ok(create));
+  CHECK(harness.has_succeeded(create));
 }
 
 TEST_CASE("membership: only the node whose clock is far ahead reports a clock error") {
@@ -166,19 +166,19 @@ TEST_CASE("membership: a minority cannot make changes and reports an unknown out
   REQUIRE(harness.responses[create]);
   CHECK(harness.responses[create]->code == ErrorCode::kUnavailable);
   CHECK(harness.responses[create]->outcome == Outcome::kUnknown);
-  CHECK(harness.nodes[0]->suspected == std::vector<NodeNumber>{2, 3});
-  const uint64_t forced = harness.change(0, Kind::kForce, "");
+  CHECK(harness.nodes[0]->suspected_nodes == std::vector<NodeNumber>{2, 3});
+  const uint64_t forced = harness.submit_change(0, Kind::kForce, "");
   CHECK(harness.responses[forced]->code == ErrorCode::kConflict);
-  const uint64_t other_node = harness.change(0, Kind::kForce, "n2", true);
+  const uint64_t other_node = harness.submit_change(0, Kind::kForce, "n2", true);
   CHECK(harness.responses[other_node]->code == ErrorCode::kBadRequest);
   const uint64_t epoch_before = harness.configuration_of(0).epoch;
-  const uint64_t accepted = harness.change(0, Kind::kForce, "", true);
+  const uint64_t accepted = harness.submit_change(0, Kind::kForce, "", true);
   REQUIRE(harness.run_until(5'000, [&] { return harness.has_response(accepted); }));
-  CHECK(harness.ok(accepted));
+  CHECK(harness.has_succeeded(accepted));
   CHECK(harness.configuration_of(0).epoch == epoch_before + (1 << 20));
   const uint64_t alone = harness.create_bucket(0, "c");
   harness.run_ms(200);
-  CHECK(harness.ok(alone));
+  CHECK(harness.has_succeeded(alone));
   // The other members keep the old cluster ID, so the two clusters stay separate.
   harness.start(1);
   harness.start(2);
@@ -191,11 +191,11 @@ TEST_CASE("membership: a member marked down is suspected, and is up again after 
   MembershipHarness harness(10);
   grow_to(harness, 3);
   harness.crash(2);
-  const uint64_t down = harness.change(0, Kind::kDown, harness.nodes[2]->options.node_id);
+  const uint64_t down = harness.submit_change(0, Kind::kDown, harness.nodes[2]->options.node_id);
   REQUIRE(harness.run_until(10'000, [&] { return harness.has_response(down); }));
-  CHECK(harness.ok(down));
+  CHECK(harness.has_succeeded(down));
   harness.run_ms(1'000);
-  CHECK(harness.nodes[1]->suspected == std::vector<NodeNumber>{harness.nodes[2]->number});
+  CHECK(harness.nodes[1]->suspected_nodes == std::vector<NodeNumber>{harness.nodes[2]->number});
   harness.start(2);
   REQUIRE(harness.run_until(10'000, [&] {
     return harness.is_settled() && harness.nodes[2]->status() == MemberStatus::kUp;
@@ -211,17 +211,17 @@ TEST_CASE("membership: concurrent bucket and member changes are separate entries
     const uint64_t x = harness.create_bucket(0, "same", BucketType::kLww);
     const uint64_t y = harness.create_bucket(1, "same", BucketType::kOrswot);
     const uint64_t z = harness.create_bucket(2, "other");
-    harness.add("n4", {1});
+    harness.add_node("n4", {1});
     REQUIRE(harness.run_until(60'000, [&] {
       return harness.has_response(x) && harness.has_response(y) && harness.has_response(z) &&
              harness.is_settled() && harness.nodes[3]->status() == MemberStatus::kUp;
     }));
-    CHECK(harness.ok(x) + harness.ok(y) == 1);
+    CHECK(harness.has_succeeded(x) + harness.has_succeeded(y) == 1);
     for (size_t i = 0; i < 4; ++i) {
       REQUIRE(harness.configuration_of(i).bucket("same"));
       CHECK((harness.configuration_of(i).bucket("same")->config.type == BucketType::kLww) ==
-            harness.ok(x));
-      if (harness.ok(z)) CHECK(harness.configuration_of(i).bucket("other"));
+            harness.has_succeeded(x));
+      if (harness.has_succeeded(z)) CHECK(harness.configuration_of(i).bucket("other"));
     }
   }
 }
@@ -237,7 +237,7 @@ TEST_CASE("membership: consecutive changes complete without Paxos resends") {
     CAPTURE(i);
     const uint64_t create = harness.create_bucket(size_t(i / 20), "b" + std::to_string(i));
     REQUIRE(harness.run_until(500, [&] { return harness.has_response(create); }));
-    CHECK(harness.ok(create));
+    CHECK(harness.has_succeeded(create));
   }
 }
 
@@ -260,7 +260,7 @@ TEST_CASE("membership: exactly one of several identical bucket changes succeeds"
         return std::all_of(requests.begin(), requests.end(), has_response) && harness.is_settled();
       }));
       int done = 0;
-      for (const uint64_t request : requests) done += harness.ok(request);
+      for (const uint64_t request : requests) done += harness.has_succeeded(request);
       CHECK(done == 1);
       for (size_t i = 0; i < 3; ++i)
         CHECK(bool(harness.configuration_of(i).bucket("same")) == create);
@@ -275,8 +275,8 @@ TEST_CASE("membership: churn with random crashes never forks and always settles"
     grow_to(harness, 3);
     harness.loss_percent = 10;
     for (int i = 0; i < 40; ++i) {
-      const size_t at = harness.below(harness.nodes.size());
-      switch (harness.below(6)) {
+      const size_t at = harness.random_below(harness.nodes.size());
+      switch (harness.random_below(6)) {
         case 0:
           if (harness.nodes[at]->is_up()) harness.crash(at);
           break;
@@ -284,22 +284,22 @@ TEST_CASE("membership: churn with random crashes never forks and always settles"
           if (!harness.nodes[at]->is_up()) harness.start(at);
           break;
         case 2:
-          harness.create_bucket(at, "b" + std::to_string(harness.below(5)));
+          harness.create_bucket(at, "b" + std::to_string(harness.random_below(5)));
           break;
         case 3:
           if (harness.nodes.size() < 7) {
-            harness.add("n" + std::to_string(harness.nodes.size() + 1), {at, 0});
+            harness.add_node("n" + std::to_string(harness.nodes.size() + 1), {at, 0});
           }
           break;
         case 4:
-          if (at >= 3 && harness.nodes[at]->is_up()) harness.change(at, Kind::kLeave, "");
+          if (at >= 3 && harness.nodes[at]->is_up()) harness.submit_change(at, Kind::kLeave, "");
           break;
         default:
-          harness.isolate(at, harness.below(2) == 0);
+          harness.isolate(at, harness.random_below(2) == 0);
       }
-      harness.run_ms(harness.below(1500));
+      harness.run_ms(harness.random_below(1500));
     }
-    harness.cut.clear();
+    harness.blocked_links.clear();
     harness.loss_percent = 0;
     for (size_t i = 0; i < harness.nodes.size(); ++i) {
       if (!harness.nodes[i]->is_up()) harness.start(i);

@@ -21,7 +21,7 @@ uint64_t request_change(MembershipHarness& harness, size_t index, Kind kind,
 
 bool succeeds(MembershipHarness& harness, uint64_t request) {
   REQUIRE(harness.run_until(40'000, [&] { return harness.has_response(request); }));
-  return harness.ok(request);
+  return harness.has_succeeded(request);
 }
 
 TEST_CASE("users: one of two concurrent creations succeeds, and concurrent grants all apply") {
@@ -62,10 +62,10 @@ TEST_CASE("users: an isolated member keeps a deleted user, and the others see th
 
 TEST_CASE("users: a new node can create a user immediately, and then cannot join a cluster") {
   MembershipHarness harness(1);
-  harness.add("n1");
-  harness.add("n2");
+  harness.add_node("n1");
+  harness.add_node("n2");
   REQUIRE(succeeds(harness, request_change(harness, 1, Kind::kCreate)));
-  const uint64_t join = harness.change(1, ClusterChange::Kind::kJoin, "h0:1");
+  const uint64_t join = harness.submit_change(1, ClusterChange::Kind::kJoin, "h0:1");
   REQUIRE_FALSE(succeeds(harness, join));
   CHECK(harness.responses[join]->code == ErrorCode::kNotEmpty);
 }

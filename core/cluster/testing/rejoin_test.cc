@@ -24,9 +24,9 @@ TEST_CASE("membership: a wiped node rejoins as a new member, and the lost member
     harness.nodes[1]->options.seed_nodes = {};
     harness.start(1);  // without seeds, it first creates its own cluster
     harness.run_ms(300);
-    const uint64_t join = harness.change(1, Kind::kJoin, harness.address(2));
+    const uint64_t join = harness.submit_change(1, Kind::kJoin, harness.address(2));
     REQUIRE(harness.run_until(20'000, [&] { return harness.has_response(join); }));
-    REQUIRE(harness.ok(join));
+    REQUIRE(harness.has_succeeded(join));
     CHECK(harness.nodes[1]->number == 4);
     REQUIRE(harness.run_until(20'000, [&] { return harness.is_settled(); }));
     CHECK_FALSE(harness.configuration_of(0).is_member(before));
@@ -97,7 +97,7 @@ TEST_CASE("membership: a rejoining node never reverts to an older configuration"
     harness.delay_us = 300'000;
     int buckets = 0;
     const auto has_rejoined = [&] {
-      if (harness.below(10) == 0) harness.create_bucket(0, "b" + std::to_string(++buckets));
+      if (harness.random_below(10) == 0) harness.create_bucket(0, "b" + std::to_string(++buckets));
       return harness.nodes[2]->number == 4;
     };
     REQUIRE(harness.run_until(30'000, has_rejoined));
@@ -114,14 +114,14 @@ TEST_CASE("membership: corrupt nodes leave one at a time and rejoin as new membe
     CAPTURE(seed);
     MembershipHarness harness(seed);
     grow_to(harness, 3);
-    harness.nodes[0]->corrupt = harness.nodes[1]->corrupt = true;
+    harness.nodes[0]->has_corruption = harness.nodes[1]->has_corruption = true;
     size_t max_leaving = 0;
     const auto is_rebuilt = [&] {
       max_leaving = std::max(max_leaving, count_leaving(harness.configuration_of(2)));
       // The node crashes at random, and takes a long time to detect the corruption again.
-      if (harness.below(500) == 0 && harness.nodes[0]->is_up()) {
+      if (harness.random_below(500) == 0 && harness.nodes[0]->is_up()) {
         harness.crash(0);
-        harness.nodes[0]->corrupt = harness.nodes[0]->status() == MemberStatus::kUp;
+        harness.nodes[0]->has_corruption = harness.nodes[0]->status() == MemberStatus::kUp;
         harness.start(0);
       }
       return harness.nodes[0]->number > 3 && harness.nodes[1]->number > 3 && harness.is_settled();
@@ -137,13 +137,13 @@ TEST_CASE("membership: a corrupt node that leaves at an operator's request does 
   grow_to(harness, 3);
   harness.isolate(2, true);  // a rebuild waits while any member is unreachable
   harness.run_ms(2'000);
-  harness.nodes[1]->corrupt = true;
+  harness.nodes[1]->has_corruption = true;
   harness.run_ms(5'000);
   CHECK(harness.nodes[1]->status() == MemberStatus::kUp);
-  const uint64_t leave = harness.change(0, Kind::kLeave, "n2");
+  const uint64_t leave = harness.submit_change(0, Kind::kLeave, "n2");
   harness.isolate(2, false);
   REQUIRE(harness.run_until(20'000, [&] { return harness.has_response(leave); }));
-  CHECK(harness.ok(leave));
+  CHECK(harness.has_succeeded(leave));
   harness.run_ms(5'000);
   CHECK(harness.nodes[1]->status() == MemberStatus::kRemoved);
 }
@@ -151,7 +151,7 @@ TEST_CASE("membership: a corrupt node that leaves at an operator's request does 
 TEST_CASE("membership: a single node keeps its data even if it is corrupt") {
   MembershipHarness harness(3);
   grow_to(harness, 1);
-  harness.nodes[0]->corrupt = true;
+  harness.nodes[0]->has_corruption = true;
   harness.run_ms(10'000);
   CHECK(harness.nodes[0]->status() == MemberStatus::kUp);
   CHECK(harness.nodes[0]->number == 1);
@@ -181,7 +181,7 @@ TEST_CASE("membership: a disk detected as stale remains stale after a crash") {
   MembershipHarness harness(6);
   start_on_stale_backup(harness);
   const auto is_discarding = [&] {
-    return harness.nodes[2]->paused && harness.nodes[2]->pending.empty() &&
+    return harness.nodes[2]->is_paused && harness.nodes[2]->pending_commits.empty() &&
            harness.nodes[2]->number == 3;
   };
   REQUIRE(harness.run_until(2'000, is_discarding));
@@ -219,7 +219,7 @@ TEST_CASE("membership: two members that swap addresses keep their data") {
   harness.run_ms(10'000);
   for (const size_t node : {0, 1}) {
     CHECK(harness.nodes[node]->number == node + 1);
-    CHECK_FALSE(harness.nodes[node]->paused);
+    CHECK_FALSE(harness.nodes[node]->is_paused);
     for (const std::string& warning : harness.nodes[node]->warnings)
       CHECK(warning.find("stale") == std::string::npos);
   }
@@ -230,16 +230,16 @@ TEST_CASE("membership: a node removed while isolated learns of its removal") {
   grow_to(harness, 4);
   harness.isolate(3, true);
   const std::string id = harness.nodes[3]->options.node_id;
-  const uint64_t removal = harness.change(0, Kind::kRemove, id);
+  const uint64_t removal = harness.submit_change(0, Kind::kRemove, id);
   REQUIRE(harness.run_until(20'000, [&] { return harness.has_response(removal); }));
-  CHECK(harness.ok(removal));
+  CHECK(harness.has_succeeded(removal));
   harness.run_ms(3'000);
   CHECK(harness.nodes[3]->status() == MemberStatus::kUp);  // not notified yet
   harness.isolate(3, false);
   REQUIRE(harness.run_until(5'000,
                             [&] { return harness.nodes[3]->status() == MemberStatus::kRemoved; }));
   const uint64_t create = harness.create_bucket(3, "b");
-  CHECK(harness.responses[create]->code == ErrorCode::kLeft);
+  CHECK(harness.responses[create]->code == ErrorCode::kLeftCluster);
   harness.run_ms(1'000);
   const std::vector<std::string>& warnings = harness.nodes[3]->warnings;
   CHECK(std::count_if(warnings.begin(), warnings.end(), [](const std::string& text) {
@@ -260,17 +260,17 @@ TEST_CASE("membership: a node that missed the replacement of all other members c
     grow_to(harness, 3);
     const auto backup = harness.nodes[2]->disk;
     if (!restored) harness.crash(2);
-    for (const char* id : {"n4", "n5"}) harness.add(id, {0, 1});
+    for (const char* id : {"n4", "n5"}) harness.add_node(id, {0, 1});
     const auto both_serve = [&] {
       const Configuration& used = harness.configuration_of(0);
       return count_owned(used, 4) > 0 && count_owned(used, 5) > 0 &&
              std::all_of(used.partitions.begin(), used.partitions.end(),
-                         [](const Partition& p) { return p.move == 0; });
+                         [](const Partition& p) { return p.move_epoch == 0; });
     };
     REQUIRE(harness.run_until(20'000, both_serve));
     for (const size_t leaver : {0, 1}) {
-      const uint64_t leave = harness.change(leaver, Kind::kLeave, "");
-      REQUIRE(harness.run_until(20'000, [&] { return harness.ok(leave); }));
+      const uint64_t leave = harness.submit_change(leaver, Kind::kLeave, "");
+      REQUIRE(harness.run_until(20'000, [&] { return harness.has_succeeded(leave); }));
       harness.crash(leaver);
     }
     if (restored) {
@@ -297,13 +297,13 @@ TEST_CASE(
     const auto backup = harness.nodes[1]->disk;
     harness.isolate(0, true);  // only n3 learns that the disk of n2 has advanced
     const uint64_t create = harness.create_bucket(1, "since");
-    REQUIRE(harness.run_until(5'000, [&] { return harness.ok(create); }));
+    REQUIRE(harness.run_until(5'000, [&] { return harness.has_succeeded(create); }));
     harness.run_ms(1'000);
     harness.crash(1);
     if (stale) harness.nodes[1]->disk = backup;
-    harness.cut = {{1, 2}};
+    harness.blocked_links = {{1, 2}};
     harness.start(1);
-    CHECK(harness.run_until(2'500, [&] { return !harness.nodes[1]->paused; }) == !stale);
+    CHECK(harness.run_until(2'500, [&] { return !harness.nodes[1]->is_paused; }) == !stale);
   }
 }
 

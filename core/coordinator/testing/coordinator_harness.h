@@ -62,8 +62,8 @@ class CoordinatorHarness {
   }
   ClientId submit(ClientRequest request) {
     request.client = ++last_client_;
-    Turn c = turn();
-    coordinator_.submit(std::move(request), c);
+    Turn current_turn = turn();
+    coordinator_.submit(std::move(request), current_turn);
     drain_outbox();
     return last_client_;
   }
@@ -75,17 +75,17 @@ class CoordinatorHarness {
     REQUIRE(has_reply(client));
     return network_.replies.at(client);
   }
-  bool failed(ClientId client, Outcome outcome) const {
+  bool has_failed(ClientId client, Outcome outcome) const {
     const ClientReply& r = reply(client);
     return r.kind == ClientReply::Kind::kError && r.error.outcome == outcome;
   }
-  bool succeeded(ClientId client) const { return reply(client).kind != ClientReply::Kind::kError; }
+  bool has_succeeded(ClientId client) const { return reply(client).kind != ClientReply::Kind::kError; }
 
   // ---- messages sent by the coordinator
   template <typename M>
   size_t count(NodeNumber to = 0) const {
     size_t found = 0;
-    for (const auto& [node, message] : sent_) {
+    for (const auto& [node, message] : sent_messages_) {
       if ((to == 0 || node == to) && std::holds_alternative<M>(message)) ++found;
     }
     return found;
@@ -93,24 +93,24 @@ class CoordinatorHarness {
   // Removes and returns the oldest message of type M that was sent to `to`.
   template <typename M>
   M take(NodeNumber to) {
-    for (auto at = sent_.begin(); at != sent_.end(); ++at) {
+    for (auto at = sent_messages_.begin(); at != sent_messages_.end(); ++at) {
       if (at->first != to || !std::holds_alternative<M>(at->second)) continue;
       M message = std::get<M>(std::move(at->second));
-      sent_.erase(at);
+      sent_messages_.erase(at);
       return message;
     }
     FAIL("no such message to node " << to);
     return M{};
   }
-  void drop_all() { sent_.clear(); }
+  void drop_all() { sent_messages_.clear(); }
   // All queued messages in order, with their destination nodes.
-  std::deque<std::pair<NodeNumber, Message>>& sent() { return sent_; }
+  std::deque<std::pair<NodeNumber, Message>>& sent_messages() { return sent_messages_; }
 
   // ---- vnode responses
   template <typename M>
   void deliver(M message) {
-    Turn c = turn();
-    coordinator_.step(std::move(message), c);
+    Turn current_turn = turn();
+    coordinator_.step(std::move(message), current_turn);
     drain_outbox();
   }
   KeyMutationReply mutation_reply(const KeyMutation& m, NodeNumber node, uint64_t counter = 1) {
@@ -133,14 +133,14 @@ class CoordinatorHarness {
   }
   KeyReadReply read_reply(const KeyRead& r, NodeNumber node,
                           std::shared_ptr<KeyState> state = nullptr,
-                          const std::vector<crdt::Dot>& seen = {}) {
+                          const std::vector<crdt::Dot>& clock_dots = {}) {
     KeyReadReply out;
     out.op = r.op;
     out.node = node == node_ ? 0 : node;
     out.state = std::move(state);
     out.now_ms = clock_.wall;
     crdt::VnodeClock clock;
-    for (const crdt::Dot& d : seen) {
+    for (const crdt::Dot& d : clock_dots) {
       out.base.raise(d);
       clock.raise_base(d.replica, d.counter);
     }
@@ -149,8 +149,8 @@ class CoordinatorHarness {
   }
   // Takes the read that was sent to `node` and responds to it.
   void respond_to_read(NodeNumber node, std::shared_ptr<KeyState> state = nullptr,
-                       const std::vector<crdt::Dot>& seen = {}) {
-    deliver(read_reply(take<KeyRead>(node), node, std::move(state), seen));
+                       const std::vector<crdt::Dot>& clock_dots = {}) {
+    deliver(read_reply(take<KeyRead>(node), node, std::move(state), clock_dots));
   }
   // Takes the push sent to `sender`, and acknowledges it for each target in `acks`.
   KeyPush ack_push(NodeNumber sender, const std::vector<NodeNumber>& acks) {
@@ -162,7 +162,7 @@ class CoordinatorHarness {
   static crdt::Dot dot(NodeNumber node, uint64_t counter) {
     return crdt::Dot{{node, 16, 1u << 16}, counter};
   }
-  static std::shared_ptr<KeyState> value(const std::string& text, const crdt::Dot& dot,
+  static std::shared_ptr<KeyState> register_state(const std::string& text, const crdt::Dot& dot,
                                          uint64_t ms) {
     crdt::Entry entry;
     entry.live.push_back({dot, {.hlc = Hlc::from_ms(ms), .value = text}});
@@ -170,8 +170,8 @@ class CoordinatorHarness {
     state->set(crdt::kRegisterSubkey, std::make_shared<const crdt::Entry>(std::move(entry)));
     return state;
   }
-  static std::shared_ptr<KeyState> members(
-      const std::vector<std::pair<std::string, crdt::Dot>>& elements, uint64_t deadline_ms = 0) {
+  static std::shared_ptr<KeyState> set_state(
+      const std::vector<std::pair<std::string, crdt::Dot>>& elements, uint64_t expiry_ms = 0) {
     auto state = std::make_shared<KeyState>();
     for (const auto& [element, dot] : elements) {
       crdt::Entry entry;
@@ -179,9 +179,9 @@ class CoordinatorHarness {
       state->set(crdt::element_subkey(element),
                  std::make_shared<const crdt::Entry>(std::move(entry)));
     }
-    if (deadline_ms != 0) {
+    if (expiry_ms != 0) {
       crdt::Entry meta;
-      meta.live.push_back({dot(1, 99), {.expires_at_ms = deadline_ms}});
+      meta.live.push_back({dot(1, 99), {.expires_at_ms = expiry_ms}});
       state->set(crdt::meta_subkey(), std::make_shared<const crdt::Entry>(std::move(meta)));
     }
     return state;
@@ -194,12 +194,12 @@ class CoordinatorHarness {
   void change_owners(std::vector<NodeNumber> owners, std::vector<NodeNumber> next = {}) {
     Partition& partition = configuration_.partitions[0];
     partition.pv = ++configuration_.epoch;
-    partition.move = next.empty() ? 0 : partition.pv;
+    partition.move_epoch = next.empty() ? 0 : partition.pv;
     partition.owners = std::move(owners);
-    partition.next = std::move(next);
+    partition.next_owners = std::move(next);
     apply_configuration();
   }
-  void remove(NodeNumber node) {
+  void remove_member(NodeNumber node) {
     ++configuration_.epoch;
     for (Member& m : configuration_.members) {
       if (m.node == node) m.status = MemberStatus::kRemoved;
@@ -207,26 +207,26 @@ class CoordinatorHarness {
     apply_configuration();
   }
   void apply_configuration() {
-    Turn c = turn();
-    coordinator_.configuration_changed(c);
+    Turn current_turn = turn();
+    coordinator_.configuration_changed(current_turn);
     drain_outbox();
   }
-  void suspect(std::vector<NodeNumber> nodes) { suspected_.nodes = std::move(nodes); }
-  PeersSuspected& peers() { return suspected_; }
-  void pause(bool paused) { service_ = paused ? Service::kReadOnly : Service::kFull; }
+  void suspect(std::vector<NodeNumber> nodes) { peer_health_.suspected_nodes = std::move(nodes); }
+  PeerHealth& peers() { return peer_health_; }
+  void pause(bool paused) { service_ = paused ? ServiceLevel::kReadOnly : ServiceLevel::kFull; }
   void set_clock_ahead(bool ahead) { clock_ahead_ = ahead; }
-  void advance(uint64_t ms) {
+  void advance_ms(uint64_t ms) {
     for (uint64_t left = ms; left > 0; left -= std::min<uint64_t>(left, 50)) {
       clock_.wall += 50;
       clock_.monotonic += 50'000;
-      Turn c = turn();
-      coordinator_.tick(c);
+      Turn current_turn = turn();
+      coordinator_.tick(current_turn);
       drain_outbox();
     }
   }
   const std::string& cluster_id() const { return configuration_.cluster_id; }
   NodeOptions& options() { return options_; }
-  size_t waiting() const { return coordinator_.waiting(); }
+  size_t unfinished_requests() const { return coordinator_.unfinished_requests(); }
   uint64_t wall_ms() const { return clock_.wall; }
 
  private:
@@ -240,7 +240,7 @@ class CoordinatorHarness {
     std::map<ClientId, ClientReply> replies;
     void send(NodeNumber, const pb::PeerMessage&) override {}
     void send_to(std::string_view, const pb::PeerMessage&) override {}
-    void set_peers(const Peers&) override {}
+    void set_peers(const PeerDirectory&) override {}
     void send_local(Envelope&&) override {}
     void reply(ClientId client, ClientReply&& reply) override {
       REQUIRE_MESSAGE(!replies.contains(client), "a request got a second reply");
@@ -264,10 +264,10 @@ class CoordinatorHarness {
     uint64_t next() override { return 4; }
   };
   struct FakeTelemetry : Telemetry {
-    void received(ActorKind, uint8_t) override {}
-    void sent(ActorKind, uint8_t) override {}
-    void transition(ActorKind, uint8_t) override {}
-    void violated(std::string_view) override {}
+    void record_received(ActorKind, uint8_t) override {}
+    void record_sent(ActorKind, uint8_t) override {}
+    void record_transition(ActorKind, uint8_t) override {}
+    void record_violation(std::string_view) override {}
     void log(LogLevel, std::string_view) override {}
   };
 
@@ -281,19 +281,19 @@ class CoordinatorHarness {
     Member member;
     member.node = node;
     member.node_id = "node" + std::to_string(node);
-    member.admitted = 16;
+    member.admission_epoch = 16;
     configuration_.members.push_back(std::move(member));
   }
   Turn turn() {
     return Turn{env_,  configuration_, options_, cache_,       outbox_,
-                node_, suspected_,     service_, clock_ahead_, vnodes_};
+                node_, peer_health_,     service_, clock_ahead_, vnodes_};
   }
   void drain_outbox() {
-    Turn c = turn();
-    while (coordinator_.has_ready()) coordinator_.run_ready(c);
+    Turn current_turn = turn();
+    while (coordinator_.has_ready()) coordinator_.run_ready(current_turn);
     for (Envelope& e : outbox_) {
       if (e.to.kind != ActorKind::kVnode) continue;
-      sent_.emplace_back(e.node == 0 ? node_ : e.node, std::move(e.message));
+      sent_messages_.emplace_back(e.node == 0 ? node_ : e.node, std::move(e.message));
     }
     outbox_.clear();
   }
@@ -309,11 +309,11 @@ class CoordinatorHarness {
   Configuration configuration_;
   NodeOptions options_;
   KeyCache cache_{0};
-  PeersSuspected suspected_;
-  Service service_ = Service::kFull;
+  PeerHealth peer_health_;
+  ServiceLevel service_ = ServiceLevel::kFull;
   bool clock_ahead_ = false;
   std::vector<Envelope> outbox_;
-  std::deque<std::pair<NodeNumber, Message>> sent_;
+  std::deque<std::pair<NodeNumber, Message>> sent_messages_;
   Coordinator coordinator_{0, 0};
   ClientId last_client_ = 0;
 };

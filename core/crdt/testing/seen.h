@@ -7,7 +7,7 @@
 
 namespace vordb::crdt {
 
-inline CausalPast seen(std::initializer_list<Dot> dots) {
+inline CausalPast causal_past_of(std::initializer_list<Dot> dots) {
   CausalPast past;
   for (const Dot& dot : dots) past.add(dot);
   return past;

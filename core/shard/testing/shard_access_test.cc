@@ -15,14 +15,14 @@ using Kind = UserChange::Kind;
 using Names = std::set<std::string>;
 
 NodeOptions with_features() {
-  NodeOptions options = ShardHarness::small_node();
+  NodeOptions options = ShardHarness::small_node_options();
   options.features = supported_features();
   return options;
 }
 
 UserId create_user(ShardHarness& harness, const std::vector<std::string>& grants) {
   harness.change_user(user_change(Kind::kCreate, "shop", grants));
-  harness.settle();
+  harness.run_until_idle();
   return harness.shard().configuration()->epoch;
 }
 
@@ -81,7 +81,7 @@ TEST_CASE("access: a deleted user is denied everything but ping, including cache
   harness.put("k", "v", "cart");
   CHECK(harness.execute(request_as(user, Operation::kGet, "cart")).value == "v");
   harness.change_user(user_change(Kind::kDelete, "shop"));
-  harness.settle();
+  harness.run_until_idle();
   CHECK(allowed_operations(harness, user, "cart") == Names{"ping"});
   CHECK(allowed_operations(harness, kNoUser, "cart") == Names{"ping"});
   CHECK(harness.get("k", "cart").value == "v");
@@ -105,24 +105,24 @@ TEST_CASE("access: a user lists only buckets that it has a right on, or all with
   REQUIRE(harness.execute(list).buckets.size() == 1);
   CHECK(harness.execute(list).buckets[0].name == "cart");
   harness.change_user(user_change(Kind::kGrant, "shop", {"monitor"}));
-  harness.settle();
+  harness.run_until_idle();
   CHECK(harness.execute(list).buckets.size() == 5);
 }
 
 TEST_CASE("access: a queued request is authorized when it runs") {
   ShardHarness harness(with_features());
   const UserId user = create_user(harness, {"read,write:*"});
-  const auto serve = [&](Service service) {
+  const auto serve = [&](ServiceLevel service) {
     harness.shard().on_message({{ActorKind::kCoordinator, 0, {}}, ServiceChanged{service}},
                                harness.env());
   };
   harness.change_user(user_change(Kind::kRevoke, "shop", {"read:*"}));
   SUBCASE("waiting for a lock") { harness.submit(request_as(user, Operation::kPut, "")); }
-  SUBCASE("waiting for the node to serve") { serve(Service::kHeld); }
+  SUBCASE("waiting for the node to serve") { serve(ServiceLevel::kStarting); }
   const ClientId read = harness.submit(request_as(user, Operation::kGet, ""));
   REQUIRE_FALSE(harness.has_reply(read));
-  harness.settle();
-  serve(Service::kFull);
+  harness.run_until_idle();
+  serve(ServiceLevel::kFull);
   CHECK(is_forbidden(harness.reply(read)));
 }
 

@@ -46,8 +46,8 @@ TEST_CASE(
   fill(harness, "large", 3 * kPage + 500);
   const ClientId large = harness.submit(deletion("large"));
   harness.flush();
-  CHECK(harness.disk().newest_writes() >= uint32_t(kPage));
-  CHECK(harness.disk().newest_writes() < uint32_t(2 * kPage));
+  CHECK(harness.disk().newest_batch_writes() >= uint32_t(kPage));
+  CHECK(harness.disk().newest_batch_writes() < uint32_t(2 * kPage));
   CHECK(!harness.has_reply(large));
   CHECK(harness.put("other", "value").kind == ClientReply::Kind::kOk);  // settles the deletion too
   REQUIRE(harness.has_reply(large));
@@ -67,7 +67,7 @@ TEST_CASE("shard: a request for a key waits for the key's deletion to finish") {
   const ClientId after = harness.submit(add);
   harness.flush();
   CHECK(!harness.has_reply(after));
-  harness.settle();
+  harness.run_until_idle();
   CHECK(harness.reply(large).kind == ClientReply::Kind::kOk);
   CHECK(harness.reply(after).kind == ClientReply::Kind::kOk);
   CHECK(harness.members("large").items == std::vector<std::string>{"new"});
@@ -85,9 +85,9 @@ TEST_CASE("shard: an expired set is purged one page per turn before it is writte
   add.elements = {"new"};
   const ClientId again = harness.submit(add);
   harness.flush();
-  CHECK(harness.disk().newest_writes() >= uint32_t(kPage));
-  CHECK(harness.disk().newest_writes() < uint32_t(2 * kPage));
-  harness.settle();
+  CHECK(harness.disk().newest_batch_writes() >= uint32_t(kPage));
+  CHECK(harness.disk().newest_batch_writes() < uint32_t(2 * kPage));
+  harness.run_until_idle();
   CHECK(harness.reply(again).kind == ClientReply::Kind::kOk);
   CHECK(harness.members("large", "brief").items == std::vector<std::string>{"new"});
 }
@@ -111,7 +111,7 @@ TEST_CASE("shard: a deletion that fails midway has an unknown outcome") {
   for (auto& [name, value] : harness.disk().records()) {
     if (name.second.find("element 999") != std::string::npos) value = "damaged";
   }
-  harness.settle();
+  harness.run_until_idle();
   REQUIRE(harness.has_reply(large));
   CHECK(harness.reply(large).error.code == ErrorCode::kCorrupt);
   CHECK(harness.reply(large).error.outcome == Outcome::kUnknown);

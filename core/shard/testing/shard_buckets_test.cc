@@ -124,7 +124,7 @@ TEST_CASE("expiry: a key that was read as expired stays expired when the wall cl
   harness.put("k", "v", "r");
   harness.advance(60'000);
   CHECK(harness.get("k", "r").kind == Kind::kNotFound);
-  harness.step_wall_back(5'000);
+  harness.rewind_wall_clock(5'000);
   CHECK(harness.get("k", "r").kind == Kind::kNotFound);
   harness.run_for(50);  // makes the timestamp of the reads durable
   harness.restart();
@@ -160,7 +160,7 @@ TEST_CASE("expiry: the sweep deletes expired keys from disk") {
 }
 
 TEST_CASE("shards: every key can be accessed through every shard") {
-  ShardHarness harness(ShardHarness::small_node(2));
+  ShardHarness harness(ShardHarness::small_node_options(2));
   harness.create_bucket("b", BucketType::kLww);
   uint64_t crossings = 0;
   for (int i = 0; i < 20; ++i) {
@@ -172,7 +172,7 @@ TEST_CASE("shards: every key can be accessed through every shard") {
     const uint16_t from = uint16_t(i % 2);
     const ClientId client = harness.submit(put, from);
     crossings += harness.local_messages();
-    harness.settle();
+    harness.run_until_idle();
     REQUIRE(harness.has_reply(client));
     CHECK(harness.reply(client).kind == Kind::kOk);
     ClientRequest get;
@@ -190,13 +190,13 @@ TEST_CASE("shards: every key can be accessed through every shard") {
 }
 
 TEST_CASE("shards: bucket creation is acknowledged only once every shard uses the bucket") {
-  ShardHarness harness(ShardHarness::small_node(2));
+  ShardHarness harness(ShardHarness::small_node_options(2));
   ClientRequest create;
   create.operation = Operation::kCreateBucket;
   create.config.name = "b";
   const ClientId client = harness.submit(create, 1);
   CHECK_FALSE(harness.has_reply(client));
-  harness.settle();
+  harness.run_until_idle();
   REQUIRE(harness.has_reply(client));
   CHECK(harness.reply(client).kind == Kind::kOk);
   for (const uint16_t shard : {0, 1}) {
@@ -209,7 +209,7 @@ TEST_CASE("shards: bucket creation is acknowledged only once every shard uses th
 }
 
 TEST_CASE("shards: the state that caused a change to be rejected is visible on every shard") {
-  ShardHarness harness(ShardHarness::small_node(2));
+  ShardHarness harness(ShardHarness::small_node_options(2));
   ClientRequest change;
   change.config.name = "b";
   change.bucket = "b";
@@ -223,7 +223,7 @@ TEST_CASE("shards: the state that caused a change to be rejected is visible on e
     get.operation = Operation::kGetBucket;
     get.bucket = "b";
     const ClientId other = harness.submit(get, 1);
-    harness.settle();
+    harness.run_until_idle();
     CHECK(harness.reply(first).kind == Kind::kOk);
     CHECK(harness.reply(other).kind ==
           (operation == Operation::kCreateBucket ? Kind::kBuckets : Kind::kError));

@@ -15,7 +15,7 @@ class ShardHarness::FakeEnv : public Network, public Random, public Telemetry {
   void send_to(std::string_view, const pb::PeerMessage&) override {
     VORDB_ASSERT(false, "a single node must not send peer messages");
   }
-  void set_peers(const Peers&) override {}
+  void set_peers(const PeerDirectory&) override {}
   void reply_to_operator(ClusterChangeReply&& reply) override {
     VORDB_ASSERT(!reply.error, "cluster change failed");
   }
@@ -30,10 +30,10 @@ class ShardHarness::FakeEnv : public Network, public Random, public Telemetry {
 
   uint64_t next() override { return last_ += 0x9e3779b97f4a7c15; }
 
-  void received(ActorKind, uint8_t) override {}
-  void sent(ActorKind, uint8_t) override {}
-  void transition(ActorKind, uint8_t) override {}
-  void violated(std::string_view) override {}
+  void record_received(ActorKind, uint8_t) override {}
+  void record_sent(ActorKind, uint8_t) override {}
+  void record_transition(ActorKind, uint8_t) override {}
+  void record_violation(std::string_view) override {}
   void log(LogLevel, std::string_view) override {}
 
  private:
@@ -41,7 +41,7 @@ class ShardHarness::FakeEnv : public Network, public Random, public Telemetry {
   uint64_t last_ = 0;
 };
 
-NodeOptions ShardHarness::small_node(uint16_t shards) {
+NodeOptions ShardHarness::small_node_options(uint16_t shards) {
   NodeOptions options;
   options.ring_size = 8;
   options.column_families = 4;
@@ -103,7 +103,7 @@ ClientId ShardHarness::submit(ClientRequest request, uint16_t shard) {
 
 ClientReply ShardHarness::execute(ClientRequest request, uint16_t shard) {
   const ClientId client = submit(std::move(request), shard);
-  settle();
+  run_until_idle();
   VORDB_ASSERT(has_reply(client), "request has no reply after run_until_idle()");
   return replies_.at(client);
 }
@@ -126,7 +126,7 @@ bool ShardHarness::step() {
     return true;
   }
   std::vector<DiskEvent> events;
-  if (disk_.pending() > 0) {
+  if (disk_.pending_batches() > 0) {
     events.push_back(disk_.make_durable());
   } else {
     events = disk_.take_reads();
@@ -138,7 +138,7 @@ bool ShardHarness::step() {
   return !events.empty();
 }
 
-void ShardHarness::settle() {
+void ShardHarness::run_until_idle() {
   while (step()) {
   }
 }
@@ -147,7 +147,7 @@ void ShardHarness::run_for(uint64_t ms) {
   for (uint64_t elapsed_ms = 0; elapsed_ms < ms; elapsed_ms += kTickMs) {
     advance(kTickMs);
     for (Shard& shard : shards_) shard.tick(env_);
-    settle();
+    run_until_idle();
   }
 }
 
@@ -200,10 +200,10 @@ ClientReply ShardHarness::members(const std::string& key, const std::string& buc
   return execute(make_request(Operation::kSetMembers, key, bucket));
 }
 
-ClientReply ShardHarness::increment(const std::string& key, int64_t by, const std::string& bucket) {
-  const Operation operation = by < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
+ClientReply ShardHarness::increment(const std::string& key, int64_t amount, const std::string& bucket) {
+  const Operation operation = amount < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
   ClientRequest request = make_request(operation, key, bucket);
-  request.amount = by < 0 ? uint64_t(-by) : uint64_t(by);
+  request.amount = amount < 0 ? uint64_t(-amount) : uint64_t(amount);
   return execute(std::move(request));
 }
 

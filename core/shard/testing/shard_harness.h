@@ -20,9 +20,9 @@ namespace vordb::sim {
 
 class ShardHarness {
  public:
-  static NodeOptions small_node(uint16_t shards = 1);
+  static NodeOptions small_node_options(uint16_t shards = 1);
 
-  explicit ShardHarness(NodeOptions options = small_node());
+  explicit ShardHarness(NodeOptions options = small_node_options());
   ~ShardHarness();
   ShardHarness(const ShardHarness&) = delete;
   ShardHarness& operator=(const ShardHarness&) = delete;
@@ -44,7 +44,7 @@ class ShardHarness {
   ClientReply remove(const std::string& key, std::vector<std::string> elements,
                      const std::string& bucket = "", const std::string& context = "");
   ClientReply members(const std::string& key, const std::string& bucket = "");
-  ClientReply increment(const std::string& key, int64_t by, const std::string& bucket = "");
+  ClientReply increment(const std::string& key, int64_t amount, const std::string& bucket = "");
   ClientReply counter_value(const std::string& key, const std::string& bucket = "");
   ClientReply create_bucket(const std::string& bucket, BucketType type, uint64_t ttl_seconds = 0,
                             uint8_t write_quorum = 1);
@@ -58,7 +58,7 @@ class ShardHarness {
   // Flushes, then does the first of these that is possible: deliver one message, make one batch
   // durable, complete all pending reads. Returns false if there was nothing to do.
   bool step();
-  void settle();
+  void run_until_idle();
   MemoryDisk& disk() { return disk_; }
   size_t local_messages() const { return messages_.size(); }
 
@@ -68,7 +68,7 @@ class ShardHarness {
 
   // ---- time
   void advance(uint64_t ms) { clock_.now_ms += ms; }
-  void step_wall_back(uint64_t ms) { clock_.back_ms += ms; }
+  void rewind_wall_clock(uint64_t ms) { clock_.back_ms += ms; }
   // Advances time by `ms`, ticking every shard and settling after each tick.
   void run_for(uint64_t ms);
 

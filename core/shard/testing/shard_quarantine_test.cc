@@ -48,14 +48,14 @@ struct Node final : Clock, Network, Random, Telemetry {
   void send_to(std::string_view address, const pb::PeerMessage& message) override {
     shared.packets.push_back({std::string(address), {0, peers.start_id}, message});
   }
-  void set_peers(const Peers& to) override { peers = to; }
+  void set_peers(const PeerDirectory& to) override { peers = to; }
   void send_local(Envelope&&) override {}
   void reply(ClientId, ClientReply&& reply) override { response = std::move(reply); }
   void reply_to_operator(ClusterChangeReply&&) override {}
-  void received(ActorKind, uint8_t) override {}
-  void sent(ActorKind, uint8_t) override {}
-  void transition(ActorKind, uint8_t) override {}
-  void violated(std::string_view) override {}
+  void record_received(ActorKind, uint8_t) override {}
+  void record_sent(ActorKind, uint8_t) override {}
+  void record_transition(ActorKind, uint8_t) override {}
+  void record_violation(std::string_view) override {}
   void log(LogLevel, std::string_view text) override { logged += text; }
 
   void start(int64_t clock_error_ms = 0) {
@@ -63,14 +63,14 @@ struct Node final : Clock, Network, Random, Telemetry {
     disk.crash();
     REQUIRE(shard.emplace(0, options).start(env).ok());
   }
-  bool is_quarantined() const { return shard->service() == Service::kQuarantined; }
+  bool is_quarantined() const { return shard->service() == ServiceLevel::kQuarantined; }
 
   Shared& shared;
-  NodeOptions options = ShardHarness::small_node();
+  NodeOptions options = ShardHarness::small_node_options();
   MemoryDisk disk;
   Env env{*this, *this, disk, *this, *this};
   std::optional<Shard> shard;
-  Peers peers;
+  PeerDirectory peers;
   int64_t error_ms = 0;
   bool receives = true;
   std::optional<ClientReply> response;
@@ -117,7 +117,7 @@ struct Cluster {
       for (Node* node : all) {
         if (!node->shard) continue;
         node->shard->end_turn(node->env);
-        for (; node->disk.pending() > 0; busy = true)
+        for (; node->disk.pending_batches() > 0; busy = true)
           node->shard->on_disk(node->disk.make_durable(), node->env);
       }
       busy |= !shared.packets.empty();
@@ -193,7 +193,7 @@ TEST_CASE("quarantine: a member that served alone with a wrong clock expires no 
     cluster.run(5);
     CHECK(is_rejected(cluster.access(cluster.c, Operation::kPut, "new", 1), ErrorCode::kNotReady));
     CHECK(cluster.c.logged.find("--fresh-start") != std::string::npos);
-    CHECK(cluster.a.shard->stats(0).suspected == std::vector{cluster.c.shard->node()});
+    CHECK(cluster.a.shard->stats(0).suspected_members == std::vector{cluster.c.shard->node()});
     cluster.check_intact(cluster.b);
 
     cluster.c.disk.wipe();

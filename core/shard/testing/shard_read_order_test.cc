@@ -31,7 +31,7 @@ ClientRequest request(Operation operation, const std::string& bucket, const std:
 std::vector<DiskEvent> make_durable(ShardHarness& harness) {
   harness.flush();
   std::vector<DiskEvent> events;
-  while (harness.disk().pending() > 0) events.push_back(harness.disk().make_durable());
+  while (harness.disk().pending_batches() > 0) events.push_back(harness.disk().make_durable());
   return events;
 }
 
@@ -102,7 +102,7 @@ TEST_CASE(
   get.connection = 1;
   const ClientId own = harness.submit(get);
   CHECK_FALSE(harness.has_reply(own));
-  harness.settle();
+  harness.run_until_idle();
   CHECK(harness.reply(own).value == "new");
 }
 

@@ -44,8 +44,8 @@ uint64_t highest_stored_dot(ShardHarness& harness) {
   for (uint16_t partition = 0; partition < configuration->ring_size; ++partition) {
     const PlacementId id{NodeOptions().replication_n, partition};
     vnode::StoredVnode stored;
-    const auto records = harness.disk().read_at_start(vnode::read_stored(id)).records;
-    CHECK(vnode::decode_stored(id, records, &stored).ok());
+    const auto records = harness.disk().read_at_start(vnode::stored_vnode_request(id)).records;
+    CHECK(vnode::decode_stored_vnode(id, records, &stored).ok());
     if (!stored.clock.empty()) highest = std::max(highest, stored.clock.replicas().back().base);
   }
   return highest;
@@ -74,7 +74,7 @@ TEST_CASE("durability: a write is acknowledged and visible only once it is durab
   harness.put("k", "old");
   const ClientId put = harness.submit(put_request("k", "new"));
   harness.flush();
-  REQUIRE(harness.disk().pending() > 0);
+  REQUIRE(harness.disk().pending_batches() > 0);
   ClientRequest get;
   get.operation = Operation::kGet;
   get.key = "k";
@@ -83,7 +83,7 @@ TEST_CASE("durability: a write is acknowledged and visible only once it is durab
   REQUIRE(harness.has_reply(early));
   CHECK(harness.reply(early).value == "old");
   CHECK_FALSE(harness.shard().is_idle());
-  harness.settle();
+  harness.run_until_idle();
   CHECK(harness.has_reply(put));
   CHECK(harness.get("k").value == "new");
   CHECK(harness.shard().is_idle());
@@ -108,7 +108,7 @@ TEST_CASE("durability: a durable but unacknowledged write survives a crash") {
   harness.put("k", "old");
   const ClientId put = harness.submit(put_request("k", "new"));
   harness.flush();
-  while (harness.disk().pending() > 0) harness.disk().make_durable();
+  while (harness.disk().pending_batches() > 0) harness.disk().make_durable();
   harness.restart();
   CHECK_FALSE(harness.has_reply(put));
   CHECK(harness.get("k").value == "new");
@@ -122,7 +122,7 @@ TEST_CASE("durability: writes in one turn take effect in order") {
   deletion.key = "d";
   harness.submit(put_request("d", "x"));
   harness.submit(deletion);
-  harness.settle();
+  harness.run_until_idle();
   CHECK(harness.get("k").value == "three");
   CHECK(harness.get("d").kind == Kind::kNotFound);
 }
@@ -150,8 +150,8 @@ TEST_CASE(
   CHECK(highest_stored_dot(harness) > 3);
   harness.submit(put_request("k", "2"));
   harness.flush();
-  CHECK(harness.disk().newest_writes() == 1);
-  harness.settle();
+  CHECK(harness.disk().newest_batch_writes() == 1);
+  harness.run_until_idle();
   harness.restart();
   CHECK(harness.get("k").value == "2");
   harness.put("k", "3");
@@ -159,7 +159,7 @@ TEST_CASE(
   CHECK(highest_stored_dot(harness) > 2);
   add_owner(harness);
   harness.flush();
-  while (harness.disk().pending() > 0) harness.disk().make_durable();
+  while (harness.disk().pending_batches() > 0) harness.disk().make_durable();
   CHECK(highest_stored_dot(harness) == 2);
 }
 
@@ -184,7 +184,7 @@ TEST_CASE("low disk: additions are rejected, while reads and deletions continue"
   CHECK(harness.drop_bucket("b").kind == Kind::kOk);
   // Expired sets are still purged.
   const uint64_t purged = harness.shard().stats(0).keys_purged;
-  harness.run_for(2 * ShardHarness::small_node().ttl_sweep_interval_ms + 5'000);
+  harness.run_for(2 * ShardHarness::small_node_options().ttl_sweep_interval_ms + 5'000);
   CHECK(harness.shard().stats(0).keys_purged > purged);
 }
 
@@ -227,7 +227,7 @@ TEST_CASE(
   const ClientId retry = harness.submit(increment_request("token"));
   harness.flush();
   CHECK_FALSE(harness.has_reply(retry));
-  harness.settle();
+  harness.run_until_idle();
   CHECK(harness.reply(first).kind == Kind::kOk);
   CHECK(harness.reply(retry).kind == Kind::kOk);
   CHECK(harness.counter_value("c").counter == 1);

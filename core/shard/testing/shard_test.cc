@@ -45,7 +45,7 @@ TEST_CASE("shard: a register is put, read, replaced and deleted") {
 TEST_CASE("shard: a put wins over earlier puts even when the wall clock steps back") {
   ShardHarness harness;
   const uint64_t first = harness.put("k", "one").timestamp_ms;
-  harness.step_wall_back(60'000);
+  harness.rewind_wall_clock(60'000);
   CHECK(harness.put("k", "two").timestamp_ms >= first);
   CHECK(harness.get("k").value == "two");
   harness.restart();
@@ -179,7 +179,7 @@ TEST_CASE("shard: operations of the wrong type are rejected, and a get follows t
   harness.create_bucket("counter", BucketType::kPnCounter);
   const ClientReply wrong = harness.put("k", "v", "set");
   CHECK(is_rejected(wrong, ErrorCode::kTypeMismatch));
-  CHECK(wrong.error.expected == "orswot");
+  CHECK(wrong.error.expected_type == "orswot");
   CHECK(is_rejected(harness.increment("k", 1, "set"), ErrorCode::kTypeMismatch));
   CHECK(is_rejected(harness.members("k", "counter"), ErrorCode::kTypeMismatch));
   CHECK(is_rejected(harness.add("k", {"e"}, "__default_lww__"), ErrorCode::kTypeMismatch));

@@ -56,7 +56,7 @@ TEST_CASE("expiry: a response that exposes an expiry waits until its timestamp i
   // The process crashes and the wall clock is set back by an hour. No client has observed the
   // expiry.
   harness.restart();
-  harness.step_wall_back(kHourMs);
+  harness.rewind_wall_clock(kHourMs);
   CHECK(harness.get("k", "lww").kind == Kind::kValue);
 }
 
@@ -67,7 +67,7 @@ TEST_CASE("expiry: an observed expiry survives a crash and a backward clock step
   CHECK(harness.members("k", "set").items.empty());
   CHECK(keys_of(harness, "counter").empty());
   harness.restart();
-  harness.step_wall_back(kHourMs);
+  harness.rewind_wall_clock(kHourMs);
   CHECK(harness.get("k", "lww").kind == Kind::kNotFound);
   CHECK(harness.members("k", "set").items.empty());
   CHECK(keys_of(harness, "counter").empty());
@@ -81,7 +81,7 @@ TEST_CASE("expiry: a response that exposes no expiry causes no write") {
   harness.submit(key_request(Operation::kGet, "fresh", "lww"));
   harness.submit(key_request(Operation::kGet, "never", "lww"));
   harness.flush();
-  CHECK(harness.disk().pending() == 0);
+  CHECK(harness.disk().pending_batches() == 0);
   // One commit covers all expiries of the next two seconds.
   harness.get("k", "lww");
   const ClientId again = harness.submit(key_request(Operation::kGet, "k", "lww"));
@@ -98,7 +98,7 @@ TEST_CASE("expiry: a TTL elapses although the wall clock was set back by an hour
   harness.create_bucket("lww", BucketType::kLww, 2);
   harness.create_bucket("set", BucketType::kOrswot, 2);
   harness.put("before", "v", "lww");
-  harness.step_wall_back(kHourMs);
+  harness.rewind_wall_clock(kHourMs);
   harness.put("k", "v", "lww");
   harness.add("k", {"e"}, "set");
   harness.run_for(1'500);
@@ -154,7 +154,7 @@ TEST_CASE("causal context: stays small and valid after a thousand restarts") {
   CHECK(read.items.size() == 1'001);
   REQUIRE_FALSE(read.context.empty());
   CHECK(read.context.size() < 200);
-  CHECK(harness.shard().stats(0).contexts_withheld == 0);
+  CHECK(harness.shard().stats(0).omitted_contexts == 0);
   Names all = {"0", "500", "501", "999", "last"};
   // An old context covers the elements that its client had read, and no later ones.
   CHECK(harness.remove("s", all, "", early).kind == Kind::kOk);
@@ -196,14 +196,14 @@ TEST_CASE("causal context: a forged one is rejected and expires no key (C32)") {
 TEST_CASE("expiry: background work does not use a clock that no peer has confirmed (C33)") {
   for (const bool uncompared : {true, false}) {
     ShardHarness harness;
-    harness.step_wall_back(kHourMs);
+    harness.rewind_wall_clock(kHourMs);
     harness.create_bucket("sessions", BucketType::kLww, 600);
     harness.put("k", "v", "sessions");
     harness.shard().on_message(
-        {{ActorKind::kCoordinator, 0, {}}, ClockChecked{.uncompared = uncompared}}, harness.env());
-    harness.step_wall_back(-kHourMs);
+        {{ActorKind::kCoordinator, 0, {}}, ClockStatus{.awaits_peer_clock = uncompared}}, harness.env());
+    harness.rewind_wall_clock(-kHourMs);
     harness.run_for(61'000);
-    harness.step_wall_back(kHourMs);
+    harness.rewind_wall_clock(kHourMs);
     CHECK(harness.get("k", "sessions").kind == (uncompared ? Kind::kValue : Kind::kNotFound));
   }
 }

@@ -27,7 +27,7 @@ struct CatchUpState {
     VORDB_FIELDS(Session, phase, source, deadline_us, batch)
   };
 
-  bool active() const { return session.phase != Phase::kIdle; }
+  bool is_active() const { return session.phase != Phase::kIdle; }
 
   Session session;
   // For each peer, the first mutation in its last reported clock that was missing locally.

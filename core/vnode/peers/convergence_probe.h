@@ -17,13 +17,13 @@ class ConvergenceProbe {
   void begin(const crdt::Dot& dot, uint64_t now_us) {
     if (dot_) return;
     dot_ = dot;
-    since_us_ = now_us;
+    start_us_ = now_us;
   }
   // The ID of the tracked mutation, if any.
   const std::optional<crdt::Dot>& dot() const { return dot_; }
   // Records the lag, once every owner has confirmed dot().
   void end(uint64_t now_us, LagHistogram& lags) {
-    lags.record((now_us - since_us_) / 1000);
+    lags.record((now_us - start_us_) / 1000);
     dot_.reset();
   }
 
@@ -32,8 +32,8 @@ class ConvergenceProbe {
 
  private:
   std::optional<crdt::Dot> dot_;
-  uint64_t since_us_ = 0;
-  VORDB_FIELDS(ConvergenceProbe, dot_, since_us_)
+  uint64_t start_us_ = 0;
+  VORDB_FIELDS(ConvergenceProbe, dot_, start_us_)
 };
 
 }  // namespace vordb::vnode

@@ -14,7 +14,7 @@ using vordb::crdt::ReplicaId;
 using vordb::crdt::VnodeClock;
 using vordb::vnode::Fence;
 using vordb::vnode::is_retired;
-using vordb::vnode::Seals;
+using vordb::vnode::SealTracker;
 
 namespace {
 
@@ -44,31 +44,31 @@ TEST_CASE("fence: a node's latest generation retires earlier ones and never decr
 }
 
 TEST_CASE("fence: join keeps the later generation of each node") {
-  Fence mine;
-  mine.raise({1, 16, 5});
-  mine.raise({2, 16, 1});
-  Fence theirs;
-  theirs.raise({2, 17, 1});
-  theirs.raise({1, 16, 2});
-  CHECK(mine.join(theirs));
-  CHECK(!mine.join(theirs));
-  CHECK(*mine.latest(1) == ReplicaId{1, 16, 5});
-  CHECK(*mine.latest(2) == ReplicaId{2, 17, 1});
+  Fence local;
+  local.raise({1, 16, 5});
+  local.raise({2, 16, 1});
+  Fence remote;
+  remote.raise({2, 17, 1});
+  remote.raise({1, 16, 2});
+  CHECK(local.join(remote));
+  CHECK(!local.join(remote));
+  CHECK(*local.latest(1) == ReplicaId{1, 16, 5});
+  CHECK(*local.latest(2) == ReplicaId{2, 17, 1});
 }
 
 TEST_CASE("fence: two fences agree if their rows for all members are equal") {
   const Configuration configuration = members({1, 2});
-  Fence mine;
-  mine.raise({1, 16, 5});
-  Fence theirs = mine;
-  CHECK(mine.agrees_with(theirs, configuration));
-  theirs.raise({3, 16, 1});  // not a member
-  CHECK(mine.agrees_with(theirs, configuration));
-  theirs.raise({2, 16, 1});
-  CHECK(!mine.agrees_with(theirs, configuration));
-  CHECK(!theirs.agrees_with(mine, configuration));
-  mine.raise({2, 16, 2});
-  CHECK(!mine.agrees_with(theirs, configuration));
+  Fence local;
+  local.raise({1, 16, 5});
+  Fence remote = local;
+  CHECK(local.agrees_with(remote, configuration));
+  remote.raise({3, 16, 1});  // not a member
+  CHECK(local.agrees_with(remote, configuration));
+  remote.raise({2, 16, 1});
+  CHECK(!local.agrees_with(remote, configuration));
+  CHECK(!remote.agrees_with(local, configuration));
+  local.raise({2, 16, 2});
+  CHECK(!local.agrees_with(remote, configuration));
 }
 
 TEST_CASE("fence: replicas of non-members are retired") {
@@ -84,7 +84,7 @@ TEST_CASE("seals: without_voids() removes the dots that a seal added to the cloc
   clock.raise_base(live_replica, 7);
   clock.raise_base(old_replica, 2);
   clock.add({old_replica, 4});
-  Seals seals;
+  SealTracker seals;
   CHECK(seals.without_voids(clock) == clock);
   const VnodeClock before = clock;
   for (const VnodeClock::Replica& r : before.replicas()) {
@@ -102,7 +102,7 @@ TEST_CASE("seals: cover a member's earlier generations and all generations of a 
   Fence fence;
   fence.raise({1, 16, 5});
   fence.raise({2, 16, 3});
-  Seals seals;
+  SealTracker seals;
   CHECK(!seals.all_sealed(fence, members({1})));
   seals.mark_all_sealed(fence, members({1}));
   CHECK(seals.all_sealed(fence, members({1})));

@@ -11,18 +11,18 @@
 
 namespace vordb::vnode {
 
-class OwnAnnouncements {
+class AnnouncementSchedule {
  public:
   // After a start or a change of owners, the next announcement is urgent: it is sent immediately
   // and requests the peers' announcements in return.
-  void mark_urgent() { urgent_ = true; }
-  bool is_urgent() const { return urgent_; }
-  void clear_urgent() { urgent_ = false; }
+  void mark_urgent() { is_urgent_ = true; }
+  bool is_urgent() const { return is_urgent_; }
+  void clear_urgent() { is_urgent_ = false; }
 
   // Records the announcement_hash() of an announcement that was sent to all peers.
   void record_broadcast(uint32_t content_hash) { content_hash_ = content_hash; }
   bool is_last_broadcast(uint32_t content_hash) const { return content_hash_ == content_hash; }
-  bool never_broadcast() const { return content_hash_ == 0; }
+  bool is_first_broadcast_pending() const { return content_hash_ == 0; }
 
   // Schedules an announcement to `peer` for when its gossip (anti-entropy data) is durably merged.
   // This acknowledges the gossip, so that the peer can send more.
@@ -34,15 +34,15 @@ class OwnAnnouncements {
   NodeNumber take_ack_peer() { return std::exchange(ack_peer_, 0); }
 
   // Returns true if the peer's announcement may be requested: at most once per sync interval.
-  bool try_request(NodeNumber peer) { return requested_.insert(peer).second; }
-  void begin_interval() { requested_.clear(); }
+  bool try_request(NodeNumber peer) { return requested_peers_.insert(peer).second; }
+  void begin_interval() { requested_peers_.clear(); }
 
  private:
-  bool urgent_ = true;
+  bool is_urgent_ = true;
   uint32_t content_hash_ = 0;
   NodeNumber ack_peer_ = 0;
-  std::set<NodeNumber> requested_;
-  VORDB_FIELDS(OwnAnnouncements, urgent_, content_hash_, ack_peer_, requested_)
+  std::set<NodeNumber> requested_peers_;
+  VORDB_FIELDS(AnnouncementSchedule, is_urgent_, content_hash_, ack_peer_, requested_peers_)
 };
 
 }  // namespace vordb::vnode

@@ -4,10 +4,10 @@
 
 namespace own_announcements_test {
 
-using vordb::vnode::OwnAnnouncements;
+using vordb::vnode::AnnouncementSchedule;
 
 TEST_CASE("own announcements: are urgent after a start and after a change of owners") {
-  OwnAnnouncements announced;
+  AnnouncementSchedule announced;
   CHECK(announced.is_urgent());
   announced.clear_urgent();
   CHECK_FALSE(announced.is_urgent());
@@ -16,17 +16,17 @@ TEST_CASE("own announcements: are urgent after a start and after a change of own
 }
 
 TEST_CASE("own announcements: only the last broadcast is recorded") {
-  OwnAnnouncements announced;
-  CHECK(announced.never_broadcast());
+  AnnouncementSchedule announced;
+  CHECK(announced.is_first_broadcast_pending());
   announced.record_broadcast(7);
-  CHECK_FALSE(announced.never_broadcast());
+  CHECK_FALSE(announced.is_first_broadcast_pending());
   CHECK(announced.is_last_broadcast(7));
   announced.record_broadcast(8);
   CHECK_FALSE(announced.is_last_broadcast(7));
 }
 
 TEST_CASE("own announcements: one request per peer and interval, and one ack per gossip") {
-  OwnAnnouncements announced;
+  AnnouncementSchedule announced;
   CHECK(announced.try_request(2));
   CHECK_FALSE(announced.try_request(2));
   CHECK(announced.try_request(3));

@@ -2,16 +2,16 @@
 
 namespace vordb::vnode {
 
-std::optional<crdt::Dot> PeerProgress::take_skipped(NodeNumber to) {
-  const auto found = skipped_.find(to);
-  if (found == skipped_.end()) return std::nullopt;
+std::optional<crdt::Dot> PeerProgress::take_skip_position(NodeNumber to) {
+  const auto found = skip_positions_.find(to);
+  if (found == skip_positions_.end()) return std::nullopt;
   const crdt::Dot last = found->second;
-  skipped_.erase(found);
+  skip_positions_.erase(found);
   return last;
 }
 
-void PeerProgress::keep_only(const std::vector<NodeNumber>& nodes) {
-  std::erase_if(skipped_, [&](const auto& skipped) { return !contains(nodes, skipped.first); });
+void PeerProgress::retain_peers(const std::vector<NodeNumber>& nodes) {
+  std::erase_if(skip_positions_, [&](const auto& skipped) { return !contains(nodes, skipped.first); });
 }
 
 }  // namespace vordb::vnode

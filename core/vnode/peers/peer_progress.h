@@ -20,25 +20,25 @@ namespace vordb::vnode {
 class PeerProgress {
  public:
   // Each peer has at most one requested and one unsolicited round in progress.
-  void begin_round(NodeNumber to, bool requested) { rounds_.insert({to, requested}); }
-  void end_round(NodeNumber to, bool requested) { rounds_.erase({to, requested}); }
-  bool in_round(NodeNumber to, bool requested) const { return rounds_.contains({to, requested}); }
+  void begin_round(NodeNumber to, bool is_requested) { rounds_.insert({to, is_requested}); }
+  void end_round(NodeNumber to, bool is_requested) { rounds_.erase({to, is_requested}); }
+  bool in_round(NodeNumber to, bool is_requested) const { return rounds_.contains({to, is_requested}); }
   bool in_any_round() const { return !rounds_.empty(); }
   // Starts the next round to the peer after `last`, because the local replication log has none of
   // the mutations that the peer lacks up to there.
-  void skip(NodeNumber to, const crdt::Dot& last) { skipped_[to] = last; }
+  void skip_through(NodeNumber to, const crdt::Dot& last) { skip_positions_[to] = last; }
   // Returns and clears the position set by skip_through().
-  std::optional<crdt::Dot> take_skipped(NodeNumber to);
+  std::optional<crdt::Dot> take_skip_position(NodeNumber to);
 
-  void keep_only(const std::vector<NodeNumber>& nodes);
+  void retain_peers(const std::vector<NodeNumber>& nodes);
 
   ConvergenceProbe& probe() { return probe_; }
 
  private:
   std::set<std::pair<NodeNumber, bool>> rounds_;
-  std::map<NodeNumber, crdt::Dot> skipped_;
+  std::map<NodeNumber, crdt::Dot> skip_positions_;
   ConvergenceProbe probe_;
-  VORDB_FIELDS(PeerProgress, rounds_, skipped_, probe_)
+  VORDB_FIELDS(PeerProgress, rounds_, skip_positions_, probe_)
 };
 
 }  // namespace vordb::vnode

@@ -17,13 +17,13 @@ TEST_CASE("peer progress: tracks rounds per peer and skips unlogged dots once") 
   CHECK_FALSE(progress.in_round(3, true));
   progress.end_round(2, true);
   CHECK_FALSE(progress.in_any_round());
-  progress.skip(2, dot(5));
-  CHECK_FALSE(progress.take_skipped(3));
-  CHECK(progress.take_skipped(2) == dot(5));
-  CHECK_FALSE(progress.take_skipped(2));
-  progress.skip(2, dot(5));
-  progress.keep_only({3});
-  CHECK_FALSE(progress.take_skipped(2));
+  progress.skip_through(2, dot(5));
+  CHECK_FALSE(progress.take_skip_position(3));
+  CHECK(progress.take_skip_position(2) == dot(5));
+  CHECK_FALSE(progress.take_skip_position(2));
+  progress.skip_through(2, dot(5));
+  progress.retain_peers({3});
+  CHECK_FALSE(progress.take_skip_position(2));
 }
 
 }  // namespace vordb::vnode::peer_progress_test

@@ -8,20 +8,20 @@ uint32_t announcement_hash(const PeerView& view) {
   Fingerprint fingerprint;
   add_fields(view.replica, fingerprint);
   add_fields(view.pv, fingerprint);
-  add_fields(view.fenced, fingerprint);
-  add_fields(view.complete, fingerprint);
+  add_fields(view.has_fence, fingerprint);
+  add_fields(view.is_complete, fingerprint);
   add_fields(view.clock, fingerprint);
   add_fields(view.fence, fingerprint);
-  add_fields(view.contexts, fingerprint);
-  add_fields(view.sealed, fingerprint);
+  add_fields(view.retired_contexts, fingerprint);
+  add_fields(view.sealed_counters, fingerprint);
   const auto [high, low] = fingerprint.digest();
   return uint32_t(high ^ (low >> 32)) | 1;
 }
 
-crdt::VnodeClock PeerView::seen() const {
-  crdt::VnodeClock seen = clock;
-  for (const auto& c : sealed.components()) seen.raise_base(c.replica, c.counter);
-  return seen;
+crdt::VnodeClock PeerView::covered_dots() const {
+  crdt::VnodeClock covered_dots = clock;
+  for (const auto& c : sealed_counters.components()) covered_dots.raise_base(c.replica, c.counter);
+  return covered_dots;
 }
 
 }  // namespace vordb::vnode

@@ -17,26 +17,26 @@ namespace vordb::vnode {
 struct PeerView {
   crdt::ReplicaId replica;
   crdt::VnodeClock clock;      // durable dots, excluding sealed gaps
-  crdt::VersionVector sealed;  // retired replicas' counters up to which gaps are closed (D9)
+  crdt::VersionVector sealed_counters;  // retired replicas' counters up to which gaps are closed (D9)
   Hlc hlc;                     // all mutations of the owner up to this time are in `clock`
-  Hlc stable;                  // the owner has all owners' mutations up to this time
+  Hlc stable_time;                  // the owner has all owners' mutations up to this time
   Fence fence;
-  crdt::VersionVector contexts;  // retired replicas' highest counters in entry contexts
+  crdt::VersionVector retired_contexts;  // retired replicas' highest counters in entry contexts
   uint64_t epoch = 0;            // configuration epoch at the sender
   uint64_t pv = 0;               // in that configuration
-  bool fenced = false;  // the owner has learned the fence and is active
-  bool complete = false;  // the owner may send gossip and snapshots (D16)
+  bool has_fence = false;  // the owner has learned the fence and is active
+  bool is_complete = false;  // the owner may send gossip and snapshots (D16)
   uint32_t content_hash = 0;  // announcement_hash()
   bool operator==(const PeerView&) const = default;
 
   // The dots that need not be sent to the owner: those it has, and those it has sealed.
-  crdt::VnodeClock seen() const;
-  uint64_t seen_base(const crdt::ReplicaId& id) const {
-    return std::max(clock.base_of(id), sealed.get(id));
+  crdt::VnodeClock covered_dots() const;
+  uint64_t covered_base(const crdt::ReplicaId& id) const {
+    return std::max(clock.base_of(id), sealed_counters.get(id));
   }
-  bool has_seen(const crdt::Dot& dot) const { return clock.contains(dot) || sealed.covers(dot); }
-  VORDB_FIELDS(PeerView, replica, clock, sealed, hlc, stable, fence, contexts, epoch, pv, fenced,
-               complete, content_hash)
+  bool covers(const crdt::Dot& dot) const { return clock.contains(dot) || sealed_counters.covers(dot); }
+  VORDB_FIELDS(PeerView, replica, clock, sealed_counters, hlc, stable_time, fence, retired_contexts, epoch, pv, has_fence,
+               is_complete, content_hash)
 };
 
 // One vnode's item in a shard's digest (heartbeat), which replaces an announcement when only the
@@ -44,7 +44,7 @@ struct PeerView {
 struct IdleDigest {
   uint32_t content_hash = 0;  // announcement_hash() of the last announcement
   Hlc hlc;
-  Hlc stable;
+  Hlc stable_time;
   Hlc requested_stable_time;  // time that the owner needs all peers to announce; 0: none
 };
 

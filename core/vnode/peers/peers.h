@@ -26,7 +26,7 @@ struct PeerContext {
   const Configuration& configuration;
 };
 
-class Peers {
+class PeerViewTable {
  public:
   bool empty() const { return views_.empty(); }
   // Returns the node's latest announcement, current or not; null if there is none.
@@ -36,14 +36,14 @@ class Peers {
   bool update(const PeerView& view);
   // Raises the timestamps and epoch of the stored announcement of `node`, which must exist.
   void update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch);
-  void keep_only(const std::vector<NodeNumber>& nodes);
+  void retain_peers(const std::vector<NodeNumber>& nodes);
 
   // Returns the node's announcement if it is current, otherwise null.
   const PeerView* find_current(NodeNumber node, const PeerContext& context) const;
   // Whether every node in Roles::receivers has announced the dot.
-  bool all_have(const crdt::Dot& dot, const PeerContext& context) const;
+  bool all_have_dot(const crdt::Dot& dot, const PeerContext& context) const;
   // Returns the part of `base` that all `nodes` have announced without gaps (D15).
-  crdt::VersionVector acknowledged(const crdt::VersionVector& base,
+  crdt::VersionVector acknowledged_base(const crdt::VersionVector& base,
                                    std::span<const NodeNumber> nodes,
                                    const PeerContext& context) const;
   // Returns the announcements of all peers if all are current and agree with this vnode on the
@@ -51,11 +51,11 @@ class Peers {
   // collection watermark require this (D9, D10).
   std::optional<std::vector<const PeerView*>> agreeing_views(const PeerContext& context) const;
 
-  bool operator==(const Peers&) const = default;
+  bool operator==(const PeerViewTable&) const = default;
 
  private:
   std::map<NodeNumber, PeerView> views_;
-  VORDB_FIELDS(Peers, views_)
+  VORDB_FIELDS(PeerViewTable, views_)
 };
 
 }  // namespace vordb::vnode

@@ -15,7 +15,7 @@ using vordb::crdt::ReplicaId;
 using vordb::crdt::VnodeClock;
 using vordb::vnode::Fence;
 using vordb::vnode::PeerContext;
-using vordb::vnode::Peers;
+using vordb::vnode::PeerViewTable;
 using vordb::vnode::PeerView;
 using vordb::vnode::Roles;
 using vordb::vnode::StableTime;
@@ -35,7 +35,7 @@ struct Fixture {
     }
     roles.pv = kPv;
     roles.owners = {1, 2, 3};
-    roles.receivers = roles.others = {2, 3};
+    roles.receivers = roles.peers = {2, 3};
   }
 
   PeerView view(NodeNumber node) const {
@@ -43,7 +43,7 @@ struct Fixture {
     view.replica = {node, 16, 1};
     view.fence = fence;
     view.pv = kPv;
-    view.fenced = true;
+    view.has_fence = true;
     view.hlc = Hlc{100};
     return view;
   }
@@ -56,7 +56,7 @@ struct Fixture {
   Configuration configuration;
   Fence fence;
   Roles roles;
-  Peers peers;
+  PeerViewTable peers;
 };
 
 }  // namespace
@@ -74,8 +74,8 @@ TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
   CHECK(c.peers.find(2)->hlc == Hlc{100});
   c.peers.update_times(2, Hlc{150}, Hlc{50}, 7);
   CHECK(c.peers.find(2)->hlc == Hlc{150});
-  CHECK(c.peers.find(2)->stable == Hlc{50});
-  c.peers.keep_only({3});
+  CHECK(c.peers.find(2)->stable_time == Hlc{50});
+  c.peers.retain_peers({3});
   CHECK(c.peers.find(2) == nullptr);
 }
 
@@ -90,7 +90,7 @@ TEST_CASE(
   SUBCASE("different placement version") { c.roles.pv = kPv + 1; }
   SUBCASE("sender has not learned the fence") {
     PeerView unfenced = c.view(2);
-    unfenced.fenced = false;
+    unfenced.has_fence = false;
     unfenced.hlc = Hlc{200};
     c.peers.update(unfenced);
   }
@@ -105,20 +105,20 @@ TEST_CASE("peers: all_have() requires an announcement from each receiver's curre
   view.clock.add(dot);
   c.peers.update(view);
   c.peers.update(c.view(3));
-  CHECK(!c.peers.all_have(dot, c.context()));
+  CHECK(!c.peers.all_have_dot(dot, c.context()));
   view = c.view(3);
   view.clock.add(dot);
   c.peers.update(view);
-  CHECK(c.peers.all_have(dot, c.context()));
+  CHECK(c.peers.all_have_dot(dot, c.context()));
   // A sealed dot counts too, although the owner has no data for it.
   view.clock = {};
-  view.sealed.raise(dot);
+  view.sealed_counters.raise(dot);
   view.hlc = Hlc{200};
   c.peers.update(view);
-  CHECK(c.peers.all_have(dot, c.context()));
+  CHECK(c.peers.all_have_dot(dot, c.context()));
   // The generation that had the dot is retired, and its disk may be lost.
   c.fence.raise({3, 17, 1});
-  CHECK(!c.peers.all_have(dot, c.context()));
+  CHECK(!c.peers.all_have_dot(dot, c.context()));
 }
 
 TEST_CASE("peers: agreement requires the same fence and the same member removals") {
@@ -140,23 +140,23 @@ TEST_CASE("stable time: advances to the lowest announced time once all announced
   Fixture c;
   PeerView two = c.view(2);
   two.hlc = Hlc{80};
-  two.stable = Hlc{40};
+  two.stable_time = Hlc{40};
   two.clock.add({two.replica, 1});
   PeerView three = c.view(3);
-  three.stable = Hlc{70};
+  three.stable_time = Hlc{70};
   StableTime time;
   VnodeClock durable;
   time.advance(Hlc{90}, durable, {&two, &three});
   CHECK(time == StableTime{});
   durable.add({two.replica, 1});
   time.advance(Hlc{90}, durable, {&two, &three});
-  CHECK(time.stable == Hlc{80});
+  CHECK(time.local == Hlc{80});
   CHECK(time.global == Hlc{40});
   // Neither time decreases.
   two.hlc = Hlc{10};
-  two.stable = Hlc{5};
+  two.stable_time = Hlc{5};
   time.advance(Hlc{90}, durable, {&two, &three});
-  CHECK(time.stable == Hlc{80});
+  CHECK(time.local == Hlc{80});
   CHECK(time.global == Hlc{40});
 }
 
@@ -165,13 +165,13 @@ TEST_CASE("stable time: an owner's own pending mutation holds it back") {
   const PeerView two = c.view(2);
   StableTime time;
   time.advance(Hlc{60}, VnodeClock{}, {&two});
-  CHECK(time.stable == Hlc{60});
+  CHECK(time.local == Hlc{60});
 }
 
 TEST_CASE("stable time: for a sole owner all durable data is globally stable") {
   StableTime time;
   time.advance(Hlc{60}, VnodeClock{}, {});
-  CHECK(time.stable == Hlc{60});
+  CHECK(time.local == Hlc{60});
   CHECK(time.global == Hlc{60});
 }
 

@@ -8,16 +8,16 @@ Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNu
   if (placement.partition >= configuration.partitions.size()) return roles;
   const Partition& partition = configuration.partition(placement);
   roles.pv = partition.pv;
-  roles.move = partition.move;
+  roles.move_epoch = partition.move_epoch;
   const auto owners = configuration.owners(placement);
   const auto next = configuration.next_owners(placement);
   roles.owners.assign(owners.begin(), owners.end());
   roles.next_owners.assign(next.begin(), next.end());
   roles.is_idempotency_owner = configuration.idempotency_owner(placement) == self;
   roles.idempotency_owner_since = partition.idempotency_owner_since;
-  roles.owner = contains(roles.owners, self);
-  roles.pending_owner = contains(roles.next_owners, self);
-  roles.draining = !roles.serves() && contains(partition.draining, self);
+  roles.is_owner = contains(roles.owners, self);
+  roles.is_pending_owner = contains(roles.next_owners, self);
+  roles.is_draining = !roles.is_serving() && contains(partition.draining_owners, self);
   const auto add = [&](const std::vector<NodeNumber>& nodes, std::vector<NodeNumber>& to) {
     for (const NodeNumber node : nodes) {
       if (node != self && configuration.is_member(node) && !contains(to, node)) to.push_back(node);
@@ -25,8 +25,8 @@ Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNu
   };
   add(roles.owners, roles.receivers);
   add(roles.next_owners, roles.receivers);
-  roles.others = roles.receivers;
-  add(partition.draining, roles.others);
+  roles.peers = roles.receivers;
+  add(partition.draining_owners, roles.peers);
   return roles;
 }
 

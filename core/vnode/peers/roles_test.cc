@@ -25,7 +25,7 @@ Configuration moving() {
   for (NodeNumber node = 1; node <= 6; ++node) {
     Member member;
     member.node = node;
-    member.admitted = 16 + node;
+    member.admission_epoch = 16 + node;
     configuration.members.push_back(member);
   }
   configuration.partitions.resize(1);
@@ -38,24 +38,24 @@ Configuration moving() {
 TEST_CASE("roles: both owner sets are receivers, and draining nodes are only peers") {
   const Roles roles = roles_of(moving(), kPlacement, 2);
   CHECK(roles.pv == 29);
-  CHECK(roles.move == 28);
-  CHECK(roles.owner);
-  CHECK(roles.pending_owner);
+  CHECK(roles.move_epoch == 28);
+  CHECK(roles.is_owner);
+  CHECK(roles.is_pending_owner);
   CHECK(roles.receivers == Nodes{1, 3, 4});
-  CHECK(roles.others == Nodes{1, 3, 4, 5});
+  CHECK(roles.peers == Nodes{1, 3, 4, 5});
 }
 
 TEST_CASE("roles: a pending owner serves, and draining and unrelated nodes do not") {
   const Configuration configuration = moving();
-  CHECK(roles_of(configuration, kPlacement, 4).serves());
-  CHECK_FALSE(roles_of(configuration, kPlacement, 4).owner);
+  CHECK(roles_of(configuration, kPlacement, 4).is_serving());
+  CHECK_FALSE(roles_of(configuration, kPlacement, 4).is_owner);
   const Roles draining = roles_of(configuration, kPlacement, 5);
-  CHECK(draining.draining);
-  CHECK_FALSE(draining.serves());
+  CHECK(draining.is_draining);
+  CHECK_FALSE(draining.is_serving());
   CHECK(draining.receivers == Nodes{1, 2, 3, 4});
   const Roles unrelated = roles_of(configuration, kPlacement, 6);
-  CHECK_FALSE(unrelated.draining);
-  CHECK_FALSE(unrelated.serves());
+  CHECK_FALSE(unrelated.is_draining);
+  CHECK_FALSE(unrelated.is_serving());
 }
 
 TEST_CASE("roles: a removed member stays in the owner sets but is not a receiver") {
@@ -70,8 +70,8 @@ TEST_CASE("roles: a smaller placement has the first owners only") {
   const Roles roles = roles_of(moving(), PlacementId{1, 0}, 2);
   CHECK(roles.owners == Nodes{1});
   CHECK(roles.next_owners == Nodes{2});
-  CHECK_FALSE(roles.owner);
-  CHECK(roles.pending_owner);
+  CHECK_FALSE(roles.is_owner);
+  CHECK(roles.is_pending_owner);
 }
 
 }  // namespace roles_test

@@ -16,20 +16,20 @@ ReplicaId first_unsealed(const ReplicaId& latest, const Configuration& configura
 
 }  // namespace
 
-bool Seals::all_sealed(const Fence& fence, const Configuration& configuration) const {
+bool SealTracker::all_sealed(const Fence& fence, const Configuration& configuration) const {
   return std::all_of(fence.rows().begin(), fence.rows().end(), [&](const auto& row) {
     const auto it = sealed_below_.find(row.first);
     return it != sealed_below_.end() && it->second == first_unsealed(row.second, configuration);
   });
 }
 
-void Seals::mark_all_sealed(const Fence& fence, const Configuration& configuration) {
+void SealTracker::mark_all_sealed(const Fence& fence, const Configuration& configuration) {
   for (const auto& [node, latest] : fence.rows()) {
     set_sealed_below(first_unsealed(latest, configuration));
   }
 }
 
-VnodeClock Seals::without_voids(const VnodeClock& clock) const {
+VnodeClock SealTracker::without_voids(const VnodeClock& clock) const {
   if (pre_seal_clocks_.empty()) return clock;
   VnodeClock known;
   for (const VnodeClock::Replica& replica : clock.replicas()) {

@@ -13,13 +13,13 @@
 
 namespace vordb::vnode {
 
-class Seals {
+class SealTracker {
  public:
   bool contains(const crdt::ReplicaId& id) const { return pre_seal_clocks_.contains(id); }
   // Records a seal. `pre_seal_clock` is the replica's part of the clock before sealing. No further
   // dots of a sealed replica can arrive, so a second call for the same replica has no effect.
-  void add(const crdt::VnodeClock::Replica& known) {
-    pre_seal_clocks_.try_emplace(known.id, known);
+  void add(const crdt::VnodeClock::Replica& pre_seal_clock) {
+    pre_seal_clocks_.try_emplace(pre_seal_clock.id, pre_seal_clock);
   }
   // Whether all retired replicas are sealed: every replica ID before a node's latest in `fence`,
   // and all those of non-members.
@@ -37,12 +37,12 @@ class Seals {
   const std::map<NodeNumber, crdt::ReplicaId>& sealed_below() const { return sealed_below_; }
   void set_sealed_below(const crdt::ReplicaId& id) { sealed_below_[id.node] = id; }
 
-  bool operator==(const Seals&) const = default;
+  bool operator==(const SealTracker&) const = default;
 
  private:
   std::map<crdt::ReplicaId, crdt::VnodeClock::Replica> pre_seal_clocks_;
   std::map<NodeNumber, crdt::ReplicaId> sealed_below_;
-  VORDB_FIELDS(Seals, pre_seal_clocks_, sealed_below_)
+  VORDB_FIELDS(SealTracker, pre_seal_clocks_, sealed_below_)
 };
 
 }  // namespace vordb::vnode

@@ -13,25 +13,25 @@
 namespace vordb::vnode {
 
 struct StableTime {
-  Hlc stable;  // this vnode has merged all mutations of all owners up to this time
+  Hlc local;  // this vnode has merged all mutations of all owners up to this time
   Hlc global;  // every owner has done so
   // Whether this vnode's own timestamp, rather than a peer's, is what holds `local` back.
-  bool limited_locally = true;
+  bool is_limited_locally = true;
 
   // Advances both times. All mutations of this vnode up to `own_hlc`, including future ones, must
   // be in `durable_clock`. `views` are the latest reports of all peers, which must agree on the
   // retired replicas. Has no effect while a peer has mutations that `durable_clock` lacks.
-  void advance(Hlc own, const crdt::VnodeClock& durable, const std::vector<const PeerView*>& views);
+  void advance(Hlc own_hlc, const crdt::VnodeClock& durable_clock, const std::vector<const PeerView*>& views);
 
   // Records that garbage collection or a scrub (replica comparison) is blocked until `global`
   // reaches `time`.
-  void request(Hlc time) { requested = std::max(requested, time); }
+  void request(Hlc time) { requested_time = std::max(requested_time, time); }
   // The requested time if `global` has not reached it yet, otherwise 0.
-  Hlc pending_request() const { return global < requested ? requested : Hlc{}; }
-  Hlc requested;
+  Hlc pending_request() const { return global < requested_time ? requested_time : Hlc{}; }
+  Hlc requested_time;
 
   bool operator==(const StableTime&) const = default;
-  VORDB_FIELDS(StableTime, stable, global, limited_locally, requested)
+  VORDB_FIELDS(StableTime, local, global, is_limited_locally, requested_time)
 };
 
 }  // namespace vordb::vnode

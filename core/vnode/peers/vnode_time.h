@@ -19,12 +19,12 @@ class VnodeTime {
   // Returns a new timestamp for a mutation.
   Hlc tick(const Instant& now) {
     const Hlc time = clock_.tick(now);
-    VORDB_ASSERT(time > announced_ || time.word == Hlc::kWordMax,
+    VORDB_ASSERT(time > last_announced_ || time.word == Hlc::kWordMax,
                  "a mutation's timestamp must exceed every announced timestamp");
     return time;
   }
   // Records a timestamp from another node or a client. Later mutations get a higher one (D4).
-  void observe(Hlc seen, const Instant& now) { clock_.observe(seen, now); }
+  void observe(Hlc timestamp, const Instant& now) { clock_.observe(timestamp, now); }
   Hlc advance(const Instant& now) { return clock_.advance(now); }
   Hlc at(const Instant& now) const { return clock_.at(now); }
   Hlc last() const { return clock_.last(); }
@@ -32,12 +32,12 @@ class VnodeTime {
   // Returns the highest timestamp that may be announced. `min_uncommitted` is the lowest timestamp
   // of a mutation that is not durable yet, or UINT64_MAX if there is none. `hlc_upper_bound` is the
   // durable bound above which the clock would resume after a restart.
-  Hlc announceable(Hlc pending, Hlc hlc_upper_bound, const Instant& now) const {
-    return std::min({clock_.at(now), hlc_upper_bound, Hlc{pending.word - 1}});
+  Hlc max_announceable(Hlc min_uncommitted, Hlc hlc_upper_bound, const Instant& now) const {
+    return std::min({clock_.at(now), hlc_upper_bound, Hlc{min_uncommitted.word - 1}});
   }
   // Returns max_announceable() and records it as announced.
-  Hlc announce(Hlc pending, Hlc hlc_upper_bound, const Instant& now) {
-    const Hlc hlc = announceable(pending, hlc_upper_bound, now);
+  Hlc announce(Hlc min_uncommitted, Hlc hlc_upper_bound, const Instant& now) {
+    const Hlc hlc = max_announceable(min_uncommitted, hlc_upper_bound, now);
     VORDB_ASSERT(hlc <= hlc_upper_bound,
                  "an announced timestamp must not exceed the durable upper bound");
     record_announced(hlc, now);
@@ -45,10 +45,10 @@ class VnodeTime {
   }
   // Ensures that every later tick() is above `hlc`.
   void record_announced(Hlc hlc, const Instant& now) {
-    announced_ = std::max(announced_, hlc);
+    last_announced_ = std::max(last_announced_, hlc);
     clock_.observe(hlc, now);
   }
-  Hlc announced() const { return announced_; }
+  Hlc last_announced() const { return last_announced_; }
 
   HlcClock& clock() { return clock_; }
 
@@ -59,8 +59,8 @@ class VnodeTime {
 
  private:
   HlcClock clock_;
-  Hlc announced_;
-  VORDB_FIELDS(VnodeTime, clock_, announced_)
+  Hlc last_announced_;
+  VORDB_FIELDS(VnodeTime, clock_, last_announced_)
 };
 
 }  // namespace vordb::vnode

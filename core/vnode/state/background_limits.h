@@ -18,41 +18,41 @@ class SlotLeases {
  public:
   // Acquires or renews the vnode's slot until `expiry_us`. Returns false if other vnodes hold all
   // `max_slots`.
-  bool acquire(PlacementId id, uint64_t slots, uint64_t now_us, uint64_t expiry_us) {
+  bool acquire(PlacementId id, uint64_t max_slots, uint64_t now_us, uint64_t expiry_us) {
     std::erase_if(expiry_us_, [&](const auto& lease) { return lease.second <= now_us; });
-    if (!expiry_us_.contains(id) && expiry_us_.size() >= slots) {
-      contended_ = true;
+    if (!expiry_us_.contains(id) && expiry_us_.size() >= max_slots) {
+      is_contended_ = true;
       return false;
     }
     expiry_us_[id] = expiry_us;
     return true;
   }
   void release(PlacementId id) {
-    if (expiry_us_.erase(id) > 0 && std::exchange(contended_, false)) wakeup_pending_ = true;
+    if (expiry_us_.erase(id) > 0 && std::exchange(is_contended_, false)) is_wakeup_pending_ = true;
   }
   // Returns true once after the release of a slot for which another vnode may be waiting.
-  bool take_wakeup() { return std::exchange(wakeup_pending_, false); }
+  bool take_wakeup() { return std::exchange(is_wakeup_pending_, false); }
 
  private:
   std::map<PlacementId, uint64_t> expiry_us_;
-  bool contended_ = false;
-  bool wakeup_pending_ = false;
-  VORDB_FIELDS(SlotLeases, expiry_us_, contended_, wakeup_pending_)
+  bool is_contended_ = false;
+  bool is_wakeup_pending_ = false;
+  VORDB_FIELDS(SlotLeases, expiry_us_, is_contended_, is_wakeup_pending_)
 };
 
 // Rate-limits transfers whose size is known only afterwards. Allows a burst of one tick.
 class ByteRateLimit {
  public:
-  bool allows(uint64_t now_us) const { return paid_until_us_ <= now_us + kTickMs * 1000; }
+  bool allows(uint64_t now_us) const { return busy_until_us_ <= now_us + kTickMs * 1000; }
   // A `bytes_per_s` of 0 is unlimited.
   void charge(uint64_t bytes, uint64_t bytes_per_s, uint64_t now_us) {
     if (bytes_per_s == 0) return;
-    paid_until_us_ = std::max(paid_until_us_, now_us) + bytes * 1'000'000 / bytes_per_s;
+    busy_until_us_ = std::max(busy_until_us_, now_us) + bytes * 1'000'000 / bytes_per_s;
   }
 
  private:
-  uint64_t paid_until_us_ = 0;
-  VORDB_FIELDS(ByteRateLimit, paid_until_us_)
+  uint64_t busy_until_us_ = 0;
+  VORDB_FIELDS(ByteRateLimit, busy_until_us_)
 };
 
 struct BackgroundLimits {

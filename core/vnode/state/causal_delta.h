@@ -56,8 +56,8 @@ class CausalDelta {
     SnapshotId disk_snapshot = 0;
     size_t key_bytes_max = 0;  // per key
     BodyLimits body;
-    crdt::VnodeClock known = {};  // dots that all receivers already have
-    VORDB_FIELDS(Bounds, id, disk_snapshot, key_bytes_max, body, known)
+    crdt::VnodeClock receiver_dots = {};  // dots that all receivers already have
+    VORDB_FIELDS(Bounds, id, disk_snapshot, key_bytes_max, body, receiver_dots)
   };
 
   // Starts from `dots`, which must be ascending. Collection stops early once a message body is
@@ -69,61 +69,61 @@ class CausalDelta {
   SnapshotId disk_snapshot() const { return bounds_.disk_snapshot; }
 
   // Returns the next read, or nullopt if the causal delta is complete.
-  std::optional<ReadRequest> next_read(Family data);
+  std::optional<ReadRequest> next_read(Family data_family);
   // Processes the result of that read. Returns NotFound if the vnode has no state record yet,
   // DataLoss on corruption, or the read's own error.
   absl::Status consume(const ReadResult& result, const Configuration& configuration);
 
-  const std::vector<Key>& keys() const { return done_; }
+  const std::vector<Key>& keys() const { return finished_keys_; }
   size_t bytes() const { return size_.bytes; }  // approximate size of `keys()` in a message
   // The first requested dot that can only be transferred in a snapshot, because it is not in the
   // replication log (trimmed, or never logged here) or its causal delta exceeds one message.
-  const std::optional<crdt::Dot>& unlogged() const { return unlogged_; }
+  const std::optional<crdt::Dot>& first_unlogged_dot() const { return first_unlogged_dot_; }
   // The included dots: requested ones and their dependencies.
-  const absl::btree_set<crdt::Dot>& included_dots() const { return included_; }
-  bool empty() const { return done_.empty() && voids_.empty() && !unlogged_; }
+  const absl::btree_set<crdt::Dot>& included_dots() const { return included_dots_; }
+  bool empty() const { return finished_keys_.empty() && void_dots_.empty() && !first_unlogged_dot_; }
   // Fills in all fields except the HLC timestamp.
   void add_to(pb::Updates* updates) const;
 
  private:
   // A search for the dots of one replica that touched one entry. It reads a page of the oldest and
   // then, if there are more, finds the newest.
-  struct TouchSearch {
+  struct DotSearch {
     std::string subkey;
     crdt::ReplicaId replica;
     uint64_t from = 0;    // first counter of the next read
     uint64_t last = 0;    // upper bound on the counters that touched the entry
     uint64_t newest = 0;  // highest counter found; 0 before the first page
     uint64_t stride = 1;
-    VORDB_FIELDS(TouchSearch, subkey, replica, from, last, newest, stride)
+    VORDB_FIELDS(DotSearch, subkey, replica, from, last, newest, stride)
   };
   // A key whose closure is being computed.
   struct PendingKey {
     Key key;
     absl::btree_set<std::string> subkeys;  // the closure so far
-    absl::btree_set<crdt::Dot> found;
-    std::vector<std::string> unsearched;  // `subkeys` whose dots have not been looked up
-    std::vector<TouchSearch> searches;
-    std::vector<crdt::Dot> unread;  // `found_dots` whose log record has not been read
+    absl::btree_set<crdt::Dot> found_dots;
+    std::vector<std::string> unsearched_subkeys;  // `subkeys` whose dots have not been looked up
+    std::vector<DotSearch> searches;
+    std::vector<crdt::Dot> unread_dots;  // `found_dots` whose log record has not been read
     size_t bytes = 0;               // approximate size in a message
     bool omits_dots = false;
-    bool purges_read = false;
-    VORDB_FIELDS(PendingKey, key, subkeys, found, unsearched, searches, unread, bytes, omits_dots,
-                 purges_read)
+    bool has_read_purges = false;
+    VORDB_FIELDS(PendingKey, key, subkeys, found_dots, unsearched_subkeys, searches, unread_dots, bytes, omits_dots,
+                 has_read_purges)
   };
-  enum class Step : uint8_t { kBase, kRequested, kTouches, kPurges, kRecord, kEntry };
+  enum class Step : uint8_t { kBase, kRequested, kEntryDots, kPurges, kRecord, kEntry };
 
   explicit CausalDelta(const Bounds& bounds) : bounds_(bounds) {}
 
-  ReadRequest point_read(Family data, Table table, std::string_view name) const;
-  ReadRequest read_requested(Family data);
-  std::optional<ReadRequest> read_for_pending_key(Family data);
+  ReadRequest point_read(Family data_family, Table table, std::string_view name) const;
+  ReadRequest read_requested(Family data_family);
+  std::optional<ReadRequest> read_for_pending_key(Family data_family);
   void plan_searches(PendingKey& pending) const;
   static void add_subkey(PendingKey& pending, const std::string& subkey);
-  void add_found(const crdt::Dot& dot);
+  void add_found_dot(const crdt::Dot& dot);
   absl::Status consume_base(const ReadResult& result);
   absl::Status consume_requested(const ReadResult& result, const Configuration& configuration);
-  void consume_touches(const ReadResult& result);
+  void consume_entry_dots(const ReadResult& result);
   absl::Status consume_record(const crdt::Dot& dot, const Record& row,
                               const Configuration& configuration);
   absl::Status consume_entry(const ReadResult& result);
@@ -131,22 +131,22 @@ class CausalDelta {
   Bounds bounds_;
   Step step_ = Step::kBase;
   std::optional<crdt::VnodeClock> clock_;
-  std::vector<crdt::Dot> remaining_;  // remaining requested dots, next one at the back
+  std::vector<crdt::Dot> remaining_dots_;  // remaining requested dots, next one at the back
   BodySize requested_size_;           // size of their log records read so far
-  size_t run_ = 0;                    // kRequested: number of dots being read
+  size_t run_length_ = 0;                    // kRequested: number of dots being read
   crdt::Dot dot_;                     // kRecord: the dot being read
   std::string subkey_;                // kEntry: the subkey being read
-  std::vector<PendingKey> pending_;   // the keys of the requested dots
+  std::vector<PendingKey> pending_keys_;   // the keys of the requested dots
   absl::btree_map<std::pair<BucketId, std::string>, size_t> index_of_key_;
   size_t next_pending_ = 0;
-  std::vector<Key> done_;
+  std::vector<Key> finished_keys_;
   BodySize size_;                        // size of `finished_keys_`
-  absl::btree_set<crdt::Dot> included_;  // dots of `finished_keys_`, and `void_dots_`
-  std::vector<crdt::Dot> voids_;
-  std::optional<crdt::Dot> unlogged_;
-  VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_, requested_size_, run_, dot_,
-               subkey_, pending_, index_of_key_, next_pending_, done_, size_, included_, voids_,
-               unlogged_)
+  absl::btree_set<crdt::Dot> included_dots_;  // dots of `finished_keys_`, and `void_dots_`
+  std::vector<crdt::Dot> void_dots_;
+  std::optional<crdt::Dot> first_unlogged_dot_;
+  VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_dots_, requested_size_, run_length_, dot_,
+               subkey_, pending_keys_, index_of_key_, next_pending_, finished_keys_, size_, included_dots_, void_dots_,
+               first_unlogged_dot_)
 };
 
 }  // namespace vordb::vnode

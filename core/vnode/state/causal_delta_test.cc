@@ -130,7 +130,7 @@ TEST_CASE("causal delta: is the transitive closure of dots and the entries they 
   REQUIRE(causal_delta.keys().size() == 1);
   CHECK(counters_of(causal_delta.keys()[0]) == std::vector<uint64_t>{1, 2});
   CHECK(subkeys_of(causal_delta.keys()[0]) == elements({"a", "b", "c"}));
-  CHECK_FALSE(causal_delta.unlogged());
+  CHECK_FALSE(causal_delta.first_unlogged_dot());
 }
 
 TEST_CASE("causal delta: a removed entry is sent as an absent entry with the clock base") {
@@ -141,7 +141,7 @@ TEST_CASE("causal delta: a removed entry is sent as an absent entry with the clo
   const CausalDelta causal_delta = c.collect_dots({2});
   REQUIRE(causal_delta.keys().size() == 1);
   REQUIRE(causal_delta.keys()[0].entries.size() == 1);
-  CHECK(causal_delta.keys()[0].entries[0].entry->vacant());
+  CHECK(causal_delta.keys()[0].entries[0].entry->is_empty());
   pb::Updates updates;
   causal_delta.add_to(&updates);
   CHECK(vordb::vector_from_pb(updates.base()).get(kSelf) == 2);
@@ -170,20 +170,20 @@ TEST_CASE("causal delta: a logged purge is sent with a later write of its key (D
   REQUIRE(causal_delta.keys().size() == 1);
   const auto& logged = causal_delta.keys()[0].dots;
   REQUIRE(logged.size() == 2);
-  CHECK(std::count_if(logged.begin(), logged.end(), [](const auto& d) { return d.purge; }) == 1);
+  CHECK(std::count_if(logged.begin(), logged.end(), [](const auto& d) { return d.is_purge; }) == 1);
 }
 
 TEST_CASE("causal delta: void dots and dots of dropped buckets are sent as void (D15)") {
   Fixture c;
   c.set_clock(3);
   CommitGroup group;
-  c.dots.write_void(dot(1), kData, group);
+  c.dot_log.write_void(dot(1), kData, group);
   c.apply(group.batch);
   c.log(2, kNoTtl, "k", elements({"a"}));
   c.configuration.buckets.erase(kNoTtl);
   const CausalDelta causal_delta = c.collect_dots({1, 2});
   CHECK(causal_delta.keys().empty());
-  CHECK_FALSE(causal_delta.unlogged());
+  CHECK_FALSE(causal_delta.first_unlogged_dot());
   CHECK_FALSE(causal_delta.included_dots().empty());
   pb::Updates updates;
   causal_delta.add_to(&updates);
@@ -195,7 +195,7 @@ TEST_CASE("causal delta: unlogged dots are reported and do not block later dots"
   c.set_clock(3);
   c.log(3, kNoTtl, "k", elements({"a"}));
   const CausalDelta causal_delta = c.collect_dots({1, 2, 3});
-  CHECK(causal_delta.unlogged());
+  CHECK(causal_delta.first_unlogged_dot());
   CHECK(causal_delta.keys().size() == 1);
   const CausalDelta nothing = c.collect_dots({1, 2});
   CHECK(nothing.included_dots().empty());
@@ -236,7 +236,7 @@ TEST_CASE("causal delta: omits dots that the receivers already have") {
   c.set_clock(4);
   for (uint64_t counter = 1; counter <= 4; ++counter) c.log(counter, kNoTtl, "k", elements({"a"}));
   CausalDelta::Bounds bounds = kBounds;
-  bounds.known.raise_base(kSelf, 2);
+  bounds.receiver_dots.raise_base(kSelf, 2);
   CausalDelta causal_delta = CausalDelta::of_dots(bounds, {dot(4)});
   REQUIRE(c.collect(causal_delta).ok());
   CHECK(counters_of(causal_delta.keys().at(0)) == std::vector<uint64_t>{3, 4});
@@ -264,7 +264,7 @@ TEST_CASE("causal delta: an oversized key is left to a snapshot and does not blo
   }
   c.log(501, kNoTtl, "small", elements({"a"}));
   const CausalDelta causal_delta = c.collect_dots({1, 501});
-  CHECK(causal_delta.unlogged());
+  CHECK(causal_delta.first_unlogged_dot());
   REQUIRE(causal_delta.keys().size() == 1);
   CHECK(causal_delta.keys()[0].key == "small");
   CHECK(c.collect_dots({1}).included_dots().empty());

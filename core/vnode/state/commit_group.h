@@ -31,8 +31,8 @@ struct Waiter {
   uint64_t timestamp_ms = 0;
   crdt::Dot dot;
   bool wants_acks = false;  // other owners must acknowledge it to the coordinator too
-  std::string token;
-  VORDB_FIELDS(Waiter, op, from, shard, pv, timestamp_ms, dot, wants_acks, token)
+  std::string causal_token;
+  VORDB_FIELDS(Waiter, op, from, shard, pv, timestamp_ms, dot, wants_acks, causal_token)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
 struct AckWaiter {
@@ -55,18 +55,18 @@ struct Change {
 struct Delta {
   BucketId bucket = 0;
   std::string key;
-  LoggedDot logged;
+  LoggedDot logged_dot;
   std::optional<Waiter> waiter;  // the coordinator that awaits the receivers' acks
   bool needs_closure = false;    // must be sent with the mutations that it depends on
-  VORDB_FIELDS(Delta, bucket, key, logged, waiter, needs_closure)
+  VORDB_FIELDS(Delta, bucket, key, logged_dot, waiter, needs_closure)
 };
 // Summary of a replication log record that the group writes for a key with a TTL.
 struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
-  bool touches_data = false;  // affects more than the key's expiration time
-  bool purge = false;         // removes expired data, or is part of a large deletion
-  VORDB_FIELDS(LoggedKey, bucket, key, touches_data, purge)
+  bool affects_data = false;  // affects more than the key's expiration time
+  bool is_purge = false;         // removes expired data, or is part of a large deletion
+  VORDB_FIELDS(LoggedKey, bucket, key, affects_data, is_purge)
 };
 // A reply that reports a key as expired. It is held until its timestamp is durable; otherwise the
 // key could reappear after a restart (D14).
@@ -83,28 +83,28 @@ struct CommitGroup {
   bool in_use = false;
   Batch batch;
   std::vector<crdt::Dot> dots;   // IDs of the mutations that this batch adds to the clock
-  size_t unlogged = 0;           // `dots` without a log record so far
-  std::vector<crdt::Dot> bases;  // clock gaps closed up to these counters (D9)
-  crdt::VnodeClock joined;       // clock of a snapshot that this batch completes
+  size_t unlogged_dots = 0;           // `dots` without a log record so far
+  std::vector<crdt::Dot> sealed_bases;  // clock gaps closed up to these counters (D9)
+  crdt::VnodeClock snapshot_clock;       // clock of a snapshot that this batch completes
   std::vector<Change> changes;
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
   std::vector<HeldReply> held_replies;
-  std::vector<KeyTask> suspended;  // multi-step tasks that resume once this batch is durable
+  std::vector<KeyTask> suspended_tasks;  // multi-step tasks that resume once this batch is durable
   std::vector<Delta> deltas;
   std::vector<KeyedResult> stored_results;
-  std::vector<LoggedKey> logged;
+  std::vector<LoggedKey> logged_keys;
   std::optional<ReplicaStatus> status;      // as of this batch; set if it changed
   crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest_counters() as of this batch
   Hlc lowest_hlc = Hlc{UINT64_MAX};         // over the group's mutations
   Hlc highest_hlc;                          // the vnode's HLC when the batch was closed
   std::optional<Hlc> hlc_upper_bound;       // set if this batch raises the shard's bound
   bool resumes_scans = false;               // garbage collection resumes once this is durable
-  bool drops = false;                       // the batch erases the whole vnode
+  bool erases_vnode = false;                       // the batch erases the whole vnode
   bool record_changed = false;              // the batch must include the vnode's state record
-  VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged, bases, joined, changes, waiters,
-               acks, held_replies, suspended, deltas, stored_results, logged, status,
-               unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound, resumes_scans, drops,
+  VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged_dots, sealed_bases, snapshot_clock, changes, waiters,
+               acks, held_replies, suspended_tasks, deltas, stored_results, logged_keys, status,
+               unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound, resumes_scans, erases_vnode,
                record_changed)
 };
 

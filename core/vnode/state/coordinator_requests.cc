@@ -4,25 +4,25 @@
 
 namespace vordb::vnode {
 
-bool CoordinatorRequests::try_record(NodeNumber from, uint16_t shard, OpId op) {
-  const Mutation mutation{from, shard, op};
-  if (!seen_.insert(mutation).second) return false;
-  seen_in_order_.push_back(mutation);
-  if (seen_in_order_.size() > kHistorySize) {
-    seen_.erase(seen_in_order_.front());
-    seen_in_order_.pop_front();
+bool RequestTracker::try_record(NodeNumber from, uint16_t shard, OpId op) {
+  const MutationId mutation{from, shard, op};
+  if (!recent_ids_.insert(mutation).second) return false;
+  recent_id_queue_.push_back(mutation);
+  if (recent_id_queue_.size() > kHistorySize) {
+    recent_ids_.erase(recent_id_queue_.front());
+    recent_id_queue_.pop_front();
   }
   return true;
 }
 
-bool CoordinatorRequests::delay(const AckWaiter& waiter, size_t limit) {
-  if (delayed_.size() >= limit) return false;
-  delayed_.push_back(waiter);
+bool RequestTracker::delay_ack(const AckWaiter& waiter, size_t limit) {
+  if (delayed_acks_.size() >= limit) return false;
+  delayed_acks_.push_back(waiter);
   return true;
 }
 
-void CoordinatorRequests::check() const {
-  VORDB_ASSERT(seen_.size() == seen_in_order_.size() && seen_.size() <= kHistorySize,
+void RequestTracker::check_invariants() const {
+  VORDB_ASSERT(recent_ids_.size() == recent_id_queue_.size() && recent_ids_.size() <= kHistorySize,
                "the mutation set and its FIFO must have the same, bounded size");
 }
 

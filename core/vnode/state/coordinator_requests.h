@@ -15,7 +15,7 @@
 
 namespace vordb::vnode {
 
-class CoordinatorRequests {
+class RequestTracker {
  public:
   // The number of mutation IDs retained. It must exceed the number of mutations that can arrive
   // between a request and its duplicate.
@@ -27,19 +27,19 @@ class CoordinatorRequests {
 
   // Queues an acknowledgement for a later partition version until that configuration arrives (C12).
   // Returns false if `limit` are already queued.
-  bool delay(const AckWaiter& waiter, size_t limit);
+  bool delay_ack(const AckWaiter& waiter, size_t limit);
   // Removes and returns all queued acknowledgements. Call after a configuration change.
-  std::vector<AckWaiter> take_delayed() { return std::exchange(delayed_, {}); }
+  std::vector<AckWaiter> take_delayed_acks() { return std::exchange(delayed_acks_, {}); }
 
-  void check() const;
+  void check_invariants() const;
 
  private:
-  using Mutation = std::tuple<NodeNumber, uint16_t, OpId>;
+  using MutationId = std::tuple<NodeNumber, uint16_t, OpId>;
 
-  absl::btree_set<Mutation> seen_;
-  std::deque<Mutation> seen_in_order_;
-  std::vector<AckWaiter> delayed_;
-  VORDB_FIELDS(CoordinatorRequests, seen_, seen_in_order_, delayed_)
+  absl::btree_set<MutationId> recent_ids_;
+  std::deque<MutationId> recent_id_queue_;
+  std::vector<AckWaiter> delayed_acks_;
+  VORDB_FIELDS(RequestTracker, recent_ids_, recent_id_queue_, delayed_acks_)
 };
 
 }  // namespace vordb::vnode

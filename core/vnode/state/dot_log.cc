@@ -23,7 +23,7 @@ std::string row(PlacementId id, Table table, std::string name) {
 
 std::string touched_name(BucketId bucket, std::string_view key, std::string_view subkey,
                          const crdt::Dot& dot) {
-  return touched_prefix(bucket, key, subkey) + dot_name(dot);
+  return entry_dots_prefix(bucket, key, subkey) + dot_name(dot);
 }
 
 std::string purge_name(BucketId bucket, std::string_view key, const crdt::Dot& dot) {
@@ -32,38 +32,38 @@ std::string purge_name(BucketId bucket, std::string_view key, const crdt::Dot& d
 
 }  // namespace
 
-LoggedDot logged_dot(const crdt::Dot& dot, const pb::DotRecord& record) {
-  LoggedDot logged;
-  logged.dot = dot;
-  logged.subkeys.assign(record.subkeys().begin(), record.subkeys().end());
-  logged.purge = record.purge();
-  if (!record.token().empty()) logged.stored_result = {record.token(), from_pb(record.result())};
-  return logged;
+LoggedDot decode_logged_dot(const crdt::Dot& dot, const pb::DotRecord& record) {
+  LoggedDot logged_dot;
+  logged_dot.dot = dot;
+  logged_dot.subkeys.assign(record.subkeys().begin(), record.subkeys().end());
+  logged_dot.is_purge = record.purge();
+  if (!record.token().empty()) logged_dot.stored_result = {record.token(), from_pb(record.result())};
+  return logged_dot;
 }
 
-void DotLog::write(BucketId bucket, std::string_view key, const LoggedDot& logged, Family family,
+void DotLog::write(BucketId bucket, std::string_view key, const LoggedDot& logged_dot, Family family,
                    CommitGroup& group) {
   StackArena<kDotRecordBytes> arena;
   pb::DotRecord& record = *arena.make<pb::DotRecord>();
   record.set_bucket_id(bucket);
   record.set_key(std::string(key));
-  for (const std::string& subkey : logged.subkeys) record.add_subkeys(subkey);
-  if (logged.stored_result) {
-    record.set_token(logged.stored_result->first);
-    to_pb(logged.stored_result->second, record.mutable_result());
+  for (const std::string& subkey : logged_dot.subkeys) record.add_subkeys(subkey);
+  if (logged_dot.stored_result) {
+    record.set_token(logged_dot.stored_result->first);
+    to_pb(logged_dot.stored_result->second, record.mutable_result());
   }
-  record.set_purge(logged.purge);
-  const std::string row_key = row(id_, Table::kDots, dot_name(logged.dot));
+  record.set_purge(logged_dot.is_purge);
+  const std::string row_key = row(id_, Table::kDots, dot_name(logged_dot.dot));
   group.batch.put(family, row_key, encode_record(row_key, record));
-  for (const std::string& subkey : logged.subkeys) {
+  for (const std::string& subkey : logged_dot.subkeys) {
     group.batch.put(family,
-                    row(id_, Table::kTouched, touched_name(bucket, key, subkey, logged.dot)), {});
+                    row(id_, Table::kEntryDots, touched_name(bucket, key, subkey, logged_dot.dot)), {});
   }
-  if (logged.purge) {
-    group.batch.put(family, row(id_, Table::kPurges, purge_name(bucket, key, logged.dot)), {});
-    ++purges_;
+  if (logged_dot.is_purge) {
+    group.batch.put(family, row(id_, Table::kPurges, purge_name(bucket, key, logged_dot.dot)), {});
+    ++purge_count_;
   }
-  --group.unlogged;
+  --group.unlogged_dots;
 }
 
 void DotLog::write_void(const crdt::Dot& dot, Family family, CommitGroup& group) {
@@ -71,19 +71,19 @@ void DotLog::write_void(const crdt::Dot& dot, Family family, CommitGroup& group)
   record.set_is_void(true);
   const std::string row_key = row(id_, Table::kDots, dot_name(dot));
   group.batch.put(family, row_key, encode_record(row_key, record));
-  --group.unlogged;
+  --group.unlogged_dots;
 }
 
 void DotLog::erase(const crdt::Dot& dot, const pb::DotRecord& record, Family family, Batch& batch) {
   batch.erase(family, row(id_, Table::kDots, dot_name(dot)));
   for (const std::string& subkey : record.subkeys()) {
-    batch.erase(family, row(id_, Table::kTouched,
+    batch.erase(family, row(id_, Table::kEntryDots,
                             touched_name(record.bucket_id(), record.key(), subkey, dot)));
   }
   if (!record.purge()) return;
   batch.erase(family, row(id_, Table::kPurges, purge_name(record.bucket_id(), record.key(), dot)));
-  VORDB_ASSERT(purges_ > 0, "an erased purge record must have been counted");
-  --purges_;
+  VORDB_ASSERT(purge_count_ > 0, "an erased purge record must have been counted");
+  --purge_count_;
 }
 
 KeyRange DotLog::purge_range(BucketId bucket, std::string_view key) const {
@@ -92,14 +92,14 @@ KeyRange DotLog::purge_range(BucketId bucket, std::string_view key) const {
 }
 
 std::vector<KeyRange> DotLog::data_ranges(BucketId bucket, std::string_view key) const {
-  const std::string deadline =
-      row(id_, Table::kTouched, touched_prefix(bucket, key, crdt::meta_subkey()));
-  return {{row(id_, Table::kTouched, key_begin(bucket, key)), deadline},
-          {prefix_end(deadline), row(id_, Table::kTouched, key_end(bucket, key))}};
+  const std::string meta_row =
+      row(id_, Table::kEntryDots, entry_dots_prefix(bucket, key, crdt::meta_subkey()));
+  return {{row(id_, Table::kEntryDots, key_begin(bucket, key)), meta_row},
+          {prefix_end(meta_row), row(id_, Table::kEntryDots, key_end(bucket, key))}};
 }
 
 KeyRange DotLog::untrimmed_range(const crdt::Dot& last) const {
-  return {row(id_, Table::kDots, dot_name({last.replica, trimmed_.get(last.replica) + 1})),
+  return {row(id_, Table::kDots, dot_name({last.replica, trimmed_through_.get(last.replica) + 1})),
           row(id_, Table::kDots, dot_name({last.replica, last.counter + 1}))};
 }
 

@@ -29,12 +29,12 @@ struct LoggedDot {
   crdt::Dot dot;
   std::vector<std::string> subkeys;          // entries that the mutation touched
   std::optional<KeyedResult> stored_result;  // set if the request had an idempotency key
-  bool purge = false;  // removed expired data, or is a non-final step of a deletion
-  VORDB_FIELDS(LoggedDot, dot, subkeys, stored_result, purge)
+  bool is_purge = false;  // removed expired data, or is a non-final step of a deletion
+  VORDB_FIELDS(LoggedDot, dot, subkeys, stored_result, is_purge)
 };
 
 // Decodes a record, which must not come from DotLog::write_void().
-LoggedDot logged_dot(const crdt::Dot& dot, const pb::DotRecord& record);
+LoggedDot decode_logged_dot(const crdt::Dot& dot, const pb::DotRecord& record);
 
 struct CommitGroup;
 
@@ -50,17 +50,17 @@ class DotLog {
   explicit DotLog(PlacementId id) : id_(id) {}
 
   // Restores the number of purge rows on disk at startup.
-  void recover(size_t purges) { purges_ = purges; }
+  void recover(size_t purge_count) { purge_count_ = purge_count; }
 
   // Writes a dot's record and index rows. `group` must be the group that adds the dot to the clock.
-  void write(BucketId bucket, std::string_view key, const LoggedDot& logged, Family family,
+  void write(BucketId bucket, std::string_view key, const LoggedDot& logged_dot, Family family,
              CommitGroup& group);
   // Like write(), for a void dot: one without effect because its bucket was dropped.
   void write_void(const crdt::Dot& dot, Family family, CommitGroup& group);
   // Deletes a record and its index rows. Every owner must have the dot.
   void erase(const crdt::Dot& dot, const pb::DotRecord& record, Family family, Batch& batch);
 
-  bool has_purges() const { return purges_ > 0; }
+  bool has_purges() const { return purge_count_ > 0; }
   // Returns the range that has one row per logged purge of the key.
   KeyRange purge_range(BucketId bucket, std::string_view key) const;
   // Returns the index ranges of the dots that touched the key's data, not only its expiry.
@@ -68,8 +68,8 @@ class DotLog {
 
   // The records of all dots up to these counters have been deleted. Scans start above them, so that
   // they need not skip the storage engine's tombstones. Not persisted; empty after a restart.
-  const crdt::VersionVector& trimmed() const { return trimmed_; }
-  void set_trimmed(const crdt::Dot& dot) { trimmed_.raise(dot); }
+  const crdt::VersionVector& trimmed_through() const { return trimmed_through_; }
+  void set_trimmed_through(const crdt::Dot& dot) { trimmed_through_.raise(dot); }
   // Returns the range of the records of `last.replica` after the trimmed ones, through `last`.
   KeyRange untrimmed_range(const crdt::Dot& last) const;
 
@@ -77,9 +77,9 @@ class DotLog {
 
  private:
   PlacementId id_;
-  size_t purges_ = 0;
-  crdt::VersionVector trimmed_;
-  VORDB_FIELDS(DotLog, id_, purges_, trimmed_)
+  size_t purge_count_ = 0;
+  crdt::VersionVector trimmed_through_;
+  VORDB_FIELDS(DotLog, id_, purge_count_, trimmed_through_)
 };
 
 }  // namespace vordb::vnode

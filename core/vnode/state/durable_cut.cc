@@ -15,10 +15,10 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   for (const auto& [id, known] : from.seals.pre_seal_clocks()) to_pb(known, to->add_sealed());
   for (const auto& [node, below] : from.seals.sealed_below()) to_pb(below, to->add_sealed_below());
   for (const BucketId bucket : from.buckets) to->add_bucket_ids(bucket);
-  to->set_fenced(from.fenced);
-  to->set_complete(from.complete);
-  to->set_synced(from.synced);
-  to->set_results_since(from.results_since);
+  to->set_fenced(from.has_fence);
+  to->set_complete(from.is_complete);
+  to->set_synced(from.is_synced);
+  to->set_results_since(from.results_since_epoch);
 }
 
 ReplicaStatus decode_status(const pb::VnodeState& from) {
@@ -34,10 +34,10 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
     status.seals.set_sealed_below(from_pb(below));
   }
   status.buckets.assign(from.bucket_ids().begin(), from.bucket_ids().end());
-  status.fenced = from.fenced();
-  status.complete = from.complete();
-  status.synced = from.synced();
-  status.results_since = from.results_since();
+  status.has_fence = from.fenced();
+  status.is_complete = from.complete();
+  status.is_synced = from.synced();
+  status.results_since_epoch = from.results_since();
   return status;
 }
 
@@ -46,20 +46,20 @@ void DurableCut::advance(const CommitGroup& group) {
                "the first batch of a generation must include the replica status");
   has_batch = true;
   for (const crdt::Dot& dot : group.dots) clock.add(dot);
-  for (const crdt::Dot& raised : group.bases) clock.raise_base(raised.replica, raised.counter);
-  clock.join(group.joined);
+  for (const crdt::Dot& raised : group.sealed_bases) clock.raise_base(raised.replica, raised.counter);
+  clock.join(group.snapshot_clock);
   if (group.status) status = *group.status;
   unstripped_contexts = group.unstripped_contexts;
   hlc = std::max(hlc, group.highest_hlc);
-  ++read_state_.groups;
+  ++read_state_.applied_groups;
   read_state_.token.reset();
 }
 
 const std::shared_ptr<const ReadToken>& DurableCut::token(PlacementId placement) {
   if (read_state_.token) return read_state_.token;
   ReadToken token{{placement, hlc, crdt::CausalPast(clock)}, {}};
-  for (const auto& [node, below] : status.seals.sealed_below()) token.seen.past.fill_below(below);
-  token.bytes = encode_token(token.seen);
+  for (const auto& [node, below] : status.seals.sealed_below()) token.decoded.past.add_generations_below(below);
+  token.encoded = encode_token(token.decoded);
   read_state_.token = std::make_shared<const ReadToken>(std::move(token));
   return read_state_.token;
 }

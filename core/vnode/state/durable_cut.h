@@ -25,21 +25,21 @@ struct CommitGroup;
 // The rarely changing replication status of a vnode, persisted in its state record.
 struct ReplicaStatus {
   Fence fence;  // each node's latest replica ID; earlier ones are retired
-  Seals seals;  // the closed clock gaps of retired replicas
+  SealTracker seals;  // the closed clock gaps of retired replicas
   // True once the vnode has learned the fence from its peers. Until then it is inactive: it accepts
   // no data and serves no requests (D8).
-  bool fenced = false;
+  bool has_fence = false;
   // True if the vnode existed before any data was written, has merged a complete owner's snapshot,
   // or has merged everything that a complete owner reported after learning of this start. Only a
   // complete owner sends anti-entropy data and snapshots (D16).
-  bool complete = false;
-  bool synced = false;            // has enough data to serve reads alone
+  bool is_complete = false;
+  bool is_synced = false;            // has enough data to serve reads alone
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
   // The vnode has all results that other owners stored for idempotency keys before this epoch.
   // Compare Roles::idempotency_owner_since.
-  uint64_t results_since = 0;
+  uint64_t results_since_epoch = 0;
   bool operator==(const ReplicaStatus&) const = default;
-  VORDB_FIELDS(ReplicaStatus, fence, seals, fenced, complete, synced, buckets, results_since)
+  VORDB_FIELDS(ReplicaStatus, fence, seals, has_fence, is_complete, is_synced, buckets, results_since_epoch)
 };
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);
@@ -56,17 +56,17 @@ struct DurableCut {
 
   crdt::VnodeClock clock_without_voids() const { return status.seals.without_voids(clock); }
 
-  uint64_t groups() const { return read_state_.groups; }
+  uint64_t applied_groups() const { return read_state_.applied_groups; }
   // Returns the causal token for a read of the current durable state.
   const std::shared_ptr<const ReadToken>& token(PlacementId placement);
 
  private:
   // Used only by reads, and excluded from the simulator's state hashes.
   struct ReadState {
-    uint64_t groups = 0;
+    uint64_t applied_groups = 0;
     std::shared_ptr<const ReadToken> token;  // built lazily
     void add_to(Fingerprint&) const {}
-    VORDB_FIELDS(ReadState, groups, token)
+    VORDB_FIELDS(ReadState, applied_groups, token)
   };
   ReadState read_state_;
   VORDB_FIELDS(DurableCut, has_batch, clock, status, unstripped_contexts, hlc, read_state_)

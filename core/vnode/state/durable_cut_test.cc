@@ -45,8 +45,8 @@ TEST_CASE("durable cut: reflects exactly the durable batches") {
   CHECK(!cut.status.fence.latest(2));
 
   CommitGroup next;
-  next.bases = {{kRetired, 7}};
-  next.joined.add({{3, 16, 1}, 1});
+  next.sealed_bases = {{kRetired, 7}};
+  next.snapshot_clock.add({{3, 16, 1}, 1});
   next.unstripped_contexts.raise(kRetired, 9);
   next.highest_hlc = Hlc{40};
   cut.advance(next);
@@ -77,7 +77,7 @@ TEST_CASE("durable cut: reports the contexts of retired replicas and the sealed 
   CommitGroup sealing;
   sealing.status = cut.status;
   sealing.status->seals.add({kRetired, 0, {}});
-  sealing.bases = {{kRetired, 9}};
+  sealing.sealed_bases = {{kRetired, 9}};
   cut.advance(sealing);
   CHECK(cut.unstripped_contexts.empty());
   CHECK(retired_contexts(cut, configuration).empty());
@@ -91,7 +91,7 @@ TEST_CASE("replica status: round-trips through the state record") {
   status.fence.raise({2, 17, 3});
   status.seals.add({kRetired, 4, {{6, 6}, {9, 9}}});
   status.seals.set_sealed_below({2, 17, 3});
-  status.fenced = true;
+  status.has_fence = true;
   vordb::pb::VnodeState record;
   encode_status(status, &record);
   CHECK(decode_status(record) == status);

@@ -13,27 +13,27 @@ Hlc HlcUpperBound::target(Hlc clock_time, const Instant& now, const VnodeKnobs& 
 }
 
 bool HlcUpperBound::is_lead_low(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) const {
-  return target(clock_time, now, knobs, 2) > written_;
+  return target(clock_time, now, knobs, 2) > written_bound_;
 }
 
 bool HlcUpperBound::begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) {
-  if (renewing_ || requested_ < written_ || !is_lead_low(clock_time, now, knobs)) return false;
-  renewing_ = true;
+  if (is_renewing_ || requested_time_ < written_bound_ || !is_lead_low(clock_time, now, knobs)) return false;
+  is_renewing_ = true;
   return true;
 }
 
-std::optional<Hlc> HlcUpperBound::raise(Hlc last, Hlc clock_time, const Instant& now,
+std::optional<Hlc> HlcUpperBound::raise(Hlc batch_hlc, Hlc clock_time, const Instant& now,
                                         const VnodeKnobs& knobs) {
-  renewing_ = false;
-  if (last <= written_ && !is_lead_low(clock_time, now, knobs)) return std::nullopt;
-  const Hlc raised = std::max({last, written_, target(clock_time, now, knobs, 1)});
-  if (raised == written_) return std::nullopt;
-  written_ = raised;
+  is_renewing_ = false;
+  if (batch_hlc <= written_bound_ && !is_lead_low(clock_time, now, knobs)) return std::nullopt;
+  const Hlc raised = std::max({batch_hlc, written_bound_, target(clock_time, now, knobs, 1)});
+  if (raised == written_bound_) return std::nullopt;
+  written_bound_ = raised;
   return raised;
 }
 
 void HlcUpperBound::mark_durable(Hlc hlc_upper_bound) {
-  durable_ = std::max(durable_, hlc_upper_bound);
+  durable_bound_ = std::max(durable_bound_, hlc_upper_bound);
 }
 
 }  // namespace vordb::vnode

@@ -20,23 +20,23 @@ namespace vordb::vnode {
 class HlcUpperBound {
  public:
   // `start` is the bound recovered from disk.
-  explicit HlcUpperBound(Hlc start = {}) : start_(start), written_(start), durable_(start) {}
+  explicit HlcUpperBound(Hlc start = {}) : start_(start), written_bound_(start), durable_bound_(start) {}
 
   // Records that an owner, local or remote, needs all owners' clocks to reach `time`.
-  void request(Hlc time) { requested_ = std::max(requested_, time); }
+  void request(Hlc time) { requested_time_ = std::max(requested_time_, time); }
   // Returns true if the calling vnode must commit a batch to raise the bound: an owner waits for a
   // later time, half of the bound's lead over the clock is used up, and no other vnode is already
   // renewing it.
   bool begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
   // Returns the bound to write with a batch whose highest timestamp is `batch_hlc`, or nullopt if
   // the current bound suffices. `clock_time` is the vnode's current HLC reading.
-  std::optional<Hlc> raise(Hlc last, Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
+  std::optional<Hlc> raise(Hlc batch_hlc, Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
   void mark_durable(Hlc hlc_upper_bound);
 
   Hlc start() const { return start_; }
-  Hlc written() const { return written_; }
+  Hlc written_bound() const { return written_bound_; }
   // The bound above which clocks would resume after a crash.
-  Hlc durable() const { return durable_; }
+  Hlc durable_bound() const { return durable_bound_; }
 
   bool operator==(const HlcUpperBound&) const = default;
 
@@ -46,11 +46,11 @@ class HlcUpperBound {
   bool is_lead_low(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) const;
 
   Hlc start_;
-  Hlc written_;
-  Hlc durable_;
-  Hlc requested_;
-  bool renewing_ = false;
-  VORDB_FIELDS(HlcUpperBound, start_, written_, durable_, requested_, renewing_)
+  Hlc written_bound_;
+  Hlc durable_bound_;
+  Hlc requested_time_;
+  bool is_renewing_ = false;
+  VORDB_FIELDS(HlcUpperBound, start_, written_bound_, durable_bound_, requested_time_, is_renewing_)
 };
 
 }  // namespace vordb::vnode

@@ -26,10 +26,10 @@ TEST_CASE("upper bound: covers a batch's timestamps and leads the clock") {
   const std::optional<Hlc> raised = hlc_upper_bound.raise(ms(kNow), ms(kNow), at_ms(kNow), kKnobs);
   REQUIRE(raised);
   CHECK(*raised >= ms(kNow + 1000));
-  CHECK(hlc_upper_bound.written() == *raised);
-  CHECK(hlc_upper_bound.durable() == Hlc{});
+  CHECK(hlc_upper_bound.written_bound() == *raised);
+  CHECK(hlc_upper_bound.durable_bound() == Hlc{});
   hlc_upper_bound.mark_durable(*raised);
-  CHECK(hlc_upper_bound.durable() == *raised);
+  CHECK(hlc_upper_bound.durable_bound() == *raised);
 }
 
 TEST_CASE("upper bound: is rewritten only when half of its lead is used up") {
@@ -37,7 +37,7 @@ TEST_CASE("upper bound: is rewritten only when half of its lead is used up") {
   uint64_t rows = 0;
   for (uint64_t now = kNow; now < kNow + 10'000; now += 10) {
     rows += hlc_upper_bound.raise(ms(now), ms(now), at_ms(now), kKnobs).has_value();
-    CHECK(hlc_upper_bound.written() >= ms(now + 900));
+    CHECK(hlc_upper_bound.written_bound() >= ms(now + 900));
   }
   CHECK(rows <= 11);
 }
@@ -65,7 +65,7 @@ TEST_CASE("upper bound: is renewed only until the requested time is covered") {
   CHECK(renewals_until(kNow, kNow + 60'000) == 0);
   hlc_upper_bound.request(ms(kNow + 30'000));
   CHECK(renewals_until(kNow + 60'000, kNow + 120'000) == 1);
-  CHECK(hlc_upper_bound.written() >= ms(kNow + 60'000));
+  CHECK(hlc_upper_bound.written_bound() >= ms(kNow + 60'000));
   // If the requested time is in the future, the lead is maintained until then.
   hlc_upper_bound.request(ms(kNow + 180'000));
   const uint64_t kept = renewals_until(kNow + 120'000, kNow + 240'000);
@@ -85,7 +85,7 @@ TEST_CASE("upper bound: the durable value never decreases") {
   HlcUpperBound hlc_upper_bound;
   hlc_upper_bound.mark_durable(ms(20));
   hlc_upper_bound.mark_durable(ms(10));
-  CHECK(hlc_upper_bound.durable() == ms(20));
+  CHECK(hlc_upper_bound.durable_bound() == ms(20));
 }
 
 // Each run starts above the previous bound, writes immediately, and crashes.

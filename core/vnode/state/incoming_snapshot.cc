@@ -69,13 +69,13 @@ bool IncomingSnapshot::buffer_log(const pb::SnapshotPart& part, uint64_t epoch,
     key.bucket = update.bucket_id();
     key.key = update.key();
     if (!decode_dots(update, &key.dots)) return false;
-    std::erase_if(key.dots, [&](const LoggedDot& logged) {
-      return local_clock.contains(logged.dot) || !tail.clock.contains(logged.dot);
+    std::erase_if(key.dots, [&](const LoggedDot& logged_dot) {
+      return local_clock.contains(logged_dot.dot) || !tail.clock.contains(logged_dot.dot);
     });
     if (!key.dots.empty()) tail.log.push_back(std::move(key));
   }
   for (const pb::Dot& dot : part.voids()) {
-    if (tail.clock.contains(from_pb(dot))) tail.voids.push_back(from_pb(dot));
+    if (tail.clock.contains(from_pb(dot))) tail.void_dots.push_back(from_pb(dot));
   }
   return true;
 }
@@ -91,42 +91,42 @@ IncomingSnapshot::ImplicitContext::ImplicitContext(const IncomingSnapshot& snaps
                                                    const crdt::VersionVector& base)
     : session_(snapshot.session_ ? &*snapshot.session_ : nullptr), base_(base) {
   if (!session_) return;
-  with_snapshot_ = base;
-  with_snapshot_.join(session_->tail.base);
+  base_with_snapshot_ = base;
+  base_with_snapshot_.join(session_->tail.base);
 }
 
 const crdt::VersionVector& IncomingSnapshot::ImplicitContext::for_entry(
     const KeyTask& key, std::string_view subkey) const {
   const bool merged =
-      session_ && session_->merged.contains(entry_name(key.bucket, key.key, subkey));
-  return merged ? with_snapshot_ : base_;
+      session_ && session_->merged_names.contains(entry_name(key.bucket, key.key, subkey));
+  return merged ? base_with_snapshot_ : base_;
 }
 
-void IncomingSnapshot::shorten_context(const MergeTask& merge, const crdt::VersionVector& before,
-                                       crdt::VersionVector* after) const {
+void IncomingSnapshot::shorten_context(const MergeTask& merge, const crdt::VersionVector& old_context,
+                                       crdt::VersionVector* merged_context) const {
   if (!is_from_snapshot(merge) || !merge.dots.empty()) return;
-  after->strip(session_->tail.base);
-  after->join(before);
+  merged_context->remove_covered(session_->tail.base);
+  merged_context->join(old_context);
 }
 
-void IncomingSnapshot::record_merged(const KeyTask& task) {
+void IncomingSnapshot::record_merge(const KeyTask& task) {
   const MergeTask& merge = std::get<MergeTask>(task.action);
   if (!is_from_snapshot(merge)) return;
   for (const KeyEntry& entry : merge.entries) {
     const std::string name = entry_name(task.bucket, task.key, entry.subkey);
-    session_->merged.insert(name);
-    if (!merge.dots.empty()) session_->with_context.insert(name);
+    session_->merged_names.insert(name);
+    if (!merge.dots.empty()) session_->names_with_context.insert(name);
   }
 }
 
-bool IncomingSnapshot::can_settle(const KeyTask& key, const LoggedDot& logged) const {
-  return session_->tail.clock.contains(logged.dot) &&
-         std::all_of(logged.subkeys.begin(), logged.subkeys.end(), [&](const std::string& subkey) {
-           return session_->with_context.contains(entry_name(key.bucket, key.key, subkey));
+bool IncomingSnapshot::can_add_to_clock(const KeyTask& key, const LoggedDot& logged_dot) const {
+  return session_->tail.clock.contains(logged_dot.dot) &&
+         std::all_of(logged_dot.subkeys.begin(), logged_dot.subkeys.end(), [&](const std::string& subkey) {
+           return session_->names_with_context.contains(entry_name(key.bucket, key.key, subkey));
          });
 }
 
-void IncomingSnapshot::record_failed(const MergeTask& merge) {
+void IncomingSnapshot::record_merge_failure(const MergeTask& merge) {
   if (is_from_snapshot(merge)) session_->merge_failed = true;
 }
 
@@ -134,18 +134,18 @@ bool IncomingSnapshot::begin_comparison() {
   return std::exchange(session_->phase, Phase::kComparison) != Phase::kComparison;
 }
 
-void IncomingSnapshot::add_local_only(std::string_view name, SharedEntry entry) {
-  session_->tail.local_only.emplace_back(name, std::move(entry));
+void IncomingSnapshot::add_local_only_entry(std::string_view name, SharedEntry entry) {
+  session_->tail.local_only_entries.emplace_back(name, std::move(entry));
 }
 
 SnapshotTail IncomingSnapshot::end() { return std::exchange(session_, std::nullopt)->tail; }
 
-void IncomingSnapshot::check() const {
+void IncomingSnapshot::check_invariants() const {
   if (!session_) return;
   VORDB_ASSERT(queued_source_ == 0, "no snapshot may be queued while one is being received");
   VORDB_ASSERT(session_->phase == Phase::kParts || session_->attempts == 0,
                "no request may be outstanding after the last part");
-  VORDB_ASSERT(session_->phase == Phase::kComparison || session_->tail.local_only.empty(),
+  VORDB_ASSERT(session_->phase == Phase::kComparison || session_->tail.local_only_entries.empty(),
                "local entries must not be compared before the last part");
 }
 

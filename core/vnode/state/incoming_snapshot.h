@@ -56,10 +56,10 @@ struct SnapshotTail {
   // The snapshot's log records for dots that are not in the local clock yet. They are buffered
   // because they may only be stored together with the snapshot's clock.
   std::vector<CausalDelta::Key> log;
-  std::vector<crdt::Dot> voids;  // logged dots without effect
+  std::vector<crdt::Dot> void_dots;  // logged dots without effect
   // Local entries that are absent from the snapshot, by name.
-  std::vector<std::pair<std::string, SharedEntry>> local_only;
-  VORDB_FIELDS(SnapshotTail, clock, base, log, voids, local_only)
+  std::vector<std::pair<std::string, SharedEntry>> local_only_entries;
+  VORDB_FIELDS(SnapshotTail, clock, base, log, void_dots, local_only_entries)
 };
 
 class IncomingSnapshot {
@@ -107,17 +107,17 @@ class IncomingSnapshot {
    private:
     const Session* session_;
     const crdt::VersionVector& base_;
-    crdt::VersionVector with_snapshot_;
+    crdt::VersionVector base_with_snapshot_;
   };
   // Removes the dots implied by the snapshot's base from the `merged_context`, where allowed.
-  void shorten_context(const MergeTask& merge, const crdt::VersionVector& before,
-                       crdt::VersionVector* after) const;
+  void shorten_context(const MergeTask& merge, const crdt::VersionVector& old_context,
+                       crdt::VersionVector* merged_context) const;
   // Whether every entry that the dot touched was merged with its full context. Such a dot can be
   // added to the clock before the transfer ends (D5), which keeps a hot key's log out of memory.
-  bool can_settle(const KeyTask& key, const LoggedDot& logged) const;
-  void record_merged(const KeyTask& task);
+  bool can_add_to_clock(const KeyTask& key, const LoggedDot& logged_dot) const;
+  void record_merge(const KeyTask& task);
   // A failed merge of snapshot data invalidates the snapshot. Other data is resent by gossip.
-  void record_failed(const MergeTask& merge);
+  void record_merge_failure(const MergeTask& merge);
 
   // ---- completion
   //
@@ -126,14 +126,14 @@ class IncomingSnapshot {
   bool is_ending() const { return session_ && session_->phase != Phase::kParts; }
   // Enters the phase that compares local entries with the snapshot. Returns false if already in it.
   bool begin_comparison();
-  bool has_merged(std::string_view name) const { return session_->merged.contains(name); }
-  void add_local_only(std::string_view name, SharedEntry entry);
+  bool has_merged(std::string_view name) const { return session_->merged_names.contains(name); }
+  void add_local_only_entry(std::string_view name, SharedEntry entry);
   const crdt::ReplicaId& sender() const { return session_->sender; }
   bool is_intact() const { return !session_->merge_failed; }
   const SnapshotTail& tail() const { return session_->tail; }
   SnapshotTail end();
 
-  void check() const;
+  void check_invariants() const;
 
  private:
   enum class Phase : uint8_t { kParts, kMerging, kComparison };
@@ -151,12 +151,12 @@ class IncomingSnapshot {
     uint64_t requested_us = 0;
     uint32_t attempts = 0;      // requests sent for this part
     uint64_t due_us = 0;        // earliest time to request the next part
-    NameSet merged;             // entries merged from the snapshot
-    NameSet with_context;       // the subset that arrived with dots
+    NameSet merged_names;             // entries merged from the snapshot
+    NameSet names_with_context;       // the subset that arrived with dots
     bool merge_failed = false;  // an entry was not merged because a local read failed
     SnapshotTail tail;
     VORDB_FIELDS(Session, from, receiver_session, session, sender, phase, part, requested_us,
-                 attempts, due_us, merged, with_context, merge_failed, tail)
+                 attempts, due_us, merged_names, names_with_context, merge_failed, tail)
   };
 
   bool is_from_snapshot(const MergeTask& merge) const {

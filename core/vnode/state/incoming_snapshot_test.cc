@@ -41,7 +41,7 @@ IncomingSnapshot started() {
   IncomingSnapshot snapshot;
   snapshot.set_queued_source(kSender.node);
   snapshot.begin(kSender.node, kReceiverSession);
-  snapshot.check();
+  snapshot.check_invariants();
   return snapshot;
 }
 
@@ -49,7 +49,7 @@ IncomingSnapshot with_first_part() {
   IncomingSnapshot snapshot = started();
   REQUIRE(snapshot.begin_part(part(0), kSender));
   snapshot.end_part(false, 0);
-  snapshot.check();
+  snapshot.check_invariants();
   return snapshot;
 }
 
@@ -126,9 +126,9 @@ TEST_CASE("incoming snapshot: parts of another session are ignored or abort the 
 
 TEST_CASE("incoming snapshot: a failed merge aborts it only if the data was from the snapshot") {
   IncomingSnapshot snapshot = with_first_part();
-  snapshot.record_failed(std::get<MergeTask>(merge_of("k", 0).action));
+  snapshot.record_merge_failure(std::get<MergeTask>(merge_of("k", 0).action));
   CHECK(snapshot.is_intact());
-  snapshot.record_failed(std::get<MergeTask>(merge_of("k", kReceiverSession).action));
+  snapshot.record_merge_failure(std::get<MergeTask>(merge_of("k", kReceiverSession).action));
   CHECK_FALSE(snapshot.is_intact());
   CHECK(snapshot.should_abort(part(1), kSender));
 }
@@ -136,8 +136,8 @@ TEST_CASE("incoming snapshot: a failed merge aborts it only if the data was from
 TEST_CASE("incoming snapshot: only merged entries have implicitly seen the snapshot's base") {
   IncomingSnapshot snapshot = with_first_part();
   const KeyTask task = merge_of("k", kReceiverSession);
-  snapshot.record_merged(task);
-  snapshot.record_merged(merge_of("gossip", 0));
+  snapshot.record_merge(task);
+  snapshot.record_merge(merge_of("gossip", 0));
   const crdt::VersionVector base = up_to(3);
   const IncomingSnapshot::ImplicitContext seen(snapshot, base);
   CHECK(seen.for_entry(task, "e") == up_to(20));
@@ -176,15 +176,15 @@ TEST_CASE("incoming snapshot: the tail has the dots of its clock that are missin
   snapshot.end_part(true, 0);
   CHECK(snapshot.begin_comparison());
   CHECK_FALSE(snapshot.begin_comparison());
-  snapshot.add_local_only("name", nullptr);
-  snapshot.check();
+  snapshot.add_local_only_entry("name", nullptr);
+  snapshot.check_invariants();
   const SnapshotTail tail = snapshot.end();
   CHECK_FALSE(snapshot.in_progress());
   REQUIRE(tail.log.size() == 1);
   CHECK(tail.log[0].dots[0].dot.counter == 4);
-  REQUIRE(tail.voids.size() == 1);
-  CHECK(tail.voids[0].counter == 5);
-  CHECK(tail.local_only.size() == 1);
+  REQUIRE(tail.void_dots.size() == 1);
+  CHECK(tail.void_dots[0].counter == 5);
+  CHECK(tail.local_only_entries.size() == 1);
 }
 
 }  // namespace

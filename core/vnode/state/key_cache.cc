@@ -33,7 +33,7 @@ void pack(std::string_view key, const crdt::Entry& entry, std::string& buffer) {
   const crdt::Payload& payload = entry.live[0].payload;
   const PackedDot packed = {dot.replica.incarnation, dot.replica.generation, dot.counter,
                             payload.hlc.word,        payload.expires_at_ms,  dot.replica.node,
-                            payload.tombstone};
+                            payload.is_tombstone};
   const size_t bytes = key.size() + sizeof packed + payload.value.size();
   // Reallocate exactly: a string may double its capacity when it grows, and never shrinks.
   if (buffer.capacity() < bytes || buffer.capacity() > 2 * bytes) {
@@ -51,7 +51,7 @@ void unpack(std::string_view buffer, crdt::LiveDot& live) {
   live.dot = {{packed.node, packed.incarnation, packed.life}, packed.counter};
   live.payload.hlc.word = packed.hlc;
   live.payload.expires_at_ms = packed.expires_at_ms;
-  live.payload.tombstone = packed.tombstone != 0;
+  live.payload.is_tombstone = packed.tombstone != 0;
   live.payload.value.assign(buffer.substr(sizeof packed));
 }
 
@@ -84,7 +84,7 @@ const KeyCache::Slot* KeyCache::lookup(uint64_t hash, BucketId bucket, std::stri
     return nullptr;
   }
   ++hits_;
-  if (!slot(index).referenced) edit(index).referenced = true;
+  if (!slot(index).is_referenced) mutable_slot(index).is_referenced = true;
   return &slot(index);
 }
 
@@ -99,13 +99,13 @@ const KeyState* KeyCache::peek(uint64_t hash, BucketId bucket, std::string_view 
   const Slot* found = lookup(hash, bucket, key);
   if (!found) return nullptr;
   if (found->state) return found->state.get();
-  if (!unpacked_.entry) {
-    unpacked_.entry = std::make_shared<crdt::Entry>();
-    unpacked_.entry->live.emplace_back();
-    unpacked_.state.entries.push_back({std::string(crdt::kRegisterSubkey), unpacked_.entry});
+  if (!unpack_buffer_.entry) {
+    unpack_buffer_.entry = std::make_shared<crdt::Entry>();
+    unpack_buffer_.entry->live.emplace_back();
+    unpack_buffer_.state.entries.push_back({std::string(crdt::kRegisterSubkey), unpack_buffer_.entry});
   }
-  unpack(found->packed(), unpacked_.entry->live[0]);
-  return &unpacked_.state;
+  unpack(found->packed(), unpack_buffer_.entry->live[0]);
+  return &unpack_buffer_.state;
 }
 
 void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key,
@@ -137,17 +137,17 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const c
   uint32_t index = locate(hash, bucket, key);
   if (index == kNoSlot) {
     erase(hash);
-    make_room(bytes);
-    if (free_.empty()) {
-      index = uint32_t(slots_++);
+    evict_for(bytes);
+    if (free_slots_.empty()) {
+      index = uint32_t(slot_count_++);
       if (index % kPageSlots == 0) pages_.emplace_back();
     } else {
-      index = free_.back();
-      free_.pop_back();
+      index = free_slots_.back();
+      free_slots_.pop_back();
     }
     index_.edit()[hash] = index;
   }
-  Slot& slot = edit(index);
+  Slot& slot = mutable_slot(index);
   bytes_ += bytes - slot.bytes;
   slot.hash = hash;
   slot.bucket = bucket;
@@ -159,7 +159,7 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const c
     slot.buffer = std::string(key);
   }
   slot.state = std::move(state);
-  if (bytes_ > capacity_bytes_) make_room(0);
+  if (bytes_ > capacity_bytes_) evict_for(0);
 }
 
 bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std::string_view subkey,
@@ -171,7 +171,7 @@ bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std:
     return true;
   }
   // mutable_slot() unshares the page first; otherwise use_count() would miss copies of the cache.
-  std::shared_ptr<KeyState> state = edit(index).state;
+  std::shared_ptr<KeyState> state = mutable_slot(index).state;
   if (!state) state = unpack(slot(index).packed());
   // The slot and `state` hold two references. Any other belongs to a reader or to a copy of the
   // cache, which must not see the update.
@@ -182,7 +182,7 @@ bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std:
 }
 
 void KeyCache::clear() {
-  for (size_t index = 0; index < slots_; ++index) {
+  for (size_t index = 0; index < slot_count_; ++index) {
     if (slot(index).bytes > 0) erase(slot(index).hash);
   }
 }
@@ -193,23 +193,23 @@ void KeyCache::erase(uint64_t hash) {
 }
 
 void KeyCache::release(uint32_t index) {
-  Slot& released = edit(index);
+  Slot& released = mutable_slot(index);
   bytes_ -= released.bytes;
   index_.edit().erase(released.hash);
   released = Slot{};
-  free_.push_back(index);
+  free_slots_.push_back(index);
 }
 
-void KeyCache::make_room(uint64_t bytes) {
+void KeyCache::evict_for(uint64_t bytes) {
   while (bytes_ + bytes > capacity_bytes_ && !index_->empty()) {
-    hand_ = hand_ + 1 < slots_ ? hand_ + 1 : 0;
-    const Slot& candidate = slot(hand_);
+    clock_hand_ = clock_hand_ + 1 < slot_count_ ? clock_hand_ + 1 : 0;
+    const Slot& candidate = slot(clock_hand_);
     if (candidate.bytes == 0) continue;
-    if (candidate.referenced) {
-      edit(hand_).referenced = false;
+    if (candidate.is_referenced) {
+      mutable_slot(clock_hand_).is_referenced = false;
       continue;
     }
-    release(uint32_t(hand_));
+    release(uint32_t(clock_hand_));
   }
 }
 

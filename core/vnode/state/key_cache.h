@@ -66,7 +66,7 @@ class KeyCache {
     BucketId bucket = 0;
     uint32_t bytes = 0;  // memory usage; 0: the slot is free
     uint32_t key_bytes = 0;
-    bool referenced = false;
+    bool is_referenced = false;
     std::string buffer;               // the key, followed by the packed state
     std::shared_ptr<KeyState> state;  // null if packed
 
@@ -74,19 +74,19 @@ class KeyCache {
     std::string_view packed() const {
       return {buffer.data() + key_bytes, buffer.size() - key_bytes};
     }
-    VORDB_FIELDS(Slot, hash, bucket, bytes, key_bytes, referenced, buffer, state)
+    VORDB_FIELDS(Slot, hash, bucket, bytes, key_bytes, is_referenced, buffer, state)
   };
   // Scratch space for peek(). Copies and fingerprints ignore it.
-  struct Unpacked {
+  struct UnpackBuffer {
     KeyState state;
     std::shared_ptr<crdt::Entry> entry;  // the only entry of `state`; null before first use
 
-    Unpacked() = default;
-    Unpacked(const Unpacked&) {}
+    UnpackBuffer() = default;
+    UnpackBuffer(const UnpackBuffer&) {}
     // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): changes nothing
-    Unpacked& operator=(const Unpacked&) { return *this; }
+    UnpackBuffer& operator=(const UnpackBuffer&) { return *this; }
     void add_to(Fingerprint&) const {}
-    bool operator==(const Unpacked&) const { return true; }
+    bool operator==(const UnpackBuffer&) const { return true; }
   };
   // Slots are stored in copy-on-write pages, so growth moves no slot and copies share most pages.
   static constexpr size_t kPageSlots = 256;
@@ -96,26 +96,26 @@ class KeyCache {
   static constexpr uint32_t kNoSlot = UINT32_MAX;
 
   const Slot& slot(size_t index) const { return (*pages_[index / kPageSlots])[index % kPageSlots]; }
-  Slot& edit(size_t index) { return pages_[index / kPageSlots].edit()[index % kPageSlots]; }
+  Slot& mutable_slot(size_t index) { return pages_[index / kPageSlots].edit()[index % kPageSlots]; }
   uint32_t locate(uint64_t hash, BucketId bucket, std::string_view key) const;
   const Slot* lookup(uint64_t hash, BucketId bucket, std::string_view key);
   void put(uint64_t hash, BucketId bucket, std::string_view key, const crdt::Entry* packed,
            std::shared_ptr<KeyState> state);
   void release(uint32_t index);
-  void make_room(uint64_t bytes);
+  void evict_for(uint64_t bytes);
 
   uint64_t capacity_bytes_;
   uint64_t bytes_ = 0;
   uint64_t hits_ = 0;
   uint64_t misses_ = 0;
-  size_t hand_ = 0;
-  size_t slots_ = 0;
+  size_t clock_hand_ = 0;
+  size_t slot_count_ = 0;
   std::vector<Cow<Page>> pages_;
-  std::vector<uint32_t> free_;
+  std::vector<uint32_t> free_slots_;
   Cow<Index> index_;
-  Unpacked unpacked_;
-  VORDB_FIELDS(KeyCache, capacity_bytes_, bytes_, hits_, misses_, hand_, slots_, pages_, free_,
-               index_, unpacked_)
+  UnpackBuffer unpack_buffer_;
+  VORDB_FIELDS(KeyCache, capacity_bytes_, bytes_, hits_, misses_, clock_hand_, slot_count_, pages_, free_slots_,
+               index_, unpack_buffer_)
 };
 
 }  // namespace vordb

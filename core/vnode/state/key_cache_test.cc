@@ -173,7 +173,7 @@ TEST_CASE("key cache: a copy evicts the same keys as the original") {
 TEST_CASE("key cache: packed and unpacked states round-trip") {
   const crdt::LiveDot one = {{{3, 17, 5}, 9},
                              {.hlc = {1234}, .expires_at_ms = 99, .value = std::string("a\0b", 3)}};
-  const crdt::LiveDot removed = {{{4, 18, 6}, 10}, {.hlc = {1235}, .tombstone = true}};
+  const crdt::LiveDot removed = {{{4, 18, 6}, 10}, {.hlc = {1235}, .is_tombstone = true}};
   std::vector<crdt::Entry> entries(5);
   entries[0].live = {one};
   entries[1].live = {removed};

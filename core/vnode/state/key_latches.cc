@@ -7,19 +7,19 @@
 
 namespace vordb::vnode {
 
-bool KeyLatches::queue_if_latched(KeyTask& task) {
-  if (busy_.empty()) return false;
-  const auto latch = busy_.find(key_begin(task.bucket, task.key));
-  if (latch == busy_.end()) return false;
+bool KeyLatchTable::queue_if_latched(KeyTask& task) {
+  if (queues_by_key_.empty()) return false;
+  const auto latch = queues_by_key_.find(key_begin(task.bucket, task.key));
+  if (latch == queues_by_key_.end()) return false;
   latch->second.push_back(std::move(task));
   return true;
 }
 
-std::optional<KeyTask> KeyLatches::next(const std::string& key) {
-  const auto latch = busy_.find(key);
-  if (latch == busy_.end()) return std::nullopt;
+std::optional<KeyTask> KeyLatchTable::next(const std::string& key) {
+  const auto latch = queues_by_key_.find(key);
+  if (latch == queues_by_key_.end()) return std::nullopt;
   if (latch->second.empty()) {
-    busy_.erase(latch);
+    queues_by_key_.erase(latch);
     return std::nullopt;
   }
   KeyTask task = std::move(latch->second.front());
@@ -27,14 +27,14 @@ std::optional<KeyTask> KeyLatches::next(const std::string& key) {
   return task;
 }
 
-bool KeyLatches::queue_if_held(KeyTask& task) {
-  if (holding_) held_.push_back(std::move(task));
-  return holding_;
+bool KeyLatchTable::queue_if_held(KeyTask& task) {
+  if (is_holding_) held_tasks_.push_back(std::move(task));
+  return is_holding_;
 }
 
-std::deque<KeyTask> KeyLatches::release() {
-  holding_ = false;
-  return std::exchange(held_, {});
+std::deque<KeyTask> KeyLatchTable::release() {
+  is_holding_ = false;
+  return std::exchange(held_tasks_, {});
 }
 
 }  // namespace vordb::vnode

@@ -13,30 +13,30 @@
 
 namespace vordb::vnode {
 
-class KeyLatches {
+class KeyLatchTable {
  public:
   // If the task's key is latched, moves the task into the key's queue and returns true.
   bool queue_if_latched(KeyTask& task);
   // Latches a key, identified by its key_begin().
-  void acquire(const std::string& key) { busy_.try_emplace(key); }
+  void acquire(const std::string& key) { queues_by_key_.try_emplace(key); }
   // Call when a task on the key ends. Returns the next queued task, which inherits the latch, or
   // releases the latch and returns nullopt.
   std::optional<KeyTask> next(const std::string& key);
 
   // Holds back the tasks on all keys until release().
-  void hold() { holding_ = true; }
+  void hold() { is_holding_ = true; }
   // During a hold, moves the task into the hold queue and returns true.
   bool queue_if_held(KeyTask& task);
   // Ends the hold and returns the held tasks in order.
   std::deque<KeyTask> release();
 
-  bool empty() const { return busy_.empty(); }
+  bool empty() const { return queues_by_key_.empty(); }
 
  private:
-  absl::btree_map<std::string, std::deque<KeyTask>> busy_;
-  bool holding_ = false;
-  std::deque<KeyTask> held_;
-  VORDB_FIELDS(KeyLatches, busy_, holding_, held_)
+  absl::btree_map<std::string, std::deque<KeyTask>> queues_by_key_;
+  bool is_holding_ = false;
+  std::deque<KeyTask> held_tasks_;
+  VORDB_FIELDS(KeyLatchTable, queues_by_key_, is_holding_, held_tasks_)
 };
 
 }  // namespace vordb::vnode

@@ -8,13 +8,13 @@
 namespace key_latches_test {
 
 using vordb::vnode::key_begin;
-using vordb::vnode::KeyLatches;
+using vordb::vnode::KeyLatchTable;
 using vordb::vnode::KeyTask;
 using vordb::vnode::name_of;
 using vordb::vnode::named_task;
 
 TEST_CASE("key latches: tasks on a latched key are returned in FIFO order") {
-  KeyLatches latches;
+  KeyLatchTable latches;
   const std::string key = key_begin(20, "k");
   KeyTask first = named_task("k", "1");
   CHECK(!latches.queue_if_latched(first));
@@ -37,7 +37,7 @@ TEST_CASE("key latches: tasks on a latched key are returned in FIFO order") {
 }
 
 TEST_CASE("key latches: hold() queues all tasks and release() returns them in order") {
-  KeyLatches latches;
+  KeyLatchTable latches;
   latches.hold();
   KeyTask first = named_task("a", "1");
   KeyTask second = named_task("b", "2");

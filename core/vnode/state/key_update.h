@@ -16,7 +16,7 @@ namespace vordb::vnode {
 
 void add_entry(std::string_view subkey, const crdt::Entry& entry, pb::KeyUpdate* update);
 // Adds a dot (mutation ID), and its stored result if the request had an idempotency key.
-void add_dot(const LoggedDot& logged, pb::KeyUpdate* update);
+void add_dot(const LoggedDot& logged_dot, pb::KeyUpdate* update);
 // Decodes the dots and their stored results. Returns false if a dot is malformed.
 bool decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots);
 // Adds a coordinator to which the receiver must acknowledge the update.

@@ -13,16 +13,16 @@ namespace vordb::vnode {
 class Lifecycle {
  public:
   // Records that the vnode has enough data for the move that began at `move_epoch`.
-  void mark_caught_up(uint64_t move) { caught_up_move_ = move; }
-  bool is_caught_up(uint64_t move) const { return move != 0 && caught_up_move_ == move; }
+  void mark_caught_up(uint64_t move_epoch) { caught_up_move_ = move_epoch; }
+  bool is_caught_up(uint64_t move_epoch) const { return move_epoch != 0 && caught_up_move_ == move_epoch; }
   // Clears the caught-up mark unless it is for the current move. 0 means no move.
-  void set_current_move(uint64_t move) {
-    if (caught_up_move_ != move) caught_up_move_ = 0;
+  void set_current_move(uint64_t move_epoch) {
+    if (caught_up_move_ != move_epoch) caught_up_move_ = 0;
   }
 
   // A corrupt vnode permanently stops serving.
-  void mark_corrupt() { corrupt_ = true; }
-  bool corrupt() const { return corrupt_; }
+  void mark_corrupt() { is_corrupt_ = true; }
+  bool is_corrupt() const { return is_corrupt_; }
 
   // Call begin_drop() when adding the erasure to a batch, and end_drop() once that is durable.
   void begin_drop() {
@@ -34,17 +34,17 @@ class Lifecycle {
     drop_state_ = DropState::kDropped;
   }
   // Restores the dropped flag from the vnode's state record.
-  void recover(bool dropped) { drop_state_ = dropped ? DropState::kDropped : DropState::kNone; }
-  bool dropping() const { return drop_state_ == DropState::kDropping; }
-  bool dropped() const { return drop_state_ == DropState::kDropped; }
+  void recover(bool was_dropped) { drop_state_ = was_dropped ? DropState::kDropped : DropState::kNone; }
+  bool is_dropping() const { return drop_state_ == DropState::kDropping; }
+  bool is_dropped() const { return drop_state_ == DropState::kDropped; }
 
  private:
   enum class DropState : uint8_t { kNone, kDropping, kDropped };
 
   uint64_t caught_up_move_ = 0;
-  bool corrupt_ = false;
+  bool is_corrupt_ = false;
   DropState drop_state_ = DropState::kNone;
-  VORDB_FIELDS(Lifecycle, caught_up_move_, corrupt_, drop_state_)
+  VORDB_FIELDS(Lifecycle, caught_up_move_, is_corrupt_, drop_state_)
 };
 
 }  // namespace vordb::vnode

@@ -22,12 +22,12 @@ TEST_CASE("lifecycle: a corrupt vnode can be dropped and stays corrupt") {
   Lifecycle vnode;
   vnode.mark_corrupt();
   vnode.begin_drop();
-  CHECK(vnode.dropping());
-  CHECK_FALSE(vnode.dropped());
+  CHECK(vnode.is_dropping());
+  CHECK_FALSE(vnode.is_dropped());
   vnode.end_drop();
-  CHECK_FALSE(vnode.dropping());
-  CHECK(vnode.dropped());
-  CHECK(vnode.corrupt());
+  CHECK_FALSE(vnode.is_dropping());
+  CHECK(vnode.is_dropped());
+  CHECK(vnode.is_corrupt());
 }
 
 }  // namespace lifecycle_test

@@ -16,16 +16,16 @@ class OwnClockRow {
  public:
   // Returns the counter to write with a batch whose highest own dot is `newest`, or nullopt if no
   // write is needed. The result includes `preallocation` unused counters.
-  std::optional<uint64_t> next(uint64_t newest, uint64_t lead) {
-    if (lead == 0 ? is_exact(newest) : newest <= written_) return std::nullopt;
-    written_ = newest + lead;
-    return written_;
+  std::optional<uint64_t> counter_to_write(uint64_t newest, uint64_t preallocation) {
+    if (preallocation == 0 ? is_exact(newest) : newest <= stored_counter_) return std::nullopt;
+    stored_counter_ = newest + preallocation;
+    return stored_counter_;
   }
-  bool is_exact(uint64_t newest) const { return written_ == newest; }
+  bool is_exact(uint64_t newest) const { return stored_counter_ == newest; }
 
  private:
-  uint64_t written_ = 0;
-  VORDB_FIELDS(OwnClockRow, written_)
+  uint64_t stored_counter_ = 0;
+  VORDB_FIELDS(OwnClockRow, stored_counter_)
 };
 
 }  // namespace vordb::vnode

@@ -8,20 +8,20 @@ using vordb::vnode::OwnClockRow;
 
 TEST_CASE("own clock row: runs ahead of the clock and never falls behind") {
   OwnClockRow row;
-  CHECK_FALSE(row.next(0, 10));
-  CHECK(row.next(1, 10) == 11);
-  CHECK_FALSE(row.next(11, 10));
-  CHECK(row.next(12, 10) == 22);
+  CHECK_FALSE(row.counter_to_write(0, 10));
+  CHECK(row.counter_to_write(1, 10) == 11);
+  CHECK_FALSE(row.counter_to_write(11, 10));
+  CHECK(row.counter_to_write(12, 10) == 22);
 }
 
 TEST_CASE("own clock row: is exact when the lead is 0") {
   OwnClockRow row;
-  CHECK(row.next(1, 10) == 11);
+  CHECK(row.counter_to_write(1, 10) == 11);
   CHECK_FALSE(row.is_exact(1));
-  CHECK(row.next(1, 0) == 1);
+  CHECK(row.counter_to_write(1, 0) == 1);
   CHECK(row.is_exact(1));
-  CHECK_FALSE(row.next(1, 0));
-  CHECK(row.next(2, 0) == 2);
+  CHECK_FALSE(row.counter_to_write(1, 0));
+  CHECK(row.counter_to_write(2, 0) == 2);
 }
 
 }  // namespace own_clock_row_test

@@ -15,14 +15,14 @@ std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry) {
   switch (kind) {
     case crdt::EntryKind::kRegister: {
       const crdt::Payload& payload = entry.live.back().payload;
-      if (payload.tombstone) return payload.hlc;
+      if (payload.is_tombstone) return payload.hlc;
       if (payload.expires_at_ms == 0) return std::nullopt;
       return std::max(payload.hlc, Hlc::from_ms(payload.expires_at_ms));
     }
     case crdt::EntryKind::kMeta:
-      return Hlc::from_ms(crdt::meta_deadline(entry));
+      return Hlc::from_ms(crdt::meta_expiry_ms(entry));
     case crdt::EntryKind::kCounter:
-      if (crdt::counter_present(entry)) return std::nullopt;
+      if (crdt::is_counter_present(entry)) return std::nullopt;
       return entry.baseline.reset_hlc;
     case crdt::EntryKind::kElement:
       return std::nullopt;
@@ -30,32 +30,32 @@ std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry) {
   return std::nullopt;
 }
 
-void Scans::begin(Kind kind, Hlc until) {
-  const bool inserted = cursors_.try_emplace(kind, Cursor{{}, until}).second;
-  if (inserted && kind == Kind::kDue) due_.counted = 0;
+void ScanCursorTable::begin(Kind kind, Hlc end_time) {
+  const bool inserted = cursors_.try_emplace(kind, Cursor{{}, end_time}).second;
+  if (inserted && kind == Kind::kDue) due_.running_count = 0;
 }
 
-bool Scans::ready(Kind kind) const {
+bool ScanCursorTable::is_ready(Kind kind) const {
   const auto cursor = cursors_.find(kind);
-  return cursor != cursors_.end() && !cursor->second.waiting;
+  return cursor != cursors_.end() && !cursor->second.is_waiting;
 }
 
-void Scans::set_behind(Kind kind) {
-  if (in_progress(kind)) cursors_.at(kind).behind = true;
+void ScanCursorTable::mark_backlog(Kind kind) {
+  if (in_progress(kind)) cursors_.at(kind).is_backlogged = true;
 }
 
-bool Scans::any_behind() const {
+bool ScanCursorTable::has_backlog() const {
   return std::any_of(cursors_.begin(), cursors_.end(),
-                     [](const auto& cursor) { return cursor.second.behind; });
+                     [](const auto& cursor) { return cursor.second.is_backlogged; });
 }
 
-void Scans::advance(Kind kind, const ReadResult& page) {
+void ScanCursorTable::advance(Kind kind, const ReadResult& page) {
   const auto cursor = cursors_.find(kind);
   VORDB_ASSERT(cursor != cursors_.end(), "a page must belong to a scan in progress");
-  cursor->second.waiting = cursor->second.behind = false;
+  cursor->second.is_waiting = cursor->second.is_backlogged = false;
   if (kind == Kind::kDue && page.status.ok()) {
-    due_.counted += page.records.size();
-    if (!page.more) due_.entries = due_.counted;
+    due_.running_count += page.records.size();
+    if (!page.more) due_.last_total = due_.running_count;
   }
   if (!page.status.ok() || !page.more || page.records.empty()) {
     cursors_.erase(cursor);

@@ -21,58 +21,58 @@ namespace vordb::vnode {
 // Table::kGcQueue), or nullopt if only a mutation can remove the entry.
 std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry);
 
-class Scans {
+class ScanCursorTable {
  public:
   using Kind = ScanTask::Kind;
   static constexpr Kind kKinds[] = {Kind::kDue, Kind::kResults, Kind::kDotLog};
 
   // Begins a scan, unless one of this kind is in progress. A scan of due entries stops at the fixed
   // time `end_time`; with a moving end, it would never finish under constant load.
-  void begin(Kind kind, Hlc until = {});
-  Hlc until(Kind kind) const { return cursors_.at(kind).until; }
+  void begin(Kind kind, Hlc end_time = {});
+  Hlc end_time(Kind kind) const { return cursors_.at(kind).end_time; }
   bool in_progress(Kind kind) const { return cursors_.contains(kind); }
   // Whether the scan is in progress and has no read outstanding.
-  bool ready(Kind kind) const;
+  bool is_ready(Kind kind) const;
   // The key of the last record scanned; empty at the beginning of the table.
   const std::string& last_key(Kind kind) const { return cursors_.at(kind).last_key; }
   // Records that a page read is outstanding.
-  void mark_waiting(Kind kind) { cursors_.at(kind).waiting = true; }
+  void mark_waiting(Kind kind) { cursors_.at(kind).is_waiting = true; }
   // Advances the cursor past `page`, or ends the scan if the page is the last or has an error.
   void advance(Kind kind, const ReadResult& page);
   // Records that the last page was full of garbage, so the next should be read without delay.
-  void set_behind(Kind kind);
-  bool is_behind(Kind kind) const { return in_progress(kind) && cursors_.at(kind).behind; }
-  bool any_behind() const;
+  void mark_backlog(Kind kind);
+  bool is_backlogged(Kind kind) const { return in_progress(kind) && cursors_.at(kind).is_backlogged; }
+  bool has_backlog() const;
   // The number of due entries in the last complete scan. Used only as a metric.
-  uint64_t due_entries() const { return due_.entries; }
+  uint64_t due_entries() const { return due_.last_total; }
   // Returns true once per period, to limit how often stored results are scanned.
   bool try_begin_results_scan(uint64_t period) {
     return std::exchange(results_period_, period) != period;
   }
   void end(Kind kind) { cursors_.erase(kind); }
 
-  bool operator==(const Scans&) const = default;
+  bool operator==(const ScanCursorTable&) const = default;
 
  private:
   struct Cursor {
     std::string last_key;
-    Hlc until;
-    bool waiting = false;
-    bool behind = false;
+    Hlc end_time;
+    bool is_waiting = false;
+    bool is_backlogged = false;
     bool operator==(const Cursor&) const = default;
-    VORDB_FIELDS(Cursor, last_key, until, waiting, behind)
+    VORDB_FIELDS(Cursor, last_key, end_time, is_waiting, is_backlogged)
   };
   struct DueCount {
-    uint64_t counted = 0;
-    uint64_t entries = 0;
+    uint64_t running_count = 0;
+    uint64_t last_total = 0;
     bool operator==(const DueCount&) const = default;
     void add_to(Fingerprint&) const {}
-    VORDB_FIELDS(DueCount, counted, entries)
+    VORDB_FIELDS(DueCount, running_count, last_total)
   };
   std::map<Kind, Cursor> cursors_;
   DueCount due_;
   uint64_t results_period_ = UINT64_MAX;
-  VORDB_FIELDS(Scans, cursors_, due_, results_period_)
+  VORDB_FIELDS(ScanCursorTable, cursors_, due_, results_period_)
 };
 
 }  // namespace vordb::vnode

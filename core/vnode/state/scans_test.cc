@@ -6,11 +6,11 @@ namespace scans_test {
 
 using vordb::ReadResult;
 using vordb::Record;
-using vordb::vnode::Scans;
+using vordb::vnode::ScanCursorTable;
 
 namespace {
 
-constexpr Scans::Kind kKind = Scans::Kind::kResults;
+constexpr ScanCursorTable::Kind kKind = ScanCursorTable::Kind::kResults;
 
 ReadResult page(const std::string& last, bool more) {
   ReadResult result;
@@ -22,39 +22,39 @@ ReadResult page(const std::string& last, bool more) {
 }  // namespace
 
 TEST_CASE("scans: a scan continues after the last page until the end of the table") {
-  Scans scans;
-  CHECK(!scans.ready(kKind));
+  ScanCursorTable scans;
+  CHECK(!scans.is_ready(kKind));
   scans.begin(kKind);
-  CHECK(scans.ready(kKind));
+  CHECK(scans.is_ready(kKind));
   CHECK(scans.last_key(kKind).empty());
   scans.advance(kKind, page("b", true));
-  CHECK(scans.ready(kKind));
+  CHECK(scans.is_ready(kKind));
   CHECK(scans.last_key(kKind) == "b");
   scans.advance(kKind, page("d", false));
   CHECK(!scans.in_progress(kKind));
 }
 
 TEST_CASE("scans: beginning a scan that is in progress keeps its position") {
-  Scans scans;
+  ScanCursorTable scans;
   scans.begin(kKind);
   scans.advance(kKind, page("b", true));
   scans.begin(kKind);
   CHECK(scans.last_key(kKind) == "b");
-  CHECK(!scans.in_progress(Scans::Kind::kDue));
+  CHECK(!scans.in_progress(ScanCursorTable::Kind::kDue));
 }
 
 TEST_CASE("scans: only one page read is outstanding at a time") {
-  Scans scans;
+  ScanCursorTable scans;
   scans.begin(kKind);
   scans.mark_waiting(kKind);
-  CHECK(!scans.ready(kKind));
+  CHECK(!scans.is_ready(kKind));
   CHECK(scans.in_progress(kKind));
   scans.advance(kKind, page("b", true));
-  CHECK(scans.ready(kKind));
+  CHECK(scans.is_ready(kKind));
 }
 
 TEST_CASE("scans: a read error ends the scan, and the next one starts over") {
-  Scans scans;
+  ScanCursorTable scans;
   scans.begin(kKind);
   scans.advance(kKind, page("b", true));
   ReadResult failed;

@@ -34,19 +34,19 @@ struct ScrubTask {
   uint64_t session = 0;
   uint64_t epoch = 0;  // configuration epoch, which determines the buckets
   SnapshotId disk_snapshot = 0;
-  std::string from;
-  std::string to;      // empty: the end of the table
+  std::string range_begin;
+  std::string range_end;      // empty: the end of the table
   std::string cursor;  // start of the next read
-  bool done = false;
+  bool is_done = false;
   Hlc hlc;  // entries that may be garbage-collected by this time are excluded
-  bool clock_known = false;
-  Digest128 clock{0, 0};
+  bool has_clock = false;
+  Digest128 clock_hash{0, 0};
   crdt::VersionVector base;
   RangeDigest digest;
-  Digest128 peer_clock{0, 0};
+  Digest128 peer_clock_hash{0, 0};
   RangeDigest peer_digest;
-  VORDB_FIELDS(ScrubTask, peer, is_responder, session, epoch, disk_snapshot, from, to, cursor, done,
-               hlc, clock_known, clock, base, digest, peer_clock, peer_digest)
+  VORDB_FIELDS(ScrubTask, peer, is_responder, session, epoch, disk_snapshot, range_begin, range_end, cursor, is_done,
+               hlc, has_clock, clock_hash, base, digest, peer_clock_hash, peer_digest)
 };
 
 }  // namespace vordb::vnode

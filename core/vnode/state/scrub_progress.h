@@ -26,13 +26,13 @@ class ScrubProgress {
  public:
   // Whether the next scrub is due. `jitter` is a per-vnode value that staggers the first scrubs
   // after startup over the interval.
-  bool is_due(uint64_t now_us, uint64_t interval_us, uint64_t spread);
+  bool is_due(uint64_t now_us, uint64_t interval_us, uint64_t jitter);
   // Stops the current scrub and schedules the next one.
   void reschedule(uint64_t due_us);
   // Begins a scrub. An urgent (operator-requested) scrub covers all other owners without pausing
   // between ranges. A periodic one covers only owners with higher node numbers, so that each pair
   // is compared once. Returns false if there is no such owner.
-  bool begin(const std::vector<NodeNumber>& owners, NodeNumber self, bool urgent);
+  bool begin(const std::vector<NodeNumber>& owners, NodeNumber self, bool is_urgent);
   void stop();
   bool in_progress() const { return !peers_.empty(); }
 
@@ -52,12 +52,12 @@ class ScrubProgress {
   void schedule_retry() { range_.session = 0; }
 
   // Records that the peer's hash differs. `hlc` is an upper bound on the timestamps compared.
-  void suspect_mismatch(Hlc hlc, uint64_t entries) { range_.suspicion = Suspicion{hlc, entries}; }
-  bool has_suspicion() const { return range_.suspicion.has_value(); }
-  uint64_t suspected_entries() const { return range_.suspicion->entries; }
-  enum class Finding : uint8_t { kUndecided, kInconclusive, kMismatch };
+  void suspect_mismatch(Hlc hlc, uint64_t entries) { range_.suspected_mismatch = SuspectedMismatch{hlc, entries}; }
+  bool has_suspected_mismatch() const { return range_.suspected_mismatch.has_value(); }
+  uint64_t suspected_entries() const { return range_.suspected_mismatch->entries; }
+  enum class MismatchStatus : uint8_t { kUndecided, kInconclusive, kMismatch };
   // Checks the suspected mismatch against the latest reported state of all peers.
-  Finding evaluate_suspicion(const std::vector<const PeerView*>& others,
+  MismatchStatus evaluate_mismatch(const std::vector<const PeerView*>& peer_views,
                              const DurableCut& durable) const;
 
   // advance() moves to the next range, or after the last range to the next peer. Both functions
@@ -65,13 +65,13 @@ class ScrubProgress {
   bool advance();
   bool next_peer();
 
-  void check() const;
+  void check_invariants() const;
 
  private:
-  struct Suspicion {
+  struct SuspectedMismatch {
     Hlc hlc;
     uint64_t entries = 0;
-    VORDB_FIELDS(Suspicion, hlc, entries)
+    VORDB_FIELDS(SuspectedMismatch, hlc, entries)
   };
   struct Range {
     std::string begin;      // an entry name
@@ -79,16 +79,16 @@ class ScrubProgress {
     Digest128 clock{0, 0};  // hash of the vnode clock that was compared
     uint64_t session = 0;   // of the current request; 0: none
     uint64_t requested_us = 0;
-    uint32_t tries = 0;
-    std::optional<Suspicion> suspicion;
-    VORDB_FIELDS(Range, begin, end, clock, session, requested_us, tries, suspicion)
+    uint32_t attempts = 0;
+    std::optional<SuspectedMismatch> suspected_mismatch;
+    VORDB_FIELDS(Range, begin, end, clock, session, requested_us, attempts, suspected_mismatch)
   };
 
   uint64_t due_us_ = 0;  // start time of the next scrub; 0: not scheduled yet
-  bool urgent_ = false;
+  bool is_urgent_ = false;
   std::vector<NodeNumber> peers_;  // remaining peers, current one last
   Range range_;
-  VORDB_FIELDS(ScrubProgress, due_us_, urgent_, peers_, range_)
+  VORDB_FIELDS(ScrubProgress, due_us_, is_urgent_, peers_, range_)
 };
 
 }  // namespace vordb::vnode

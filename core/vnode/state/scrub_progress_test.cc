@@ -9,7 +9,7 @@
 namespace vordb::vnode::scrub_progress_test {
 namespace {
 
-using Finding = ScrubProgress::Finding;
+using Finding = ScrubProgress::MismatchStatus;
 
 constexpr NodeNumber kSelf = 2;
 constexpr uint64_t kSession = 70;
@@ -19,14 +19,14 @@ constexpr crdt::ReplicaId kWriter{1, 1, 1};
 ScrubProgress started(bool urgent) {
   ScrubProgress scrub;
   REQUIRE(scrub.begin({1, 2, 3, 4}, kSelf, urgent));
-  scrub.check();
+  scrub.check_invariants();
   return scrub;
 }
 
 ScrubTask read_to(const std::string& end) {
   ScrubTask task;
   task.session = kSession;
-  task.to = end;
+  task.range_end = end;
   return task;
 }
 
@@ -35,7 +35,7 @@ bool compare(ScrubProgress& scrub, const std::string& end) {
   scrub.record_request(kSession, 1000);
   REQUIRE(scrub.record_local_read(read_to(end)));
   const bool immediately = scrub.advance();
-  scrub.check();
+  scrub.check_invariants();
   return immediately;
 }
 
@@ -88,7 +88,7 @@ TEST_CASE(
   scrub.suspect_mismatch(Hlc{50}, 1);
   CHECK_FALSE(scrub.should_request(1000 + kKnobs.scrub_recheck_timeout_us, kKnobs));
   scrub.record_request(kSession + 1, 2000);
-  CHECK_FALSE(scrub.has_suspicion());
+  CHECK_FALSE(scrub.has_suspected_mismatch());
   CHECK_FALSE(scrub.expects(4, kSession));
   CHECK_FALSE(scrub.record_local_read(read_to("m")));
 }
@@ -109,23 +109,23 @@ TEST_CASE("scrub progress: a mismatch is confirmed once all owners announce the 
   durable.clock.raise_base(kWriter, 20);
   ScrubProgress scrub = started(false);
   ScrubTask task = read_to("m");
-  task.clock = digest_of_fields(durable.clock);
+  task.clock_hash = digest_of_fields(durable.clock);
   scrub.record_request(kSession, 1000);
   REQUIRE(scrub.record_local_read(task));
   scrub.suspect_mismatch(Hlc{50}, 12);
   PeerView other;
   other.clock = durable.clock;
   other.hlc = Hlc{49};
-  CHECK(scrub.evaluate_suspicion({&other}, durable) == Finding::kUndecided);
+  CHECK(scrub.evaluate_mismatch({&other}, durable) == Finding::kUndecided);
   other.hlc = Hlc{50};
-  CHECK(scrub.evaluate_suspicion({&other}, durable) == Finding::kMismatch);
+  CHECK(scrub.evaluate_mismatch({&other}, durable) == Finding::kMismatch);
   CHECK(scrub.suspected_entries() == 12);
   PeerView behind = other;
   behind.clock = {};
-  CHECK(scrub.evaluate_suspicion({&other, &behind}, durable) == Finding::kInconclusive);
+  CHECK(scrub.evaluate_mismatch({&other, &behind}, durable) == Finding::kInconclusive);
   durable.clock.raise_base(kWriter, 21);
   other.clock = durable.clock;
-  CHECK_MESSAGE(scrub.evaluate_suspicion({&other}, durable) == Finding::kInconclusive,
+  CHECK_MESSAGE(scrub.evaluate_mismatch({&other}, durable) == Finding::kInconclusive,
                 "the clock has changed since the comparison");
 }
 

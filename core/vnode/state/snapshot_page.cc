@@ -28,10 +28,10 @@ std::string key_of(std::string_view raw) {
 
 }  // namespace
 
-ReadRequest SnapshotPage::request(Family data, Table table, std::string_view begin,
+ReadRequest SnapshotPage::request(Family data_family, Table table, std::string_view begin,
                                   uint32_t limit) const {
   ReadRequest request;
-  request.family = data;
+  request.family = data_family;
   request.snapshot = bounds_.disk_snapshot;
   request.begin = record_key(bounds_.id, table, begin);
   request.end = table_end(bounds_.id, table);
@@ -41,33 +41,33 @@ ReadRequest SnapshotPage::request(Family data, Table table, std::string_view beg
 
 // Most entries no longer appear in the dot log. One index read finds the next key that does, and
 // all keys before it are sent without dots.
-std::optional<ReadRequest> SnapshotPage::next_read(Family data,
+std::optional<ReadRequest> SnapshotPage::next_read(Family data_family,
                                                    const Configuration& configuration) {
-  if (!rows_read_) {
+  if (!has_read_rows_) {
     step_ = Step::kRows;
-    ReadRequest rows = request(data, Table::kEntries, begin_, limits_.records);
+    ReadRequest rows = request(data_family, Table::kEntries, begin_, limits_.records);
     rows.limit_bytes = limits_.bytes;
     return rows;
   }
   for (;;) {
     if (causal_delta_) {
       step_ = Step::kCausalDelta;
-      if (std::optional<ReadRequest> next = causal_delta_->next_read(data)) return next;
+      if (std::optional<ReadRequest> next = causal_delta_->next_read(data_family)) return next;
       end_causal_delta();
     }
-    if (next_ == rows_.size() || full()) return std::nullopt;
+    if (next_ == rows_.size() || is_full()) return std::nullopt;
     const std::string key = key_of(rows_[next_].name);
     const bool dropped = !configuration.bucket(parsed(rows_[next_].name).bucket);
-    const bool may_have_dots = !dropped && key != oversized_key_ && !none_touched_;
-    if (may_have_dots && touched_ < key) {
-      step_ = Step::kNextTouch;
-      return request(data, Table::kTouched, key, 1);
+    const bool may_have_dots = !dropped && key != oversized_key_ && !is_index_exhausted_;
+    if (may_have_dots && next_index_row_ < key) {
+      step_ = Step::kNextEntryDot;
+      return request(data_family, Table::kEntryDots, key, 1);
     }
-    if (may_have_dots && touched_.starts_with(key)) {
-      step_ = Step::kTouches;
-      ReadRequest touches = request(data, Table::kTouched, key, limits_.records);
-      touches.end = record_key(bounds_.id, Table::kTouched, prefix_end(key));
-      return touches;
+    if (may_have_dots && next_index_row_.starts_with(key)) {
+      step_ = Step::kEntryDots;
+      ReadRequest index_rows = request(data_family, Table::kEntryDots, key, limits_.records);
+      index_rows.end = record_key(bounds_.id, Table::kEntryDots, prefix_end(key));
+      return index_rows;
     }
     end_key();
   }
@@ -78,11 +78,11 @@ absl::Status SnapshotPage::consume(const ReadResult& result, const Configuration
   switch (step_) {
     case Step::kRows:
       return consume_rows(result);
-    case Step::kNextTouch:
-      none_touched_ = result.records.empty();
-      if (!none_touched_) touched_ = result.records[0].key.substr(kTablePrefixBytes);
+    case Step::kNextEntryDot:
+      is_index_exhausted_ = result.records.empty();
+      if (!is_index_exhausted_) next_index_row_ = result.records[0].key.substr(kTablePrefixBytes);
       return absl::OkStatus();
-    case Step::kTouches:
+    case Step::kEntryDots:
       begin_causal_delta(result);
       return absl::OkStatus();
     case Step::kCausalDelta:
@@ -92,8 +92,8 @@ absl::Status SnapshotPage::consume(const ReadResult& result, const Configuration
 }
 
 absl::Status SnapshotPage::consume_rows(const ReadResult& result) {
-  rows_read_ = true;
-  more_ = result.more;
+  has_read_rows_ = true;
+  has_more_ = result.more;
   for (const Record& record : result.records) {
     auto entry = std::make_shared<Entry>();
     absl::Status decoded = decode_entry(record.key, record.value, entry.get());
@@ -111,11 +111,11 @@ absl::Status SnapshotPage::consume_rows(const ReadResult& result) {
 }
 
 // An index row consists of the key, the subkey length, the subkey and the dot.
-void SnapshotPage::begin_causal_delta(const ReadResult& touches) {
+void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
   const EntryName first = parsed(rows_[next_].name);
   const std::string key = key_begin(first.bucket, first.key);
   absl::btree_set<std::string_view> touched;
-  for (const Record& record : touches.records) {
+  for (const Record& record : index_rows.records) {
     const std::string_view row = std::string_view(record.key).substr(kTablePrefixBytes);
     const size_t prefix_bytes = key.size() + sizeof(uint32_t);
     if (row.size() < prefix_bytes + kDotNameBytes) continue;
@@ -124,8 +124,8 @@ void SnapshotPage::begin_causal_delta(const ReadResult& touches) {
   std::vector<std::string> subkeys;
   for (size_t i = next_; i < rows_.size() && rows_[i].name.starts_with(key); ++i) {
     const std::string_view subkey = std::string_view(rows_[i].name).substr(key.size());
-    if (sent_.contains(rows_[i].name)) continue;
-    if (touches.more || touched.contains(subkey)) subkeys.emplace_back(subkey);
+    if (sent_entries_.contains(rows_[i].name)) continue;
+    if (index_rows.more || touched.contains(subkey)) subkeys.emplace_back(subkey);
   }
   if (subkeys.empty()) return end_key();
   causal_delta_ = CausalDelta::of_entries(bounds_, first.bucket, std::string(first.key), subkeys);
@@ -137,7 +137,7 @@ void SnapshotPage::end_causal_delta() {
   if (causal_delta.keys().empty()) oversized_key_ = key;
   for (const CausalDelta::Key& included : causal_delta.keys()) {
     for (const KeyEntry& e : included.entries) {
-      if (!e.entry->vacant()) sent_.insert(key + e.subkey);
+      if (!e.entry->is_empty()) sent_entries_.insert(key + e.subkey);
     }
     records_ += included.entries.size() + included.dots.size();
     keys_.push_back(included);
@@ -154,7 +154,7 @@ void SnapshotPage::end_key() {
   rest.key = std::string(first.key);
   for (; next_ < rows_.size() && rows_[next_].name.starts_with(key); ++next_) {
     Row& row = rows_[next_];
-    if (sent_.contains(row.name)) continue;
+    if (sent_entries_.contains(row.name)) continue;
     bytes_ += row.bytes;
     ++records_;
     rest.entries.push_back(KeyEntry{row.name.substr(key.size()), std::move(row.entry)});
@@ -168,13 +168,13 @@ void SnapshotPage::add_to(pb::Updates* updates) const {
 
 SnapshotPosition SnapshotPage::next_position() const {
   SnapshotPosition position;
-  if (next_ == rows_.size() && !more_) {
+  if (next_ == rows_.size() && !has_more_) {
     position.table = Table::kDots;
     return position;
   }
   position.name = rows_[next_ - 1].name + '\0';
   position.oversized_key = oversized_key_;
-  position.sent.insert(sent_.lower_bound(position.name), sent_.end());
+  position.sent_entries.insert(sent_entries_.lower_bound(position.name), sent_entries_.end());
   return position;
 }
 

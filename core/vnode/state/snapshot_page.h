@@ -40,9 +40,9 @@ struct PartLimits {
 struct SnapshotPosition {
   Table table = Table::kEntries;
   std::string name;
-  absl::btree_set<std::string> sent;  // entries after `name` that were already sent
+  absl::btree_set<std::string> sent_entries;  // entries after `name` that were already sent
   std::string oversized_key;          // a key whose causal delta is too large, or empty
-  VORDB_FIELDS(SnapshotPosition, table, name, sent, oversized_key)
+  VORDB_FIELDS(SnapshotPosition, table, name, sent_entries, oversized_key)
 };
 
 class SnapshotPage {
@@ -52,11 +52,11 @@ class SnapshotPage {
       : bounds_(bounds),
         limits_(limits),
         begin_(begin.name),
-        sent_(begin.sent),
+        sent_entries_(begin.sent_entries),
         oversized_key_(begin.oversized_key) {}
 
   // Returns the next read, or nullopt if the part is complete.
-  std::optional<ReadRequest> next_read(Family data, const Configuration& configuration);
+  std::optional<ReadRequest> next_read(Family data_family, const Configuration& configuration);
   // Processes the result of that read. Returns DataLoss on corruption, NotFound if the vnode has no
   // state record, or the read's own error.
   absl::Status consume(const ReadResult& result, const Configuration& configuration);
@@ -73,12 +73,12 @@ class SnapshotPage {
     size_t bytes = 0;
     VORDB_FIELDS(Row, name, entry, bytes)
   };
-  enum class Step : uint8_t { kRows, kNextTouch, kTouches, kCausalDelta };
+  enum class Step : uint8_t { kRows, kNextEntryDot, kEntryDots, kCausalDelta };
 
-  ReadRequest request(Family data, Table table, std::string_view begin, uint32_t limit) const;
-  bool full() const { return bytes_ >= limits_.bytes || records_ >= limits_.records; }
+  ReadRequest request(Family data_family, Table table, std::string_view begin, uint32_t limit) const;
+  bool is_full() const { return bytes_ >= limits_.bytes || records_ >= limits_.records; }
   // Begins the causal delta of the current key's entries that appear in the log.
-  void begin_causal_delta(const ReadResult& touches);
+  void begin_causal_delta(const ReadResult& index_rows);
   void end_causal_delta();
   // Adds the key's remaining entries, without dots.
   void end_key();
@@ -88,20 +88,20 @@ class SnapshotPage {
   PartLimits limits_;
   std::string begin_;
   Step step_ = Step::kRows;
-  bool rows_read_ = false;
+  bool has_read_rows_ = false;
   std::vector<Row> rows_;
-  bool more_ = false;
+  bool has_more_ = false;
   size_t next_ = 0;            // index in `rows_` of the current key's first entry
-  std::string touched_;        // first log index row at or after the current key
-  bool none_touched_ = false;  // there is no such row
+  std::string next_index_row_;        // first log index row at or after the current key
+  bool is_index_exhausted_ = false;  // there is no such row
   std::optional<CausalDelta> causal_delta_;
   std::vector<CausalDelta::Key> keys_;
   size_t bytes_ = 0;  // approximate size of `keys_`
   size_t records_ = 0;
-  absl::btree_set<std::string> sent_;  // entries already sent in a causal delta
+  absl::btree_set<std::string> sent_entries_;  // entries already sent in a causal delta
   std::string oversized_key_;
-  VORDB_FIELDS(SnapshotPage, bounds_, limits_, begin_, step_, rows_read_, rows_, more_, next_,
-               touched_, none_touched_, causal_delta_, keys_, bytes_, records_, sent_,
+  VORDB_FIELDS(SnapshotPage, bounds_, limits_, begin_, step_, has_read_rows_, rows_, has_more_, next_,
+               next_index_row_, is_index_exhausted_, causal_delta_, keys_, bytes_, records_, sent_entries_,
                oversized_key_)
 };
 

@@ -8,22 +8,22 @@
 
 namespace vordb::vnode {
 
-std::vector<NodeNumber> SnapshotSessions::receivers() const {
+std::vector<NodeNumber> SnapshotSessionTable::receivers() const {
   std::vector<NodeNumber> all;
   for (const auto& [receiver, session] : sessions_) all.push_back(receiver);
   return all;
 }
 
-bool SnapshotSessions::is_idle(NodeNumber receiver) const {
+bool SnapshotSessionTable::is_idle(NodeNumber receiver) const {
   const auto it = sessions_.find(receiver);
-  return it != sessions_.end() && !it->second.sent.empty();
+  return it != sessions_.end() && !it->second.encoded_part.empty();
 }
 
-bool SnapshotSessions::is_outdated(NodeNumber receiver, const pb::SnapshotPull& pull) const {
+bool SnapshotSessionTable::is_outdated(NodeNumber receiver, const pb::SnapshotPull& pull) const {
   return is_idle(receiver) && sessions_.at(receiver).receiver_session != pull.receiver_session();
 }
 
-SnapshotSessions::Action SnapshotSessions::handle_request(NodeNumber receiver,
+SnapshotSessionTable::Action SnapshotSessionTable::handle_request(NodeNumber receiver,
                                                           const pb::SnapshotPull& pull,
                                                           uint64_t now_us) {
   const auto it = sessions_.find(receiver);
@@ -33,16 +33,16 @@ SnapshotSessions::Action SnapshotSessions::handle_request(NodeNumber receiver,
   if (session.receiver_session != pull.receiver_session()) return Action::kNone;
   if (pull.part() != 0 && pull.session() != session.id) return Action::kReject;
   session.requested_us = now_us;
-  if (session.sent.empty()) return Action::kNone;
+  if (session.encoded_part.empty()) return Action::kNone;
   if (pull.part() == session.part) return Action::kResend;
   if (pull.part() != session.part + 1 || !session.next) return Action::kNone;
   session.part = pull.part();
   session.begin = *std::exchange(session.next, std::nullopt);
-  session.sent.clear();
+  session.encoded_part.clear();
   return Action::kNextPart;
 }
 
-void SnapshotSessions::begin(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t id,
+void SnapshotSessionTable::begin(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t id,
                              SnapshotId disk_snapshot, uint64_t now_us) {
   SnapshotSession session;
   session.id = id;
@@ -52,40 +52,40 @@ void SnapshotSessions::begin(NodeNumber receiver, const pb::SnapshotPull& pull, 
   sessions_.insert_or_assign(receiver, std::move(session));
 }
 
-void SnapshotSessions::set_clock(NodeNumber receiver, crdt::VnodeClock known,
+void SnapshotSessionTable::set_clock(NodeNumber receiver, crdt::VnodeClock transfer_clock,
                                  crdt::VersionVector base) {
   SnapshotSession& session = sessions_.at(receiver);
-  session.clock_known = true;
-  session.clock = std::move(known);
+  session.has_clock = true;
+  session.clock = std::move(transfer_clock);
   session.base = std::move(base);
 }
 
-void SnapshotSessions::store_part(NodeNumber receiver, std::string part,
+void SnapshotSessionTable::store_part(NodeNumber receiver, std::string part,
                                   std::optional<SnapshotPosition> next) {
   SnapshotSession& session = sessions_.at(receiver);
-  session.sent = std::move(part);
+  session.encoded_part = std::move(part);
   session.next = std::move(next);
 }
 
-bool SnapshotSessions::has_timed_out(NodeNumber receiver, uint64_t now_us,
+bool SnapshotSessionTable::has_timed_out(NodeNumber receiver, uint64_t now_us,
                                      uint64_t timeout_us) const {
   return sessions_.at(receiver).requested_us + timeout_us < now_us;
 }
 
-bool SnapshotSessions::is_delivered(NodeNumber receiver, const PeerView& announced) const {
+bool SnapshotSessionTable::is_delivered(NodeNumber receiver, const PeerView& receiver_view) const {
   const SnapshotSession& session = sessions_.at(receiver);
-  return (!session.next || announced.complete) && announced.seen().covers(session.clock);
+  return (!session.next || receiver_view.is_complete) && receiver_view.covered_dots().covers(session.clock);
 }
 
-SnapshotId SnapshotSessions::end(NodeNumber receiver) {
+SnapshotId SnapshotSessionTable::end(NodeNumber receiver) {
   return sessions_.extract(receiver).mapped().disk_snapshot;
 }
 
-void SnapshotSessions::check() const {
+void SnapshotSessionTable::check_invariants() const {
   for (const auto& [receiver, session] : sessions_) {
-    VORDB_ASSERT(session.clock_known || session.sent.empty(),
+    VORDB_ASSERT(session.has_clock || session.encoded_part.empty(),
                  "the clock must be read before a part is sent");
-    VORDB_ASSERT(!session.next || !session.sent.empty(),
+    VORDB_ASSERT(!session.next || !session.encoded_part.empty(),
                  "the next position must not be set before the current part is sent");
   }
 }

@@ -27,7 +27,7 @@ struct SnapshotSession {
   uint64_t id = 0;
   uint64_t receiver_session = 0;
   SnapshotId disk_snapshot = 0;
-  bool clock_known = false;
+  bool has_clock = false;
   crdt::VnodeClock clock;
   crdt::VersionVector base;
   uint64_t part = 0;
@@ -35,14 +35,14 @@ struct SnapshotSession {
   // The serialized current part; empty while it is being read. A repeated request is served from
   // this copy, because a second read could end at a different position and leave a gap before the
   // next part.
-  std::string sent;
+  std::string encoded_part;
   std::optional<SnapshotPosition> next;  // start of the following part; nullopt after the last
   uint64_t requested_us = 0;
-  VORDB_FIELDS(SnapshotSession, id, receiver_session, disk_snapshot, clock_known, clock, base, part,
-               begin, sent, next, requested_us)
+  VORDB_FIELDS(SnapshotSession, id, receiver_session, disk_snapshot, has_clock, clock, base, part,
+               begin, encoded_part, next, requested_us)
 };
 
-class SnapshotSessions {
+class SnapshotSessionTable {
  public:
   enum class Action : uint8_t {
     kNone,
@@ -68,7 +68,7 @@ class SnapshotSessions {
   // Stores the clock of the disk snapshot. `transfer_clock`, which the receiver joins into its
   // clock, excludes the IDs of lost mutations (D9). `base`, which is the implicit causal context of
   // the entries, includes them.
-  void set_clock(NodeNumber receiver, crdt::VnodeClock known, crdt::VersionVector base);
+  void set_clock(NodeNumber receiver, crdt::VnodeClock transfer_clock, crdt::VersionVector base);
   // Stores the part that is about to be sent, for retransmission.
   void store_part(NodeNumber receiver, std::string part, std::optional<SnapshotPosition> next);
 
@@ -76,15 +76,15 @@ class SnapshotSessions {
   bool has_timed_out(NodeNumber receiver, uint64_t now_us, uint64_t timeout_us) const;
   // Whether the receiver's reported clock shows that it has the snapshot's data. After a restart,
   // it may have received that data from another owner.
-  bool is_delivered(NodeNumber receiver, const PeerView& announced) const;
+  bool is_delivered(NodeNumber receiver, const PeerView& receiver_view) const;
   // Ends the session and returns its disk snapshot, which the caller must close.
   SnapshotId end(NodeNumber receiver);
 
-  void check() const;
+  void check_invariants() const;
 
  private:
   std::map<NodeNumber, SnapshotSession> sessions_;
-  VORDB_FIELDS(SnapshotSessions, sessions_)
+  VORDB_FIELDS(SnapshotSessionTable, sessions_)
 };
 
 // Returns the position after `rows`, a page of the replication log or of the stored results, or

@@ -12,7 +12,7 @@
 namespace vordb::vnode::snapshot_sessions_test {
 namespace {
 
-using Action = SnapshotSessions::Action;
+using Action = SnapshotSessionTable::Action;
 
 constexpr NodeNumber kReceiver = 3;
 constexpr uint64_t kId = 70;
@@ -41,29 +41,29 @@ crdt::VnodeClock clock(uint64_t base) {
 }
 
 // A session whose first part is being read.
-SnapshotSessions started() {
-  SnapshotSessions sessions;
+SnapshotSessionTable started() {
+  SnapshotSessionTable sessions;
   REQUIRE(sessions.handle_request(kReceiver, pull(0), 1000) == Action::kNewSession);
   sessions.begin(kReceiver, pull(0), kId, kView, 1000);
   sessions.set_clock(kReceiver, clock(20), {});
-  sessions.check();
+  sessions.check_invariants();
   return sessions;
 }
 
-SnapshotSessions with_part(std::optional<SnapshotPosition> next) {
-  SnapshotSessions sessions = started();
+SnapshotSessionTable with_part(std::optional<SnapshotPosition> next) {
+  SnapshotSessionTable sessions = started();
   sessions.store_part(kReceiver, "the first", std::move(next));
-  sessions.check();
+  sessions.check_invariants();
   return sessions;
 }
 
 TEST_CASE("snapshot sessions: each part is read once and resent unchanged") {
-  SnapshotSessions sessions = started();
+  SnapshotSessionTable sessions = started();
   CHECK_MESSAGE(sessions.handle_request(kReceiver, pull(0), 1001) == Action::kNone,
                 "the part is being read");
   sessions.store_part(kReceiver, "the first", position("m"));
   CHECK(sessions.handle_request(kReceiver, pull(0), 1002) == Action::kResend);
-  CHECK(sessions.get(kReceiver).sent == "the first");
+  CHECK(sessions.get(kReceiver).encoded_part == "the first");
   CHECK_MESSAGE(sessions.handle_request(kReceiver, pull(2), 1003) == Action::kNone,
                 "parts must be requested in order");
 
@@ -80,7 +80,7 @@ TEST_CASE("snapshot sessions: each part is read once and resent unchanged") {
 }
 
 TEST_CASE("snapshot sessions: a request for an unknown session is rejected") {
-  SnapshotSessions sessions;
+  SnapshotSessionTable sessions;
   CHECK(sessions.handle_request(kReceiver, pull(1), 1000) == Action::kReject);
   sessions = with_part(position("m"));
   CHECK(sessions.handle_request(kReceiver, pull(1, kId + 1), 1000) == Action::kReject);
@@ -90,7 +90,7 @@ TEST_CASE("snapshot sessions: a request for an unknown session is rejected") {
 
 TEST_CASE("snapshot sessions: a restarted transfer gets a new session once the pending read ends") {
   const pb::SnapshotPull restarted = pull(0, kId, kReceiverSession + 1);
-  SnapshotSessions sessions = started();
+  SnapshotSessionTable sessions = started();
   CHECK_FALSE(sessions.is_outdated(kReceiver, restarted));
   CHECK(sessions.handle_request(kReceiver, restarted, 1001) == Action::kNone);
   const pb::SnapshotPull later = pull(1, kId + 1, kReceiverSession + 1);
@@ -104,7 +104,7 @@ TEST_CASE("snapshot sessions: a restarted transfer gets a new session once the p
 }
 
 TEST_CASE("snapshot sessions: the timeout counts from the receiver's last request") {
-  SnapshotSessions sessions = with_part(position("m"));
+  SnapshotSessionTable sessions = with_part(position("m"));
   CHECK_FALSE(sessions.has_timed_out(kReceiver, 1500, 500));
   CHECK(sessions.has_timed_out(kReceiver, 1501, 500));
   sessions.handle_request(kReceiver, pull(0), 1400);
@@ -117,7 +117,7 @@ TEST_CASE("snapshot sessions: a snapshot is delivered once the receiver announce
   CHECK_MESSAGE(!with_part(position("m")).is_delivered(kReceiver, announced),
                 "parts remain to be sent");
   CHECK(with_part(std::nullopt).is_delivered(kReceiver, announced));
-  announced.complete = true;
+  announced.is_complete = true;
   CHECK_MESSAGE(with_part(position("m")).is_delivered(kReceiver, announced),
                 "received from another owner");
   announced.clock = clock(19);

@@ -12,14 +12,14 @@ namespace vordb::vnode {
 namespace {
 
 std::vector<crdt::ReplicaId> changed_replicas(const CommitGroup& group,
-                                              const crdt::ReplicaId& except) {
+                                              const crdt::ReplicaId& skipped_replica) {
   std::vector<crdt::ReplicaId> changed;
   const auto add = [&](const crdt::ReplicaId& id) {
-    if (id != except && (changed.empty() || changed.back() != id)) changed.push_back(id);
+    if (id != skipped_replica && (changed.empty() || changed.back() != id)) changed.push_back(id);
   };
   for (const crdt::Dot& dot : group.dots) add(dot.replica);
-  for (const crdt::Dot& base : group.bases) add(base.replica);
-  for (const crdt::VnodeClock::Replica& joined : group.joined.replicas()) add(joined.id);
+  for (const crdt::Dot& base : group.sealed_bases) add(base.replica);
+  for (const crdt::VnodeClock::Replica& joined : group.snapshot_clock.replicas()) add(joined.id);
   sort_unique(changed);
   return changed;
 }
@@ -42,7 +42,7 @@ absl::Status StoredVnode::add_record(PlacementId id, const Record& from) {
   return absl::OkStatus();
 }
 
-ReadRequest read_stored(PlacementId id) {
+ReadRequest stored_vnode_request(PlacementId id) {
   ReadRequest request;
   request.family = kMetaFamily;
   request.begin = vnode_state_key(id);
@@ -51,7 +51,7 @@ ReadRequest read_stored(PlacementId id) {
   return request;
 }
 
-absl::Status decode_stored(PlacementId id, const std::vector<Record>& records,
+absl::Status decode_stored_vnode(PlacementId id, const std::vector<Record>& records,
                            StoredVnode* stored) {
   for (const Record& record : records) {
     absl::Status status = stored->add_record(id, record);
@@ -66,8 +66,8 @@ void put_clock_row(PlacementId id, const crdt::VnodeClock::Replica& replica, Bat
 }
 
 void put_clock_rows(PlacementId id, const crdt::VnodeClock& clock, const CommitGroup& group,
-                    const crdt::ReplicaId& except, Batch* batch) {
-  for (const crdt::ReplicaId& changed : changed_replicas(group, except)) {
+                    const crdt::ReplicaId& skipped_replica, Batch* batch) {
+  for (const crdt::ReplicaId& changed : changed_replicas(group, skipped_replica)) {
     if (const crdt::VnodeClock::Replica* replica = clock.find(changed)) {
       put_clock_row(id, *replica, batch);
     }
@@ -79,7 +79,7 @@ void put_record(PlacementId id, const pb::VnodeState& record, Batch* batch) {
   batch->put(kMetaFamily, key, encode_record(key, record));
 }
 
-void erase_stored(PlacementId id, Batch* batch) {
+void erase_stored_vnode(PlacementId id, Batch* batch) {
   const std::string begin = vnode_state_key(id);
   batch->erase_range(kMetaFamily, begin, prefix_end(begin));
 }

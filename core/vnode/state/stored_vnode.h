@@ -25,15 +25,15 @@ struct StoredVnode {
 };
 
 // Returns the request that reads the state record and all clock rows.
-ReadRequest read_stored(PlacementId id);
+ReadRequest stored_vnode_request(PlacementId id);
 // Decodes the result of that read. Returns DataLoss as add_record() does.
-absl::Status decode_stored(PlacementId id, const std::vector<Record>& records, StoredVnode* stored);
+absl::Status decode_stored_vnode(PlacementId id, const std::vector<Record>& records, StoredVnode* stored);
 
 void put_clock_row(PlacementId id, const crdt::VnodeClock::Replica& replica, Batch* batch);
 // Writes the rows of `clock` that the group changed, except for the row of `skipped_replica`.
 void put_clock_rows(PlacementId id, const crdt::VnodeClock& clock, const CommitGroup& group,
-                    const crdt::ReplicaId& except, Batch* batch);
+                    const crdt::ReplicaId& skipped_replica, Batch* batch);
 void put_record(PlacementId id, const pb::VnodeState& record, Batch* batch);
-void erase_stored(PlacementId id, Batch* batch);
+void erase_stored_vnode(PlacementId id, Batch* batch);
 
 }  // namespace vordb::vnode

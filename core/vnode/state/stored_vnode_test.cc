@@ -46,7 +46,7 @@ VnodeClock some_clock() {
 
 Batch full_batch(const VnodeClock& clock) {
   CommitGroup group;
-  group.joined = clock;
+  group.snapshot_clock = clock;
   pb::VnodeState record;
   to_pb(kSelf, record.mutable_self());
   record.set_synced(true);
@@ -61,13 +61,13 @@ Batch full_batch(const VnodeClock& clock) {
 TEST_CASE("stored vnode: the state record and the clock round-trip") {
   const VnodeClock clock = some_clock();
   StoredVnode stored;
-  REQUIRE(decode_stored(kId, records_of(full_batch(clock)), &stored).ok());
+  REQUIRE(decode_stored_vnode(kId, records_of(full_batch(clock)), &stored).ok());
   CHECK(stored.exists);
   CHECK(stored.record.synced());
   CHECK(from_pb(stored.record.self()) == kSelf);
   CHECK(stored.clock == clock);
   StoredVnode none;
-  CHECK(decode_stored(kId, {}, &none).ok());
+  CHECK(decode_stored_vnode(kId, {}, &none).ok());
   CHECK_FALSE(none.exists);
 }
 
@@ -80,7 +80,7 @@ TEST_CASE("stored vnode: a batch writes only the clock rows that it changed") {
   put_clock_rows(kId, clock, group, {}, &dots);
   CHECK(dots.writes() == 2);
   group = {};
-  group.bases = {{kOld, 9}};
+  group.sealed_bases = {{kOld, 9}};
   Batch bases;
   put_clock_rows(kId, clock, group, {}, &bases);
   REQUIRE(bases.writes() == 1);
@@ -94,17 +94,17 @@ TEST_CASE("stored vnode: corrupt, orphaned and misplaced records are reported as
     std::vector<Record> corrupt = intact;
     corrupt[i].value[0] ^= 1;
     StoredVnode stored;
-    CHECK(absl::IsDataLoss(decode_stored(kId, corrupt, &stored)));
+    CHECK(absl::IsDataLoss(decode_stored_vnode(kId, corrupt, &stored)));
   }
   // A clock row without a state record, and a row stored under another replica's key.
   StoredVnode orphan;
-  CHECK(absl::IsDataLoss(decode_stored(kId, {intact[1]}, &orphan)));
+  CHECK(absl::IsDataLoss(decode_stored_vnode(kId, {intact[1]}, &orphan)));
   pb::ReplicaClock row;
   to_pb(kPeer, row.mutable_replica());
   const std::string wrong_key = clock_row_key(kId, kSelf);
   StoredVnode mixed;
   CHECK(absl::IsDataLoss(
-      decode_stored(kId, {intact[0], {wrong_key, encode_record(wrong_key, row)}}, &mixed)));
+      decode_stored_vnode(kId, {intact[0], {wrong_key, encode_record(wrong_key, row)}}, &mixed)));
 }
 
 }  // namespace stored_vnode_test

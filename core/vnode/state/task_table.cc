@@ -20,14 +20,14 @@ Box<KeyTask> TaskTable::next_key_task() {
 
 void TaskTable::park(Task task) {
   if (const KeyTask* key_task = std::get_if<KeyTask>(&task)) latch(*key_task);
-  parked_.emplace(next_op_ - 1, std::move(task));
+  parked_tasks_.emplace(next_op_ - 1, std::move(task));
 }
 
 Task TaskTable::unpark(OpId read) {
-  const auto it = parked_.find(read);
-  VORDB_ASSERT(it != parked_.end(), "a completed read must have a parked task");
+  const auto it = parked_tasks_.find(read);
+  VORDB_ASSERT(it != parked_tasks_.end(), "a completed read must have a parked task");
   Task task = std::move(it->second);
-  parked_.erase(it);
+  parked_tasks_.erase(it);
   return task;
 }
 
@@ -44,18 +44,18 @@ void TaskTable::release() {
 
 void TaskTable::add_to(Fingerprint& fingerprint) const {
   add_fields(key_tasks_, fingerprint);
-  add_fields(collections_, fingerprint);
+  add_fields(collect_tasks_, fingerprint);
   add_fields(latches_, fingerprint);
-  fingerprint.add(parked_.size());
-  for (const auto& [read, task] : parked_) {
+  fingerprint.add(parked_tasks_.size());
+  for (const auto& [read, task] : parked_tasks_) {
     fingerprint.add(next_op_ - read);
     add_fields(task, fingerprint);
   }
 }
 
-void TaskTable::check() const {
-  VORDB_ASSERT(!any_started(), "all started tasks must have run by the end of a step");
-  VORDB_ASSERT(parked_.empty() || parked_.rbegin()->first < next_op_,
+void TaskTable::check_invariants() const {
+  VORDB_ASSERT(!has_runnable_tasks(), "all started tasks must have run by the end of a step");
+  VORDB_ASSERT(parked_tasks_.empty() || parked_tasks_.rbegin()->first < next_op_,
                "a parked task must wait for a read that was issued");
 }
 

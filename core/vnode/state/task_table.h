@@ -29,11 +29,11 @@ class TaskTable {
   bool owns(OpId op) const { return op >= first_op_; }
 
   void start(KeyTask&& task);
-  void start(CollectTask&& task) { collections_.push(std::move(task)); }
+  void start(CollectTask&& task) { collect_tasks_.push(std::move(task)); }
   // Returns the next runnable task, or null. Tasks whose key is latched move to that key's queue.
   Box<KeyTask> next_key_task();
-  Box<CollectTask> next_collection() { return collections_.pop(); }
-  bool any_started() const { return !key_tasks_.empty() || !collections_.empty(); }
+  Box<CollectTask> next_collect_task() { return collect_tasks_.pop(); }
+  bool has_runnable_tasks() const { return !key_tasks_.empty() || !collect_tasks_.empty(); }
 
   // Parks the task under the most recently allocated operation ID. A key task latches its key.
   void park(Task task);
@@ -50,21 +50,21 @@ class TaskTable {
   void release();
 
   // Whether no key task is in progress or ready to run. Held tasks do not count.
-  bool keys_idle() const { return latches_.empty() && key_tasks_.empty(); }
-  bool idle() const { return keys_idle() && collections_.empty() && parked_.empty(); }
-  size_t size() const { return parked_.size() + key_tasks_.size() + collections_.size(); }
+  bool are_key_tasks_idle() const { return latches_.empty() && key_tasks_.empty(); }
+  bool is_idle() const { return are_key_tasks_idle() && collect_tasks_.empty() && parked_tasks_.empty(); }
+  size_t size() const { return parked_tasks_.size() + key_tasks_.size() + collect_tasks_.size(); }
 
   // Hashes operation IDs relative to next_op(), so that equivalent states have equal hashes.
   void add_to(Fingerprint& fingerprint) const;
 
-  void check() const;
+  void check_invariants() const;
 
  private:
   // A FIFO of started tasks. A vector suffices because the queue is drained in every step.
-  template <typename Started>
+  template <typename TaskType>
   struct Queue {
-    void push(Started&& task) { tasks.emplace_back(std::move(task)); }
-    Box<Started> pop() {
+    void push(TaskType&& task) { tasks.emplace_back(std::move(task)); }
+    Box<TaskType> pop() {
       if (head < tasks.size()) return std::move(tasks[head++]);
       tasks.clear();
       head = 0;
@@ -73,7 +73,7 @@ class TaskTable {
     bool empty() const { return head == tasks.size(); }
     size_t size() const { return tasks.size() - head; }
 
-    std::vector<Box<Started>> tasks;
+    std::vector<Box<TaskType>> tasks;
     size_t head = 0;
     VORDB_FIELDS(Queue, tasks, head)
   };
@@ -81,10 +81,10 @@ class TaskTable {
   OpId first_op_;
   OpId next_op_;
   Queue<KeyTask> key_tasks_;
-  Queue<CollectTask> collections_;
-  absl::btree_map<OpId, Task> parked_;
-  KeyLatches latches_;
-  VORDB_FIELDS(TaskTable, first_op_, next_op_, key_tasks_, collections_, parked_, latches_)
+  Queue<CollectTask> collect_tasks_;
+  absl::btree_map<OpId, Task> parked_tasks_;
+  KeyLatchTable latches_;
+  VORDB_FIELDS(TaskTable, first_op_, next_op_, key_tasks_, collect_tasks_, parked_tasks_, latches_)
 };
 
 }  // namespace vordb::vnode

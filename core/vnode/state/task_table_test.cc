@@ -19,13 +19,13 @@ TEST_CASE("task table: tasks run in the order in which they were started") {
   TaskTable tasks(1);
   tasks.start(named_task("a", "1"));
   tasks.start(named_task("a", "2"));
-  CHECK(!tasks.idle());
+  CHECK(!tasks.is_idle());
   CHECK(name_of(tasks.next_key_task()) == "1");
   tasks.start(named_task("b", "3"));  // as if started by the first task
   CHECK(name_of(tasks.next_key_task()) == "2");
   CHECK(name_of(tasks.next_key_task()) == "3");
   CHECK(name_of(tasks.next_key_task()) == "none");
-  CHECK(tasks.idle());
+  CHECK(tasks.is_idle());
 }
 
 TEST_CASE("task table: a task on a latched key runs after the previous task ends") {
@@ -39,12 +39,12 @@ TEST_CASE("task table: a task on a latched key runs after the previous task ends
   CHECK(!tasks.end(named_task("b", "3")));
   CHECK(name_of(tasks.next_key_task()) == "none");
   CHECK(name_of(std::get<KeyTask>(tasks.unpark(read))) == "1");
-  CHECK(!tasks.keys_idle());
+  CHECK(!tasks.are_key_tasks_idle());
   const std::optional<KeyTask> second = tasks.end(first);
   REQUIRE(second);
   CHECK(name_of(second) == "2");
   CHECK(!tasks.end(*second));
-  CHECK(tasks.idle());
+  CHECK(tasks.is_idle());
 }
 
 TEST_CASE("task table: hold() affects only tasks that are started later") {
@@ -52,10 +52,10 @@ TEST_CASE("task table: hold() affects only tasks that are started later") {
   tasks.start(named_task("a", "before"));
   tasks.hold();
   tasks.start(named_task("a", "after"));
-  CHECK(!tasks.keys_idle());
+  CHECK(!tasks.are_key_tasks_idle());
   CHECK(name_of(tasks.next_key_task()) == "before");
   CHECK(name_of(tasks.next_key_task()) == "none");
-  CHECK(tasks.keys_idle());
+  CHECK(tasks.are_key_tasks_idle());
   tasks.release();
   CHECK(name_of(tasks.next_key_task()) == "after");
 }

@@ -33,40 +33,40 @@ inline constexpr size_t kDotBytesMax = 4 << 20;
 
 // The reads that a key task needs before it can be applied, and their results. The results include
 // uncommitted writes.
-struct Load {
+struct KeyLoad {
   std::optional<std::string> request_token;  // idempotency key to look up first
-  bool whole_range = false;                  // read all entries with a subkey after `range_after`
+  bool reads_range = false;                  // read all entries with a subkey after `range_after`
   std::optional<std::string> range_after;
   uint32_t limit = 0;               // maximum entries in the range; 0: unlimited
-  std::vector<std::string> points;  // subkeys to read, last one first
+  std::vector<std::string> point_subkeys;  // subkeys to read, last one first
   std::vector<KeyRange> probes;     // ranges to test for any record, last one first
 
   KeyState state;
   std::optional<StoredResult> stored_result;
-  bool found = false;  // one of `probes` contains a record
-  bool more = false;
-  std::string last;  // last subkey read, if the range was truncated (`has_more`)
+  bool probe_matched = false;  // one of `probes` contains a record
+  bool has_more = false;
+  std::string last_subkey;  // last subkey read, if the range was truncated (`has_more`)
   // The key's uncommitted writes at the time the range read began. Empty entries are removals.
-  std::vector<KeyEntry> uncommitted;
+  std::vector<KeyEntry> uncommitted_entries;
   absl::Status status;
-  bool complete = false;       // `state` is the whole key
+  bool is_complete = false;       // `state` is the whole key
   bool purges_probed = false;  // `probe_matched` refers to the key's logged expiry removals
-  VORDB_FIELDS(Load, request_token, whole_range, range_after, limit, points, probes, state,
-               stored_result, found, more, last, uncommitted, status, complete, purges_probed)
+  VORDB_FIELDS(KeyLoad, request_token, reads_range, range_after, limit, point_subkeys, probes, state,
+               stored_result, probe_matched, has_more, last_subkey, uncommitted_entries, status, is_complete, purges_probed)
 };
 
 // A client's mutation.
 struct MutateTask {
   KeyMutation mutation;
   std::vector<crdt::Dot> dots;             // dots assigned so far
-  bool purging = false;                    // the expired key is being cleared before the mutation
-  bool purged = false;                     // clearing has finished
+  bool is_purging = false;                    // the expired key is being cleared before the mutation
+  bool is_purged = false;                     // clearing has finished
   std::optional<std::string> purge_after;  // the last subkey cleared
   uint32_t purge_steps = 0;
   uint64_t deadline_us = UINT64_MAX;  // monotonic; applies until the first dot is assigned
-  bool duplicate = false;             // never applied; only a stored result is sent again
-  VORDB_FIELDS(MutateTask, mutation, dots, purging, purged, purge_after, purge_steps, deadline_us,
-               duplicate)
+  bool is_duplicate = false;             // never applied; only a stored result is sent again
+  VORDB_FIELDS(MutateTask, mutation, dots, is_purging, is_purged, purge_after, purge_steps, deadline_us,
+               is_duplicate)
 };
 
 // A coordinator waiting for data sent by one owner to become durable at another.
@@ -87,17 +87,17 @@ struct MergeTask {
   std::vector<Origin> origins;  // coordinators to notify once this is durable
   uint64_t pv = 0;              // at the sender
   uint64_t fetch_session = 0;   // receiver_session if part of a snapshot, otherwise 0
-  bool background = false;      // gossip or snapshot data, for which no client waits
-  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch_session, background)
+  bool is_background = false;      // gossip or snapshot data, for which no client waits
+  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch_session, is_background)
 };
 
 // Deletes an entry that is due for garbage collection, or purges (clears) its expired key, unless
 // the entry has changed since it was indexed.
 struct SweepTask {
   std::string subkey;
-  Hlc due;
+  Hlc due_time;
   std::optional<std::string> purge_after;
-  VORDB_FIELDS(SweepTask, subkey, due, purge_after)
+  VORDB_FIELDS(SweepTask, subkey, due_time, purge_after)
 };
 
 // Removes the dots that the vnode clock now covers from an entry's causal context.
@@ -115,7 +115,7 @@ struct KeyTask {
   uint64_t hash = 0;
   std::string key;
   std::variant<MutateTask, MergeTask, SweepTask, StripTask> action;
-  Load load;
+  KeyLoad load;
   VORDB_FIELDS(KeyTask, bucket, hash, key, action, load)
 };
 
@@ -125,10 +125,10 @@ struct ReadTask {
   std::shared_ptr<const ReadToken> token;  // taken before the first disk read
   uint64_t groups_at_start = 0;  // durable batches at the start; later ones may be missed
   crdt::VersionVector base;
-  bool reading_meta = false;
+  bool is_reading_meta = false;
   size_t next_subkey = 0;
-  KeyState found;
-  VORDB_FIELDS(ReadTask, read, token, groups_at_start, base, reading_meta, next_subkey, found)
+  KeyState state;
+  VORDB_FIELDS(ReadTask, read, token, groups_at_start, base, is_reading_meta, next_subkey, state)
 };
 
 // A client's request to list keys.
@@ -150,10 +150,10 @@ struct ScanTask {
 // A round of gossip (anti-entropy) to one peer.
 struct GossipRound {
   NodeNumber to = 0;
-  bool peer_incomplete = false;   // the peer needs a snapshot if any dot is not in the log
+  bool is_peer_incomplete = false;   // the peer needs a snapshot if any dot is not in the log
   std::optional<crdt::Dot> last;  // last dot looked up, if the peer may lack later ones
-  bool requested = false;         // the peer requested it to catch up
-  VORDB_FIELDS(GossipRound, to, peer_incomplete, last, requested)
+  bool is_requested = false;         // the peer requested it to catch up
+  VORDB_FIELDS(GossipRound, to, is_peer_incomplete, last, is_requested)
 };
 
 // Changed entries that must be sent with the mutations that they depend on, for example after a
@@ -193,7 +193,7 @@ template <typename AnyTask>
 bool is_background(const AnyTask& task) {
   if constexpr (std::is_same_v<AnyTask, KeyTask>) {
     const auto* merge = std::get_if<MergeTask>(&task.action);
-    return merge ? merge->background : !std::holds_alternative<MutateTask>(task.action);
+    return merge ? merge->is_background : !std::holds_alternative<MutateTask>(task.action);
   } else if constexpr (std::is_same_v<AnyTask, CollectTask>) {
     return std::holds_alternative<GossipRound>(task.purpose);
   } else {

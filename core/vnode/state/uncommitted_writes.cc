@@ -10,13 +10,13 @@
 
 namespace vordb::vnode {
 
-CommitGroup* UncommittedWrites::newest() {
-  if (open_->in_use) return &*open_;
+CommitGroup* UncommittedWrites::newest_group() {
+  if (open_group_->in_use) return &*open_group_;
   return in_flight_.empty() ? nullptr : &*in_flight_.back();
 }
 
 void UncommittedWrites::write(const std::string& name, SharedEntry entry) {
-  entries_[name] = Entry{std::move(entry), opened_};
+  entries_[name] = Entry{std::move(entry), open_group_number_};
 }
 
 const SharedEntry* UncommittedWrites::find(const std::string& name) const {
@@ -24,7 +24,7 @@ const SharedEntry* UncommittedWrites::find(const std::string& name) const {
   return it == entries_.end() ? nullptr : &it->second.entry;
 }
 
-std::vector<KeyEntry> UncommittedWrites::of_key(BucketId bucket, std::string_view key) const {
+std::vector<KeyEntry> UncommittedWrites::entries_of_key(BucketId bucket, std::string_view key) const {
   std::vector<KeyEntry> found;
   if (entries_.empty()) return found;
   const std::string end = key_end(bucket, key);
@@ -43,26 +43,26 @@ void UncommittedWrites::erase(const std::string& begin, const std::string& end) 
 
 void UncommittedWrites::add_result(const KeyedResult& result) {
   results_[result.first] = result.second;
-  open_->stored_results.push_back(result);
+  open_group_->stored_results.push_back(result);
 }
 
-const StoredResult* UncommittedWrites::find_result(const std::string& token) const {
-  const auto it = results_.find(token);
+const StoredResult* UncommittedWrites::find_result(const std::string& idempotency_key) const {
+  const auto it = results_.find(idempotency_key);
   return it == results_.end() ? nullptr : &it->second;
 }
 
-CommitGroup& UncommittedWrites::close(OpId op) {
-  open_->op = op;
-  in_flight_.push_back(std::move(open_));
-  open_ = Box<CommitGroup>::make();
-  ++opened_;
+CommitGroup& UncommittedWrites::close_group(OpId op) {
+  open_group_->op = op;
+  in_flight_.push_back(std::move(open_group_));
+  open_group_ = Box<CommitGroup>::make();
+  ++open_group_number_;
   return *in_flight_.back();
 }
 
 Box<CommitGroup> UncommittedWrites::take_durable(OpId op) {
   VORDB_ASSERT(!in_flight_.empty() && in_flight_.front()->op == op,
                "batches must become durable in commit order");
-  const uint64_t number = opened_ - in_flight_.size();
+  const uint64_t number = open_group_number_ - in_flight_.size();
   Box<CommitGroup> group = std::move(in_flight_.front());
   in_flight_.pop_front();
   for (const Change& change : group->changes) {
@@ -77,25 +77,25 @@ Box<CommitGroup> UncommittedWrites::take_durable(OpId op) {
 }
 
 Hlc UncommittedWrites::lowest_hlc() const {
-  Hlc lowest = open_->lowest_hlc;
-  for (const auto& committing : in_flight_) lowest = std::min(lowest, committing->lowest_hlc);
+  Hlc lowest = open_group_->lowest_hlc;
+  for (const auto& group : in_flight_) lowest = std::min(lowest, group->lowest_hlc);
   return lowest;
 }
 
 void UncommittedWrites::add_to(Fingerprint& fingerprint, OpId next) const {
-  for (const Box<CommitGroup>& committing : in_flight_) {
-    fingerprint.add(next - committing->op);
+  for (const Box<CommitGroup>& group : in_flight_) {
+    fingerprint.add(next - group->op);
     for_each_field(
         [&](std::string_view name, const auto& field) {
           if (name != "op") add_fields(field, fingerprint);
         },
-        *committing);
+        *group);
   }
-  add_fields(*open_, fingerprint);
+  add_fields(*open_group_, fingerprint);
   fingerprint.add(entries_.size());
   for (const auto& [name, changed] : entries_) {
     fingerprint.add(name);
-    fingerprint.add(opened_ - changed.group);
+    fingerprint.add(open_group_number_ - changed.group);
     add_fields(changed.entry, fingerprint);
   }
   add_fields(results_, fingerprint);

@@ -23,47 +23,47 @@ namespace vordb::vnode {
 
 class UncommittedWrites {
  public:
-  CommitGroup& open() { return *open_; }
-  const CommitGroup& open() const { return *open_; }
+  CommitGroup& open_group() { return *open_group_; }
+  const CommitGroup& open_group() const { return *open_group_; }
   // The number of groups that are not durable yet, including the open one if it is in use.
-  size_t groups() const { return in_flight_.size() + (open_->in_use ? 1 : 0); }
-  bool empty() const { return groups() == 0; }
+  size_t group_count() const { return in_flight_.size() + (open_group_->in_use ? 1 : 0); }
+  bool empty() const { return group_count() == 0; }
   // The stored counter of this vnode's own mutations, as of the last closed group.
   OwnClockRow& own_clock_row() { return own_clock_row_; }
   const OwnClockRow& own_clock_row() const { return own_clock_row_; }
   // Returns the newest group that is not durable yet, or null.
-  CommitGroup* newest();
+  CommitGroup* newest_group();
 
   // Records that the open group sets the named entry to `entry`, which is empty for a removal.
   void write(const std::string& name, SharedEntry entry);
   // Returns null if the entry has no uncommitted write.
   const SharedEntry* find(const std::string& name) const;
   // Returns the uncommitted entries of one key.
-  std::vector<KeyEntry> of_key(BucketId bucket, std::string_view key) const;
+  std::vector<KeyEntry> entries_of_key(BucketId bucket, std::string_view key) const;
   // Removes the entries with names in [begin, end).
   void erase(const std::string& begin, const std::string& end);
 
   void add_result(const KeyedResult& result);
-  const StoredResult* find_result(const std::string& token) const;
+  const StoredResult* find_result(const std::string& idempotency_key) const;
 
   // Closes the open group, which the caller commits as `op`, and opens a new one.
-  CommitGroup& close(OpId op);
+  CommitGroup& close_group(OpId op);
   // Removes and returns the oldest group, whose commit `op` has completed.
   Box<CommitGroup> take_durable(OpId op);
 
   template <typename Predicate>
-  bool any(Predicate&& predicate) const {
-    if (predicate(*open_)) return true;
-    for (const Box<CommitGroup>& committing : in_flight_) {
-      if (predicate(*committing)) return true;
+  bool any_group(Predicate&& predicate) const {
+    if (predicate(*open_group_)) return true;
+    for (const Box<CommitGroup>& group : in_flight_) {
+      if (predicate(*group)) return true;
     }
     return false;
   }
   // Visits every change that is being committed.
   template <typename Visit>
   void for_each_change(Visit&& visit) const {
-    for (const Box<CommitGroup>& committing : in_flight_) {
-      for (const Change& change : committing->changes) visit(change);
+    for (const Box<CommitGroup>& group : in_flight_) {
+      for (const Change& change : group->changes) visit(change);
     }
   }
   // The lowest timestamp of any mutation that is not durable yet; UINT64_MAX if there is none.
@@ -80,13 +80,13 @@ class UncommittedWrites {
     VORDB_FIELDS(Entry, entry, group)
   };
 
-  uint64_t opened_ = 1;
-  Box<CommitGroup> open_ = Box<CommitGroup>::make();
+  uint64_t open_group_number_ = 1;
+  Box<CommitGroup> open_group_ = Box<CommitGroup>::make();
   std::deque<Box<CommitGroup>> in_flight_;  // oldest first; numbered up to `open_group_number_` - 1
   absl::btree_map<std::string, Entry> entries_;
   std::map<std::string, StoredResult> results_;  // by idempotency key
   OwnClockRow own_clock_row_;
-  VORDB_FIELDS(UncommittedWrites, opened_, open_, in_flight_, entries_, results_, own_clock_row_)
+  VORDB_FIELDS(UncommittedWrites, open_group_number_, open_group_, in_flight_, entries_, results_, own_clock_row_)
 };
 
 }  // namespace vordb::vnode

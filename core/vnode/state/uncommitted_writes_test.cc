@@ -28,8 +28,8 @@ SharedEntry entry(uint64_t counter) {
 
 void change(UncommittedWrites& uncommitted, const std::string& key, const std::string& subkey,
             const SharedEntry& to) {
-  uncommitted.open().in_use = true;
-  uncommitted.open().changes.push_back(Change{kBucket, 0, key, subkey, to});
+  uncommitted.open_group().in_use = true;
+  uncommitted.open_group().changes.push_back(Change{kBucket, 0, key, subkey, to});
   uncommitted.write(entry_name(kBucket, key, subkey), to);
 }
 
@@ -42,11 +42,11 @@ TEST_CASE("uncommitted writes: the newest change is visible until its batch is d
   CHECK(uncommitted.empty());
   change(uncommitted, "k", "s", entry(1));
   CHECK(*uncommitted.find(name) != nullptr);
-  uncommitted.close(10);
+  uncommitted.close_group(10);
   const SharedEntry second = entry(2);
   change(uncommitted, "k", "s", second);
-  uncommitted.close(11);
-  CHECK(uncommitted.groups() == 2);
+  uncommitted.close_group(11);
+  CHECK(uncommitted.group_count() == 2);
   uncommitted.take_durable(10);
   REQUIRE(uncommitted.find(name) != nullptr);
   CHECK(*uncommitted.find(name) == second);
@@ -60,27 +60,27 @@ TEST_CASE("uncommitted writes: of_key() returns only that key's entries, includi
   change(uncommitted, "k", "a", entry(1));
   change(uncommitted, "k", "b", std::make_shared<const Entry>());
   change(uncommitted, "kk", "a", entry(1));
-  const auto found = uncommitted.of_key(kBucket, "k");
+  const auto found = uncommitted.entries_of_key(kBucket, "k");
   REQUIRE(found.size() == 2);
   CHECK(found[0].subkey == "a");
-  CHECK(found[1].entry->vacant());
-  CHECK(uncommitted.of_key(kBucket, "none").empty());
+  CHECK(found[1].entry->is_empty());
+  CHECK(uncommitted.entries_of_key(kBucket, "none").empty());
   uncommitted.erase(vordb::vnode::key_begin(kBucket, "k"), vordb::vnode::key_end(kBucket, "k"));
-  CHECK(uncommitted.of_key(kBucket, "k").empty());
-  CHECK(uncommitted.of_key(kBucket, "kk").size() == 1);
+  CHECK(uncommitted.entries_of_key(kBucket, "k").empty());
+  CHECK(uncommitted.entries_of_key(kBucket, "kk").size() == 1);
 }
 
 TEST_CASE("uncommitted writes: a stored result is visible until it is durable") {
   UncommittedWrites uncommitted;
   const StoredResult first{Dot{{1, 16, 1}, 1}, Hlc{5}, "f"};
-  uncommitted.open().in_use = true;
+  uncommitted.open_group().in_use = true;
   uncommitted.add_result({"token", first});
   CHECK(*uncommitted.find_result("token") == first);
-  uncommitted.close(1);
+  uncommitted.close_group(1);
   const StoredResult second{Dot{{1, 16, 1}, 2}, Hlc{6}, "f"};
-  uncommitted.open().in_use = true;
+  uncommitted.open_group().in_use = true;
   uncommitted.add_result({"token", second});
-  uncommitted.close(2);
+  uncommitted.close_group(2);
   uncommitted.take_durable(1);
   CHECK(*uncommitted.find_result("token") == second);
   uncommitted.take_durable(2);
@@ -89,20 +89,20 @@ TEST_CASE("uncommitted writes: a stored result is visible until it is durable") 
 
 TEST_CASE("uncommitted writes: tracks the newest pending group and the lowest pending timestamp") {
   UncommittedWrites uncommitted;
-  CHECK(uncommitted.newest() == nullptr);
+  CHECK(uncommitted.newest_group() == nullptr);
   CHECK(uncommitted.lowest_hlc() == Hlc{UINT64_MAX});
-  uncommitted.open().in_use = true;
-  uncommitted.open().lowest_hlc = Hlc{7};
-  CHECK(uncommitted.newest() == &uncommitted.open());
-  uncommitted.close(1);
-  CHECK(uncommitted.newest()->op == 1);
-  uncommitted.open().in_use = true;
-  uncommitted.open().lowest_hlc = Hlc{9};
+  uncommitted.open_group().in_use = true;
+  uncommitted.open_group().lowest_hlc = Hlc{7};
+  CHECK(uncommitted.newest_group() == &uncommitted.open_group());
+  uncommitted.close_group(1);
+  CHECK(uncommitted.newest_group()->op == 1);
+  uncommitted.open_group().in_use = true;
+  uncommitted.open_group().lowest_hlc = Hlc{9};
   CHECK(uncommitted.lowest_hlc() == Hlc{7});
-  CHECK(uncommitted.any([](const auto& group) { return group.lowest_hlc == Hlc{9}; }));
+  CHECK(uncommitted.any_group([](const auto& group) { return group.lowest_hlc == Hlc{9}; }));
   uncommitted.take_durable(1);
   CHECK(uncommitted.lowest_hlc() == Hlc{9});
-  CHECK(!uncommitted.any([](const auto& group) { return group.lowest_hlc == Hlc{7}; }));
+  CHECK(!uncommitted.any_group([](const auto& group) { return group.lowest_hlc == Hlc{7}; }));
 }
 
 }  // namespace uncommitted_writes_test

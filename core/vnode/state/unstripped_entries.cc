@@ -42,7 +42,7 @@ void UnstrippedEntries::clear() {
   by_dot_.clear();
 }
 
-std::vector<std::string> UnstrippedEntries::covered(const VersionVector& base, size_t limit) const {
+std::vector<std::string> UnstrippedEntries::find_strippable(const VersionVector& base, size_t limit) const {
   // An entry may be indexed under several dots, but is returned once.
   absl::btree_set<std::string_view> names;
   for (auto it = by_dot_.begin(); it != by_dot_.end() && names.size() < limit;) {
@@ -58,14 +58,14 @@ std::vector<std::string> UnstrippedEntries::covered(const VersionVector& base, s
   return {names.begin(), names.end()};
 }
 
-VersionVector UnstrippedEntries::highest() const {
-  VersionVector highest;
+VersionVector UnstrippedEntries::highest_counters() const {
+  VersionVector highest_counters;
   for (auto it = by_dot_.begin(); it != by_dot_.end();) {
     const crdt::ReplicaId replica = it->first.replica;
     it = by_dot_.lower_bound({Dot{replica, UINT64_MAX}, std::string()});
-    highest.raise(std::prev(it)->first);
+    highest_counters.raise(std::prev(it)->first);
   }
-  return highest;
+  return highest_counters;
 }
 
 }  // namespace vordb::vnode

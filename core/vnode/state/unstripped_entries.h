@@ -31,17 +31,17 @@ class UnstrippedEntries {
   void clear();
 
   // Returns up to `limit` entries whose context `base` covers at least in part.
-  std::vector<std::string> covered(const crdt::VersionVector& base, size_t limit) const;
+  std::vector<std::string> find_strippable(const crdt::VersionVector& base, size_t limit) const;
 
   // Records that `count` strip tasks were started. No more are started until all have ended.
-  void begin_strips(size_t entries) { stripping_ = entries; }
+  void begin_strips(size_t count) { active_strips_ = count; }
   void end_strip() {
-    VORDB_ASSERT(stripping_ > 0, "end_strip() must match a started strip");
-    --stripping_;
+    VORDB_ASSERT(active_strips_ > 0, "end_strip() must match a started strip");
+    --active_strips_;
   }
-  bool is_stripping() const { return stripping_ > 0; }
+  bool is_stripping() const { return active_strips_ > 0; }
   // The highest counter of each replica in any context.
-  crdt::VersionVector highest() const;
+  crdt::VersionVector highest_counters() const;
 
   bool operator==(const UnstrippedEntries&) const = default;
 
@@ -50,8 +50,8 @@ class UnstrippedEntries {
 
   absl::btree_map<std::string, crdt::VersionVector> contexts_;
   absl::btree_set<std::pair<crdt::Dot, std::string>> by_dot_;
-  size_t stripping_ = 0;
-  VORDB_FIELDS(UnstrippedEntries, contexts_, by_dot_, stripping_)
+  size_t active_strips_ = 0;
+  VORDB_FIELDS(UnstrippedEntries, contexts_, by_dot_, active_strips_)
 };
 
 }  // namespace vordb::vnode

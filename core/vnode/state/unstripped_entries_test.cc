@@ -28,20 +28,20 @@ TEST_CASE("unstripped entries: an entry is returned once the base covers one dot
   UnstrippedEntries unstripped;
   unstripped.update("x", vector({{kA, 3}, {kB, 5}}));
   unstripped.update("y", vector({{kA, 4}}));
-  CHECK(unstripped.covered(vector({{kA, 2}, {kB, 4}}), 10).empty());
-  CHECK(unstripped.covered(vector({{kA, 3}}), 10) == Names{"x"});
-  CHECK(unstripped.covered(vector({{kB, 9}}), 10) == Names{"x"});
-  CHECK(unstripped.covered(vector({{kA, 9}, {kB, 9}}), 10) == Names{"x", "y"});
+  CHECK(unstripped.find_strippable(vector({{kA, 2}, {kB, 4}}), 10).empty());
+  CHECK(unstripped.find_strippable(vector({{kA, 3}}), 10) == Names{"x"});
+  CHECK(unstripped.find_strippable(vector({{kB, 9}}), 10) == Names{"x"});
+  CHECK(unstripped.find_strippable(vector({{kA, 9}, {kB, 9}}), 10) == Names{"x", "y"});
 }
 
 TEST_CASE("unstripped entries: a covered entry is returned by every query until it is updated") {
   UnstrippedEntries unstripped;
   unstripped.update("x", vector({{kA, 3}}));
   const VersionVector base = vector({{kA, 3}});
-  CHECK(unstripped.covered(base, 10) == Names{"x"});
-  CHECK(unstripped.covered(base, 10) == Names{"x"});
+  CHECK(unstripped.find_strippable(base, 10) == Names{"x"});
+  CHECK(unstripped.find_strippable(base, 10) == Names{"x"});
   unstripped.update("x", {});
-  CHECK(unstripped.covered(base, 10).empty());
+  CHECK(unstripped.find_strippable(base, 10).empty());
   CHECK(unstripped.empty());
 }
 
@@ -52,7 +52,7 @@ TEST_CASE("unstripped entries: a query respects its limit, and later queries ret
   const VersionVector base = vector({{kA, 1}, {kB, 7}});
   size_t turns = 0;
   for (; !unstripped.empty(); ++turns) {
-    const Names names = unstripped.covered(base, 256);
+    const Names names = unstripped.find_strippable(base, 256);
     REQUIRE(!names.empty());
     CHECK(names.size() <= 256);
     for (const std::string& name : names) unstripped.update(name, {});
@@ -62,14 +62,14 @@ TEST_CASE("unstripped entries: a query respects its limit, and later queries ret
 
 TEST_CASE("unstripped entries: highest() returns each replica's maximum over all contexts") {
   UnstrippedEntries unstripped;
-  CHECK(unstripped.highest().empty());
+  CHECK(unstripped.highest_counters().empty());
   unstripped.update("x", vector({{kA, 3}, {kB, 5}}));
   unstripped.update("y", vector({{kA, 9}}));
-  CHECK(unstripped.highest() == vector({{kA, 9}, {kB, 5}}));
+  CHECK(unstripped.highest_counters() == vector({{kA, 9}, {kB, 5}}));
   unstripped.update("y", vector({{kA, 1}}));
-  CHECK(unstripped.highest() == vector({{kA, 3}, {kB, 5}}));
+  CHECK(unstripped.highest_counters() == vector({{kA, 3}, {kB, 5}}));
   unstripped.erase("x", "y");
-  CHECK(unstripped.highest() == vector({{kA, 1}}));
+  CHECK(unstripped.highest_counters() == vector({{kA, 1}}));
   CHECK(unstripped.size() == 1);
   unstripped.clear();
   CHECK(unstripped == UnstrippedEntries{});

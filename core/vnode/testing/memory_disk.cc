@@ -13,8 +13,8 @@ std::optional<ReadResult> MemoryDisk::read(ActorId actor, OpId op, const ReadReq
 }
 
 ReadResult MemoryDisk::read_or_fail(const ReadRequest& request) {
-  if (fail_reads == 0) return read_records(request);
-  --fail_reads;
+  if (reads_to_fail == 0) return read_records(request);
+  --reads_to_fail;
   ReadResult result;
   result.status = absl::UnavailableError("the read failed");
   return result;
@@ -73,9 +73,9 @@ SnapshotId MemoryDisk::open_snapshot() {
 }
 
 DiskEvent MemoryDisk::make_durable() {
-  VORDB_ASSERT(!pending_.empty(), "no batch is pending");
-  Pending first = std::move(pending_.front());
-  pending_.pop_front();
+  VORDB_ASSERT(!pending_batches_.empty(), "no batch is pending");
+  PendingBatch first = std::move(pending_batches_.front());
+  pending_batches_.pop_front();
   apply(first.batch);
   DiskEvent event;
   event.kind = DiskEvent::Kind::kCommitted;
@@ -99,11 +99,11 @@ void MemoryDisk::add_to(Fingerprint& fingerprint) const {
       records_.digest([](const Records& records) { return digest_of_fields(records); });
   fingerprint.add(high);
   fingerprint.add(low);
-  for (const Pending& pending : pending_) fingerprint.add(std::string_view(pending.batch.rep()));
+  for (const PendingBatch& pending : pending_batches_) fingerprint.add(std::string_view(pending.batch.rep()));
 }
 
 void MemoryDisk::crash() {
-  pending_.clear();
+  pending_batches_.clear();
   pending_reads_.clear();
   snapshots_.clear();
 }

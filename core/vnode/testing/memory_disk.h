@@ -24,13 +24,13 @@ class MemoryDisk : public Disk {
   // If true, reads complete in take_reads() instead of immediately.
   bool async_reads = false;
   // The number of upcoming reads that fail with an I/O error. Does not affect read_at_start().
-  uint32_t fail_reads = 0;
+  uint32_t reads_to_fail = 0;
   FreeSpace space = FreeSpace::kEnough;
   // Counts the calls of read().
   uint64_t point_reads = 0, range_reads = 0;
 
   void commit(ActorId actor, OpId op, Batch batch) override {
-    pending_.push_back({actor, op, std::move(batch)});
+    pending_batches_.push_back({actor, op, std::move(batch)});
   }
   void end_turn() override {}
   std::optional<ReadResult> read(ActorId actor, OpId op, const ReadRequest& request) override;
@@ -42,9 +42,9 @@ class MemoryDisk : public Disk {
   bool has_corruption() override { return false; }
   uint64_t position() override { return position_; }
 
-  size_t pending() const { return pending_.size(); }
+  size_t pending_batches() const { return pending_batches_.size(); }
   // The number of writes in the newest pending batch; 0 if there is none.
-  uint32_t newest_writes() const { return pending_.empty() ? 0 : pending_.back().batch.writes(); }
+  uint32_t newest_batch_writes() const { return pending_batches_.empty() ? 0 : pending_batches_.back().batch.writes(); }
   // Makes the oldest pending batch durable.
   DiskEvent make_durable();
   // Executes the pending reads against the current state and returns their completion events.
@@ -61,7 +61,7 @@ class MemoryDisk : public Disk {
   Records& records() { return records_.edit(); }
 
  private:
-  struct Pending {
+  struct PendingBatch {
     ActorId actor;
     OpId op;
     Batch batch;
@@ -77,7 +77,7 @@ class MemoryDisk : public Disk {
   void apply(const Batch& batch);
 
   Cow<Records> records_;
-  std::deque<Pending> pending_;
+  std::deque<PendingBatch> pending_batches_;
   std::vector<PendingRead> pending_reads_;
   std::map<SnapshotId, Cow<Records>> snapshots_;
   SnapshotId next_snapshot_ = 1;

@@ -56,8 +56,8 @@ TEST_CASE("D18: a backlog is sent once, in bounded batches, even for one hot key
       harness.add(node, "k", {name}, VnodeHarness::kTtlSet);
     });
   }
-  harness.settle(1);
-  harness.settle(2);
+  harness.run_until_idle(1);
+  harness.run_until_idle(2);
   harness.deliver_all_except_to(3);
   const GossipCount count = run_round(harness);
   CHECK(harness.vnode(3).durable_clock() == harness.vnode(1).durable_clock());
@@ -66,7 +66,7 @@ TEST_CASE("D18: a backlog is sent once, in bounded batches, even for one hot key
   CHECK(count.largest < 200);
   CHECK(count.dots < kWrites * 3 / 2);
   CHECK(count.snapshot_pulls == 0);
-  CHECK_FALSE(harness.vnode(3).catching_up());
+  CHECK_FALSE(harness.vnode(3).is_catching_up());
 }
 
 TEST_CASE("D6: a register that arrives after a gap needs no context and still wins") {
@@ -75,10 +75,10 @@ TEST_CASE("D6: a register that arrives after a gap needs no context and still wi
   harness.drop_packets();
   for (const char* value : {"old", "new"}) {
     harness.put(1, "k", value);
-    harness.settle(1);
+    harness.run_until_idle(1);
   }
   harness.deliver(harness.packets.size() - 1);
-  harness.settle(2);
+  harness.run_until_idle(2);
   CHECK(harness.vnode(2).unstripped_entries() == 0);
   harness.deliver_all();
   CHECK(harness.value(2, "k") == "new");
@@ -89,11 +89,11 @@ TEST_CASE("D18: the writes of a node that is down are fetched from another while
   VnodeHarness harness(3);
   harness.quiesce();
   for (int i = 0; i < 100; ++i) harness.increment(1, "missed", 1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all_except_to(3);
   for (int round = 0; round < 3; ++round) {
     harness.increment(3, "other", 1);
-    harness.settle(3);
+    harness.run_until_idle(3);
     run_round(harness, 1);
   }
   CHECK(harness.counter_value(3, "missed") == 100);
@@ -103,11 +103,11 @@ TEST_CASE("D15: the last owner to receive a dot writes no log record") {
   VnodeHarness harness(2);
   harness.quiesce();
   for (int i = 0; i < 100; ++i) harness.increment(1, "k", 1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   run_round(harness);
   CHECK(harness.counter_value(2, "k") == 100);
-  CHECK(harness.logged_dots(2) == 0);
+  CHECK(harness.logged_dot_count(2) == 0);
 }
 
 TEST_CASE("D18: catch-up respects handoff_bytes_per_s") {
@@ -115,26 +115,26 @@ TEST_CASE("D18: catch-up respects handoff_bytes_per_s") {
   harness.options().handoff_bytes_per_s = 1'000'000;
   harness.quiesce();
   for (int i = 0; i < 100; ++i) harness.put(1, std::to_string(i), std::string(100'000, 'v'));
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.quiesce(4);
-  CHECK(harness.entries(2) < 60);
+  CHECK(harness.entry_count(2) < 60);
   harness.quiesce(16);
-  CHECK(harness.entries(2) == 100);
+  CHECK(harness.entry_count(2) == 100);
 }
 
 TEST_CASE("D18: a catch-up ends when its source stops responding") {
   VnodeHarness harness(2);
   harness.quiesce();
   for (int i = 0; i < 100; ++i) harness.increment(1, "k", 1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.run_rounds(
       1, [](const VnodeHarness::Packet& packet, const auto&) { return packet.from == 1; });
-  CHECK(harness.vnode(2).catching_up());
-  harness.advance(4000);
-  harness.pulse(2);
-  CHECK_FALSE(harness.vnode(2).catching_up());
+  CHECK(harness.vnode(2).is_catching_up());
+  harness.advance_time(4000);
+  harness.poll(2);
+  CHECK_FALSE(harness.vnode(2).is_catching_up());
   harness.quiesce(1);
   CHECK(harness.counter_value(2, "k") == 100);
 }
@@ -144,20 +144,20 @@ TEST_CASE("I8: one tick trims the dot log, and one sweep deletes all expired key
   harness.quiesce();
   for (int i = 0; i < kWrites; ++i)
     harness.put(1, std::to_string(i), "v", VnodeHarness::kTtlRegister);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   run_round(harness);
-  CHECK(harness.vnode(1).dot_log_records() == harness.logged_dots(1));
+  CHECK(harness.vnode(1).dot_log_records() == harness.logged_dot_count(1));
   harness.tick(1);
-  harness.settle(1);
-  CHECK(harness.logged_dots(1) == 0);
+  harness.run_until_idle(1);
+  CHECK(harness.logged_dot_count(1) == 0);
   CHECK(harness.vnode(1).dot_log_records() == 0);
 
-  harness.advance(VnodeHarness::kTtlMs);
+  harness.advance_time(VnodeHarness::kTtlMs);
   harness.sweep_all();  // requests the stable time
   harness.quiesce(3);
   harness.sweep_all();
-  CHECK(harness.entries(1) == 0);
+  CHECK(harness.entry_count(1) == 0);
 }
 
 TEST_CASE("I8: writes that queue behind the read of a hot key share that read") {
@@ -169,19 +169,19 @@ TEST_CASE("I8: writes that queue behind the read of a hot key share that read") 
     harness.deliver_disk_event(1, std::move(event));
   CHECK(harness.disk(1).take_reads().empty());
   harness.disk(1).async_reads = false;
-  harness.settle(1);
-  CHECK(harness.acknowledged(last) != 0);
+  harness.run_until_idle(1);
+  CHECK(harness.ack_timestamp(last) != 0);
   CHECK(harness.counter_value(1, "k") == 100);
 }
 
 TEST_CASE("I8: frequent sweeps do not rescan the idempotency keys") {
   VnodeHarness harness(1);
   for (int i = 0; i < 1000; ++i) harness.increment_idempotent(1, "k", std::to_string(i));
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.sweep_all();
   harness.disk(1).async_reads = true;
   harness.sweep(1);
-  CHECK_FALSE(harness.vnode(1).state().scans.in_progress(vnode::ScanTask::Kind::kResults));
+  CHECK_FALSE(harness.vnode(1).state().scan_cursors.in_progress(vnode::ScanTask::Kind::kResults));
 }
 
 TEST_CASE("deadlines: a mutation that waits for the disk beyond its timeout is not applied") {
@@ -189,12 +189,12 @@ TEST_CASE("deadlines: a mutation that waits for the disk beyond its timeout is n
   harness.disk(1).async_reads = true;
   const OpId late = harness.increment_with_timeout(1, "k", 100);
   const OpId timely = harness.increment_with_timeout(1, "k", 300);
-  harness.advance(200);
+  harness.advance_time(200);
   harness.disk(1).async_reads = false;
   harness.complete_reads(1);
-  harness.settle(1);
-  CHECK(harness.acknowledged(late) == 0);
-  CHECK(harness.acknowledged(timely) != 0);
+  harness.run_until_idle(1);
+  CHECK(harness.ack_timestamp(late) == 0);
+  CHECK(harness.ack_timestamp(timely) != 0);
   CHECK(harness.counter_value(1, "k") == 1);
 }
 

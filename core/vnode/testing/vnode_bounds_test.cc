@@ -31,7 +31,7 @@ TEST_CASE("mutations of one key in one batch are sent as one update with one ent
   VnodeHarness harness(3);
   harness.quiesce();
   for (int i = 0; i < 100; ++i) harness.increment(1, "c", 1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   const auto messages = messages_to(harness, 2);
   REQUIRE(messages.size() == 1);
   REQUIRE(messages[0].delta().keys_size() == 1);
@@ -46,7 +46,7 @@ TEST_CASE("a batch of more than a megabyte is sent as several deltas") {
   VnodeHarness harness(3);
   harness.quiesce();
   for (int i = 0; i < 40; ++i) harness.put(1, "k" + std::to_string(i), std::string(100'000, 'v'));
-  harness.settle(1);
+  harness.run_until_idle(1);
   const auto messages = messages_to(harness, 2);
   CHECK(messages.size() >= 3);
   for (const auto& message : messages) CHECK(message.ByteSizeLong() < 1'300'000);
@@ -60,7 +60,7 @@ TEST_CASE("gossip sends a peer's missing data in messages of about a megabyte") 
   harness.options().handoff_bytes_per_s = 0;
   harness.quiesce();
   for (int i = 0; i < 40; ++i) harness.put(1, "k" + std::to_string(i), std::string(100'000, 'v'));
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.tick(1);
   harness.tick(2);
@@ -73,7 +73,7 @@ TEST_CASE("gossip sends a peer's missing data in messages of about a megabyte") 
       ++bodies;
     }
     harness.deliver(0);
-    for (const uint32_t node : {1, 2, 3}) harness.settle(node);
+    for (const uint32_t node : {1, 2, 3}) harness.run_until_idle(node);
   }
   CHECK(bodies >= 4);
   CHECK(largest < 1'300'000);

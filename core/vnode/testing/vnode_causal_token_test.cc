@@ -13,24 +13,24 @@ TEST_CASE("a removal with a causal token needs the covered writes and spares lat
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(1, "s", {"a", "b"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   const VnodeHarness::TokenPtr seen = harness.causal_token(1, "s", kDefaultSet);
   REQUIRE(seen);
   const std::vector<VnodeHarness::Packet> additions = take_packets(harness, 2);
 
   const OpId early = harness.remove(2, "s", {"a", "b"}, kDefaultSet, seen);
-  harness.settle(2);
-  CHECK_FALSE(harness.acknowledged(early));
+  harness.run_until_idle(2);
+  CHECK_FALSE(harness.ack_timestamp(early));
 
   harness.add(3, "s", {"a"});
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.packets = take_packets(harness, 2);
   for (const VnodeHarness::Packet& packet : additions) harness.packets.push_back(packet);
   harness.deliver_all();
   CHECK(harness.members(2, "s") == Members{"a", "b"});
   const OpId late = harness.remove(2, "s", {"a", "b"}, kDefaultSet, seen);
-  harness.settle(2);
-  CHECK(harness.acknowledged(late));
+  harness.run_until_idle(2);
+  CHECK(harness.ack_timestamp(late));
   harness.quiesce(10);
   for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"a"});
   CHECK(harness.divergence() == "");
@@ -43,18 +43,18 @@ TEST_CASE("a client can delete an element that it read before the addition's own
   const VnodeHarness::TokenPtr before = harness.causal_token(2, "s", kDefaultSet);
   REQUIRE(before);
   harness.add(2, "s", {"a"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets();
   harness.remove(2, "s", {"a"}, kDefaultSet, before);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all();
   REQUIRE(harness.members(1, "s") == Members{"a"});
   const VnodeHarness::TokenPtr seen = harness.causal_token(1, "s", kDefaultSet);
 
   harness.quiesce();
   const OpId erased = harness.erase(1, "s", kDefaultSet, seen);
-  harness.settle(1);
-  CHECK(harness.acknowledged(erased));
+  harness.run_until_idle(1);
+  CHECK(harness.ack_timestamp(erased));
   CHECK(harness.members(1, "s").empty());
   harness.quiesce();
   for (const uint32_t node : kNodes) CHECK(harness.members(node, "s").empty());

@@ -14,11 +14,11 @@ TEST_CASE("a vnode rejects writes once a later generation of its node is known")
   VnodeHarness harness(3);
   harness.quiesce();
   harness.put(3, "k", "before");
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.deliver_all();
   // Simulate that node 1 has seen a clone that was started after node 3.
   harness.tick(1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.packets = take_matching(harness, [](const auto& packet, const pb::PeerMessage& message) {
     return packet.to == 3 && message.has_announcement();
   });
@@ -35,10 +35,10 @@ TEST_CASE("a vnode rejects writes once a later generation of its node is known")
   harness.packets[0].bytes = message.SerializeAsString();
   harness.deliver_all();
 
-  CHECK_FALSE(harness.vnode(3).fenced());
+  CHECK_FALSE(harness.vnode(3).has_fence());
   const OpId put = harness.put(3, "k", "after");
-  harness.settle(3);
-  CHECK_FALSE(harness.acknowledged(put));
+  harness.run_until_idle(3);
+  CHECK_FALSE(harness.ack_timestamp(put));
   harness.deliver_all();
   CHECK(harness.value(1, "k") == "before");
 }

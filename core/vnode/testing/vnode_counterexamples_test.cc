@@ -27,7 +27,7 @@ bool is_announcement(const VnodeHarness::Packet& packet) {
 // A wiped node accepts no data until it has received the fence.
 void wipe(VnodeHarness& harness, uint32_t node) {
   harness.wipe(node);
-  harness.settle(node);
+  harness.run_until_idle(node);
 }
 
 void check_converges(VnodeHarness& harness) {
@@ -47,7 +47,7 @@ TEST_CASE("D3: a read repair received before a wipe does not cause permanent div
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(1, "s", {"e"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.repair(1, 3, "s", kDefaultSet);
   harness.deliver_all();
@@ -62,10 +62,10 @@ TEST_CASE("D9: contexts that reference a lost dot are stripped once its replica 
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(2, "s", {"gone"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets();
   harness.add(2, "s", {"kept"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets_to(3);
   harness.deliver_all();
   CHECK(harness.members(1, "s") == Members{"kept"});
@@ -79,21 +79,21 @@ TEST_CASE("D12: a purge of an expired key at one owner leaves no element without
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(1, "s", {"x"}, VnodeHarness::kTtlSet);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.add(2, "s", {"y"}, VnodeHarness::kTtlSet);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets_to(3);
   harness.deliver_all();
-  harness.advance(VnodeHarness::kTtlMs + 1000);
+  harness.advance_time(VnodeHarness::kTtlMs + 1000);
   harness.sweep(2);
-  harness.settle(2);
-  harness.advance(200'000);
+  harness.run_until_idle(2);
+  harness.advance_time(200'000);
   harness.sweep_all();
   check_converges(harness);
   for (const uint32_t node : kNodes) {
     CHECK(harness.members(node, "s", VnodeHarness::kTtlSet).empty());
-    CHECK(harness.entries(node) == 0);
+    CHECK(harness.entry_count(node) == 0);
   }
 }
 
@@ -103,27 +103,27 @@ TEST_CASE("D13: a reset counter is not dropped before every owner has the reset"
   VnodeHarness harness(3);
   harness.quiesce();
   harness.increment(1, "c", -1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.erase(3, "c", kDefaultCounter);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.deliver_all_except_to(1);
   for (int i = 0; i < 4; ++i) {
-    harness.advance(1000);
+    harness.advance_time(1000);
     for (const uint32_t node : kNodes) {
       harness.tick(node);
-      harness.settle(node);
+      harness.run_until_idle(node);
     }
     harness.deliver_all_except_to(1);
     for (const uint32_t node : {2, 3}) {
       harness.sweep(node);
-      harness.settle(node);
+      harness.run_until_idle(node);
     }
   }
-  for (const uint32_t node : {2, 3}) CHECK(harness.entries(node) == 1);
+  for (const uint32_t node : {2, 3}) CHECK(harness.entry_count(node) == 1);
   harness.drop_packets();
   harness.increment(1, "c", 2);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   check_converges(harness);
   for (const uint32_t node : kNodes) CHECK(harness.counter_value(node, "c") == 2);
@@ -135,28 +135,28 @@ TEST_CASE("D2: an announced timestamp stays below every mutation that is not dur
   VnodeHarness harness(3);
   harness.quiesce();
   harness.put(3, "other", "durable");  // keeps the durable HLC upper bound from being the limit
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.deliver_all();
   harness.put(3, "k", "pending");
   harness.flush(3);
-  harness.advance(10);
+  harness.advance_time(10);
   harness.erase(2, "k", kDefaultLww);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets_to(3);
   harness.deliver_all();
-  harness.advance(50);
+  harness.advance_time(50);
   harness.tick(3);
   for (int i = 0; i < 3; ++i) {
     for (const uint32_t node : {1, 2}) {
       harness.tick(node);
-      harness.settle(node);
+      harness.run_until_idle(node);
     }
     harness.deliver_all_except_to(3);
     harness.sweep(2);
-    harness.settle(2);
+    harness.run_until_idle(2);
   }
-  CHECK(harness.entries(2) == 2);
-  harness.settle(3);
+  CHECK(harness.entry_count(2) == 2);
+  harness.run_until_idle(3);
   harness.deliver_all();
   check_converges(harness);
   for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == std::nullopt);
@@ -168,25 +168,25 @@ TEST_CASE("D10: dots of an earlier generation hold back the stable time") {
   VnodeHarness harness(3);
   harness.quiesce();
   harness.put(2, "k", "old life");
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets();
   harness.restart(2);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets();
-  harness.advance(10);
+  harness.advance_time(10);
   harness.erase(1, "k", kDefaultLww);
-  harness.settle(1);
+  harness.run_until_idle(1);
   for (int i = 0; i < 3; ++i) {
-    harness.advance(1000);
+    harness.advance_time(1000);
     for (const uint32_t node : {2, 3, 1}) {
       harness.tick(node);
-      harness.settle(node);
+      harness.run_until_idle(node);
       harness.deliver_all_except_to(2);
     }
   }
   harness.sweep(1);
-  harness.settle(1);
-  CHECK(harness.entries(1) == 1);
+  harness.run_until_idle(1);
+  CHECK(harness.entry_count(1) == 1);
   check_converges(harness);
   for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == std::nullopt);
 }
@@ -196,11 +196,11 @@ TEST_CASE(
   VnodeHarness harness(2);
   harness.quiesce();
   const auto before = harness.vnode(2).stable_time();
-  harness.advance(1000);
+  harness.advance_time(1000);
   harness.put(1, "k", "v");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.tick(1);  // announces the put
-  harness.settle(1);
+  harness.run_until_idle(1);
   while (!harness.packets.empty()) {
     harness.deliver(0);
     harness.drop_packets_to(1);
@@ -216,39 +216,39 @@ TEST_CASE(
   VnodeHarness harness(3);
   harness.quiesce();
   harness.put(3, "k", "late");
-  harness.settle(3);
+  harness.run_until_idle(3);
   const auto late = harness.packets;
   harness.drop_packets();
-  harness.advance(10);
+  harness.advance_time(10);
   harness.erase(1, "k", kDefaultLww);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   wipe(harness, 3);
   check_converges(harness);
-  for (const uint32_t node : kNodes) CHECK(harness.entries(node) == 0);
+  for (const uint32_t node : kNodes) CHECK(harness.entry_count(node) == 0);
   harness.packets = late;
   harness.deliver_all();
   for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == std::nullopt);
   check_converges(harness);
-  for (const uint32_t node : kNodes) CHECK(harness.entries(node) == 0);
+  for (const uint32_t node : kNodes) CHECK(harness.entry_count(node) == 0);
 }
 
 TEST_CASE("D13: a baseline of one counter epoch does not reduce the next") {
   VnodeHarness harness(3);
   harness.quiesce();
   harness.increment(2, "c", 2);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all();
   harness.erase(1, "c", kDefaultCounter);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.quiesce(10);
   harness.sweep(2);
-  harness.settle(2);
-  CHECK(harness.entries(2) == 0);
-  CHECK(harness.entries(1) == 1);
+  harness.run_until_idle(2);
+  CHECK(harness.entry_count(2) == 0);
+  CHECK(harness.entry_count(1) == 1);
   harness.increment(2, "c", -1);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all();
   for (const uint32_t node : kNodes) CHECK(harness.counter_value(node, "c") == -1);
   check_converges(harness);
@@ -258,13 +258,13 @@ TEST_CASE("D3: an element is never sent without its deadline") {
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(1, "s", {"e"}, VnodeHarness::kTtlSet);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.repair(1, 2, "s", VnodeHarness::kTtlSet);
   harness.deliver_all();
   wipe(harness, 1);
   harness.quiesce(10);
-  harness.advance(VnodeHarness::kTtlMs + 200'000);
+  harness.advance_time(VnodeHarness::kTtlMs + 200'000);
   for (const uint32_t node : kNodes)
     CHECK(harness.members(node, "s", VnodeHarness::kTtlSet).empty());
 }
@@ -276,24 +276,24 @@ TEST_CASE("D3: gossip of an older dot settles the newer dots of the entries that
   VnodeHarness harness(3, VnodeHarness::kCacheBytes, knobs);
   harness.quiesce();
   harness.add(2, "s", {"e"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all_except_to(1);
   harness.remove(3, "s", {"e"});
   harness.add(3, "s", {"e"});
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.drop_packets();
-  harness.advance(1000);
+  harness.advance_time(1000);
   harness.tick(1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   std::erase_if(harness.packets, [](const VnodeHarness::Packet& p) { return p.to != 3; });
   // Deliver only the announcement and one response to it.
   harness.deliver(0);
-  harness.settle(3);
+  harness.run_until_idle(3);
   std::erase_if(harness.packets,
                 [](const VnodeHarness::Packet& p) { return p.to != 1 || is_announcement(p); });
   REQUIRE(harness.packets.size() == 1);
   harness.deliver(0);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   CHECK(harness.members(1, "s") == Members{"e"});
   wipe(harness, 3);
@@ -306,8 +306,8 @@ TEST_CASE("D8: a wiped vnode accepts no data before it has received the fence") 
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(3, "s", {"ghost"});
-  harness.settle(3);
-  harness.advance(1000);
+  harness.run_until_idle(3);
+  harness.advance_time(1000);
   harness.tick(3);
   std::vector<VnodeHarness::Packet> ghost;
   for (const auto& packet : harness.packets) {
@@ -326,10 +326,10 @@ TEST_CASE("D8: a wiped vnode accepts no data before it has received the fence") 
   for (size_t i = 0; i < ghost.size(); ++i) harness.deliver(0);
   harness.drop_packets();
   CHECK(harness.members(2, "s").empty());
-  CHECK(!harness.vnode(2).fenced());
+  CHECK(!harness.vnode(2).has_fence());
   check_converges(harness);
   for (const uint32_t node : kNodes) {
-    CHECK(harness.vnode(node).fenced());
+    CHECK(harness.vnode(node).has_fence());
     CHECK(harness.members(node, "s").empty());
   }
 }
@@ -344,27 +344,27 @@ TEST_CASE("D12: a purge that has not seen an element leaves the deadline in plac
     VnodeHarness harness(3);
     harness.quiesce();
     harness.add(2, "s", {"unseen"}, VnodeHarness::kTtlSet);
-    harness.settle(2);
+    harness.run_until_idle(2);
     harness.drop_packets_to(3);
     harness.deliver_all();
     harness.add(1, "s", {"seen"}, VnodeHarness::kTtlSet);
-    harness.settle(1);
+    harness.run_until_idle(1);
     harness.deliver_all();
     CHECK(harness.members(3, "s", VnodeHarness::kTtlSet) == Members{"seen"});
     if (deletes) {
       harness.erase(3, "s", VnodeHarness::kTtlSet);
     } else {
-      harness.advance(VnodeHarness::kTtlMs + 200'000);
+      harness.advance_time(VnodeHarness::kTtlMs + 200'000);
       harness.sweep(3);
     }
-    harness.settle(3);
+    harness.run_until_idle(3);
     harness.deliver_all();
     harness.quiesce();
-    harness.advance(VnodeHarness::kTtlMs + 200'000);
+    harness.advance_time(VnodeHarness::kTtlMs + 200'000);
     check_converges(harness);
     for (const uint32_t node : kNodes) {
       CHECK(harness.members(node, "s", VnodeHarness::kTtlSet).empty());
-      CHECK(harness.entries(node) == 0);
+      CHECK(harness.entry_count(node) == 0);
     }
   }
 }

@@ -15,41 +15,41 @@ TEST_CASE("C23: a corrupt vnode receives no snapshot during or after dropping it
     VnodeHarness harness(3, 0, knobs);
     harness.quiesce();
     harness.put(1, "k", "v");
-    harness.settle(1);
+    harness.run_until_idle(1);
     harness.quiesce(8);
-    REQUIRE(harness.logged_dots(1) == 0);
+    REQUIRE(harness.logged_dot_count(1) == 0);
     if (queued) knobs.fetches_max = 0;
     harness.wipe(3);
-    harness.settle(3);
+    harness.run_until_idle(3);
     const auto is_pull = [](const auto&, const auto& message) {
       return message.has_snapshot_pull();
     };
     harness.run_rounds(
         6, [&](const auto& packet, const auto& message) { return !is_pull(packet, message); });
-    REQUIRE(harness.vnode(3).fetching() == !queued);
+    REQUIRE(harness.vnode(3).is_fetching_snapshot() == !queued);
     REQUIRE((harness.vnode(3).state().incoming_snapshot.queued_source() != 0) == queued);
 
     harness.put(3, "own", "v");
-    harness.settle(3);
+    harness.run_until_idle(3);
     for (auto& [key, value] : harness.disk(3).records()) {
       if (!value.empty() && key.second.find("own") != std::string::npos)
         value.back() = char(value.back() ^ 1);
     }
     CHECK(harness.value(3, "own") == std::nullopt);
-    REQUIRE(harness.vnode(3).corrupt());
+    REQUIRE(harness.vnode(3).is_corrupt());
     harness.start_draining(3);
     for (const uint32_t node : kNodes) harness.apply_configuration(node);
     for (int round = 0; round < 3; ++round) {
       harness.tick(3);
-      harness.settle(3);
-      const bool leaks = harness.vnode(3).dropped() && harness.vnode(3).fetching();
+      harness.run_until_idle(3);
+      const bool leaks = harness.vnode(3).is_dropped() && harness.vnode(3).is_fetching_snapshot();
       CHECK_FALSE(leaks);
       knobs.fetches_max = 8;
       harness.drop_packets();
-      harness.pulse(3);
+      harness.poll(3);
       CHECK(take_matching(harness, is_pull).empty());
     }
-    CHECK(harness.vnode(3).dropped());
+    CHECK(harness.vnode(3).is_dropped());
   }
 }
 

@@ -14,18 +14,18 @@ namespace {
 // Runs rounds of announcements during which the disk of node 1 makes nothing durable.
 void run_with_stalled_disk(VnodeHarness& harness, int rounds) {
   for (int round = 0; round < rounds; ++round) {
-    harness.advance(1000);
+    harness.advance_time(1000);
     for (const uint32_t node : kNodes) {
-      harness.pulse(node);
+      harness.poll(node);
       harness.tick(node);
       if (node == 1) harness.flush(1);
-      if (node != 1) harness.settle(node);
+      if (node != 1) harness.run_until_idle(node);
     }
     while (!harness.packets.empty()) {
       const uint32_t to = harness.packets[0].to;
       harness.deliver(0);
       if (to == 1) harness.flush(1);
-      if (to != 1) harness.settle(to);
+      if (to != 1) harness.run_until_idle(to);
     }
   }
 }
@@ -35,15 +35,15 @@ void run_with_stalled_disk(VnodeHarness& harness, int rounds) {
 std::vector<VnodeHarness::Packet> lose_node_3(VnodeHarness& harness) {
   harness.quiesce();
   harness.add(3, "s", {"first"});
-  harness.settle(3);
+  harness.run_until_idle(3);
   std::vector<VnodeHarness::Packet> first = take_packets(harness, 1);
   harness.add(3, "s", {"second"});
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.packets = take_packets(harness, 2);
   harness.deliver_all();
   harness.drop_packets();
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   return first;
 }
 
@@ -62,7 +62,7 @@ TEST_CASE("D2: a fence is announced only with the clock of its own batch") {
   harness.deliver(0);
   harness.flush(1);
   run_with_stalled_disk(harness, 4);
-  harness.settle(1);
+  harness.run_until_idle(1);
   check_converges(harness, {"first", "second"});
 }
 
@@ -88,7 +88,7 @@ TEST_CASE("D6: a strip that is lost in a crash is redone") {
   harness.deliver(0);
   harness.complete_reads(2);
   harness.flush(2);
-  REQUIRE(harness.disk(2).pending() == 1);
+  REQUIRE(harness.disk(2).pending_batches() == 1);
   harness.make_one_durable(2);
   CHECK(harness.vnode(2).unstripped_entries() == 1);
   harness.restart(2);

@@ -22,11 +22,11 @@ constexpr uint64_t kPurgeStaggerMs = 200'000;  // long enough for any owner to p
 
 void sweep(VnodeHarness& harness, uint32_t node) {
   harness.sweep(node);
-  harness.settle(node);
+  harness.run_until_idle(node);
 }
 
 void check_ends_empty(VnodeHarness& harness) {
-  harness.advance(VnodeHarness::kTtlMs + kPurgeStaggerMs);
+  harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
   for (int i = 0; i < 4; ++i) {
     harness.quiesce(4);
     harness.sweep_all();
@@ -35,7 +35,7 @@ void check_ends_empty(VnodeHarness& harness) {
   CHECK(harness.divergence() == "");
   for (const uint32_t node : kNodes) {
     CHECK(harness.members(node, "s", kSet).empty());
-    CHECK(harness.entries(node) == 0);
+    CHECK(harness.entry_count(node) == 0);
   }
 }
 
@@ -47,16 +47,16 @@ TEST_CASE("D12: a deadline is kept for an older element even if every owner has 
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(2, "s", {"unseen"}, kSet);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_filtered([](const auto& p, const auto&) { return p.to == 1; });
   harness.add(1, "s", {"seen"}, kSet);
-  harness.settle(1);
+  harness.run_until_idle(1);
   const PacketFilter announcements = [](const VnodeHarness::Packet& p, const pb::PeerMessage& m) {
     return p.to != 3 || m.has_announcement() || m.has_delta();
   };
   harness.deliver_filtered(announcements);
   REQUIRE(harness.live_elements(3, "s", kSet) == Members{"seen"});
-  harness.advance(kPastTtlMs + kPurgeStaggerMs);
+  harness.advance_time(kPastTtlMs + kPurgeStaggerMs);
   for (int i = 0; i < 3; ++i) {
     sweep(harness, 3);
     harness.deliver_filtered(announcements);
@@ -73,11 +73,11 @@ TEST_CASE("D12: a deadline is kept while another owner lacks a removal") {
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(1, "s", {"x"}, kSet);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.quiesce(8);
-  REQUIRE(harness.logged_dots(1) == 0);
-  harness.advance(kPastTtlMs);
+  REQUIRE(harness.logged_dot_count(1) == 0);
+  harness.advance_time(kPastTtlMs);
   sweep(harness, 1);
   harness.drop_packets();
   REQUIRE(harness.live_elements(1, "s", kSet).empty());
@@ -85,7 +85,7 @@ TEST_CASE("D12: a deadline is kept while another owner lacks a removal") {
   sweep(harness, 1);
   harness.deliver_filtered([](const auto&, const auto& m) { return m.has_delta(); });
   harness.wipe(1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
   for (const uint32_t node : kNodes) CHECK(harness.members(node, "s", kSet).empty());
   check_ends_empty(harness);
@@ -102,13 +102,13 @@ TEST_CASE("D12: if W+R > N, a purge waits for the owners that may have a renewal
     for (const uint32_t node : kNodes) harness.apply_configuration(node);
     harness.quiesce();
     harness.add(1, "s", {"x"}, set);
-    harness.settle(1);
+    harness.run_until_idle(1);
     harness.quiesce(8);
-    harness.advance(VnodeHarness::kTtlMs / 2);
+    harness.advance_time(VnodeHarness::kTtlMs / 2);
     harness.add(2, "s", {"y"}, set);
-    harness.settle(2);
+    harness.run_until_idle(2);
     harness.deliver_filtered([](const auto& p, const auto&) { return p.to == 3; });
-    harness.advance(VnodeHarness::kTtlMs / 2 + 1000);
+    harness.advance_time(VnodeHarness::kTtlMs / 2 + 1000);
     sweep(harness, 1);
     harness.drop_packets();
     CHECK(harness.live_elements(1, "s", set) == (quorum == 1 ? Members{} : Members{"x"}));
@@ -118,13 +118,13 @@ TEST_CASE("D12: if W+R > N, a purge waits for the owners that may have a renewal
     for (const uint32_t node : kNodes)
       CHECK(harness.members(node, "s", set) == (quorum == 1 ? Members{"y"} : Members{"x", "y"}));
 
-    harness.advance(VnodeHarness::kTtlMs + kPurgeStaggerMs);
+    harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
     for (int i = 0; i < 4; ++i) {
       harness.quiesce(4);
       harness.sweep_all();
     }
     CHECK(harness.divergence() == "");
-    for (const uint32_t node : kNodes) CHECK(harness.entries(node) == 0);
+    for (const uint32_t node : kNodes) CHECK(harness.entry_count(node) == 0);
   }
 }
 
@@ -132,15 +132,15 @@ TEST_CASE("D12: a removal from an expired set is preserved if a renewal was in f
   VnodeHarness harness(2);
   harness.quiesce();
   harness.add(1, "s", {"removed", "kept"}, VnodeHarness::kTtlSet);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
-  harness.advance(VnodeHarness::kTtlMs - 1000);
+  harness.advance_time(VnodeHarness::kTtlMs - 1000);
   harness.add(1, "s", {"renewal"}, VnodeHarness::kTtlSet);
-  harness.advance(2000);
+  harness.advance_time(2000);
   harness.remove(2, "s", {"removed"}, VnodeHarness::kTtlSet);
-  harness.settle(2);
+  harness.run_until_idle(2);
   CHECK(harness.is_expired(2, "s", VnodeHarness::kTtlSet));
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce();
   CHECK(harness.members(2, "s", VnodeHarness::kTtlSet) ==
         std::vector<std::string>{"kept", "renewal"});
@@ -155,14 +155,14 @@ TEST_CASE("D12: a renewal of the deadline carries the preceding purge") {
     VnodeHarness harness(3);
     harness.quiesce();
     harness.add(1, "s", {"x"}, kSet);
-    harness.settle(1);
+    harness.run_until_idle(1);
     harness.quiesce(8);
-    REQUIRE(harness.logged_dots(3) == 0);
-    harness.advance(VnodeHarness::kTtlMs + kPurgeStaggerMs);
+    REQUIRE(harness.logged_dot_count(3) == 0);
+    harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
     sweep(harness, 2);
     harness.deliver_filtered([&](const auto& p, const auto&) { return p.to == 3 && renewer == 3; });
     harness.add(renewer, "s", {"y"}, kSet);
-    harness.settle(renewer);
+    harness.run_until_idle(renewer);
     harness.deliver_filtered(
         [](const auto& p, const auto& m) { return p.to == 1 && m.has_delta(); });
     CHECK(harness.members(1, "s", kSet) == Members{"y"});
@@ -178,18 +178,18 @@ namespace {
 void trim_logs_and_wipe(VnodeHarness& harness, const std::vector<uint32_t>& wiped) {
   harness.quiesce();
   harness.add(1, "s", {"old"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
-  REQUIRE(harness.logged_dots(1) == 0);
+  REQUIRE(harness.logged_dot_count(1) == 0);
   for (const uint32_t node : wiped) {
     harness.wipe(node);
-    harness.settle(node);
+    harness.run_until_idle(node);
   }
   const PacketFilter fences = [&](const VnodeHarness::Packet&, const pb::PeerMessage& m) {
     return m.has_announcement();
   };
   harness.run_rounds(3, fences);
-  for (const uint32_t node : wiped) REQUIRE(harness.vnode(node).fenced());
+  for (const uint32_t node : wiped) REQUIRE(harness.vnode(node).has_fence());
 }
 
 bool is_pull(const VnodeHarness::Packet&, const pb::PeerMessage& m) {
@@ -202,7 +202,7 @@ bool is_part(const VnodeHarness::Packet&, const pb::PeerMessage& m) {
 void deliver(VnodeHarness& harness, const VnodeHarness::Packet& packet) {
   harness.packets.insert(harness.packets.begin(), packet);
   harness.deliver(0);
-  harness.settle(packet.to);
+  harness.run_until_idle(packet.to);
 }
 
 }  // namespace
@@ -214,11 +214,11 @@ TEST_CASE("D16: a local entry that the snapshot covers but lacks is removed") {
   trim_logs_and_wipe(harness, {3});
   const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
   harness.add(1, "s", {"removed"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_filtered([](const auto&, const auto& m) { return m.has_delta(); });
   REQUIRE(harness.members(3, "s") == Members{"removed"});
   harness.remove(1, "s", {"removed"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.packets = {pull};
   harness.deliver_filtered(
@@ -238,15 +238,15 @@ TEST_CASE("D16: parts sent to an earlier incarnation do not complete a snapshot"
     const VnodeHarness::Packet packet = harness.packets[0];
     if (is_part(packet, parse_packet(packet))) late.push_back(packet);
     harness.deliver(0);
-    harness.settle(packet.to);
+    harness.run_until_idle(packet.to);
   }
   REQUIRE(late.size() >= 2);
   harness.quiesce();
   harness.add(2, "s", {"since"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.quiesce(8);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.run_rounds(3, [](const auto&, const auto& m) { return m.has_announcement(); });
   first_pull(harness, 3, 1);
   for (const VnodeHarness::Packet& part : late) deliver(harness, part);
@@ -263,7 +263,7 @@ TEST_CASE("D16: a snapshot is abandoned if it contains a bucket unknown to the r
   const BucketId bucket = harness.create_bucket(BucketType::kOrswot, 0);
   harness.apply_configuration(1);
   harness.add(1, "b", {"e"}, bucket);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.packets = {pull};
   harness.deliver_filtered(
@@ -281,19 +281,19 @@ TEST_CASE("D16: the dots in a part are settled even if the sender then loses its
   const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
   harness.add(1, "s", {"new", "removed"});
   harness.remove(1, "s", {"removed"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.packets = {pull};
   harness.deliver(0);
-  harness.settle(1);
+  harness.run_until_idle(1);
   const std::vector<VnodeHarness::Packet> first_part = take_matching(harness, is_part);
   REQUIRE(first_part.size() == 1);
   deliver(harness, first_part[0]);
   REQUIRE(harness.snapshots_received(3) == 0);
   REQUIRE(harness.members(3, "s") == Members{"new", "old"});
-  CHECK(harness.logged_dots(3) == 2);
+  CHECK(harness.logged_dot_count(3) == 2);
   harness.drop_packets();
   harness.wipe(1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(12);
   CHECK(harness.divergence() == "");
   for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"new", "old"});
@@ -310,11 +310,11 @@ TEST_CASE(
   harness.add(1, "s", {"removed"});
   harness.remove(1, "s", {"removed"});
   harness.add(1, "d", {"e"}, dropped);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_bucket(dropped);
   for (const uint32_t node : kNodes) harness.apply_configuration(node);
-  harness.settle(1);
-  REQUIRE(harness.logged_dots(1) == 3);
+  harness.run_until_idle(1);
+  REQUIRE(harness.logged_dot_count(1) == 3);
   harness.packets = {pull};
   size_t logged = 0;
   while (!harness.packets.empty()) {
@@ -324,13 +324,13 @@ TEST_CASE(
     harness.packets.erase(harness.packets.begin());
     if (!is_pull(packet, parse_packet(packet)) && !is_part(packet, parse_packet(packet))) continue;
     deliver(harness, packet);
-    if (harness.snapshots_received(3) == 0) CHECK(harness.logged_dots(3) == 0);
+    if (harness.snapshots_received(3) == 0) CHECK(harness.logged_dot_count(3) == 0);
   }
   REQUIRE(harness.snapshots_received(3) == 1);
   CHECK(logged == 3);
-  CHECK(harness.logged_dots(3) == 3);
+  CHECK(harness.logged_dot_count(3) == 3);
   harness.wipe(1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(12);
   CHECK(harness.divergence() == "");
   CHECK(harness.snapshots_received(2) == 0);
@@ -350,7 +350,7 @@ TEST_CASE("D16: a key that spans several parts is sent once, with all its logged
       std::vector<std::string> elements;
       for (int i = first; i < kElements; i += kDots) elements.push_back("e" + std::to_string(i));
       harness.add(1, "large", elements, bucket);
-      harness.settle(1);
+      harness.run_until_idle(1);
     }
     harness.packets = {pull};
     int sent = 0;
@@ -359,14 +359,14 @@ TEST_CASE("D16: a key that spans several parts is sent once, with all its logged
       for (const pb::KeyUpdate& key : m.snapshot_part().updates().keys()) {
         if (part && key.key() == "large") sent += key.entries_size();
       }
-      if (part && m.snapshot_part().log_size() > 0) CHECK(harness.logged_dots(3) == kDots);
+      if (part && m.snapshot_part().log_size() > 0) CHECK(harness.logged_dot_count(3) == kDots);
       return part || is_pull(p, m);
     });
     CHECK(harness.snapshots_received(3) == 1);
-    CHECK(harness.logged_dots(3) == kDots);
+    CHECK(harness.logged_dot_count(3) == kDots);
     CHECK(sent == kElements + (bucket == kSet ? 1 : 0));
     harness.wipe(1);
-    harness.settle(1);
+    harness.run_until_idle(1);
     harness.quiesce(12);
     CHECK(harness.divergence() == "");
     for (const uint32_t node : kNodes) {
@@ -381,11 +381,11 @@ TEST_CASE("D16: an incomplete owner sends neither snapshots nor gossip") {
   VnodeHarness::Packet pull = first_pull(harness, 3, 1);
   harness.drop_packets();
   harness.add(1, "s", {"new"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_filtered([](const auto& p, const auto&) { return p.to == 2; });
   REQUIRE(harness.members(2, "s") == Members{"new"});
   harness.tick(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   pull.to = 2;
   harness.packets.push_back(pull);
   harness.deliver_filtered([](const auto& p, const auto& m) {
@@ -406,18 +406,18 @@ TEST_CASE(
   const auto early = take_matching(harness, [](const auto& p, const auto&) { return p.to == 3; });
   REQUIRE(early.size() == 1);
   harness.add(1, "s", {"old"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.run_rounds(3, [](const auto& p, const auto& m) {
     return m.has_announcement() && (p.from != 1 || p.to != 3);
   });
-  REQUIRE(harness.vnode(3).fenced());
+  REQUIRE(harness.vnode(3).has_fence());
   deliver(harness, early[0]);
   harness.drop_packets();
   harness.tick(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   size_t announcements = 0;
   for (const VnodeHarness::Packet& packet : harness.packets) {
     const pb::PeerMessage message = parse_packet(packet);

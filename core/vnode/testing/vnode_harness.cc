@@ -27,7 +27,7 @@ std::string to_text(const crdt::VnodeClock& clock) {
   for (const auto& r : clock.replicas()) {
     text += " n" + std::to_string(r.id.node) + "." + std::to_string(r.id.incarnation) + "." +
             std::to_string(r.id.generation >> 16) + ":" + std::to_string(r.base);
-    for (const auto& [first, last] : r.above) {
+    for (const auto& [first, last] : r.ranges) {
       for (uint64_t counter = first; counter <= last; ++counter)
         text += "+" + std::to_string(counter);
     }
@@ -46,9 +46,9 @@ std::string to_text(const std::string& record_key) {
 }
 
 vnode::StoredVnode stored(MemoryDisk& disk) {
-  const ReadResult found = disk.read_at_start(vnode::read_stored(kPlacement));
+  const ReadResult found = disk.read_at_start(vnode::stored_vnode_request(kPlacement));
   vnode::StoredVnode stored;
-  VORDB_ASSERT(vnode::decode_stored(kPlacement, found.records, &stored).ok(),
+  VORDB_ASSERT(vnode::decode_stored_vnode(kPlacement, found.records, &stored).ok(),
                "corrupt vnode state record");
   return stored;
 }
@@ -76,7 +76,7 @@ VnodeHarness::VnodeHarness(NodeNumber nodes, size_t cache_bytes, const Knobs& kn
     Member member;
     member.node = n;
     member.node_id = "n" + std::to_string(n);
-    member.admitted = kFirstEpoch;
+    member.admission_epoch = kFirstEpoch;
     configuration_.members.push_back(member);
     configuration_.partitions[0].owners.push_back(n);
   }
@@ -97,7 +97,7 @@ void VnodeHarness::start(Node& node) {
   ++node.boot;
   node.cache = KeyCache(cache_bytes_);
   node.outbox.clear();
-  node.unflushed.clear();
+  node.vnodes_to_flush.clear();
   vnode::VnodeInit init;
   init.node = node.number;
   init.incarnation = node.incarnation;
@@ -109,22 +109,22 @@ void VnodeHarness::start(Node& node) {
   node.hlc_upper_bound = vnode::HlcUpperBound(hlc_bound);
   init.hlc_floor = hlc_bound;
   node.vnode.emplace(kPlacement, init, node.configuration);
-  node.fetches = 0;
+  node.incoming_snapshots = 0;
   node.metrics = {};
   vnode::Turn turn = node.turn(options_);
   if (const vnode::StoredVnode found = stored(node.disk); found.exists) {
     VORDB_ASSERT(node.vnode->recover(found, turn).ok(), "vnode recovery failed");
   }
   // Erases the data of dropped buckets if a crash interrupted that.
-  node.vnode->configuration_changed(turn);
+  node.vnode->on_configuration_change(turn);
 }
 
 void VnodeHarness::collect_replies(Node& node) {
   for (Envelope& envelope : node.outbox) {
     if (auto* reply = std::get_if<KeyMutationReply>(&envelope.message)) {
-      if (!reply->error) acknowledged_[reply->op] = reply->timestamp_ms;
+      if (!reply->error) ack_timestamps_[reply->op] = reply->timestamp_ms;
     } else if (auto* ack = std::get_if<KeyAck>(&envelope.message)) {
-      if (!ack->rejected) replica_acks_.insert({ack->op, node.number});
+      if (!ack->is_rejected) replica_acks_.insert({ack->op, node.number});
     } else if (auto* read = std::get_if<KeyReadReply>(&envelope.message)) {
       responses_[read->op] = {read->error ? nullptr : read->state, read->context};
     } else if (auto* list = std::get_if<KeyListReply>(&envelope.message)) {
@@ -135,12 +135,12 @@ void VnodeHarness::collect_replies(Node& node) {
 }
 
 void VnodeHarness::flush(NodeNumber node) {
-  at(node).unflushed.clear();
+  at(node).vnodes_to_flush.clear();
   step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.flush(turn); });
 }
 
 void VnodeHarness::make_one_durable(NodeNumber node) {
-  if (at(node).disk.pending() == 0) return;
+  if (at(node).disk.pending_batches() == 0) return;
   step(node,
        [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(at(node).disk.make_durable(), turn); });
 }
@@ -153,13 +153,13 @@ void VnodeHarness::deliver_disk_event(NodeNumber node, DiskEvent event) {
   step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(event), turn); });
 }
 
-void VnodeHarness::settle(NodeNumber node) {
+void VnodeHarness::run_until_idle(NodeNumber node) {
   Node& n = at(node);
   for (;;) {
     flush(node);
     complete_reads(node);
-    if (n.disk.pending() == 0 && n.vnode->idle()) return;
-    while (n.disk.pending() > 0) make_one_durable(node);
+    if (n.disk.pending_batches() == 0 && n.vnode->is_idle()) return;
+    while (n.disk.pending_batches() > 0) make_one_durable(node);
   }
 }
 
@@ -191,7 +191,7 @@ void VnodeHarness::restore(NodeNumber node, const MemoryDisk::Records& backup) {
   }
   start(at(node));
   tick(node);
-  settle(node);
+  run_until_idle(node);
   wipe(node);
 }
 
@@ -222,7 +222,7 @@ void VnodeHarness::set_idempotency_owner(NodeNumber node) {
 void VnodeHarness::start_draining(NodeNumber node) {
   Partition& partition = configuration_.partitions[0];
   std::erase(partition.owners, node);
-  partition.draining.push_back(node);
+  partition.draining_owners.push_back(node);
   partition.pv = ++configuration_.epoch;
 }
 
@@ -232,7 +232,7 @@ bool VnodeHarness::has_bucket(NodeNumber node, BucketId bucket) {
 
 void VnodeHarness::apply_configuration(NodeNumber node) {
   at(node).configuration = configuration_;
-  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.configuration_changed(turn); });
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.on_configuration_change(turn); });
 }
 
 pb::PeerMessage parse_packet(const VnodeHarness::Packet& packet) {
@@ -263,22 +263,22 @@ void VnodeHarness::drop_data_to(NodeNumber node) {
   });
 }
 
-void VnodeHarness::drop_packets_from(NodeNumber node, size_t kept) {
+void VnodeHarness::drop_packets_from(NodeNumber node, size_t keep_count) {
   for (size_t i = packets.size(); i-- > 0;) {
     if (packets[i].from != node) continue;
-    if (kept > 0) {
-      --kept;
+    if (keep_count > 0) {
+      --keep_count;
     } else {
       packets.erase(packets.begin() + std::ptrdiff_t(i));
     }
   }
 }
 
-void VnodeHarness::deliver_all_except_to(NodeNumber isolated) {
-  for (drop_packets_to(isolated); !packets.empty(); drop_packets_to(isolated)) {
+void VnodeHarness::deliver_all_except_to(NodeNumber isolated_node) {
+  for (drop_packets_to(isolated_node); !packets.empty(); drop_packets_to(isolated_node)) {
     const NodeNumber to = packets[0].to;
     deliver(0);
-    settle(to);
+    run_until_idle(to);
   }
 }
 
@@ -290,23 +290,23 @@ void VnodeHarness::deliver_filtered(const PacketFilter& filter) {
       continue;
     }
     deliver(0);
-    settle(to);
+    run_until_idle(to);
   }
 }
 
 void VnodeHarness::run_rounds(int rounds, const PacketFilter& filter) {
   for (int round = 0; round < rounds; ++round) {
-    advance(1000);
+    advance_time(1000);
     for (const auto& node : nodes_) {
-      pulse(node->number);
+      poll(node->number);
       tick(node->number);
-      settle(node->number);
+      run_until_idle(node->number);
     }
     deliver_filtered(filter);
   }
 }
 
-void VnodeHarness::advance(uint64_t ms) {
+void VnodeHarness::advance_time(uint64_t ms) {
   for (auto& node : nodes_) {
     node->clock.now_ms += ms;
     node->clock.steady_ms += ms;
@@ -314,7 +314,7 @@ void VnodeHarness::advance(uint64_t ms) {
   }
 }
 
-void VnodeHarness::skew(NodeNumber node, int64_t ms) {
+void VnodeHarness::skew_wall_clock(NodeNumber node, int64_t ms) {
   at(node).clock.now_ms = uint64_t(int64_t(at(node).clock.now_ms) + ms);
   latest_ms_ = std::max(latest_ms_, at(node).clock.now_ms);
 }
@@ -338,8 +338,8 @@ void VnodeHarness::sweep(NodeNumber node) {
   step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.sweep(turn); });
 }
 
-void VnodeHarness::pulse(NodeNumber node) {
-  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.pulse(turn); });
+void VnodeHarness::poll(NodeNumber node) {
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.poll(turn); });
 }
 
 void VnodeHarness::scrub(NodeNumber node) {
@@ -349,19 +349,19 @@ void VnodeHarness::scrub(NodeNumber node) {
 void VnodeHarness::sweep_all() {
   for (const auto& node : nodes_) {
     sweep(node->number);
-    settle(node->number);
+    run_until_idle(node->number);
   }
 }
 
 void VnodeHarness::quiesce(int rounds) {
   for (int round = 0; round < rounds; ++round) {
-    advance(1000);
+    advance_time(1000);
     for (const auto& node : nodes_) {
-      pulse(node->number);
+      poll(node->number);
       tick(node->number);
-      settle(node->number);
+      run_until_idle(node->number);
       tick(node->number);
-      settle(node->number);
+      run_until_idle(node->number);
     }
     deliver_all();
   }
@@ -374,10 +374,10 @@ size_t VnodeHarness::records(NodeNumber node, vnode::Table table) {
   return size_t(std::distance(records.lower_bound({1, begin}), records.lower_bound({1, end})));
 }
 
-size_t VnodeHarness::entries(NodeNumber node) { return records(node, vnode::Table::kEntries); }
-size_t VnodeHarness::logged_dots(NodeNumber node) { return records(node, vnode::Table::kDots); }
+size_t VnodeHarness::entry_count(NodeNumber node) { return records(node, vnode::Table::kEntries); }
+size_t VnodeHarness::logged_dot_count(NodeNumber node) { return records(node, vnode::Table::kDots); }
 
-size_t VnodeHarness::entries_of(NodeNumber node, BucketId bucket) {
+size_t VnodeHarness::bucket_entry_count(NodeNumber node, BucketId bucket) {
   const std::string begin = vnode::table_begin(kPlacement, vnode::Table::kEntries);
   const auto& records = at(node).disk.records();
   return size_t(std::distance(records.lower_bound({1, begin + vnode::bucket_begin(bucket)}),
@@ -451,7 +451,7 @@ OpId VnodeHarness::erase(NodeNumber node, const std::string& key, BucketId bucke
   KeyMutation m;
   m.bucket = bucket;
   m.operation = Operation::kDelete;
-  m.seen = std::move(causal_token);
+  m.causal_context = std::move(causal_token);
   m.key = key;
   return mutate(node, std::move(m));
 }
@@ -472,18 +472,18 @@ OpId VnodeHarness::remove(NodeNumber node, const std::string& key,
   KeyMutation m;
   m.bucket = bucket;
   m.operation = Operation::kSetRemove;
-  m.seen = std::move(causal_token);
+  m.causal_context = std::move(causal_token);
   m.key = key;
   m.elements = std::move(elements);
   return mutate(node, std::move(m));
 }
 
-OpId VnodeHarness::increment(NodeNumber node, const std::string& key, int64_t by, BucketId bucket) {
+OpId VnodeHarness::increment(NodeNumber node, const std::string& key, int64_t amount, BucketId bucket) {
   KeyMutation m;
   m.bucket = bucket;
-  m.operation = by < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
+  m.operation = amount < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
   m.key = key;
-  m.amount = uint64_t(by < 0 ? -by : by);
+  m.amount = uint64_t(amount < 0 ? -amount : amount);
   return mutate(node, std::move(m));
 }
 
@@ -509,9 +509,9 @@ OpId VnodeHarness::increment_idempotent(NodeNumber node, const std::string& key,
   return mutate(node, std::move(m));
 }
 
-uint64_t VnodeHarness::acknowledged(OpId op) const {
-  const auto it = acknowledged_.find(op);
-  return it == acknowledged_.end() ? 0 : it->second;
+uint64_t VnodeHarness::ack_timestamp(OpId op) const {
+  const auto it = ack_timestamps_.find(op);
+  return it == ack_timestamps_.end() ? 0 : it->second;
 }
 
 OpId VnodeHarness::begin_read(NodeNumber node, const std::string& key, BucketId bucket) {
@@ -532,10 +532,10 @@ VnodeHarness::ReadResponse VnodeHarness::read(NodeNumber node, const std::string
                                               BucketId bucket) {
   MemoryDisk& disk = at(node).disk;
   const bool was_async = std::exchange(disk.async_reads, false);
-  const uint32_t fail = std::exchange(disk.fail_reads, 0);
+  const uint32_t fail = std::exchange(disk.reads_to_fail, 0);
   const OpId op = begin_read(node, key, bucket);
   disk.async_reads = was_async;
-  disk.fail_reads = fail;
+  disk.reads_to_fail = fail;
   ReadResponse response = std::move(responses_[op]);
   responses_.erase(op);
   return response;
@@ -553,7 +553,7 @@ std::optional<std::string> VnodeHarness::value(NodeNumber node, const std::strin
 bool VnodeHarness::is_expired(NodeNumber node, const std::string& key, BucketId bucket) {
   const auto state = read(node, key, bucket).state;
   const crdt::Entry* meta = state ? state->find(crdt::meta_subkey()) : nullptr;
-  return meta && crdt::meta_expired(*meta, at(node).clock.now_ms);
+  return meta && crdt::is_expired_at(*meta, at(node).clock.now_ms);
 }
 
 std::vector<std::string> VnodeHarness::live_elements(NodeNumber node, const std::string& key,
@@ -564,7 +564,7 @@ std::vector<std::string> VnodeHarness::live_elements(NodeNumber node, const std:
   for (const KeyEntry& e : state->entries) {
     crdt::EntryKind kind;
     crdt::parse_kind(e.subkey, &kind);
-    if (kind == crdt::EntryKind::kElement && crdt::element_present(*e.entry)) {
+    if (kind == crdt::EntryKind::kElement && crdt::is_element_present(*e.entry)) {
       found.emplace_back(crdt::element_of(e.subkey));
     }
   }
@@ -582,11 +582,11 @@ int64_t VnodeHarness::counter_value(NodeNumber node, const std::string& key, Buc
   crdt::CounterSum sum;
   if (!state) return 0;
   const crdt::Entry* meta = state->find(crdt::meta_subkey());
-  if (meta && crdt::meta_expired(*meta, at(node).clock.now_ms)) return 0;
+  if (meta && crdt::is_expired_at(*meta, at(node).clock.now_ms)) return 0;
   for (const KeyEntry& e : state->entries) {
     if (e.subkey != crdt::meta_subkey()) sum.add(*e.entry);
   }
-  return sum.saturated();
+  return sum.saturated_value();
 }
 
 std::optional<std::vector<std::string>> VnodeHarness::keys(NodeNumber node, BucketId bucket) {

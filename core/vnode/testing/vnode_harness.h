@@ -57,16 +57,16 @@ class VnodeHarness {
            BucketId bucket = kDefaultSet);
   OpId remove(NodeNumber node, const std::string& key, std::vector<std::string> elements,
               BucketId bucket = kDefaultSet, TokenPtr causal_token = nullptr);
-  OpId increment(NodeNumber node, const std::string& key, int64_t by,
+  OpId increment(NodeNumber node, const std::string& key, int64_t amount,
                  BucketId bucket = kDefaultCounter);
   // Adds 1, unless the mutation waits longer than `timeout_ms`.
   OpId increment_with_timeout(NodeNumber node, const std::string& key, uint32_t timeout_ms);
   // Adds 1 with the idempotency key `token`.
   OpId increment_idempotent(NodeNumber node, const std::string& key, const std::string& token);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.
-  uint64_t acknowledged(OpId op) const;
+  uint64_t ack_timestamp(OpId op) const;
   // Whether the replica on `node` has acknowledged the mutation to the coordinator.
-  bool is_acked_by(OpId op, NodeNumber by) const { return replica_acks_.contains({op, by}); }
+  bool is_acked_by(OpId op, NodeNumber node) const { return replica_acks_.contains({op, node}); }
 
   std::optional<std::string> value(NodeNumber node, const std::string& key,
                                    BucketId bucket = kDefaultLww);
@@ -85,7 +85,7 @@ class VnodeHarness {
 
   // ---- disk
   // Ends the turn (event loop iteration), then completes reads and commits until the vnode is idle.
-  void settle(NodeNumber node);
+  void run_until_idle(NodeNumber node);
   // Ends the turn. The resulting batch stays pending.
   void flush(NodeNumber node);
   // Makes the oldest pending batch durable, if there is one.
@@ -119,7 +119,7 @@ class VnodeHarness {
   void deliver_copy(size_t index);  // delivers the packet and queues a duplicate
   // Delivers until no packet is left, calling run_until_idle() on the receiver after each one.
   void deliver_all() { deliver_all_except_to(0); }
-  void deliver_all_except_to(NodeNumber isolated);  // drops packets to that node
+  void deliver_all_except_to(NodeNumber isolated_node);  // drops packets to that node
   void drop_packets() { packets.clear(); }
   void drop_packets_to(NodeNumber node);
   void drop_data_to(NodeNumber node);  // keeps announcements
@@ -130,19 +130,19 @@ class VnodeHarness {
   // In each round, advances time by 1 s, makes all nodes announce, and calls deliver_filtered().
   void run_rounds(int rounds, const PacketFilter& filter);
   // Drops all packets from the node except the newest `keep_count`.
-  void drop_packets_from(NodeNumber node, size_t kept);
+  void drop_packets_from(NodeNumber node, size_t keep_count);
   // Queues a read repair of a key from `from` to `to`, with the mutations that it depends on (D3).
   void repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket);
 
   // ---- time
-  void advance(uint64_t ms);               // all clocks
-  void skew(NodeNumber node, int64_t ms);  // one node's wall clock; not its monotonic clock
+  void advance_time(uint64_t ms);               // all clocks
+  void skew_wall_clock(NodeNumber node, int64_t ms);  // one node's wall clock; not its monotonic clock
   // Sets all wall clocks to the same time, no earlier than any past wall clock reading or HLC.
   void align_clocks();
   // Each calls the Vnode function of the same name.
   void tick(NodeNumber node);
   void sweep(NodeNumber node);
-  void pulse(NodeNumber node);
+  void poll(NodeNumber node);
   void scrub(NodeNumber node);
   void sweep_all();  // collects garbage on every node and commits the result
 
@@ -152,9 +152,9 @@ class VnodeHarness {
   std::string divergence();
 
   vnode::Vnode& vnode(NodeNumber node);
-  size_t entries(NodeNumber node);
-  size_t logged_dots(NodeNumber node);
-  size_t entries_of(NodeNumber node, BucketId bucket);
+  size_t entry_count(NodeNumber node);
+  size_t logged_dot_count(NodeNumber node);
+  size_t bucket_entry_count(NodeNumber node, BucketId bucket);
   // Whether the node has durably recorded a newer replica ID that supersedes `replica`.
   bool is_retired_at(NodeNumber node, const crdt::ReplicaId& replica);
   // The number of snapshots that the vnode has received since its last start.
@@ -184,7 +184,7 @@ class VnodeHarness {
   const Knobs& knobs_;
   size_t cache_bytes_;
   std::vector<std::unique_ptr<Node>> nodes_;
-  std::map<OpId, uint64_t> acknowledged_;
+  std::map<OpId, uint64_t> ack_timestamps_;
   std::set<std::pair<OpId, NodeNumber>> replica_acks_;
   std::map<OpId, ReadResponse> responses_;
   std::map<OpId, std::optional<std::vector<std::string>>> listings_;

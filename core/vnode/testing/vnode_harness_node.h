@@ -35,10 +35,10 @@ class SequentialRandom : public Random {
 class CountingTelemetry : public Telemetry {
  public:
   uint64_t violations = 0;
-  void received(ActorKind, uint8_t) override {}
-  void sent(ActorKind, uint8_t) override {}
-  void transition(ActorKind, uint8_t) override {}
-  void violated(std::string_view) override { ++violations; }
+  void record_received(ActorKind, uint8_t) override {}
+  void record_sent(ActorKind, uint8_t) override {}
+  void record_transition(ActorKind, uint8_t) override {}
+  void record_violation(std::string_view) override { ++violations; }
   void log(LogLevel, std::string_view) override {}
 };
 
@@ -52,7 +52,7 @@ class PacketNetwork : public Network {
   void send_to(std::string_view, const pb::PeerMessage&) override {
     VORDB_ASSERT(false, "vnodes must not send to raw addresses");
   }
-  void set_peers(const Peers&) override {}
+  void set_peers(const PeerDirectory&) override {}
   void reply_to_operator(ClusterChangeReply&&) override {}
   void send_local(Envelope&&) override { VORDB_ASSERT(false, "a harness node has only one shard"); }
   void reply(ClientId, ClientReply&&) override {
@@ -80,17 +80,17 @@ struct VnodeHarness::Node {
   uint64_t incarnation = kFirstEpoch;
   KeyCache cache{0};  // replaced in start()
   std::vector<Envelope> outbox;
-  std::vector<PlacementId> unflushed;
+  std::vector<PlacementId> vnodes_to_flush;
   vnode::HlcUpperBound hlc_upper_bound;
-  uint32_t fetches = 0;
-  vnode::BackgroundLimits background;
+  uint32_t incoming_snapshots = 0;
+  vnode::BackgroundLimits background_limits;
   vnode::VnodeMetrics metrics;  // since the last start
   Configuration configuration;  // the last one that this node applied
   std::optional<vnode::Vnode> vnode;
 
   vnode::Turn turn(const NodeOptions& options) {
     return {env,       configuration,   options, cache,   0,         outbox,
-            unflushed, hlc_upper_bound, fetches, metrics, background};
+            vnodes_to_flush, hlc_upper_bound, incoming_snapshots, metrics, background_limits};
   }
 };
 

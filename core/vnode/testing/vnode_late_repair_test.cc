@@ -21,7 +21,7 @@ struct Fixture {
     harness.put(1, "r", "old");
     harness.add(1, "s", {"old"});
     harness.increment(1, "c", 5);
-    harness.settle(1);
+    harness.run_until_idle(1);
     late = harness.packets;
     harness.repair(1, 3, "r", kDefaultLww);
     harness.repair(1, 3, "s", kDefaultSet);
@@ -31,11 +31,11 @@ struct Fixture {
     harness.erase(2, "r", kDefaultLww);
     harness.remove(2, "s", {"old"});
     harness.erase(2, "c", kDefaultCounter);
-    harness.settle(2);
+    harness.run_until_idle(2);
     harness.deliver_all();
     harness.quiesce(10);
     harness.sweep_all();
-    for (const uint32_t node : kNodes) REQUIRE(harness.entries(node) == 0);
+    for (const uint32_t node : kNodes) REQUIRE(harness.entry_count(node) == 0);
   }
 
   void deliver_late() {
@@ -60,7 +60,7 @@ TEST_CASE("a late repair does not resurrect data that was removed and garbage co
   }
   harness.quiesce(10);
   harness.sweep_all();
-  for (const uint32_t node : kNodes) CHECK(harness.entries(node) == 0);
+  for (const uint32_t node : kNodes) CHECK(harness.entry_count(node) == 0);
   CHECK(harness.divergence() == "");
 }
 
@@ -71,7 +71,7 @@ TEST_CASE(
   harness.put(1, "r", "new");
   harness.add(1, "s", {"new"});
   harness.increment(1, "c", 2);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   fixture.deliver_late();
   harness.quiesce(10);

@@ -19,33 +19,33 @@ TEST_CASE("a late duplicate of a reset leaves no entry for a dropped counter") {
   VnodeHarness harness(3);
   harness.quiesce();
   harness.increment(2, "c", 2);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all();
   harness.erase(1, "c", kDefaultCounter);
-  harness.settle(1);
+  harness.run_until_idle(1);
   const std::vector<VnodeHarness::Packet> late = harness.packets;
   REQUIRE(late.size() == 2);
   harness.deliver_all();
   harness.quiesce(10);
   harness.sweep_all();
-  for (const uint32_t node : kNodes) REQUIRE(harness.entries(node) == 0);
+  for (const uint32_t node : kNodes) REQUIRE(harness.entry_count(node) == 0);
 
   harness.packets.push_back(late.back());
   harness.deliver_all();
   harness.quiesce(10);
   harness.sweep_all();
   CHECK(harness.divergence() == "");
-  for (const uint32_t node : kNodes) CHECK(harness.entries(node) == 0);
+  for (const uint32_t node : kNodes) CHECK(harness.entry_count(node) == 0);
 }
 
 TEST_CASE("a counter keeps counting after a late duplicate of its reset") {
   VnodeHarness harness(3);
   harness.quiesce();
   harness.increment(2, "c", 2);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all();
   harness.erase(1, "c", kDefaultCounter);
-  harness.settle(1);
+  harness.run_until_idle(1);
   const std::vector<VnodeHarness::Packet> late = harness.packets;
   harness.deliver_all();
   harness.quiesce(10);
@@ -53,7 +53,7 @@ TEST_CASE("a counter keeps counting after a late duplicate of its reset") {
   for (const VnodeHarness::Packet& packet : late) harness.packets.push_back(packet);
   harness.deliver_all();
   harness.increment(2, "c", 5);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all();
   harness.quiesce(6);
   for (const uint32_t node : kNodes) CHECK(harness.counter_value(node, "c") == 5);

@@ -20,7 +20,7 @@ constexpr int kMany = 1000;  // several pages of the trimming scan
 void add_many(VnodeHarness& harness, uint32_t node) {
   for (int i = 0; i < kMany; ++i)
     harness.add(node, "s" + std::to_string(i % 7), {std::to_string(i)});
-  harness.settle(node);
+  harness.run_until_idle(node);
 }
 
 // Erases the first `count` records of the node's dot log, in dot order.
@@ -36,9 +36,9 @@ void erase_first_dots(VnodeHarness& harness, uint32_t node, int count) {
 void write_and_lose_dots(VnodeHarness& harness, int lost) {
   harness.quiesce();
   for (int i = 0; i < lost; ++i) harness.increment(1, "lost", 1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.add(1, "kept", {"x"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   erase_first_dots(harness, 1, lost);
 }
@@ -57,10 +57,10 @@ TEST_CASE("dot log: records that every owner has are trimmed, however many there
   VnodeHarness harness(3);
   harness.quiesce();
   add_many(harness, 1);
-  CHECK(harness.logged_dots(1) == kMany);
+  CHECK(harness.logged_dot_count(1) == kMany);
   harness.deliver_all();
   harness.quiesce();
-  for (const uint32_t node : {1, 2, 3}) CHECK(harness.logged_dots(node) == 0);
+  for (const uint32_t node : {1, 2, 3}) CHECK(harness.logged_dot_count(node) == 0);
 }
 
 TEST_CASE("dot log: records are kept while one owner lacks them, and trimmed once it has them") {
@@ -76,13 +76,13 @@ TEST_CASE("dot log: records are kept while one owner lacks them, and trimmed onc
     harness.deliver_all();
     for (const uint32_t node : {1, 2}) {
       harness.tick(node);
-      harness.settle(node);
+      harness.run_until_idle(node);
     }
   }
   harness.drop_packets();
-  for (const uint32_t node : {1, 2}) CHECK(harness.logged_dots(node) == kMany);
+  for (const uint32_t node : {1, 2}) CHECK(harness.logged_dot_count(node) == kMany);
   harness.quiesce(12);
-  for (const uint32_t node : {1, 2, 3}) CHECK(harness.logged_dots(node) == 0);
+  for (const uint32_t node : {1, 2, 3}) CHECK(harness.logged_dot_count(node) == 0);
   CHECK(harness.divergence() == "");
 }
 
@@ -90,12 +90,12 @@ TEST_CASE("dot log: records that an owner lacks survive a crash of their origin"
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(1, "s", {"a", "b"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.remove(1, "s", {"a"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.restart(1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce();
   for (const uint32_t node : {2, 3}) {
     CHECK(harness.members(node, "s") == std::vector<std::string>{"b"});
@@ -139,25 +139,25 @@ TEST_CASE("D15: a dot of a dropped bucket can be forwarded") {
   const vordb::BucketId bucket = harness.create_bucket(vordb::BucketType::kOrswot, 0);
   for (const uint32_t node : {1, 2, 3}) harness.apply_configuration(node);
   harness.add(3, "s", {"x"}, bucket);
-  harness.settle(3);
+  harness.run_until_idle(3);
   std::erase_if(harness.packets, [](const VnodeHarness::Packet& p) { return p.to != 1; });
   harness.drop_bucket(bucket);
   harness.apply_configuration(1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   // Only node 1 receives the dot, after it has dropped the bucket. Then the dot's origin loses its
   // disk.
   harness.deliver_all();
   CHECK(harness.vnode(1).durable_clock().contains({harness.vnode(3).self(), 1}));
-  CHECK(harness.logged_dots(1) == 1);
+  CHECK(harness.logged_dot_count(1) == 1);
   const vordb::crdt::Dot dot{harness.vnode(3).self(), 1};
   harness.wipe(3);
   for (const uint32_t node : {2, 3}) harness.apply_configuration(node);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.quiesce(12);
   CHECK(harness.divergence() == "");
   for (const uint32_t node : {1, 2, 3}) {
     CHECK(harness.vnode(node).durable_clock().contains(dot));
-    CHECK(harness.logged_dots(node) == 0);
+    CHECK(harness.logged_dot_count(node) == 0);
   }
 }
 

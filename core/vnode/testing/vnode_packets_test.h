@@ -49,11 +49,11 @@ inline VnodeHarness::Packet first_pull(VnodeHarness& harness, uint32_t from, uin
 // that node 2 lacks. Returns the packets that carry that mutation.
 inline std::vector<VnodeHarness::Packet> make_unstripped_entry(VnodeHarness& harness) {
   harness.add(1, "s", {"first"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   std::vector<VnodeHarness::Packet> first = take_packets(harness, 2);
   harness.add(1, "t", {"e"});
   harness.remove(1, "t", {"e"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.packets = take_packets(harness, 2);
   harness.deliver_all();
   REQUIRE(harness.vnode(2).unstripped_entries() == 1);

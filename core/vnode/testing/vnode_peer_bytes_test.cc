@@ -40,16 +40,16 @@ void deliver_changed(VnodeHarness& harness, pb::PeerMessage::BodyCase body, cons
   change(message, crdt::Dot{harness.vnode(1).self(), kUnissuedCounter});
   harness.packets[index].bytes = message.SerializeAsString();
   harness.deliver(index);
-  harness.settle(1);
+  harness.run_until_idle(1);
 }
 
 void put_at_both(VnodeHarness& harness) {
   harness.quiesce(2);
   harness.put(1, "mine", "a");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.put(2, "theirs", "b");
-  harness.settle(2);
+  harness.run_until_idle(2);
 }
 
 void claim(pb::ReplicaClock* clock, const crdt::Dot& dot) {
@@ -114,7 +114,7 @@ TEST_CASE("peer bytes: a delta with dots that its receiver has not issued is rej
     CHECK_FALSE(harness.value(1, "theirs"));
     // Node 1's dot sequence has no gap, and gossip repairs the rejected write.
     harness.put(1, "mine", "c");
-    harness.settle(1);
+    harness.run_until_idle(1);
     CHECK(harness.vnode(1).durable_clock().highest_of(harness.vnode(1).self()) == 2);
     harness.quiesce();
     CHECK(harness.value(1, "theirs") == "b");
@@ -164,8 +164,8 @@ TEST_CASE("peer bytes: a vnode keeps working after receiving the maximum timesta
   CHECK(harness.vnode(1).highest_hlc() == Hlc{Hlc::kWordMax});
   for (const char* value : {"x", "y", "z"}) {
     const OpId put = harness.put(1, "mine", value);
-    harness.settle(1);
-    CHECK(harness.acknowledged(put));
+    harness.run_until_idle(1);
+    CHECK(harness.ack_timestamp(put));
     CHECK(harness.value(1, "mine") == value);
   }
   CHECK(harness.vnode(1).highest_hlc() == Hlc{Hlc::kWordMax});

@@ -11,7 +11,7 @@ TEST_CASE("vnode: a register is read with one point read, and the result is cach
   VnodeHarness harness(1);
   harness.quiesce();
   harness.put(1, "present", "value");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.restart(1);
   harness.quiesce();
   MemoryDisk& disk = harness.disk(1);

@@ -19,12 +19,12 @@ namespace vordb::vnode {
 
 struct VnodeRecords {
   VnodeRecords(PlacementId placement, Family family)
-      : id(placement), data(family), dots(placement) {}
+      : id(placement), data_family(family), dot_log(placement) {}
 
   // Writes the vnode's state record and this clock.
   void put_clock(const crdt::VnodeClock& clock) {
     CommitGroup group;
-    group.joined = clock;
+    group.snapshot_clock = clock;
     Batch batch;
     put_record(id, {}, &batch);
     put_clock_rows(id, clock, group, {}, &batch);
@@ -32,7 +32,7 @@ struct VnodeRecords {
   }
   void put_dot(BucketId bucket, const std::string& key, const LoggedDot& dot) {
     CommitGroup group;
-    dots.write(bucket, key, dot, data, group);
+    dot_log.write(bucket, key, dot, data_family, group);
     apply(group.batch);
   }
   // Writes an entry whose only mutation is `dot`.
@@ -40,7 +40,7 @@ struct VnodeRecords {
     crdt::Entry entry;
     entry.live.push_back({dot, {}});
     const std::string key = record_key(id, Table::kEntries, name);
-    records[{data, key}] = encode_entry(key, entry);
+    records[{data_family, key}] = encode_entry(key, entry);
   }
   void apply(const Batch& batch) {
     batch.for_each([&](const Batch::Write& write) {
@@ -63,8 +63,8 @@ struct VnodeRecords {
   }
 
   PlacementId id;
-  Family data;
-  DotLog dots;
+  Family data_family;
+  DotLog dot_log;
   std::map<std::pair<Family, std::string>, std::string> records;
 };
 

@@ -20,13 +20,13 @@ TEST_CASE("a mutation is acknowledged and visible only once it is durable") {
   VnodeHarness harness(3);
   harness.quiesce();
   const OpId put = harness.put(1, "k", "v");
-  CHECK(!harness.acknowledged(put));
+  CHECK(!harness.ack_timestamp(put));
   CHECK(harness.value(1, "k") == std::nullopt);
   harness.flush(1);
-  CHECK(!harness.acknowledged(put));
+  CHECK(!harness.ack_timestamp(put));
   CHECK(harness.packets.empty());
   harness.make_one_durable(1);
-  CHECK(harness.acknowledged(put));
+  CHECK(harness.ack_timestamp(put));
   CHECK(harness.value(1, "k") == "v");
   CHECK(harness.packets.size() == 2);
 }
@@ -36,7 +36,7 @@ TEST_CASE("deltas replicate every data type to every owner, and equal clocks imp
   harness.put(1, "r", "one");
   harness.add(2, "s", {"x", "y"});
   harness.increment(3, "c", 5);
-  for (const uint32_t node : {1, 2, 3}) harness.settle(node);
+  for (const uint32_t node : {1, 2, 3}) harness.run_until_idle(node);
   harness.deliver_all();
   for (const uint32_t node : {1, 2, 3}) {
     CHECK(harness.value(node, "r") == "one");
@@ -51,11 +51,11 @@ TEST_CASE("lost deltas are repaired by gossip, and duplicates have no effect") {
   harness.quiesce();
   for (int i = 0; i < 20; ++i) harness.increment(1, "c", 1);
   harness.add(1, "s", {"a"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.remove(1, "s", {"a"});
   harness.add(1, "s", {"b"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   for (size_t i = 0, n = harness.packets.size(); i < n; ++i) harness.deliver_copy(0);
   harness.deliver_all();
   harness.quiesce();
@@ -69,12 +69,12 @@ TEST_CASE("reordered deltas leave unstripped contexts until the gap is filled") 
   VnodeHarness harness(2);
   harness.quiesce();
   harness.add(1, "s", {"a"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.add(1, "s", {"b"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   REQUIRE(harness.packets.size() == 2);
   harness.deliver(1);
-  harness.settle(2);
+  harness.run_until_idle(2);
   // Only the second mutation has arrived. Its element is visible, and the first element must not be
   // treated as removed (docs/testing/fault-model.md, H27).
   CHECK(harness.members(2, "s") == Members{"b"});
@@ -90,12 +90,12 @@ TEST_CASE(
     "an addition wins over a concurrent removal, and a removal over the additions it observed") {
   VnodeHarness harness(3);
   harness.add(1, "s", {"e", "f"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.remove(2, "s", {"e", "f"});
   harness.add(3, "s", {"e"});
-  harness.settle(2);
-  harness.settle(3);
+  harness.run_until_idle(2);
+  harness.run_until_idle(3);
   harness.deliver_all();
   for (const uint32_t node : {1, 2, 3}) CHECK(harness.members(node, "s") == Members{"e"});
 }
@@ -103,12 +103,12 @@ TEST_CASE(
 TEST_CASE("an increment survives a concurrent reset") {
   VnodeHarness harness(3);
   harness.increment(1, "c", 10);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.erase(2, "c", kDefaultCounter);
   harness.increment(1, "c", 1);
-  harness.settle(1);
-  harness.settle(2);
+  harness.run_until_idle(1);
+  harness.run_until_idle(2);
   harness.deliver_all();
   for (const uint32_t node : {1, 2, 3}) CHECK(harness.counter_value(node, "c") == 1);
 }
@@ -116,7 +116,7 @@ TEST_CASE("an increment survives a concurrent reset") {
 TEST_CASE("a crash loses writes that were not durable, and no dot is issued twice") {
   VnodeHarness harness(2);
   harness.add(1, "s", {"a"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   const auto before = harness.vnode(1).self();
   harness.add(1, "s", {"lost"});
   harness.flush(1);
@@ -124,7 +124,7 @@ TEST_CASE("a crash loses writes that were not durable, and no dot is issued twic
   CHECK(harness.members(1, "s") == Members{"a"});
   CHECK(before < harness.vnode(1).self());
   harness.add(1, "s", {"b"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce();
   CHECK(harness.members(2, "s") == Members{"a", "b"});
   CHECK(harness.divergence() == "");
@@ -133,20 +133,20 @@ TEST_CASE("a crash loses writes that were not durable, and no dot is issued twic
 TEST_CASE("tombstones are deleted once stable, and the value does not reappear") {
   VnodeHarness harness(3);
   harness.put(1, "k", "v");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.erase(2, "k", kDefaultLww);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all();
-  CHECK(harness.entries(3) == 1);
+  CHECK(harness.entry_count(3) == 1);
   harness.quiesce();
   for (const uint32_t node : {1, 2, 3}) {
     harness.sweep(node);
-    harness.settle(node);
+    harness.run_until_idle(node);
   }
   harness.quiesce();
   for (const uint32_t node : {1, 2, 3}) {
-    CHECK(harness.entries(node) == 0);
+    CHECK(harness.entry_count(node) == 0);
     CHECK(harness.value(node, "k") == std::nullopt);
   }
 }
@@ -155,23 +155,23 @@ TEST_CASE("no tombstone is deleted while one owner is unreachable") {
   VnodeHarness harness(3);
   harness.quiesce();
   harness.put(1, "k", "v");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.erase(2, "k", kDefaultLww);
-  harness.settle(2);
+  harness.run_until_idle(2);
   for (int round = 0; round < 8; ++round) {
-    harness.advance(1000);
+    harness.advance_time(1000);
     for (const uint32_t node : {1, 2}) {
       harness.tick(node);
-      harness.settle(node);
+      harness.run_until_idle(node);
       harness.sweep(node);
-      harness.settle(node);
+      harness.run_until_idle(node);
     }
     std::erase_if(harness.packets, [](const VnodeHarness::Packet& p) { return p.to == 3; });
     harness.deliver_all();
   }
-  CHECK(harness.entries(1) == 1);
-  CHECK(harness.entries(2) == 1);
+  CHECK(harness.entry_count(1) == 1);
+  CHECK(harness.entry_count(2) == 1);
   harness.quiesce();
   CHECK(harness.value(3, "k") == std::nullopt);
   CHECK(harness.divergence() == "");
@@ -183,45 +183,45 @@ TEST_CASE("an expired key is hidden, is empty when written again, and is purged"
     harness.add(1, "s", {"old", "older"}, bucket);
     harness.increment(2, "c", 7, VnodeHarness::kTtlCounter);
     harness.put(3, "r", "v", VnodeHarness::kTtlRegister);
-    for (const uint32_t node : {1, 2, 3}) harness.settle(node);
+    for (const uint32_t node : {1, 2, 3}) harness.run_until_idle(node);
     harness.deliver_all();
     CHECK(harness.members(2, "s", bucket) == Members{"old", "older"});
   }
-  harness.advance(VnodeHarness::kTtlMs + 1);
+  harness.advance_time(VnodeHarness::kTtlMs + 1);
   CHECK(harness.members(2, "s", VnodeHarness::kTtlSet).empty());
   CHECK(harness.counter_value(1, "c", VnodeHarness::kTtlCounter) == 0);
   harness.add(2, "s", {"new"}, VnodeHarness::kTtlSet);
   harness.increment(3, "c", 2, VnodeHarness::kTtlCounter);
-  for (const uint32_t node : {2, 3}) harness.settle(node);
+  for (const uint32_t node : {2, 3}) harness.run_until_idle(node);
   harness.quiesce();
   for (const uint32_t node : {1, 2, 3}) {
     CHECK(harness.members(node, "s", VnodeHarness::kTtlSet) == Members{"new"});
     CHECK(harness.counter_value(node, "c", VnodeHarness::kTtlCounter) == 2);
     CHECK(harness.value(node, "r", VnodeHarness::kTtlRegister) == std::nullopt);
   }
-  harness.advance(VnodeHarness::kTtlMs + 1);
+  harness.advance_time(VnodeHarness::kTtlMs + 1);
   for (int round = 0; round < 4; ++round) {
     harness.quiesce();
     for (const uint32_t node : {1, 2, 3}) {
       harness.sweep(node);
-      harness.settle(node);
+      harness.run_until_idle(node);
     }
   }
   harness.quiesce();
-  for (const uint32_t node : {1, 2, 3}) CHECK(harness.entries(node) == 0);
+  for (const uint32_t node : {1, 2, 3}) CHECK(harness.entry_count(node) == 0);
   CHECK(harness.divergence() == "");
 }
 
 TEST_CASE("asynchronous disk reads keep the tasks of a key in order") {
   VnodeHarness harness(2);
   harness.increment(1, "c", 1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.restart(1);
   harness.disk(1).async_reads = true;
   for (int i = 0; i < 5; ++i) harness.increment(1, "c", 1);
   harness.erase(1, "c", kDefaultCounter);
   harness.increment(1, "c", 3);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.disk(1).async_reads = false;
   CHECK(harness.counter_value(1, "c") == 3);
   harness.quiesce();
@@ -231,13 +231,13 @@ TEST_CASE("asynchronous disk reads keep the tasks of a key in order") {
 TEST_CASE("a converged partition exchanges no data") {
   VnodeHarness harness(3);
   harness.add(1, "s", {"a"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce();
   size_t bytes = 0;
   for (const uint32_t node : {1, 2, 3}) {
-    harness.advance(100);
+    harness.advance_time(100);
     harness.tick(node);
-    harness.settle(node);
+    harness.run_until_idle(node);
     for (const VnodeHarness::Packet& packet : harness.packets) bytes += packet.bytes.size();
     harness.deliver_all();
     CHECK(harness.packets.empty());
@@ -253,7 +253,7 @@ TEST_CASE("a multi-step deletion is acknowledged even if its last step finds not
   std::vector<std::string> elements;
   for (int i = 1000; i <= 2000; ++i) elements.push_back("e" + std::to_string(i));
   harness.add(1, "s", elements);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.remove(1, "s", {"e2000"});
   harness.flush(1);
   const OpId erase = harness.erase(1, "s", kDefaultSet);
@@ -261,7 +261,7 @@ TEST_CASE("a multi-step deletion is acknowledged even if its last step finds not
     harness.flush(1);
     harness.make_one_durable(1);
   }
-  CHECK(harness.acknowledged(erase));
+  CHECK(harness.ack_timestamp(erase));
   CHECK(harness.members(1, "s").empty());
 }
 
@@ -269,7 +269,7 @@ TEST_CASE("a read result from before a write is not cached after the write") {
   VnodeHarness harness(1);
   harness.quiesce();
   harness.put(1, "k", "old");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.restart(1);  // empties the cache
   harness.quiesce();
   harness.disk(1).async_reads = true;

@@ -36,24 +36,24 @@ void check_converges(VnodeHarness& harness) {
 TEST_CASE("D4: a write after a merge is ordered after all earlier writes of the sender") {
   VnodeHarness harness(3);
   harness.quiesce();
-  harness.skew(1, kHourMs);
-  harness.skew(3, -kHourMs);
+  harness.skew_wall_clock(1, kHourMs);
+  harness.skew_wall_clock(3, -kHourMs);
   harness.put(1, "k", "first");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.add(1, "s", {"e"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.packets = take_packets(harness, 2);
   harness.deliver_all();
   harness.put(2, "k", "second");
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets();
   harness.add(2, "s", {"f"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.packets = take_packets(harness, 3);
   harness.deliver_all();
   harness.put(3, "k", "third");
-  harness.settle(3);
+  harness.run_until_idle(3);
   check_converges(harness);
   for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == "third");
 }
@@ -62,7 +62,7 @@ TEST_CASE("D5: a dot that arrives without one of its entries is requested again"
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(1, "s", {"a", "b"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.packets = take_packets(harness, 2);
   REQUIRE(harness.packets.size() == 1);
   pb::PeerMessage message = parse_packet(harness.packets[0]);
@@ -81,10 +81,10 @@ TEST_CASE("D8: a merge that waits for the disk is discarded if its sender is ret
   VnodeHarness harness(3, 0);
   harness.quiesce();
   harness.add(3, "s", {"first"});
-  harness.settle(3);
+  harness.run_until_idle(3);
   const std::vector<VnodeHarness::Packet> late = take_packets(harness, 1);
   harness.add(3, "s", {"second"});
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.packets = take_packets(harness, 2);
   harness.deliver_all();
   harness.drop_packets();
@@ -92,14 +92,14 @@ TEST_CASE("D8: a merge that waits for the disk is discarded if its sender is ret
   harness.packets = late;
   harness.deliver(0);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   const auto commit = [&](uint32_t node) {
-    if (node != 1) return harness.settle(node);
+    if (node != 1) return harness.run_until_idle(node);
     harness.flush(1);
-    while (harness.disk(1).pending() > 0) harness.make_one_durable(1);
+    while (harness.disk(1).pending_batches() > 0) harness.make_one_durable(1);
   };
   for (int round = 0; round < 4; ++round) {
-    harness.advance(1000);
+    harness.advance_time(1000);
     for (const uint32_t node : kNodes) {
       harness.tick(node);
       commit(node);
@@ -116,7 +116,7 @@ TEST_CASE("D8: a merge that waits for the disk is discarded if its sender is ret
   }
   harness.disk(1).async_reads = false;
   harness.complete_reads(1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   CHECK(harness.members(1, "s").empty());
   check_converges(harness);
   for (const uint32_t node : kNodes) CHECK(harness.members(node, "s") == Members{"second"});
@@ -129,7 +129,7 @@ TEST_CASE("D8: messages from a retired generation get no response") {
   const std::vector<VnodeHarness::Packet> late = take_packets(harness, 1);
   REQUIRE(!late.empty());
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.quiesce();
   harness.packets = late;
   for (size_t i = 0; i < late.size(); ++i) harness.deliver(0);
@@ -139,18 +139,18 @@ TEST_CASE("D8: messages from a retired generation get no response") {
 TEST_CASE("D8: writes on a new disk are ordered after every timestamp that the others announced") {
   VnodeHarness harness(3);
   harness.quiesce();
-  harness.skew(3, -kHourMs);
+  harness.skew_wall_clock(3, -kHourMs);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.put(1, "k", "old");
   harness.erase(1, "k", kDefaultLww);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.packets = take_packets(harness, 2);
   harness.deliver_all();
   harness.run_rounds(3, is_announcement);
-  REQUIRE(harness.vnode(3).fenced());
+  REQUIRE(harness.vnode(3).has_fence());
   harness.put(3, "k", "new");
-  harness.settle(3);
+  harness.run_until_idle(3);
   check_converges(harness);
   for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == "new");
 }
@@ -160,18 +160,18 @@ TEST_CASE("D8: an owner retires a generation based on another owner's fence") {
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(3, "s", {"ghost"});
-  harness.settle(3);
+  harness.run_until_idle(3);
   const std::vector<VnodeHarness::Packet> ghost = take_packets(harness, 2);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.quiesce(4);
   harness.wipe(2);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets();
   harness.run_rounds(3, [](const auto& p, const auto& m) {
     return m.has_announcement() && (p.to != 2 || p.from == 1);
   });
-  REQUIRE(harness.vnode(2).fenced());
+  REQUIRE(harness.vnode(2).has_fence());
   harness.packets = ghost;
   harness.deliver_all();
   CHECK(harness.members(2, "s").empty());
@@ -186,7 +186,7 @@ void make_context_with_lost_dot(VnodeHarness& harness, BucketId bucket) {
   harness.quiesce();
   harness.add(3, "s", {"kept"}, bucket);
   harness.add(3, "t", {"gone"}, bucket);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.packets = take_packets(harness, 1);
   REQUIRE(harness.packets.size() == 1);
   pb::PeerMessage message = parse_packet(harness.packets[0]);
@@ -197,7 +197,7 @@ void make_context_with_lost_dot(VnodeHarness& harness, BucketId bucket) {
   harness.drop_packets();
   REQUIRE(harness.vnode(1).unstripped_entries() == 1);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
 }
 
 }  // namespace
@@ -222,7 +222,7 @@ TEST_CASE("D9: a lagging owner seals up to the same counter as the owners that h
   harness.drop_bucket(bucket);
   for (const uint32_t node : kNodes) {
     harness.apply_configuration(node);
-    harness.settle(node);
+    harness.run_until_idle(node);
   }
   harness.drop_packets();
   check_converges(harness);
@@ -234,10 +234,10 @@ TEST_CASE("D6: a strip whose read failed is retried without further writes") {
   VnodeHarness harness(3, 0);
   harness.quiesce();
   harness.put(3, "k", "v");
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.drop_packets();
   harness.tick(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.deliver_filtered(
       [](const auto& p, const auto& m) { return m.has_announcement() && p.from == 3; });
   const std::vector<VnodeHarness::Packet> first = make_unstripped_entry(harness);
@@ -247,16 +247,16 @@ TEST_CASE("D6: a strip whose read failed is retried without further writes") {
   harness.packets = first;
   harness.deliver(0);
   harness.disk(2).async_reads = false;
-  harness.disk(2).fail_reads = 0;
+  harness.disk(2).reads_to_fail = 0;
   for (DiskEvent& event : harness.disk(2).take_reads()) {
-    harness.disk(2).fail_reads = 1;
+    harness.disk(2).reads_to_fail = 1;
     harness.deliver_disk_event(2, std::move(event));
   }
-  harness.settle(2);
+  harness.run_until_idle(2);
   REQUIRE(harness.vnode(2).unstripped_entries() == 1);
   harness.drop_packets();
-  harness.pulse(2);
-  harness.settle(2);
+  harness.poll(2);
+  harness.run_until_idle(2);
   CHECK(harness.vnode(2).unstripped_entries() == 0);
 }
 
@@ -267,19 +267,19 @@ TEST_CASE(
   VnodeHarness harness(3);
   harness.quiesce();
   harness.erase(2, "k", kDefaultLww);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.run_rounds(
       3, [](const auto& p, const auto& m) { return p.to != 1 || m.has_announcement(); });
   harness.sweep(2);
-  harness.settle(2);
-  REQUIRE(harness.entries(1) == 0);
-  REQUIRE(harness.entries(2) == 0);
-  REQUIRE(harness.entries(3) == 1);
-  harness.skew(1, -kHourMs);
+  harness.run_until_idle(2);
+  REQUIRE(harness.entry_count(1) == 0);
+  REQUIRE(harness.entry_count(2) == 0);
+  REQUIRE(harness.entry_count(3) == 1);
+  harness.skew_wall_clock(1, -kHourMs);
   harness.restart(1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.put(1, "k", "after");
-  harness.settle(1);
+  harness.run_until_idle(1);
   check_converges(harness);
   for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == "after");
 }
@@ -288,17 +288,17 @@ TEST_CASE("D2: a log record is not trimmed before its dot is durable on the othe
   VnodeHarness harness(2);
   harness.quiesce();
   harness.add(1, "s", {"e"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver(0);
   harness.tick(2);
   harness.flush(2);
-  REQUIRE(harness.disk(2).pending() == 1);
+  REQUIRE(harness.disk(2).pending_batches() == 1);
   while (!harness.packets.empty() && harness.packets[0].to == 1) harness.deliver(0);
   for (int i = 0; i < 3; ++i) {
     harness.tick(1);
-    harness.settle(1);
+    harness.run_until_idle(1);
   }
-  CHECK(harness.logged_dots(1) == 1);
+  CHECK(harness.logged_dot_count(1) == 1);
 }
 
 TEST_CASE("D2: an idle owner writes nothing, except once when a peer waits for its timestamp") {
@@ -307,17 +307,17 @@ TEST_CASE("D2: an idle owner writes nothing, except once when a peer waits for i
   const auto writes = [&] {
     int writes = 0;
     for (int i = 0; i < 50; ++i) {
-      harness.advance(100);
+      harness.advance_time(100);
       harness.tick(1);
       harness.flush(1);
-      writes += harness.disk(1).pending() > 0;
-      harness.settle(1);
+      writes += harness.disk(1).pending_batches() > 0;
+      harness.run_until_idle(1);
     }
     return writes;
   };
   CHECK(writes() == 0);
   harness.erase(2, "k", kDefaultLww);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets();
   harness.tick(2);
   harness.deliver_filtered(
@@ -330,12 +330,12 @@ TEST_CASE("D1: readers and coordinators see a write only once it is durable") {
   VnodeHarness harness(3);
   harness.quiesce();
   harness.put(1, "k", "one");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   const OpId two = harness.put(1, "k", "two");
   harness.flush(1);
   CHECK(harness.value(1, "k") == "one");
-  harness.settle(1);
+  harness.run_until_idle(1);
   CHECK(harness.value(1, "k") == "two");
   harness.packets = take_packets(harness, 2);
   harness.deliver(0);
@@ -353,7 +353,7 @@ TEST_CASE("D15: entries of a bucket that the receiver does not have yet are sent
   const BucketId bucket = harness.create_bucket(BucketType::kOrswot, 0);
   for (const uint32_t node : {1, 3}) harness.apply_configuration(node);
   harness.add(1, "s", {"e"}, bucket);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   harness.apply_configuration(2);
   check_converges(harness);

@@ -30,7 +30,7 @@ void fill(VnodeHarness& harness) {
   harness.add(2, "s", {"a", "b", "c"});
   harness.remove(2, "s", {"b"});
   harness.increment(3, "c", 7);
-  for (uint32_t node = 1; node <= 3; ++node) harness.settle(node);
+  for (uint32_t node = 1; node <= 3; ++node) harness.run_until_idle(node);
   harness.quiesce(8);
   REQUIRE(harness.divergence() == "");
 }
@@ -46,11 +46,11 @@ TEST_CASE("scrub: owners with equal data compare every entry and find no mismatc
   fill(harness);
   harness.scrub(1);
   harness.deliver_all();
-  CHECK(stats_of(harness, 1).ranges == 2);
-  CHECK(stats_of(harness, 1).entries == 2 * 53);
+  CHECK(stats_of(harness, 1).matched_ranges == 2);
+  CHECK(stats_of(harness, 1).matched_entries == 2 * 53);
   CHECK(stats_of(harness, 1).differences == 0);
-  CHECK(stats_of(harness, 1).abandoned == 0);
-  CHECK_FALSE(harness.vnode(1).scrubbing());
+  CHECK(stats_of(harness, 1).skipped_peers == 0);
+  CHECK_FALSE(harness.vnode(1).is_scrubbing());
 }
 
 TEST_CASE("scrub: an entry that differs under equal clocks is detected") {
@@ -60,9 +60,9 @@ TEST_CASE("scrub: an entry that differs under equal clocks is detected") {
   harness.scrub(1);
   harness.quiesce(2);
   CHECK(stats_of(harness, 1).differences == 1);
-  CHECK(stats_of(harness, 1).ranges == 1);
+  CHECK(stats_of(harness, 1).matched_ranges == 1);
   // A scrub does not modify the responding owner.
-  CHECK(harness.entries(2) == harness.entries(1));
+  CHECK(harness.entry_count(2) == harness.entry_count(1));
   harness.scrub(3);
   harness.quiesce(2);
   CHECK(stats_of(harness, 3).differences == 1);
@@ -72,7 +72,7 @@ TEST_CASE("scrub: an entry that one owner lacks is detected, even at the end of 
   VnodeHarness harness(2);
   harness.quiesce();
   harness.put(1, "k", "v");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
   auto& records = harness.disk(1).records();
   for (auto it = records.begin(); it != records.end(); ++it) {
@@ -92,14 +92,14 @@ TEST_CASE("scrub: many ranges are compared in sequence") {
   harness.quiesce();
   for (int i = 0; i < 3500; ++i) {
     harness.put(1, "k" + std::to_string(i), "v");
-    if (i % 500 == 0) harness.settle(1);
+    if (i % 500 == 0) harness.run_until_idle(1);
   }
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
   harness.scrub(2);
   harness.deliver_all();
-  CHECK(stats_of(harness, 2).ranges == 4);
-  CHECK(stats_of(harness, 2).entries == 3500);
+  CHECK(stats_of(harness, 2).matched_ranges == 4);
+  CHECK(stats_of(harness, 2).matched_entries == 3500);
 }
 
 TEST_CASE("scrub: the responder stops reading once a mismatch is certain") {
@@ -107,7 +107,7 @@ TEST_CASE("scrub: the responder stops reading once a mismatch is certain") {
   VnodeHarness harness(2, VnodeHarness::kCacheBytes, knobs);
   harness.quiesce();
   for (int i = 0; i < 100; ++i) harness.put(1, "k" + std::to_string(i), "v");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
   const auto entries_compared = [&] {
     knobs.scrub_records = 1000;
@@ -121,7 +121,7 @@ TEST_CASE("scrub: the responder stops reading once a mismatch is certain") {
     return entries;
   };
   CHECK(entries_compared() == 100);
-  CHECK(stats_of(harness, 1).ranges == 1);
+  CHECK(stats_of(harness, 1).matched_ranges == 1);
   std::erase_if(harness.disk(1).records(), [](const auto& record) {
     Entry entry;
     return vordb::decode_entry(record.first.second, record.second, &entry).ok() &&
@@ -134,15 +134,15 @@ TEST_CASE("scrub: there is no verdict while the clocks differ") {
   VnodeHarness harness(2);
   harness.quiesce();
   harness.put(1, "k", "v");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.scrub(1);
   harness.deliver_all();
-  CHECK(stats_of(harness, 1).ranges == 0);
+  CHECK(stats_of(harness, 1).matched_ranges == 0);
   CHECK(stats_of(harness, 1).differences == 0);
-  CHECK(harness.vnode(1).scrubbing());
+  CHECK(harness.vnode(1).is_scrubbing());
   harness.quiesce(8);
-  CHECK(stats_of(harness, 1).ranges == 1);
+  CHECK(stats_of(harness, 1).matched_ranges == 1);
   CHECK(stats_of(harness, 1).differences == 0);
 }
 
@@ -152,24 +152,24 @@ TEST_CASE("scrub: garbage that only one owner has collected is not a mismatch") 
   harness.quiesce();
   harness.put(1, "k", "v", VnodeHarness::kTtlRegister);
   harness.put(1, "gone", "v");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.erase(1, "gone", kDefaultLww);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
-  harness.advance(2 * VnodeHarness::kTtlMs);
+  harness.advance_time(2 * VnodeHarness::kTtlMs);
   harness.quiesce(8);
-  const size_t before = harness.entries(1);
+  const size_t before = harness.entry_count(1);
   for (int i = 0; i < 4; ++i) {
     harness.sweep(1);
-    harness.settle(1);
+    harness.run_until_idle(1);
   }
-  REQUIRE(harness.entries(1) < before);
-  REQUIRE(harness.entries(2) == before);
+  REQUIRE(harness.entry_count(1) < before);
+  REQUIRE(harness.entry_count(2) == before);
   harness.scrub(1);
   harness.scrub(2);
   harness.deliver_all();
   for (const uint32_t node : {1u, 2u}) {
-    CHECK(stats_of(harness, node).ranges == 1);
+    CHECK(stats_of(harness, node).matched_ranges == 1);
     CHECK(stats_of(harness, node).differences == 0);
   }
 }
@@ -180,7 +180,7 @@ TEST_CASE("scrub: a range that was read while a bucket was dropped is not evalua
   for (const uint32_t node : {1u, 2u}) harness.apply_configuration(node);
   harness.quiesce();
   harness.put(1, "k", "v", bucket);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
   harness.scrub(1);
   REQUIRE(harness.packets.size() == 1);
@@ -192,10 +192,10 @@ TEST_CASE("scrub: a range that was read while a bucket was dropped is not evalua
   harness.complete_reads(2);
   harness.deliver_all();
   CHECK(stats_of(harness, 1).differences == 0);
-  CHECK(harness.vnode(1).scrubbing());
+  CHECK(harness.vnode(1).is_scrubbing());
   harness.apply_configuration(1);
   harness.quiesce(8);
-  CHECK(stats_of(harness, 1).ranges == 1);
+  CHECK(stats_of(harness, 1).matched_ranges == 1);
 }
 
 // A read repair gives node 2 a removal that is in neither node's clock yet.
@@ -203,33 +203,33 @@ TEST_CASE("scrub: a change that one owner received early is not a mismatch") {
   VnodeHarness harness(3);
   fill(harness);
   harness.remove(3, "s", {"a"});
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.drop_packets();
   harness.repair(3, 2, "s", kDefaultSet);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets();
   REQUIRE(harness.divergence() != "");
   harness.scrub(1);
   std::erase_if(harness.packets, [](const auto& p) { return p.to == 3; });
   harness.deliver_all();
-  CHECK(harness.vnode(1).scrubbing());
+  CHECK(harness.vnode(1).is_scrubbing());
   harness.quiesce(8);
   CHECK(stats_of(harness, 1).differences == 0);
-  CHECK(stats_of(harness, 1).ranges == 2);
+  CHECK(stats_of(harness, 1).matched_ranges == 2);
 }
 
 TEST_CASE("scrub: an unresponsive owner is abandoned and the next one is tried") {
   VnodeHarness harness(3);
   fill(harness);
   harness.scrub(1);
-  for (int i = 0; i < 100 && harness.vnode(1).scrubbing(); ++i) {
+  for (int i = 0; i < 100 && harness.vnode(1).is_scrubbing(); ++i) {
     std::erase_if(harness.packets, [](const auto& p) { return is_scrub_request(p) && p.to == 3; });
     harness.deliver_all();
-    harness.advance(4000);
+    harness.advance_time(4000);
     harness.tick(1);
   }
-  CHECK(stats_of(harness, 1).abandoned == 1);
-  CHECK(stats_of(harness, 1).ranges == 1);
+  CHECK(stats_of(harness, 1).skipped_peers == 1);
+  CHECK(stats_of(harness, 1).matched_ranges == 1);
   CHECK(stats_of(harness, 1).differences == 0);
 }
 

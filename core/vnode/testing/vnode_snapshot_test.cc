@@ -23,9 +23,9 @@ void fill_and_trim_logs(VnodeHarness& harness) {
   for (int i = 0; i < 20; ++i) harness.put(1, "k" + std::to_string(i), "v");
   harness.add(2, "s", {"a", "b", "c"});
   harness.increment(3, "c", 7);
-  for (uint32_t node = 1; node <= 3; ++node) harness.settle(node);
+  for (uint32_t node = 1; node <= 3; ++node) harness.run_until_idle(node);
   harness.quiesce(8);
-  for (uint32_t node = 1; node <= 3; ++node) REQUIRE(harness.logged_dots(node) == 0);
+  for (uint32_t node = 1; node <= 3; ++node) REQUIRE(harness.logged_dot_count(node) == 0);
 }
 
 }  // namespace
@@ -34,7 +34,7 @@ TEST_CASE("snapshot: a wiped owner receives data that is in no log") {
   VnodeHarness harness(3);
   fill_and_trim_logs(harness);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.quiesce(10);
   CHECK(harness.snapshots_received(3) == 1);
   CHECK(harness.divergence() == "");
@@ -47,7 +47,7 @@ TEST_CASE("snapshot: a wiped owner lists no keys before it has them") {
   VnodeHarness harness(3);
   fill_and_trim_logs(harness);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   CHECK(!harness.keys(3));
   CHECK(harness.keys(1).value().size() == 20);
   harness.quiesce(10);
@@ -68,29 +68,29 @@ void fill_and_wipe(VnodeHarness& harness) {
   for (int i = 0; i < 2500; ++i) elements.push_back("e" + std::to_string(i));
   for (size_t i = 0; i < elements.size(); i += 500) {
     harness.add(1, "s", {elements.begin() + long(i), elements.begin() + long(i) + 500});
-    harness.settle(1);
+    harness.run_until_idle(1);
   }
   harness.quiesce(8);
-  REQUIRE(harness.logged_dots(1) == 0);
+  REQUIRE(harness.logged_dot_count(1) == 0);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
 }
 
 // Delivers packets until `parts` snapshot parts have reached node 3. Returns false on a timeout.
 bool deliver_parts(VnodeHarness& harness, int parts) {
   for (int i = 0; i < 200 && parts > 0; ++i) {
     if (harness.packets.empty()) {
-      harness.advance(1000);
+      harness.advance_time(1000);
       for (uint32_t node = 1; node <= 3; ++node) {
-        harness.pulse(node);
+        harness.poll(node);
         harness.tick(node);
-        harness.settle(node);
+        harness.run_until_idle(node);
       }
       continue;
     }
     const bool part = harness.packets.front().to == 3 && is_part(harness.packets.front());
     harness.deliver(0);
-    for (uint32_t node = 1; node <= 3; ++node) harness.settle(node);
+    for (uint32_t node = 1; node <= 3; ++node) harness.run_until_idle(node);
     parts -= part;
   }
   return parts == 0;
@@ -109,12 +109,12 @@ TEST_CASE("snapshot: an owner that is receiving one is not notified again that i
   VnodeHarness harness(3);
   fill_and_trim_logs(harness);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   const auto count_notifications = [&] {
     int notifications = 0;
     for (int round = 0; round < 10; ++round) {
       harness.add(3, "own", {std::to_string(round)});
-      harness.settle(3);
+      harness.run_until_idle(3);
       harness.tick(3);
       while (!harness.packets.empty()) {
         vordb::pb::PeerMessage message = parse_packet(harness.packets[0]);
@@ -124,7 +124,7 @@ TEST_CASE("snapshot: an owner that is receiving one is not notified again that i
           continue;
         }
         harness.deliver(0);
-        for (uint32_t node = 1; node <= 3; ++node) harness.settle(node);
+        for (uint32_t node = 1; node <= 3; ++node) harness.run_until_idle(node);
       }
     }
     return notifications;
@@ -153,9 +153,9 @@ TEST_CASE("snapshot: the log of a hot key is settled as it arrives, and not kept
   VnodeHarness harness(3);
   fill_and_trim_logs(harness);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   for (int i = 0; i < 1000; ++i) harness.increment(1, "hot", 1);
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all_except_to(3);
   size_t kept = 0;
   harness.run_rounds(6, [&](const auto&, const auto&) {
@@ -175,8 +175,8 @@ TEST_CASE("snapshot: changes made during the transfer are neither lost nor undon
   // In key order, e1 is in the part already received and e999 in a later one.
   harness.remove(1, "s", {"e1", "e999"});
   harness.add(2, "s", {"a-new", "z-new"});
-  harness.settle(1);
-  harness.settle(2);
+  harness.run_until_idle(1);
+  harness.run_until_idle(2);
   // These changes reach the receiver only through the snapshot and gossip.
   std::erase_if(harness.packets,
                 [](const VnodeHarness::Packet& p) { return p.to == 3 && !is_part(p); });
@@ -192,20 +192,20 @@ TEST_CASE("snapshot: a late delta between two parts does not resurrect removed d
     VnodeHarness harness(3);
     harness.quiesce();
     harness.add(2, "s", {"e1"});
-    harness.settle(2);
+    harness.run_until_idle(2);
     std::vector<VnodeHarness::Packet> late = harness.packets;
     std::erase_if(late, [](const VnodeHarness::Packet& packet) { return packet.to != 3; });
     REQUIRE(!late.empty());
     harness.quiesce();
     harness.remove(1, "s", {"e1"});
-    harness.settle(1);
+    harness.run_until_idle(1);
     fill_and_wipe(harness);
     REQUIRE(deliver_parts(harness, 1));
-    REQUIRE(harness.entries(3) > 0);
+    REQUIRE(harness.entry_count(3) > 0);
     CHECK(harness.vnode(3).unstripped_entries() == 0);
     harness.packets.insert(harness.packets.begin(), late.begin(), late.end());
     for (size_t i = 0; i < late.size(); ++i) harness.deliver(0);
-    harness.settle(3);
+    harness.run_until_idle(3);
     if (restarts) harness.restart(3);
     check_converges(harness, 2500);
   }
@@ -216,9 +216,9 @@ TEST_CASE("snapshot: is not completed if a failed read prevented an entry from b
   VnodeHarness harness(3, 0);
   fill_and_wipe(harness);
   REQUIRE(deliver_parts(harness, 1));
-  harness.disk(3).fail_reads = 1;
+  harness.disk(3).reads_to_fail = 1;
   REQUIRE(deliver_parts(harness, 1));
-  REQUIRE(harness.disk(3).fail_reads == 0);
+  REQUIRE(harness.disk(3).reads_to_fail == 0);
   check_converges(harness, 2500);
   CHECK(harness.snapshots_received(3) == 1);
 }
@@ -229,20 +229,20 @@ TEST_CASE("snapshot: is not completed if its sender is retired before all parts 
   VnodeHarness harness(3);
   fill_and_trim_logs(harness);
   for (int i = 0; i < 20; ++i) harness.put(1, "k" + std::to_string(i), "w");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
-  REQUIRE(harness.logged_dots(1) == 0);
+  REQUIRE(harness.logged_dot_count(1) == 0);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
 
   // From the first part on, all reads on node 3 stay pending.
   uint32_t sender = 0;
   bool got_last_part = false;
   const auto run_step = [&] {
     if (harness.packets.empty()) {
-      harness.advance(1000);
+      harness.advance_time(1000);
       for (uint32_t node = 1; node <= 3; ++node) {
-        harness.pulse(node);
+        harness.poll(node);
         harness.tick(node);
       }
     } else {
@@ -254,11 +254,11 @@ TEST_CASE("snapshot: is not completed if its sender is retired before all parts 
       }
       harness.deliver(0);
     }
-    harness.settle(1);
-    harness.settle(2);
-    if (!harness.disk(3).async_reads) return harness.settle(3);
+    harness.run_until_idle(1);
+    harness.run_until_idle(2);
+    if (!harness.disk(3).async_reads) return harness.run_until_idle(3);
     harness.flush(3);
-    while (harness.disk(3).pending() > 0) harness.make_one_durable(3);
+    while (harness.disk(3).pending_batches() > 0) harness.make_one_durable(3);
   };
   for (int i = 0; i < 500 && !got_last_part; ++i) run_step();
   REQUIRE(got_last_part);
@@ -270,7 +270,7 @@ TEST_CASE("snapshot: is not completed if its sender is retired before all parts 
 
   harness.disk(3).async_reads = false;
   harness.complete_reads(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   harness.quiesce(30);
   CHECK(harness.divergence() == "");
   CHECK(harness.value(3, "k7") == "w");
@@ -284,21 +284,21 @@ TEST_CASE("snapshot: removed data stays removed even if an earlier dot is lost")
   VnodeHarness harness(3);
   harness.quiesce();
   harness.add(2, "s", {"lost"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.drop_packets();
   harness.add(2, "s", {"e"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all();
   harness.wipe(2);
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.quiesce(10);
   REQUIRE(harness.members(2, "s") == Members{"e"});
 
   harness.remove(1, "s", {"e"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   // Only the snapshot carries the removal.
   harness.run_rounds(10, [](const auto& packet, const auto& message) {
     return packet.from != 2 && packet.to != 2 && message.gossip().keys().empty();
@@ -317,7 +317,7 @@ TEST_CASE("snapshot: the receiver can modify data that it has already received")
   REQUIRE(deliver_parts(harness, 1));
   harness.remove(3, "s", {"e1"});
   harness.add(3, "s", {"own"});
-  harness.settle(3);
+  harness.run_until_idle(3);
   check_converges(harness, 2500);
 }
 
@@ -334,9 +334,9 @@ TEST_CASE("snapshot: completes after a sender restart, a receiver restart or a l
       harness.restart(3);
     } else {
       harness.drop_packets();
-      harness.advance(3000);
+      harness.advance_time(3000);
     }
-    for (uint32_t node = 1; node <= 3; ++node) harness.settle(node);
+    for (uint32_t node = 1; node <= 3; ++node) harness.run_until_idle(node);
     check_converges(harness, 2500);
     CHECK(harness.snapshots_received(3) == 1);
   }
@@ -356,9 +356,9 @@ TEST_CASE("snapshot: part requests respect handoff_bytes_per_s") {
     };
     uint64_t waited_ms = 0;
     for (; !has_pull() && waited_ms < 60'000; waited_ms += 100) {
-      harness.advance(100);
-      harness.pulse(3);
-      harness.settle(3);
+      harness.advance_time(100);
+      harness.poll(3);
+      harness.run_until_idle(3);
     }
     if (bytes_per_s == 0) {
       CHECK(waited_ms == 0);
@@ -375,14 +375,14 @@ TEST_CASE("D16: a removed element is not resurrected by a late addition during a
   VnodeHarness harness(3);
   fill_and_trim_logs(harness);
   harness.wipe(3);
-  harness.settle(3);
+  harness.run_until_idle(3);
   // Node 1's clock has the removal but not yet the earlier addition, both made by node 2.
   harness.add(2, "s", {"late"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   std::vector<VnodeHarness::Packet> additions = harness.packets;
   harness.drop_packets();
   harness.remove(2, "s", {"late"});
-  harness.settle(2);
+  harness.run_until_idle(2);
   harness.deliver_all();
   harness.packets = additions;
   check_converges(harness, 3);
@@ -395,16 +395,16 @@ TEST_CASE("snapshot: parts of two sessions are never combined") {
   VnodeHarness harness(2);
   harness.quiesce();
   harness.add(1, "s", {"old"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.quiesce(8);
-  REQUIRE(harness.logged_dots(1) == 0);
+  REQUIRE(harness.logged_dot_count(1) == 0);
   harness.wipe(2);
-  harness.settle(2);
+  harness.run_until_idle(2);
   const VnodeHarness::Packet pull = first_pull(harness, 2, 1);
   const auto deliver = [&](const VnodeHarness::Packet& packet) {
     harness.packets = {packet};
     harness.deliver(0);
-    harness.settle(packet.to);
+    harness.run_until_idle(packet.to);
   };
   deliver(pull);
   const auto parts =
@@ -418,7 +418,7 @@ TEST_CASE("snapshot: parts of two sessions are never combined") {
 
   harness.restart(1);
   harness.add(1, "s", {"new"});
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.deliver_all();
   REQUIRE(harness.members(2, "s") == Members{"new", "old"});
   deliver(pull);
@@ -441,7 +441,7 @@ TEST_CASE("D16: a part that is requested again is resent unchanged") {
     knobs.part_records = records;
     harness.packets = {pull};
     harness.deliver(0);
-    harness.settle(1);
+    harness.run_until_idle(1);
     for (const VnodeHarness::Packet& part : take_packets(harness, 3)) parts.push_back(part);
   }
   REQUIRE(parts.size() == 2);
@@ -458,11 +458,11 @@ TEST_CASE(
   const auto element = [](int i) { return std::to_string(i) + std::string(64 << 10, 'e'); };
   for (int i = 1; i < 300; ++i) {
     harness.add(1, "large", {element(i - 1), element(i)}, VnodeHarness::kTtlSet);
-    harness.settle(1);
+    harness.run_until_idle(1);
     harness.drop_packets();
   }
   harness.put(1, "small", "v");
-  harness.settle(1);
+  harness.run_until_idle(1);
   harness.drop_packets();
   harness.quiesce(12);
   CHECK(harness.divergence() == "");
@@ -470,7 +470,7 @@ TEST_CASE(
   CHECK(harness.live_elements(3, "large", VnodeHarness::kTtlSet).size() == 300);
   CHECK(harness.snapshots_received(2) == 1);
   CHECK(harness.snapshots_received(3) == 1);
-  for (uint32_t node = 1; node <= 3; ++node) CHECK(harness.logged_dots(node) == 0);
+  for (uint32_t node = 1; node <= 3; ++node) CHECK(harness.logged_dot_count(node) == 0);
 }
 
 }  // namespace vnode_snapshot_test

@@ -51,43 +51,43 @@ struct BlameJob {
 };
 
 // Formats the curve as a bar chart with one row per sample point. "<" marks the end of a jump.
-std::string format_curve(const sim::Blame& blame) {
+std::string format_curve(const sim::BlameResult& blame) {
   std::string text =
       absl::StrFormat("%10s %9s %12s  %s\n", "decision", "event", "time us", "failed forks");
   for (const sim::BlamePoint& point : blame.curve) {
     const bool is_jump =
         std::any_of(blame.jumps.begin(), blame.jumps.end(),
                     [&](const sim::BlameJump& jump) { return jump.after == point; });
-    absl::StrAppendFormat(&text, "%10u %9u %12u  %3u%% |%s%s\n", point.kept, point.event,
-                          point.time_us, 100 * point.failed / blame.forks,
-                          std::string(kBarWidth * point.failed / blame.forks, '#'),
+    absl::StrAppendFormat(&text, "%10u %9u %12u  %3u%% |%s%s\n", point.prefix_length, point.event,
+                          point.time_us, 100 * point.failed_forks / blame.forks,
+                          std::string(kBarWidth * point.failed_forks / blame.forks, '#'),
                           is_jump ? " <" : "");
   }
   return text;
 }
 
-std::string format_jump(const sim::Blame& blame, const sim::BlameJump& jump,
+std::string format_jump(const sim::BlameResult& blame, const sim::BlameJump& jump,
                         const sim::Debugger& debugger) {
-  const std::string text = absl::StrCat("\n", text_of(blame, jump), "\n");
+  const std::string text = absl::StrCat("\n", describe_jump(blame, jump), "\n");
   if (!jump.is_exact()) return text + "increase --seconds to narrow this range to one decision\n";
-  const auto event = debugger.event_details(jump.last.event);
-  return event ? text + text_of(*event) : text;
+  const auto event = debugger.event_details(jump.last_decision.event);
+  return event ? text + format_event_details(*event) : text;
 }
 
 json point_json(const sim::BlamePoint& point) {
-  return {{"decisions", point.kept},
+  return {{"decisions", point.prefix_length},
           {"event", point.event},
           {"time_us", point.time_us},
-          {"failed", point.failed}};
+          {"failed", point.failed_forks}};
 }
 
-std::string blame_json(const BlameJob& job, const sim::Blame& blame) {
+std::string blame_json(const BlameJob& job, const sim::BlameResult& blame) {
   json out = {{"scenario", job.file.scenario.name},
               {"seed", job.file.recording.run.seed},
               {"property", to_string(blame.property)},
               {"forks", blame.forks},
               {"decisions", blame.decisions},
-              {"finished", blame.finished},
+              {"finished", blame.is_complete},
               {"curve", json::array()},
               {"jumps", json::array()}};
   for (const sim::BlamePoint& point : blame.curve) out["curve"].push_back(point_json(point));
@@ -95,16 +95,16 @@ std::string blame_json(const BlameJob& job, const sim::Blame& blame) {
     out["jumps"].push_back({{"before", point_json(jump.before)},
                             {"after", point_json(jump.after)},
                             {"exact", jump.is_exact()},
-                            {"decision", jump.last.number},
-                            {"event", jump.last.event},
-                            {"stream", text_of(jump.last.stream)},
-                            {"name", to_string(jump.last.decision)},
-                            {"value", jump.last.value},
-                            {"bound", jump.last.bound}});
+                            {"decision", jump.last_decision.number},
+                            {"event", jump.last_decision.event},
+                            {"stream", text_of(jump.last_decision.stream)},
+                            {"name", to_string(jump.last_decision.decision)},
+                            {"value", jump.last_decision.value},
+                            {"bound", jump.last_decision.bound}});
   return out.dump() + "\n";
 }
 
-std::string report_of(const BlameJob& job, const sim::Blame& blame, double seconds) {
+std::string report_of(const BlameJob& job, const sim::BlameResult& blame, double seconds) {
   std::string text = absl::StrCat(job.file.scenario.name, " seed ", job.file.recording.run.seed,
                                   ": ", to_string(blame.property), ": ", blame.forks,
                                   " forks at each of ", blame.curve.size(), " sample points, ",
@@ -120,7 +120,7 @@ std::string report_of(const BlameJob& job, const sim::Blame& blame, double secon
   return text;
 }
 
-int write_page(const BlameJob& job, const sim::Blame& blame) {
+int write_page(const BlameJob& job, const sim::BlameResult& blame) {
   const std::string& out = job.arguments.out;
   if (out.empty()) return kExitPass;
   const sim::Timeline timeline =
@@ -133,7 +133,7 @@ int write_page(const BlameJob& job, const sim::Blame& blame) {
 
 int run_job(const BlameJob& job) {
   const Stopwatch stopwatch;
-  Progress progress(true);
+  ProgressPrinter progress(true);
   sim::BlameOptions options;
   options.forks = uint32_t(job.forks);
   options.has_time = [&] { return stopwatch.seconds() < double(job.seconds); };
@@ -143,7 +143,7 @@ int run_job(const BlameJob& job) {
   options.progress = [&](uint64_t points) {
     progress.show(absl::StrCat(points, " sample points, ", int(stopwatch.seconds()), " s"));
   };
-  const absl::StatusOr<sim::Blame> blame =
+  const absl::StatusOr<sim::BlameResult> blame =
       sim::blame(job.file.recording, job.file.scenario, options);
   progress.clear();
   if (!blame.ok())

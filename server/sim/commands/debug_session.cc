@@ -52,8 +52,8 @@ json event_json(const TimelineEvent& event) {
               {"kind", to_string(event.kind)}, {"phase", event.phase},
               {"input", event.input}};
   if (event.lane.kind == Lane::Kind::kNode) out["shard"] = event.shard;
-  for (const sim::TimelineMessage& message : event.arrived) out["message"] = message_json(message);
-  for (const sim::TimelineMessage& message : event.lost)
+  for (const sim::TimelineMessage& message : event.received_messages) out["message"] = message_json(message);
+  for (const sim::TimelineMessage& message : event.lost_messages)
     out["lost"].push_back(message_json(message));
   for (const sim::TimelineNote& note : event.notes)
     out["notes"].push_back({{"source", note.source.text()}, {"text", note.text}});
@@ -79,29 +79,29 @@ struct DebugSession::Command {
   const char* arguments;
   const char* description;
   size_t min_args;  // number of required arguments
-  void (DebugSession::*handler)(Words);
+  void (DebugSession::*handler)(Arguments);
 };
 
 const DebugSession::Command DebugSession::kCommands[] = {
-    {"next", "n", "[COUNT]", "Step forward by COUNT events (default: 1)", 0, &DebugSession::next},
-    {"back", "b", "[COUNT]", "Step backward by COUNT events (default: 1)", 0, &DebugSession::back},
+    {"next", "n", "[COUNT]", "Step forward by COUNT events (default: 1)", 0, &DebugSession::step_forward},
+    {"back", "b", "[COUNT]", "Step backward by COUNT events (default: 1)", 0, &DebugSession::step_back},
     {"goto", "g", "EVENT", "Go to the state after EVENT; 0 is the start of the run", 1,
      &DebugSession::go_to},
     {"run", "r", "", "Run to the end or to the first violation", 0, &DebugSession::run},
     {"find", "f", "TEXT", "Go to the next event whose details contain TEXT", 1,
      &DebugSession::find},
-    {"show", "s", "", "Show the details of the last event", 0, &DebugSession::show},
+    {"show", "s", "", "Show the details of the last event", 0, &DebugSession::show_event},
     {"diff", "d", "", "Show the fields that the last event changed (before -> after)", 0,
-     &DebugSession::changes},
-    {"why", "w", "", "Show the chain of events that caused the last event", 0, &DebugSession::why},
+     &DebugSession::show_changes},
+    {"why", "w", "", "Show the chain of events that caused the last event", 0, &DebugSession::show_causes},
     {"state", "st", "NODE [ACTOR]",
-     "Show the state of a node's actors, for example: state 1 vnode 3/5", 1, &DebugSession::state},
+     "Show the state of a node's actors, for example: state 1 vnode 3/5", 1, &DebugSession::show_state},
     {"pending", "p", "[COUNT]", "List the next COUNT scheduled events and their IDs (default: 20)",
-     0, &DebugSession::pending},
+     0, &DebugSession::show_pending},
     {"drop", "dr", "ID", "Drop a pending message and show the new outcome", 1, &DebugSession::drop},
     {"undrop", "u", "ID", "Undo `drop` and show the new outcome", 1, &DebugSession::undrop},
     {"outcome", "o", "", "Show how the run ends, without changing the position", 0,
-     &DebugSession::outcome},
+     &DebugSession::show_outcome},
     {"save", "", "FILE", "Save the whole run, including dropped messages, as a recording", 1,
      &DebugSession::save},
     {"help", "h", "", "List the commands", 0, &DebugSession::help},
@@ -147,7 +147,7 @@ void DebugSession::print_banner() {
        << std::flush;
 }
 
-void DebugSession::help(Words) {
+void DebugSession::help(Arguments) {
   json list = json::array();
   for (const Command& command : kCommands) {
     if (json_) {
@@ -170,69 +170,69 @@ void DebugSession::print_position() {
   const std::vector<sim::Violation>& violations = debugger_.world().violations();
   if (json_) {
     json out = {{"ok", true},
-                {"event", debugger_.event()},
+                {"event", debugger_.event_count()},
                 {"ended", debugger_.has_ended()},
                 {"branched", debugger_.is_branched()},
                 {"status", debugger_.world().status_text()}};
-    if (debugger_.last()) out["last"] = event_json(*debugger_.last());
+    if (debugger_.last_event()) out["last"] = event_json(*debugger_.last_event());
     for (const sim::Violation& violation : violations)
       out["violations"].push_back(
           {{"property", to_string(violation.property)}, {"text", violation.text}});
     out_ << dump(out);
     return;
   }
-  out_ << (debugger_.last() ? line_of(*debugger_.last()) : "at the start of the run") << "\n";
+  out_ << (debugger_.last_event() ? format_event_line(*debugger_.last_event()) : "at the start of the run") << "\n";
   if (!debugger_.has_ended()) return;
   for (const sim::Violation& violation : violations)
     out_ << "violated " << to_string(violation.property) << ": " << violation.text << "\n";
   out_ << "the run has ended\n";
 }
 
-void DebugSession::next(Words words) {
+void DebugSession::step_forward(Arguments words) {
   const std::optional<uint64_t> count = words.empty() ? 1 : parse_uint64(words[0]);
   if (!count) return print_error("next expects a number of events, not " + words[0]);
-  const uint64_t end = debugger_.event() + *count;
+  const uint64_t end = debugger_.event_count() + *count;
   // For a small count, also print the intermediate events.
-  while (!json_ && *count <= kPrintedMax && debugger_.event() + 1 < end && !debugger_.has_ended()) {
-    debugger_.go_to(debugger_.event() + 1);
-    if (!debugger_.has_ended()) out_ << line_of(*debugger_.last()) << "\n";
+  while (!json_ && *count <= kPrintedMax && debugger_.event_count() + 1 < end && !debugger_.has_ended()) {
+    debugger_.go_to(debugger_.event_count() + 1);
+    if (!debugger_.has_ended()) out_ << format_event_line(*debugger_.last_event()) << "\n";
   }
   if (!debugger_.has_ended()) debugger_.go_to(end);
   print_position();
 }
 
-void DebugSession::back(Words words) {
+void DebugSession::step_back(Arguments words) {
   const std::optional<uint64_t> count = words.empty() ? 1 : parse_uint64(words[0]);
   if (!count) return print_error("back expects a number of events, not " + words[0]);
-  debugger_.go_to(debugger_.event() - std::min(debugger_.event(), *count));
+  debugger_.go_to(debugger_.event_count() - std::min(debugger_.event_count(), *count));
   print_position();
 }
 
-void DebugSession::go_to(Words words) {
+void DebugSession::go_to(Arguments words) {
   const std::optional<uint64_t> event = parse_uint64(words[0]);
   if (!event) return print_error("goto expects an event number, not " + words[0]);
   debugger_.go_to(*event);
   print_position();
 }
 
-void DebugSession::run(Words) {
+void DebugSession::run(Arguments) {
   debugger_.go_to_end();
   print_position();
 }
 
-void DebugSession::find(Words words) {
+void DebugSession::find(Arguments words) {
   std::string text = words[0];
   for (size_t i = 1; i < words.size(); ++i) text += " " + words[i];
   const std::optional<uint64_t> found = debugger_.find(
-      [&](const TimelineEvent& event) { return text_of(event).find(text) != std::string::npos; });
+      [&](const TimelineEvent& event) { return format_event_details(event).find(text) != std::string::npos; });
   if (!found) return print_error(absl::StrCat("no later event contains ", text));
   debugger_.go_to(*found);
   print_position();
 }
 
-void DebugSession::show(Words) {
-  if (json_ || !debugger_.last()) return print_position();
-  out_ << text_of(*debugger_.last());
+void DebugSession::show_event(Arguments) {
+  if (json_ || !debugger_.last_event()) return print_position();
+  out_ << format_event_details(*debugger_.last_event());
 }
 
 void DebugSession::print_fields(const std::vector<Debugger::Field>& fields) {
@@ -242,30 +242,30 @@ void DebugSession::print_fields(const std::vector<Debugger::Field>& fields) {
     if (json_) {
       list.push_back(
           {{"node", field.node}, {"actor", actor}, {"field", field.name}, {"value", field.value}});
-      if (!field.before.empty()) list.back()["before"] = field.before;
+      if (!field.old_value.empty()) list.back()["before"] = field.old_value;
       continue;
     }
     out_ << "n" << field.node << " " << actor << " " << field.name << ": ";
-    if (!field.before.empty()) out_ << field.before << " -> ";
+    if (!field.old_value.empty()) out_ << field.old_value << " -> ";
     out_ << field.value << "\n";
   }
   if (json_) out_ << dump({{"ok", true}, {"fields", list}});
 }
 
-void DebugSession::changes(Words) {
+void DebugSession::show_changes(Arguments) {
   std::vector<Debugger::Field> changed = debugger_.changes(kChangeMax);
   for (Debugger::Field& field : changed)
-    sim::trim_to_difference(field.before, field.value, kContextBytes, kChangeMax);
+    sim::trim_to_difference(field.old_value, field.value, kContextBytes, kChangeMax);
   print_fields(changed);
 }
 
-void DebugSession::state(Words words) {
+void DebugSession::show_state(Arguments words) {
   std::string node = words[0];
   if (node[0] == 'n') node.erase(0, 1);
   const std::optional<uint64_t> index = parse_uint64(node);
-  if (!index || *index >= debugger_.world().nodes())
+  if (!index || *index >= debugger_.world().node_count())
     return print_error(absl::StrCat("state expects a node from 0 to ",
-                                    debugger_.world().nodes() - 1, ", not ", words[0]));
+                                    debugger_.world().node_count() - 1, ", not ", words[0]));
   std::string actor;
   for (size_t i = 1; i < words.size(); ++i) absl::StrAppend(&actor, i > 1 ? " " : "", words[i]);
   std::vector<Debugger::Field> found = debugger_.state(uint32_t(*index), kValueMax);
@@ -273,30 +273,30 @@ void DebugSession::state(Words words) {
     return !actor.empty() && sim::name_of(field.actor) != actor;
   });
   if (found.empty())
-    return print_error(debugger_.world().node(uint32_t(*index)).up() ? "no such actor: " + actor
+    return print_error(debugger_.world().node(uint32_t(*index)).is_up() ? "no such actor: " + actor
                                                                      : "the node is down");
   print_fields(found);
 }
 
-void DebugSession::why(Words) {
+void DebugSession::show_causes(Arguments) {
   json list = json::array();
   for (const uint64_t event : debugger_.causes(kCausesMax)) {
     const std::optional<TimelineEvent> details = debugger_.event_details(event);
     if (json_) {
       list.push_back(event_json(*details));
     } else {
-      out_ << line_of(*details) << "\n";
+      out_ << format_event_line(*details) << "\n";
     }
   }
   if (json_) out_ << dump({{"ok", true}, {"events", list}});
 }
 
-void DebugSession::pending(Words words) {
+void DebugSession::show_pending(Arguments words) {
   const std::optional<uint64_t> count = words.empty() ? kPendingDefault : parse_uint64(words[0]);
   if (!count) return print_error("pending expects a number of events, not " + words[0]);
   json list = json::array();
   uint64_t shown = 0;
-  for (const Debugger::PendingEvent& entry : debugger_.pending()) {
+  for (const Debugger::PendingEvent& entry : debugger_.pending_events()) {
     if (++shown > *count) break;
     const std::string lane = lane_of(entry.event).name();
     if (json_) {
@@ -316,24 +316,24 @@ void DebugSession::pending(Words words) {
   if (json_) out_ << dump({{"ok", true}, {"pending", list}});
 }
 
-void DebugSession::drop(Words words) {
+void DebugSession::drop(Arguments words) {
   const std::optional<uint64_t> id = parse_uint64(words[0]);
   if (!id) return print_error("drop expects an ID listed by `pending`, not " + words[0]);
   if (const absl::Status status = debugger_.drop(*id); !status.ok())
     return print_error(std::string(status.message()));
-  outcome({});
+  show_outcome({});
 }
 
-void DebugSession::undrop(Words words) {
+void DebugSession::undrop(Arguments words) {
   const std::optional<uint64_t> id = parse_uint64(words[0]);
   if (!id) return print_error("undrop expects an ID listed by `pending`, not " + words[0]);
   if (const absl::Status status = debugger_.undrop(*id); !status.ok())
     return print_error(std::string(status.message()));
-  outcome({});
+  show_outcome({});
 }
 
-void DebugSession::outcome(Words) {
-  const sim::RunResult result = debugger_.branch().result;
+void DebugSession::show_outcome(Arguments) {
+  const sim::RunResult result = debugger_.run_branch().result;
   if (json_) {
     json out = {{"ok", true},
                 {"outcome", to_string(result.outcome)},
@@ -351,11 +351,11 @@ void DebugSession::outcome(Words) {
     out_ << "violated " << to_string(violation.property) << ": " << violation.text << "\n";
 }
 
-void DebugSession::save(Words words) {
+void DebugSession::save(Arguments words) {
   if (const std::string error = check_output_paths({file_}, {words[0]}); !error.empty())
     return print_error(error);
-  const Debugger::Branch branch = debugger_.branch();
-  if (const std::string error = write_file_atomically(words[0], branch.bytes); !error.empty())
+  const Debugger::Branch branch = debugger_.run_branch();
+  if (const std::string error = write_file_atomically(words[0], branch.recording); !error.empty())
     return print_error(error);
   if (json_) {
     out_ << dump({{"ok", true}, {"recording", words[0]}, {"hash", branch.result.hash.hex()}});

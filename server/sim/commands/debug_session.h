@@ -29,22 +29,22 @@ class DebugSession {
   struct Command;
   static const Command kCommands[];
 
-  using Words = const std::vector<std::string>&;
-  void help(Words words);
-  void next(Words words);
-  void back(Words words);
-  void go_to(Words words);
-  void run(Words words);
-  void find(Words words);
-  void show(Words words);
-  void state(Words words);
-  void changes(Words words);
-  void why(Words words);
-  void pending(Words words);
-  void drop(Words words);
-  void undrop(Words words);
-  void outcome(Words words);
-  void save(Words words);
+  using Arguments = const std::vector<std::string>&;
+  void help(Arguments words);
+  void step_forward(Arguments words);
+  void step_back(Arguments words);
+  void go_to(Arguments words);
+  void run(Arguments words);
+  void find(Arguments words);
+  void show_event(Arguments words);
+  void show_state(Arguments words);
+  void show_changes(Arguments words);
+  void show_causes(Arguments words);
+  void show_pending(Arguments words);
+  void drop(Arguments words);
+  void undrop(Arguments words);
+  void show_outcome(Arguments words);
+  void save(Arguments words);
 
   void print_error(const std::string& message);
   void print_position();

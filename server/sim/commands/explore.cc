@@ -92,15 +92,15 @@ int print_search_result(const Exploration& exploration, const ExploreLimits& lim
       exploration.description, sim::explore::describe_search(exploration), stats.states,
       stats.steps, result.depth, seconds, double(stats.states) / std::max(seconds, 0.001));
   text += "steps:";
-  for (size_t kind = 0; kind < stats.taken.size(); ++kind) {
-    if (stats.taken[kind] > 0)
-      absl::StrAppend(&text, " ", name_of(Step::Kind(kind)), " ", stats.taken[kind]);
+  for (size_t kind = 0; kind < stats.step_counts.size(); ++kind) {
+    if (stats.step_counts[kind] > 0)
+      absl::StrAppend(&text, " ", name_of(Step::Kind(kind)), " ", stats.step_counts[kind]);
   }
   text += "\n";
   for (const CheckedProperty property :
        sim::explore::checked_properties(exploration, limits.check_termination))
     absl::StrAppend(&text, "property: ", text_of(property), " (checked ",
-                    stats.relevant[size_t(property)], " times)\n");
+                    stats.relevant_checks[size_t(property)], " times)\n");
   if (!result.counterexample.violation.empty()) {
     const sim::explore::RecordedCounterexample counterexample =
         record_counterexample(exploration, result.counterexample);
@@ -119,11 +119,11 @@ int print_search_result(const Exploration& exploration, const ExploreLimits& lim
   }
   std::vector<std::string> gaps =
       sim::explore::coverage_gaps(exploration, stats, limits.check_termination);
-  if (!result.complete && !arguments.allow_partial)
+  if (!result.is_complete && !arguments.allow_partial)
     gaps.emplace_back(
         "the search is incomplete: raise --states or --memory, or pass --allow-partial");
   for (const std::string& gap : gaps) absl::StrAppend(&text, "UNDER-TESTED ", gap, "\n");
-  if (result.complete) {
+  if (result.is_complete) {
     text += "COMPLETE: no property is violated within these bounds\n";
   } else {
     absl::StrAppend(&text, "INCOMPLETE: reached the --states or --memory limit at depth ",

@@ -83,7 +83,7 @@ int run_job(const ExportJob& job) {
 
 int export_run(const ExportArguments& arguments) {
   sim::TimelineBounds bounds;
-  if (!parse(arguments.events, bounds)) return kExitUsage;
+  if (!parse_event_range(arguments.events, bounds)) return kExitUsage;
   const auto format = std::find_if(kFormats.begin(), kFormats.end(), [&](const Format& format) {
     return format.name == arguments.format;
   });

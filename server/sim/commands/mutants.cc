@@ -50,7 +50,7 @@ struct MutantsArguments {
 class MutantRunner {
  public:
   // `selected` contains indexes into `mutants`.
-  MutantRunner(const MutantsArguments& arguments, MutantSearch search, MutantBuild& build,
+  MutantRunner(const MutantsArguments& arguments, MutantSearchOptions search, MutantBuilder& build,
                std::vector<Mutant> mutants, std::vector<size_t> selected)
       : arguments_(arguments),
         search_(std::move(search)),
@@ -233,8 +233,8 @@ class MutantRunner {
   }
 
   const MutantsArguments& arguments_;
-  MutantSearch search_;
-  MutantBuild& build_;
+  MutantSearchOptions search_;
+  MutantBuilder& build_;
   const std::vector<Mutant> mutants_;
   const std::vector<size_t> selected_;
   const std::string results_path_;
@@ -243,7 +243,7 @@ class MutantRunner {
 
 int run_mutants(const MutantsArguments& arguments) {
   constexpr uint64_t kFirstSeedMax = UINT64_MAX / 2;  // leaves room for the following seeds
-  MutantSearch search;
+  MutantSearchOptions search;
   uint64_t minutes = UINT64_MAX;
   if (!parse_option("--jobs", arguments.jobs, 1, kJobsMax, search.jobs) ||
       !parse_option("--seconds", arguments.seconds, 1, kSecondsMax, search.seconds) ||
@@ -275,7 +275,7 @@ int run_mutants(const MutantsArguments& arguments) {
   if (!arguments.keep.empty()) std::filesystem::create_directories(arguments.keep, error);
   if (error) return usage_error(absl::StrCat("--keep ", arguments.keep, ": ", error.message()));
 
-  MutantBuild build(source, uint32_t(search.jobs));
+  MutantBuilder build(source, uint32_t(search.jobs));
   if (const absl::Status status = build.open(); !status.ok())
     return not_run_error(std::string(status.message()));
   const std::string commit = commit_of(source, build.work_directory());

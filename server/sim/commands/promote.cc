@@ -42,7 +42,7 @@ struct PromoteJob {
 
 int run_job(const PromoteJob& job) {
   const auto deadline = Clock::now() + std::chrono::seconds(job.seconds);
-  absl::StatusOr<sim::Golden> golden = sim::promote(job.file.recording, job.file.scenario,
+  absl::StatusOr<sim::GoldenScript> golden = sim::promote(job.file.recording, job.file.scenario,
                                                     [deadline] { return Clock::now() < deadline; });
   if (!golden.ok())
     return usage_error(absl::StrCat(job.arguments.recording, ": ", golden.status().message()));
@@ -52,16 +52,16 @@ int run_job(const PromoteJob& job) {
     return not_run_error(error);
   return print(
       absl::StrCat(
-          golden->expected,
+          golden->expected_output,
           "To regenerate the expected output after a code change: vordb-sim promote --rewrite ",
           out, "\n"),
       kExitPass);
 }
 
-int rewrite(const std::string& file, sim::Golden& golden) {
+int rewrite(const std::string& file, sim::GoldenScript& golden) {
   const std::string actual = run_golden(golden);
-  if (actual == golden.expected) return print(file + ": unchanged\n", kExitPass);
-  golden.expected = actual;
+  if (actual == golden.expected_output) return print(file + ": unchanged\n", kExitPass);
+  golden.expected_output = actual;
   if (const std::string error = write_file_atomically(file, write_golden(golden)); !error.empty())
     return not_run_error(error);
   return print(file + ": updated; review the changes with `git diff`\n", kExitPass);
@@ -70,7 +70,7 @@ int rewrite(const std::string& file, sim::Golden& golden) {
 int rewrite(const std::string& file) {
   std::string text;
   if (read_bytes(file, kGoldenBytesMax, &text) != 0) return usage_error(file + ": cannot be read");
-  absl::StatusOr<sim::Golden> golden = sim::read_golden(text);
+  absl::StatusOr<sim::GoldenScript> golden = sim::read_golden(text);
   if (!golden.ok()) return usage_error(absl::StrCat(file, ": ", golden.status().message()));
   return run_in_subprocess(file, [&] { return rewrite(file, *golden); });
 }

@@ -44,17 +44,17 @@ std::string format_position(const ReplayJob& job, sim::Replay& replay) {
   if (job.arguments.json)
     return nlohmann::json{{"scenario", job.scenario.name},
                           {"seed", job.recording.run.seed},
-                          {"event", world.events()},
+                          {"event", world.event_count()},
                           {"decisions", draws},
                           {"hash", world.trace_hash().hex()},
                           {"status", world.status_text()},
-                          {"replay_is_same", verdict.same},
+                          {"replay_is_same", verdict.is_match},
                           {"replay", verdict.text},
                           {"recording_complete", job.recording.end.has_value()}}
                .dump() +
            "\n";
   return absl::StrCat(job.scenario.name, " seed ", job.recording.run.seed, ": at event ",
-                      world.events(), "\nhash ", world.trace_hash().hex(), "\n", draws,
+                      world.event_count(), "\nhash ", world.trace_hash().hex(), "\n", draws,
                       " decisions, ", world.status_text(), "\nreplay: ", verdict.text, "\n");
 }
 
@@ -64,7 +64,7 @@ std::string report_of(const ReplayJob& job, sim::Replay& replay, const sim::RunR
   if (!job.arguments.json)
     return absl::StrCat(text_of(job.scenario, result, real_ms), "replay: ", verdict.text, "\n");
   nlohmann::json json = nlohmann::json::parse(json_of(job.scenario, result, real_ms));
-  json["replay_is_same"] = verdict.same;
+  json["replay_is_same"] = verdict.is_match;
   json["replay"] = verdict.text;
   json["recording_complete"] = job.recording.end.has_value();
   if (job.recording.end) {
@@ -79,8 +79,8 @@ int run_job(const ReplayJob& job) {
   sim::Replay replay(job.recording, job.scenario);
   sim::World& world = replay.world();
   bool more = true;
-  while (more && world.events() < job.bounds.until) {
-    if (job.arguments.verbose && world.events() + 1 == job.bounds.from)
+  while (more && world.event_count() < job.bounds.until) {
+    if (job.arguments.verbose && world.event_count() + 1 == job.bounds.from)
       world.set_sink([](std::string_view line) { std::cout << line << std::flush; });
     more = replay.advance();
   }
@@ -95,7 +95,7 @@ std::string format_counterexample(const sim::explore::CounterexampleReplay& coun
   const sim::explore::CounterexampleReplay::Verdict verdict =
       counterexample.verdict(file.recording);
   const std::string name(file.exploration->name);
-  const uint64_t events = counterexample.trace().events(),
+  const uint64_t events = counterexample.trace().event_count(),
                  draws = counterexample.decisions().draws();
   const std::string hash = counterexample.trace().hash().hex();
   if (json)
@@ -104,7 +104,7 @@ std::string format_counterexample(const sim::explore::CounterexampleReplay& coun
                           {"decisions", draws},
                           {"hash", hash},
                           {"violation", counterexample.violation()},
-                          {"replay_is_same", verdict.same},
+                          {"replay_is_same", verdict.matches},
                           {"replay", verdict.text}}
                .dump() +
            "\n";
@@ -119,11 +119,11 @@ std::string format_counterexample(const sim::explore::CounterexampleReplay& coun
 int replay_counterexample(const ReplayArguments& arguments, const sim::TimelineBounds& bounds,
                           const RecordingFile& file) {
   sim::Chooser chooser(file.recording.run.seed);
-  chooser.follow(file.recording.script);
+  chooser.replay_script(file.recording.script);
   sim::explore::CounterexampleReplay counterexample(*file.exploration, std::move(chooser));
   bool more = true;
-  while (more && counterexample.trace().events() < bounds.until) {
-    if (arguments.verbose && counterexample.trace().events() + 1 >= bounds.from)
+  while (more && counterexample.trace().event_count() < bounds.until) {
+    if (arguments.verbose && counterexample.trace().event_count() + 1 >= bounds.from)
       counterexample.set_sink([](std::string_view line) { std::cout << line << std::flush; });
     more = counterexample.advance();
   }
@@ -133,7 +133,7 @@ int replay_counterexample(const ReplayArguments& arguments, const sim::TimelineB
 
 int replay(const ReplayArguments& arguments) {
   sim::TimelineBounds bounds;
-  if (!parse(arguments.events, bounds)) return kExitUsage;
+  if (!parse_event_range(arguments.events, bounds)) return kExitUsage;
   if (!arguments.events.from_event.empty() && !arguments.verbose)
     return usage_error("--from-event requires --verbose");
   if (arguments.verbose && arguments.json)

@@ -56,7 +56,7 @@ std::string pages_json(const ReportArguments& arguments, const std::vector<sim::
                             {"seed", run.timeline.seed},
                             {"first", run.timeline.events.front().number},
                             {"last", run.timeline.events.back().number},
-                            {"complete", run.timeline.complete},
+                            {"complete", run.timeline.is_complete},
                             {"replay_is_same", run.timeline.divergence.empty()}});
   if (runs.size() == 2) json["first_difference"] = difference;
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
@@ -84,7 +84,7 @@ int write_page(const ReportArguments& arguments, const std::vector<sim::PageRun>
 int run_job(const ReportJob& job) {
   const ReportArguments& arguments = job.arguments;
   if (arguments.text)
-    return print(text_grid(load_timeline(arguments.recording, job.files[0], job.bounds)),
+    return print(render_text_grid(load_timeline(arguments.recording, job.files[0], job.bounds)),
                  kExitPass);
   const sim::TimelineBounds bounds = sim::page_bounds(job.bounds);
   const sim::Timeline timeline = load_timeline(arguments.recording, job.files[0], bounds);
@@ -95,7 +95,7 @@ int run_job(const ReportJob& job) {
 
 int report(const ReportArguments& arguments) {
   sim::TimelineBounds bounds;
-  if (!parse(arguments.events, bounds)) return kExitUsage;
+  if (!parse_event_range(arguments.events, bounds)) return kExitUsage;
   if (arguments.text == !arguments.out.empty())
     return usage_error("report expects exactly one of -o FILE.html and --text");
   if (arguments.text && arguments.json) return usage_error("--text and --json cannot be combined");

@@ -73,9 +73,9 @@ int run_job(const RunJob& job) {
     result.seed = job.seed;
   }
   if (result.outcome == sim::RunOutcome::kPass && !sent_writes(result) &&
-      job.scenario.minimum.acknowledged > 0) {
+      job.scenario.minimum.acknowledged_mutations > 0) {
     result.outcome = sim::RunOutcome::kUnderTested;
-    result.untested.emplace_back(kNoWorkloadWrites);
+    result.coverage_gaps.emplace_back(kNoWorkloadWrites);
   }
   const uint64_t real_ms = stopwatch.ms();
   if (file.is_open() && !file.flush())
@@ -85,7 +85,7 @@ int run_job(const RunJob& job) {
   if (job.arguments.json)
     return print(json_of(job.scenario, result, real_ms) + "\n", exit_code(result.outcome));
   std::string text = text_of(job.scenario, result, real_ms);
-  if (!result.findings.clean())
+  if (!result.findings.has_no_violations())
     text +=
         format_failure(failure_of(result), 0, run_command_line(job.arguments.scenario, job.seed));
   return print(text, exit_code(result.outcome));
@@ -95,7 +95,7 @@ int run(const RunArguments& arguments) {
   const std::string path_error =
       check_output_paths({arguments.scenario.file}, {arguments.trace, arguments.recording});
   if (!path_error.empty()) return usage_error(path_error);
-  const absl::StatusOr<sim::Scenario> scenario = load(arguments.scenario);
+  const absl::StatusOr<sim::Scenario> scenario = load_scenario_file(arguments.scenario);
   if (!scenario.ok()) return usage_error(std::string(scenario.status().message()));
   uint64_t seed = scenario->seed;
   if (!arguments.seed.empty() && !parse_option("--seed", arguments.seed, 0, UINT64_MAX, seed))
@@ -112,7 +112,7 @@ void add_run(CommandLine& line) {
   const auto arguments = std::make_shared<RunArguments>();
   Subcommand command =
       line.add("run", "Run a scenario with one seed", [arguments] { return run(*arguments); });
-  add_scenario(command, arguments->scenario);
+  add_scenario_options(command, arguments->scenario);
   command.option("--seed", arguments->seed,
                  "Use this random seed (default: the scenario's seed, or 1)");
   command.option("--trace", arguments->trace, "Write the trace of each event to this file");

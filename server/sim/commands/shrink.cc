@@ -63,14 +63,14 @@ std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
                            {"seed", shrunk.attempt.recording.run.seed},
                            {"property", to_string(violation.property)},
                            {"violation", violation.text},
-                           {"minimal", shrunk.minimal},
+                           {"minimal", shrunk.is_minimal},
                            {"runs", shrunk.runs},
                            {"seconds", seconds},
                            {"hash", shrunk.attempt.result.hash.hex()},
                            {"recording", job.arguments.out},
                            {"load_events", timeline.load_events},
                            {"timeline", timeline.summary.lines},
-                           {"timeline_lines", timeline.lines()},
+                           {"timeline_lines", timeline.line_count()},
                            {"replay", command}};
     for (const SizeRow& row : rows) json[row.name] = {{"before", row.before}, {"after", row.after}};
     return json.dump() + "\n";
@@ -84,14 +84,14 @@ std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
     absl::StrAppend(&text, name, " ", row.before, " -> ", row.after, "\n");
   }
   absl::StrAppend(&text, shrunk.runs, " runs in ", std::llround(seconds), " s; ",
-                  shrunk.minimal ? "minimal: no single fault or call can be removed"
+                  shrunk.is_minimal ? "minimal: no single fault or call can be removed"
                                  : "not minimal: reached the time limit (--seconds)",
                   "\n", timeline.text(job.arguments.out), command, "\n");
   return text;
 }
 
 // Returns the reason why the recording cannot be shrunk, or an empty string if it can.
-std::string check_shrinkable(const ShrinkJob& job, const sim::Attempt& first) {
+std::string check_shrinkable(const ShrinkJob& job, const sim::CandidateRun& first) {
   const sim::Recording& recording = job.file.recording;
   if (first.recording.end != recording.end) {
     sim::Replay replay(recording, job.file.scenario);
@@ -108,14 +108,14 @@ std::string check_shrinkable(const ShrinkJob& job, const sim::Attempt& first) {
 int run_job(const ShrinkJob& job) {
   const Stopwatch stopwatch;
   const sim::Recording& recording = job.file.recording;
-  sim::Attempt first =
+  sim::CandidateRun first =
       sim::run_candidate({job.file.scenario, recording.run.seed, recording.script}, UINT64_MAX);
   if (const std::string error = check_shrinkable(job, first); !error.empty())
     return usage_error(job.arguments.recording + ": " + error);
   const sim::ShrinkSize before = size_of(first);
-  Progress progress(true);
+  ProgressPrinter progress(true);
   const sim::ShrinkResult shrunk =
-      shrink_within(std::move(first), job.budget,
+      shrink_with_budget(std::move(first), job.budget,
                     [&](const char* stage, const sim::ShrinkSize& size, uint64_t runs) {
                       progress.show(absl::StrCat(stage, ": ", size.events, " events, ", size.faults,
                                                  " faults, ", size.operations, " calls, ", runs,
@@ -123,7 +123,7 @@ int run_job(const ShrinkJob& job) {
                     });
   progress.clear();
   const double seconds = stopwatch.seconds();
-  if (const std::string error = write_shrunk(shrunk, job.arguments.out); !error.empty())
+  if (const std::string error = write_shrunk_recording(shrunk, job.arguments.out); !error.empty())
     return not_run_error(error);
   return print(report_of(job, before, shrunk, seconds), kExitPass);
 }

@@ -72,7 +72,7 @@ bool parse(const SwarmArguments& arguments, SwarmJob& job) {
   for (const std::string& file : arguments.scenarios) {
     SwarmReport report;
     report.arguments = {file, arguments.sets};
-    absl::StatusOr<sim::Scenario> scenario = load(report.arguments);
+    absl::StatusOr<sim::Scenario> scenario = load_scenario_file(report.arguments);
     if (!scenario.ok()) return fail(std::string(scenario.status().message()));
     report.scenario = *std::move(scenario);
     job.reports.push_back(std::move(report));
@@ -83,26 +83,26 @@ bool parse(const SwarmArguments& arguments, SwarmJob& job) {
 // Runs the swarm of one scenario. `state` may be null. Returns an error if stored runs cannot be
 // loaded.
 absl::Status run_scenario_swarm(const SwarmArguments& arguments, const SwarmJob& job,
-                                SwarmState* state, SwarmReport& report) {
+                                SwarmStore* state, SwarmReport& report) {
   SwarmOptions options;
   options.seeds = job.seeds;
   options.jobs = uint32_t(job.jobs);
   options.timeout_seconds = job.timeout_seconds;
-  options.progress = !arguments.json;
+  options.show_progress = !arguments.json;
   absl::Status stored;
   if (state != nullptr) {
     std::string warning;
-    if (absl::Status status = state->begin(report.scenario, warning); !status.ok()) return status;
+    if (absl::Status status = state->begin_swarm(report.scenario, warning); !status.ok()) return status;
     if (!warning.empty()) std::cerr << "vordb-sim: " << warning << "\n";
-    if (absl::Status loaded = state->load(job.seeds, options.previous); !loaded.ok()) return loaded;
+    if (absl::Status loaded = state->load(job.seeds, options.previous_results); !loaded.ok()) return loaded;
     options.on_run = [&](std::string_view line) {
       if (stored.ok()) stored = state->store(line);
     };
   }
   report.swarm = run_swarm(report.scenario, std::move(options));
-  if (state != nullptr && stored.ok()) stored = state->end(report.swarm.real_ms);
+  if (state != nullptr && stored.ok()) stored = state->end_swarm(report.swarm.real_ms);
   if (!stored.ok())
-    report.swarm.not_run.push_back("cannot save results to the --state file: " +
+    report.swarm.run_errors.push_back("cannot save results to the --state file: " +
                                    std::string(stored.message()));
   report.failures = failures_of(report.swarm);
   return absl::OkStatus();
@@ -118,7 +118,7 @@ size_t occurrence_of_name(const SwarmJob& job, const SwarmReport& report) {
 // Saves the first kFailuresSaved failures, and prints each failure as soon as it has been saved.
 void report_failures(const SwarmArguments& arguments, const SwarmJob& job, SwarmReport& report) {
   const bool should_save = !arguments.keep.empty() && !report.swarm.interrupted;
-  Progress progress(!arguments.json);
+  ProgressPrinter progress(!arguments.json);
   for (size_t i = 0; i < report.failures.size(); ++i) {
     Failure& failure = report.failures[i];
     // Recording a run that timed out would hang again.
@@ -131,7 +131,7 @@ void report_failures(const SwarmArguments& arguments, const SwarmJob& job, Swarm
       if (!error.empty()) std::cerr << "vordb-sim: cannot save the failure: " << error << "\n";
     }
     if (!arguments.json)
-      std::cout << format_failure(failure, report.swarm.runs, report.replay(failure)) << std::flush;
+      std::cout << format_failure(failure, report.swarm.runs, report.replay_command(failure)) << std::flush;
   }
 }
 
@@ -149,17 +149,17 @@ int swarm(const SwarmArguments& arguments) {
   if (!path_error.empty()) return usage_error(path_error);
   SwarmJob job;
   if (!parse(arguments, job)) return kExitUsage;
-  std::optional<SwarmState> state;
+  std::optional<SwarmStore> state;
   if (!arguments.state.empty()) {
-    absl::StatusOr<SwarmState> opened = SwarmState::open(arguments.state);
+    absl::StatusOr<SwarmStore> opened = SwarmStore::open(arguments.state);
     if (!opened.ok()) return usage_error(std::string(opened.status().message()));
     state = *std::move(opened);
   }
   bool interrupted = false;
   for (SwarmReport& report : job.reports) {
     if (interrupted) {
-      report.swarm.requested = job.seeds.count();
-      report.swarm.not_run.emplace_back("interrupted before this scenario started");
+      report.swarm.requested_runs = job.seeds.count();
+      report.swarm.run_errors.emplace_back("interrupted before this scenario started");
     } else {
       const absl::Status status =
           run_scenario_swarm(arguments, job, state ? &*state : nullptr, report);
@@ -189,7 +189,7 @@ void add_swarm(CommandLine& line) {
   Subcommand command = line.add("swarm", "Run scenarios with many seeds and summarize the results",
                                 [arguments] { return swarm(*arguments); });
   command.required("scenario", arguments->scenarios, "Scenario files (see scenarios/)");
-  add_sets(command, arguments->sets);
+  add_override_option(command, arguments->sets);
   command.option("--seeds", arguments->seeds,
                  "Run the inclusive seed range A..B (default: 1..100)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");

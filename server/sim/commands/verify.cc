@@ -56,7 +56,7 @@ nlohmann::json prove_laws(const std::string& dir) {
 // search could not be run, and an empty string otherwise.
 std::string explore_all(const ExploreLimits& limits, std::vector<SearchOutcome>& searches) {
   for (const sim::explore::Exploration& exploration : sim::explore::explorations()) {
-    if (exploration.model.canary) continue;
+    if (exploration.model.is_canary) continue;
     std::cerr << "explore " << exploration.name << "\n";
     ExploreLimits model_limits = limits;
     model_limits.check_termination = exploration.exhaustive;
@@ -74,7 +74,7 @@ bool load_scenarios(const VerifyArguments& arguments, std::vector<SwarmReport>& 
     SwarmReport& report = reports.emplace_back();
     report.arguments = {absl::StrCat(arguments.source, "/scenarios/", name, ".json"),
                         arguments.sets};
-    absl::StatusOr<sim::Scenario> scenario = load(report.arguments);
+    absl::StatusOr<sim::Scenario> scenario = load_scenario_file(report.arguments);
     if (!scenario.ok()) {
       usage_error(std::string(scenario.status().message()));
       return false;
@@ -98,7 +98,7 @@ int verify(const VerifyArguments& arguments) {
   const std::string path_error =
       check_output_paths({arguments.mutants}, {arguments.out, json.string()});
   if (!path_error.empty()) return usage_error(path_error);
-  Evidence evidence;
+  VerificationResults evidence;
   if (!arguments.mutants.empty()) {
     absl::StatusOr<MutantReport> mutants = read_mutant_report(arguments.mutants);
     if (!mutants.ok()) return usage_error(absl::StrCat("--mutants: ", mutants.status().message()));
@@ -109,7 +109,7 @@ int verify(const VerifyArguments& arguments) {
   evidence.command = absl::StrCat("vordb-sim verify --seeds ", seeds, " --states ", limits.states);
   for (const std::string& set : arguments.sets) absl::StrAppend(&evidence.command, " --set ", set);
   limits.jobs = jobs;
-  evidence.laws = prove_laws(arguments.source + "/build");
+  evidence.proof_results = prove_laws(arguments.source + "/build");
   if (const std::string error = explore_all(limits, evidence.searches); !error.empty())
     return not_run_error(error);
   // Each scenario gets its own seed range, because the same seed selects nearly the same faults,
@@ -122,7 +122,7 @@ int verify(const VerifyArguments& arguments) {
     options.seeds.last = first + seeds - 1;
     first += seeds;
     options.jobs = uint32_t(jobs);
-    options.progress = true;
+    options.show_progress = true;
     report.swarm = run_swarm(report.scenario, std::move(options));
     if (!report.swarm.is_complete())
       return not_run_error(report.scenario.name + ": " + describe_incomplete(report.swarm));
@@ -135,11 +135,11 @@ int verify(const VerifyArguments& arguments) {
   }
   int code = exit_code(evidence.reports);
   std::string text = summary_of(evidence.reports);
-  for (const Assurance& each : assurances_of(evidence.laws, evidence.searches, evidence.reports)) {
-    if (!each.violated) continue;
+  for (const Assurance& each : assurances_of(evidence.proof_results, evidence.searches, evidence.reports)) {
+    if (!each.is_violated) continue;
     code = kExitViolation;
     absl::StrAppend(&text, each.property, ": ", each.level, " by ", each.method, ", ",
-                    each.shown_by, "\n");
+                    each.evidence, "\n");
   }
   absl::StrAppend(&text, arguments.out, ": ", sim::pluralize(coverage_gaps_of(evidence).size(), "coverage gap"), "\n");
   return print(text, code);
@@ -163,7 +163,7 @@ void add_verify(CommandLine& line) {
                  "Stop each model check after this many states (default: 1000000)");
   command.option("--mutants", arguments->mutants,
                  "Include this results file of `vordb-sim mutants`");
-  add_sets(command, arguments->sets);
+  add_override_option(command, arguments->sets);
 }
 
 }  // namespace vordb::server

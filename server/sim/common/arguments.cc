@@ -43,7 +43,7 @@ absl::StatusOr<sim::Scenario> read_scenario_file(const ScenarioArguments& argume
         absl::StrCat("exceeds the scenario size limit of ", kScenarioBytesMax, " bytes"));
   if (failure != 0) return absl::NotFoundError("cannot be read");
   std::vector<Override> overrides;
-  for (const std::string& set : arguments.sets) {
+  for (const std::string& set : arguments.overrides) {
     overrides.emplace_back();
     if (!parse_set(set, overrides.back()))
       return absl::InvalidArgumentError("--set expects key=value, not " + set);
@@ -53,24 +53,24 @@ absl::StatusOr<sim::Scenario> read_scenario_file(const ScenarioArguments& argume
 
 }  // namespace
 
-void add_scenario(Subcommand& command, ScenarioArguments& arguments) {
+void add_scenario_options(Subcommand& command, ScenarioArguments& arguments) {
   command.required("scenario", arguments.file, "Scenario file (see scenarios/)");
-  add_sets(command, arguments.sets);
+  add_override_option(command, arguments.overrides);
 }
 
-void add_sets(Subcommand& command, std::vector<std::string>& sets) {
-  command.repeated("--set", sets,
+void add_override_option(Subcommand& command, std::vector<std::string>& overrides) {
+  command.repeated("--set", overrides,
                    "Override a scenario setting with key=value, for example faults.swarm=false");
 }
 
-absl::StatusOr<sim::Scenario> load(const ScenarioArguments& arguments) {
+absl::StatusOr<sim::Scenario> load_scenario_file(const ScenarioArguments& arguments) {
   absl::StatusOr<sim::Scenario> scenario = read_scenario_file(arguments);
   if (scenario.ok()) return scenario;
   return absl::Status(scenario.status().code(),
                       absl::StrCat(arguments.file, ": ", scenario.status().message()));
 }
 
-bool parse(const EventArguments& arguments, sim::TimelineBounds& bounds) {
+bool parse_event_range(const EventArguments& arguments, sim::TimelineBounds& bounds) {
   if (!arguments.from_event.empty() &&
       !parse_number(arguments.from_event, 1, UINT64_MAX, bounds.from)) {
     usage_error("--from-event expects an event number, not " + arguments.from_event);
@@ -97,7 +97,7 @@ std::string shell_quote(const std::string& text) {
 
 std::string run_command_line(const ScenarioArguments& scenario, uint64_t seed) {
   std::string line = absl::StrCat("vordb-sim run ", shell_quote(scenario.file), " --seed ", seed);
-  for (const std::string& set : scenario.sets) absl::StrAppend(&line, " --set ", shell_quote(set));
+  for (const std::string& set : scenario.overrides) absl::StrAppend(&line, " --set ", shell_quote(set));
   return line;
 }
 

@@ -16,20 +16,20 @@ namespace vordb::server {
 
 struct ScenarioArguments {
   std::string file;
-  std::vector<std::string> sets;  // key=value
+  std::vector<std::string> overrides;  // key=value
 };
-void add_scenario(Subcommand& command, ScenarioArguments& arguments);
-void add_sets(Subcommand& command, std::vector<std::string>& sets);
+void add_scenario_options(Subcommand& command, ScenarioArguments& arguments);
+void add_override_option(Subcommand& command, std::vector<std::string>& overrides);
 // Reads the scenario and applies the overrides. Returns NotFound if the file cannot be read, and
 // InvalidArgument if it or an override is invalid. Messages start with the file name.
-absl::StatusOr<sim::Scenario> load(const ScenarioArguments& arguments);
+absl::StatusOr<sim::Scenario> load_scenario_file(const ScenarioArguments& arguments);
 
 struct EventArguments {
   std::string from_event;
   std::string until;
 };
 // Sets the bounds that were given. Prints a usage error and returns false if one is invalid.
-bool parse(const EventArguments& arguments, sim::TimelineBounds& bounds);
+bool parse_event_range(const EventArguments& arguments, sim::TimelineBounds& bounds);
 
 // Quotes `text` for a shell, if necessary.
 std::string shell_quote(const std::string& text);

@@ -13,31 +13,31 @@ namespace {
 constexpr off_t kBytesMax = 1 << 16;
 }
 
-CapturedErrors CapturedErrors::make() {
-  CapturedErrors errors;
-  errors.file_ = memfd_create("stderr", MFD_CLOEXEC);
+StderrCapture StderrCapture::create() {
+  StderrCapture errors;
+  errors.fd_ = memfd_create("stderr", MFD_CLOEXEC);
   return errors;
 }
 
-CapturedErrors::~CapturedErrors() {
-  if (file_ >= 0) close(file_);
+StderrCapture::~StderrCapture() {
+  if (fd_ >= 0) close(fd_);
 }
 
-CapturedErrors::CapturedErrors(CapturedErrors&& other) noexcept
-    : file_(std::exchange(other.file_, -1)) {}
+StderrCapture::StderrCapture(StderrCapture&& other) noexcept
+    : fd_(std::exchange(other.fd_, -1)) {}
 
-CapturedErrors& CapturedErrors::operator=(CapturedErrors&& other) noexcept {
-  std::swap(file_, other.file_);
+StderrCapture& StderrCapture::operator=(StderrCapture&& other) noexcept {
+  std::swap(fd_, other.fd_);
   return *this;
 }
 
-bool CapturedErrors::redirect_stderr() const { return dup2(file_, STDERR_FILENO) >= 0; }
+bool StderrCapture::redirect_stderr() const { return dup2(fd_, STDERR_FILENO) >= 0; }
 
-std::string CapturedErrors::text() const {
+std::string StderrCapture::text() const {
   struct stat found;
-  if (file_ < 0 || fstat(file_, &found) != 0) return "";
+  if (fd_ < 0 || fstat(fd_, &found) != 0) return "";
   std::string text(size_t(std::min(found.st_size, kBytesMax)), '\0');
-  const ssize_t got = pread(file_, text.data(), text.size(), found.st_size - off_t(text.size()));
+  const ssize_t got = pread(fd_, text.data(), text.size(), found.st_size - off_t(text.size()));
   text.resize(size_t(std::max<ssize_t>(got, 0)));
   return text;
 }

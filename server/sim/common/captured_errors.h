@@ -6,15 +6,15 @@
 
 namespace vordb::server {
 
-class CapturedErrors {
+class StderrCapture {
  public:
-  CapturedErrors() = default;  // captures nothing
+  StderrCapture() = default;  // captures nothing
   // If no file descriptor is available, ok() is false and nothing is captured.
-  static CapturedErrors make();
-  ~CapturedErrors();
-  CapturedErrors(CapturedErrors&& other) noexcept;
-  CapturedErrors& operator=(CapturedErrors&& other) noexcept;
-  bool ok() const { return file_ >= 0; }
+  static StderrCapture create();
+  ~StderrCapture();
+  StderrCapture(StderrCapture&& other) noexcept;
+  StderrCapture& operator=(StderrCapture&& other) noexcept;
+  bool ok() const { return fd_ >= 0; }
 
   // Redirects standard error to this buffer. Call it in the child. Returns false on failure.
   bool redirect_stderr() const;
@@ -23,7 +23,7 @@ class CapturedErrors {
   std::string text() const;
 
  private:
-  int file_ = -1;
+  int fd_ = -1;
 };
 
 }  // namespace vordb::server

@@ -46,7 +46,7 @@ CommandLine::~CommandLine() = default;
 
 Subcommand CommandLine::add(const char* name, const std::string& help, std::function<int()> run) {
   CLI::App& command = *app_->add_subcommand(name, help);
-  command.callback([this, run = std::move(run)] { chosen_ = run; });
+  command.callback([this, run = std::move(run)] { selected_command_ = run; });
   return Subcommand(command);
 }
 
@@ -64,7 +64,7 @@ int CommandLine::run(int argc, const char* const* argv) {
                                error.get_exit_code()));
     return kExitUsage;
   }
-  return chosen_();
+  return selected_command_();
 }
 
 }  // namespace vordb::server

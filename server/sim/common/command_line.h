@@ -45,7 +45,7 @@ class CommandLine {
 
  private:
   std::unique_ptr<CLI::App> app_;
-  std::function<int()> chosen_;
+  std::function<int()> selected_command_;
 };
 
 }  // namespace vordb::server

@@ -4,12 +4,12 @@
 
 namespace vordb::server {
 
-std::string line_of(const sim::TimelineEvent& event) {
+std::string format_event_line(const sim::TimelineEvent& event) {
   std::string text = absl::StrCat(event.number, "  ", event.time_us, " us  ", event.lane.name());
   if (event.lane.kind == sim::Lane::Kind::kNode) absl::StrAppend(&text, "/", event.shard);
   absl::StrAppend(&text, " ", to_string(event.kind));
   if (!event.input.empty()) absl::StrAppend(&text, ": ", event.input);
-  for (const sim::TimelineMessage& message : event.arrived) {
+  for (const sim::TimelineMessage& message : event.received_messages) {
     absl::StrAppend(&text, " from n", message.from);
     if (message.result != sim::DeliveryResult::kArrived)
       absl::StrAppend(&text, " (", to_string(message.result), ")");
@@ -17,12 +17,12 @@ std::string line_of(const sim::TimelineEvent& event) {
   return text;
 }
 
-std::string text_of(const sim::TimelineEvent& event) {
-  std::string text = line_of(event) + "\n";
+std::string format_event_details(const sim::TimelineEvent& event) {
+  std::string text = format_event_line(event) + "\n";
   absl::StrAppend(&text, "  phase ", event.phase, ", scheduled by event ", event.cause, "\n");
-  for (const sim::TimelineMessage& message : event.arrived)
+  for (const sim::TimelineMessage& message : event.received_messages)
     absl::StrAppend(&text, "  ", message.body, "\n");
-  for (const sim::TimelineMessage& message : event.lost)
+  for (const sim::TimelineMessage& message : event.lost_messages)
     absl::StrAppend(&text, "  ", message.name, " to n", message.to, ": ", to_string(message.result),
                     "\n");
   for (const sim::TimelineNote& note : event.notes)

@@ -8,8 +8,8 @@
 namespace vordb::server {
 
 // Returns one line, such as "12  31250 us  n1/0 peer_message: digest from n2".
-std::string line_of(const sim::TimelineEvent& event);
+std::string format_event_line(const sim::TimelineEvent& event);
 // Returns that line, followed by the event's phase, cause, messages and notes.
-std::string text_of(const sim::TimelineEvent& event);
+std::string format_event_details(const sim::TimelineEvent& event);
 
 }  // namespace vordb::server

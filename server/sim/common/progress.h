@@ -10,21 +10,21 @@ namespace vordb::server {
 
 struct ProgressStats {
   uint64_t runs = 0;
-  uint64_t requested = 0;
-  uint64_t failed = 0;
+  uint64_t requested_runs = 0;
+  uint64_t failed_runs = 0;
   uint64_t new_runs = 0;  // runs completed during `elapsed_ms`, excluding resumed ones
-  uint64_t ms = 0;
+  uint64_t elapsed_ms = 0;
 };
 // Formats a bar such as "[#####...............] 25 of 100 runs, 1 failed, 12 s left".
 std::string progress_bar(const ProgressStats& stats);
 
-class Progress {
+class ProgressPrinter {
  public:
-  explicit Progress(bool enabled);
+  explicit ProgressPrinter(bool enabled);
   // Clears the progress line.
-  ~Progress() { clear(); }
-  Progress(const Progress&) = delete;
-  Progress& operator=(const Progress&) = delete;
+  ~ProgressPrinter() { clear(); }
+  ProgressPrinter(const ProgressPrinter&) = delete;
+  ProgressPrinter& operator=(const ProgressPrinter&) = delete;
 
   void show(const ProgressStats& stats);
   // Shows a status text, on a terminal only.
@@ -33,8 +33,8 @@ class Progress {
 
  private:
   bool enabled_;
-  bool terminal_;
-  bool shown_ = false;
+  bool is_terminal_;
+  bool has_line_ = false;
   uint64_t next_ms_ = 0;
 };
 

@@ -17,15 +17,15 @@ using sim::explore::CheckedProperty;
 // Maps a property of the model checker to the equivalent property of the simulator.
 Property property_of(CheckedProperty checked) {
   switch (checked) {
-    case CheckedProperty::kReadSeesAcked:
-      return Property::kQuorumReadSeesAck;
-    case CheckedProperty::kConverges:
-    case CheckedProperty::kSettles:
-      return Property::kClusterSettles;
+    case CheckedProperty::kReadYourWrites:
+      return Property::kQuorumReadYourWrites;
+    case CheckedProperty::kConvergence:
+    case CheckedProperty::kAdminCompletion:
+      return Property::kClusterConvergence;
     case CheckedProperty::kOneConfiguration:
-      return Property::kOneConfiguration;
+      return Property::kConfigurationAgreement;
   }
-  return Property::kClusterSettles;
+  return Property::kClusterConvergence;
 }
 
 void add_proofs(const Json& laws, const std::string& property, std::vector<Assurance>& assurances) {
@@ -52,8 +52,8 @@ void add_proofs(const Json& laws, const std::string& property, std::vector<Assur
 }
 
 std::string assurance_level(const SearchOutcome& search) {
-  if (search.result.violated()) return "VIOLATED";
-  if (!search.result.complete) return "incomplete";
+  if (search.result.has_violation()) return "VIOLATED";
+  if (!search.result.is_complete) return "incomplete";
   if (search.exploration.exhaustive) return "complete: all interleavings within bounds";
   const size_t deviations = search.exploration.deviations;
   if (deviations == 0) return "complete: default schedule with client requests at any point";
@@ -68,7 +68,7 @@ void add_explorations(const std::vector<SearchOutcome>& searches, Property prope
     const bool exhaustive = search.exploration.exhaustive;
     for (const CheckedProperty checked : checked_properties(search.exploration, exhaustive)) {
       const bool tested =
-          search.result.violated() || search.result.stats.relevant[size_t(checked)] > 0;
+          search.result.has_violation() || search.result.stats.relevant_checks[size_t(checked)] > 0;
       if (tested && property_of(checked) == property)
         names[assurance_level(search)].emplace_back(search.exploration.name);
     }
@@ -83,9 +83,9 @@ void add_samples(const std::vector<SwarmReport>& swarms, Property property,
   uint64_t runs = 0, relevant = 0, violated = 0;
   for (const SwarmReport& report : swarms) {
     const sim::PropertyCount& count = report.swarm.properties[size_t(property)];
-    runs += count.relevant > 0 ? report.swarm.runs : 0;
-    relevant += count.relevant;
-    violated += count.violated;
+    runs += count.relevant_checks > 0 ? report.swarm.runs : 0;
+    relevant += count.relevant_checks;
+    violated += count.failed_checks;
   }
   if (relevant == 0) return;
   assurances.push_back({to_string(property), "simulation", violated > 0 ? "VIOLATED" : "sampled",
@@ -98,7 +98,7 @@ void add_samples(const std::vector<SwarmReport>& swarms, Property property,
 std::vector<Assurance> assurances_of(const Json& laws, const std::vector<SearchOutcome>& searches,
                                      const std::vector<SwarmReport>& swarms) {
   std::vector<Assurance> assurances;
-  for (int i = 0; i < sim::kProperties; ++i) {
+  for (int i = 0; i < sim::kPropertyCount; ++i) {
     const auto property = Property(i);
     if (property == Property::kCanary) continue;
     add_proofs(laws, to_string(property), assurances);
@@ -119,7 +119,7 @@ std::string markdown_of(const std::vector<Assurance>& assurances) {
       "| property | method | assurance level | evidence |\n|---|---|---|---|\n";
   for (const Assurance& each : assurances)
     absl::StrAppend(&out, "| `", each.property, "` | ", each.method, " | ", each.level, " | ",
-                    each.shown_by, " |\n");
+                    each.evidence, " |\n");
   return out;
 }
 
@@ -129,8 +129,8 @@ Json json_of(const std::vector<Assurance>& assurances) {
     out.push_back({{"property", each.property},
                    {"method", each.method},
                    {"level", each.level},
-                   {"shown_by", each.shown_by},
-                   {"violated", each.violated}});
+                   {"shown_by", each.evidence},
+                   {"violated", each.is_violated}});
   return out;
 }
 

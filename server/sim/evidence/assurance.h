@@ -25,8 +25,8 @@ struct Assurance {
   std::string property;
   std::string method;  // "proofs", "model checking" or "simulation"
   std::string level;
-  std::string shown_by;
-  bool violated = false;
+  std::string evidence;
+  bool is_violated = false;
 };
 
 // `laws` is the output of `vordb-proofs --json`, and `swarms` are batches of simulation runs. The

@@ -14,8 +14,8 @@ SearchOutcome search_of(const char* name, bool exhaustive, bool complete) {
   search.exploration.exhaustive = exhaustive;
   search.exploration.deviations = exhaustive ? 0 : 1;
   search.exploration.model.reads = 0;
-  search.result.complete = complete;
-  search.result.stats.relevant[size_t(CheckedProperty::kConverges)] = 7;
+  search.result.is_complete = complete;
+  search.result.stats.relevant_checks[size_t(CheckedProperty::kConvergence)] = 7;
   return search;
 }
 
@@ -27,15 +27,15 @@ std::vector<std::string> lines_of(const std::vector<Assurance>& assurances) {
   std::vector<std::string> lines;
   lines.reserve(assurances.size());
   for (const Assurance& each : assurances)
-    lines.push_back(each.property + ", " + each.method + ": " + each.level + ", " + each.shown_by +
-                    (each.violated ? " !" : ""));
+    lines.push_back(each.property + ", " + each.method + ": " + each.level + ", " + each.evidence +
+                    (each.is_violated ? " !" : ""));
   return lines;
 }
 
 TEST_CASE("assurance: the methods of each property are listed strongest first") {
   SwarmReport swarm;
   swarm.swarm.runs = 5;
-  swarm.swarm.properties[size_t(sim::Property::kClusterSettles)] = {10, 4, 0};
+  swarm.swarm.properties[size_t(sim::Property::kClusterConvergence)] = {10, 4, 0};
   const auto laws =
       nlohmann::json::array({law("set-commutative", true), law("set-idempotent", true)});
   const std::vector<SearchOutcome> searches = {search_of("move", false, true),

@@ -24,21 +24,21 @@ struct EvidenceTotals {
     for (const SwarmReport& report : reports) {
       const SwarmResult& swarm = report.swarm;
       for (size_t i = 0; i < properties.size(); ++i) {
-        properties[i].evaluated += swarm.properties[i].evaluated;
-        properties[i].relevant += swarm.properties[i].relevant;
-        properties[i].violated += swarm.properties[i].violated;
+        properties[i].checks += swarm.properties[i].checks;
+        properties[i].relevant_checks += swarm.properties[i].relevant_checks;
+        properties[i].failed_checks += swarm.properties[i].failed_checks;
       }
       for (size_t i = 0; i < hits.size(); ++i) hits[i] += swarm.faults[i].hits;
-      for (size_t i = 0; i < fired.size(); ++i) fired[i] += swarm.sites[i].fired;
-      add(crash_points, swarm.crash_points);
+      for (size_t i = 0; i < fired.size(); ++i) fired[i] += swarm.sites[i].fire_count;
+      add(crash_points, swarm.crash_points_reached);
       add(aimed_crashes, swarm.crash_point_hits);
-      add(injected, swarm.disk_injected);
-      add(seen, swarm.disk_seen);
+      add(injected, swarm.disk_faults_injected);
+      add(seen, swarm.disk_faults_hit);
       messages.add(swarm.messages);
     }
   }
 
-  std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kProperties);
+  std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kPropertyCount);
   std::vector<uint64_t> hits = std::vector<uint64_t>(sim::kFaultKinds);
   std::vector<uint64_t> fired = std::vector<uint64_t>(sim::site_count());
   std::vector<uint64_t> crash_points = std::vector<uint64_t>(sim::kCrashPoints);
@@ -65,49 +65,49 @@ std::string scenarios_where(const std::vector<SwarmReport>& reports,
   return absl::StrJoin(names, ", ");
 }
 
-std::vector<std::string> mutants_killed_by(const Evidence& evidence, const std::string& property) {
+std::vector<std::string> mutants_killed_by(const VerificationResults& evidence, const std::string& property) {
   return evidence.mutants ? evidence.mutants->killed_by(property) : std::vector<std::string>();
 }
 
 // The canary fails on purpose in scenarios that enable it, so it is omitted from the report.
 bool is_canary(sim::Property property) { return property == sim::Property::kCanary; }
 
-void add_runs(std::string& out, const Evidence& evidence) {
+void add_runs(std::string& out, const VerificationResults& evidence) {
   out +=
       "## Runs\n\n| scenario | verdict | runs | acknowledged | crashes | simulated s | events | "
       "events/s | x real time |\n|---|---|---:|---:|---:|---:|---:|---:|---:|\n";
   for (const SwarmReport& report : evidence.reports) {
     const SwarmResult& swarm = report.swarm;
     absl::StrAppend(&out, "| ", report.scenario.name, " | ", verdict(swarm), " | ", swarm.runs,
-                    " | ", swarm.acknowledged, " | ", swarm.crashes, " | ",
+                    " | ", swarm.acknowledged_writes, " | ", swarm.crashes, " | ",
                     swarm.simulated_us / 1'000'000, " | ", swarm.events, " | ",
-                    rate(swarm.events, swarm.real_ms), " | ",
-                    rate(swarm.simulated_us / 1'000'000, swarm.real_ms), " |\n");
+                    format_rate(swarm.events, swarm.real_ms), " | ",
+                    format_rate(swarm.simulated_us / 1'000'000, swarm.real_ms), " |\n");
   }
 }
 
-void add_properties(std::string& out, const Evidence& evidence, const EvidenceTotals& totals) {
+void add_properties(std::string& out, const VerificationResults& evidence, const EvidenceTotals& totals) {
   out +=
       "\n## Properties\n\nA property is evaluated whenever the state that it covers may have "
       "changed. A check is *relevant* if the covered situation actually occurred, so that a bug "
       "would have been detected.\n\n"
       "| property | description | evaluated | relevant | relevant in scenarios | mutants killed |\n"
       "|---|---|---:|---:|---|---|\n";
-  for (int i = 0; i < sim::kProperties; ++i) {
+  for (int i = 0; i < sim::kPropertyCount; ++i) {
     const auto property = sim::Property(i);
     if (is_canary(property)) continue;
     const sim::PropertyCount& count = totals.properties[size_t(i)];
     absl::StrAppend(
         &out, "| `", to_string(property), "` | ", sim::description_of(property), " | ",
-        count.evaluated, " | ", count.relevant, " | ",
+        count.checks, " | ", count.relevant_checks, " | ",
         scenarios_where(
             evidence.reports,
-            [i](const SwarmResult& swarm) { return swarm.properties[size_t(i)].relevant > 0; }),
+            [i](const SwarmResult& swarm) { return swarm.properties[size_t(i)].relevant_checks > 0; }),
         " | ", absl::StrJoin(mutants_killed_by(evidence, to_string(property)), ", "), " |\n");
   }
 }
 
-void add_faults(std::string& out, const Evidence& evidence, const EvidenceTotals& totals) {
+void add_faults(std::string& out, const VerificationResults& evidence, const EvidenceTotals& totals) {
   out +=
       "\n## Faults\n\nThe faults are described in the [fault model](fault-model.md).\n\n"
       "| fault | hits | scenarios |\n|---|---:|---|\n";
@@ -156,13 +156,13 @@ void add_mutant_results(std::string& out, const std::optional<MutantReport>& rep
 
 }  // namespace
 
-std::vector<std::string> coverage_gaps_of(const Evidence& evidence) {
+std::vector<std::string> coverage_gaps_of(const VerificationResults& evidence) {
   const EvidenceTotals totals(evidence.reports);
   std::vector<std::string> gaps;
-  for (int i = 0; i < sim::kProperties; ++i) {
+  for (int i = 0; i < sim::kPropertyCount; ++i) {
     const std::string name = to_string(sim::Property(i));
     if (is_canary(sim::Property(i))) continue;
-    if (totals.properties[size_t(i)].relevant == 0)
+    if (totals.properties[size_t(i)].relevant_checks == 0)
       gaps.push_back("property " + name + ": never exercised");
     if (evidence.mutants && mutants_killed_by(evidence, name).empty())
       gaps.push_back("property " + name + ": not violated by any mutant");
@@ -195,12 +195,12 @@ std::vector<std::string> coverage_gaps_of(const Evidence& evidence) {
   } else {
     gaps.emplace_back("mutation testing was not run");
   }
-  if (!evidence.laws.is_array())
+  if (!evidence.proof_results.is_array())
     gaps.emplace_back("no proof results: `vordb-proofs` is missing or failed");
   for (const SearchOutcome& search : evidence.searches) {
     const sim::explore::Exploration& exploration = search.exploration;
     const std::string name = "model " + std::string(exploration.name) + ": ";
-    if (!search.result.complete)
+    if (!search.result.is_complete)
       gaps.push_back(absl::StrCat(name, "explored only to depth ", search.result.depth));
     for (const std::string& gap :
          coverage_gaps(exploration, search.result.stats, exploration.exhaustive))
@@ -209,7 +209,7 @@ std::vector<std::string> coverage_gaps_of(const Evidence& evidence) {
   return gaps;
 }
 
-std::string markdown_of(const Evidence& evidence) {
+std::string markdown_of(const VerificationResults& evidence) {
   const EvidenceTotals totals(evidence.reports);
   std::string out = "# Verification report\n\nGenerated by `" + evidence.command + "`";
   if (!evidence.commit.empty()) absl::StrAppend(&out, " at commit `", evidence.commit, "`");
@@ -218,7 +218,7 @@ std::string markdown_of(const Evidence& evidence) {
                   "; each commit uses different seeds.\n\n");
   add_runs(out, evidence);
   add_properties(out, evidence, totals);
-  out += markdown_of(assurances_of(evidence.laws, evidence.searches, evidence.reports));
+  out += markdown_of(assurances_of(evidence.proof_results, evidence.searches, evidence.reports));
   add_faults(out, evidence, totals);
   add_mutant_results(out, evidence.mutants);
   out +=
@@ -230,13 +230,13 @@ std::string markdown_of(const Evidence& evidence) {
   return out;
 }
 
-std::string json_of(const Evidence& evidence) {
+std::string json_of(const VerificationResults& evidence) {
   Json out = {
       {"commit", evidence.commit},
       {"command", evidence.command},
       {"swarms", Json::array()},
       {"gaps", coverage_gaps_of(evidence)},
-      {"assurance", json_of(assurances_of(evidence.laws, evidence.searches, evidence.reports))},
+      {"assurance", json_of(assurances_of(evidence.proof_results, evidence.searches, evidence.reports))},
       {"mutants", evidence.mutants ? json_of(*evidence.mutants) : Json()}};
   for (const SwarmReport& report : evidence.reports) {
     Json swarm = json_of(report);

@@ -15,12 +15,12 @@
 
 namespace vordb::server {
 
-struct Evidence {
+struct VerificationResults {
   std::string commit;   // empty: unknown
   std::string command;  // command line that generated the report
   std::vector<SwarmReport> reports;
   std::vector<SearchOutcome> searches;
-  nlohmann::json laws;  // output of `vordb-proofs --json`; null: not run
+  nlohmann::json proof_results;  // output of `vordb-proofs --json`; null: not run
   std::optional<MutantReport> mutants;  // empty: mutation testing was not run
 };
 
@@ -28,9 +28,9 @@ struct Evidence {
 // (injected defect) violated, a fault or injected crash that never took effect, a message that was
 // never delivered in a possible receiver state, an undetected mutant, incomplete or vacuous model
 // checking, or missing proof or mutant results.
-std::vector<std::string> coverage_gaps_of(const Evidence& evidence);
+std::vector<std::string> coverage_gaps_of(const VerificationResults& evidence);
 
-std::string markdown_of(const Evidence& evidence);
-std::string json_of(const Evidence& evidence);
+std::string markdown_of(const VerificationResults& evidence);
+std::string json_of(const VerificationResults& evidence);
 
 }  // namespace vordb::server

@@ -15,25 +15,25 @@ using sim::Property;
 SwarmReport report_of(const std::string& name, Property relevant) {
   SwarmReport report;
   report.scenario.name = name;
-  report.swarm.requested = report.swarm.runs = 2;
+  report.swarm.requested_runs = report.swarm.runs = 2;
   report.swarm.events = 3000;
   report.swarm.real_ms = 1000;
   report.swarm.simulated_us = 40'000'000;
-  report.swarm.acknowledged = 17;
+  report.swarm.acknowledged_writes = 17;
   report.swarm.seeds = {{7}, {8}};
   report.swarm.properties[size_t(relevant)] = {100, 9, 0};
   report.swarm.faults[size_t(sim::FaultKind::kCrash)].hits = 4;
-  report.swarm.crash_point_hits[size_t(sim::CrashPoint::kDurable)] = 3;
-  report.swarm.disk_seen[0] = 1;
-  report.swarm.sites[sim::index_of(VnodeSite::kAcksTwice)].fired = 5;
+  report.swarm.crash_point_hits[size_t(sim::CrashPoint::kBatchDurable)] = 3;
+  report.swarm.disk_faults_hit[0] = 1;
+  report.swarm.sites[sim::index_of(VnodeSite::kDuplicateAck)].fire_count = 5;
   return report;
 }
 
-Evidence sample_evidence() {
-  Evidence evidence;
+VerificationResults sample_evidence() {
+  VerificationResults evidence;
   evidence.commit = "abc";
   evidence.command = "vordb-sim verify --seeds 2";
-  evidence.reports = {report_of("one", Property::kAckedDurable),
+  evidence.reports = {report_of("one", Property::kWriteDurability),
                       report_of("two", Property::kConverged)};
   const CheckResult kill = {
       "scenario one", MutantVerdict::kKilled, "seed 9", "acked_durable", 9, 3};
@@ -69,7 +69,7 @@ TEST_CASE("evidence: the report lists runs, properties, faults and mutants") {
 }
 
 TEST_CASE("evidence: each coverage gap is listed by name") {
-  Evidence evidence = sample_evidence();
+  VerificationResults evidence = sample_evidence();
   const auto has_gap = [&](const std::string& text) {
     const std::vector<std::string> gaps = coverage_gaps_of(evidence);
     return std::find(gaps.begin(), gaps.end(), text) != gaps.end();
@@ -100,7 +100,7 @@ TEST_CASE("evidence: each coverage gap is listed by name") {
 
 TEST_CASE("evidence: summary columns stay aligned with non-ASCII scenario names") {
   const std::string summary = summary_of(
-      {report_of("plain", Property::kAckedDurable), report_of("日本語", Property::kAckedDurable)});
+      {report_of("plain", Property::kWriteDurability), report_of("日本語", Property::kWriteDurability)});
   const size_t plain = summary.find("plain" + std::string(20, ' ') + "PASS");
   CHECK(plain != std::string::npos);
   CHECK_MESSAGE(summary.find("日本語" + std::string(19, ' ') + "PASS") != std::string::npos,

@@ -71,9 +71,9 @@ absl::Status parse_properties(const std::string& text, Mutant& mutant) {
   mutant.properties = absl::StrSplit(text, ',');
   for (std::string& name : mutant.properties) {
     absl::StripAsciiWhitespace(&name);
-    if (name != kAbort && !sim::find_property(name).has_value())
+    if (name != kAbortProperty && !sim::find_property(name).has_value())
       return malformed("Property: unknown property \"", name,
-                       "\"; expected a name from sim/checkers/findings.h or \"", kAbort, "\"");
+                       "\"; expected a name from sim/checkers/findings.h or \"", kAbortProperty, "\"");
   }
   return absl::OkStatus();
 }

@@ -27,7 +27,7 @@ namespace vordb::server {
 inline constexpr const char* kMutantsDirectory = "scenarios/mutants";
 
 // The "Property:" value for a simulator process that aborts.
-inline constexpr const char* kAbort = "abort";
+inline constexpr const char* kAbortProperty = "abort";
 
 struct MutantCheck {
   // Ordered by typical cost, cheapest first.

@@ -95,44 +95,44 @@ absl::Status copy_over(const fs::path& from, const fs::path& to) {
 
 }  // namespace
 
-MutantBuild::MutantBuild(std::string source, uint32_t jobs)
+MutantBuilder::MutantBuilder(std::string source, uint32_t jobs)
     : source_(std::move(source)),
-      work_((fs::path(source_) / "build/mutants").string()),
-      copy_(work_ + "/source"),
+      work_directory_((fs::path(source_) / "build/mutants").string()),
+      source_copy_(work_directory_ + "/source"),
       jobs_(jobs) {}
 
-MutantBuild::~MutantBuild() {
-  if (lock_ >= 0) close(lock_);
+MutantBuilder::~MutantBuilder() {
+  if (lock_fd_ >= 0) close(lock_fd_);
 }
 
-std::string MutantBuild::baseline_program(const std::string& target) const {
-  return work_ + "/baseline/" + target;
+std::string MutantBuilder::baseline_program(const std::string& target) const {
+  return work_directory_ + "/baseline/" + target;
 }
 
-std::string MutantBuild::mutant_program(const std::string& target) const {
-  return copy_ + "/build/mutants/bin/" + target;
+std::string MutantBuilder::mutant_program(const std::string& target) const {
+  return source_copy_ + "/build/mutants/bin/" + target;
 }
 
-absl::Status MutantBuild::open() {
+absl::Status MutantBuilder::open() {
   std::error_code error;
-  fs::create_directories(copy_, error);
+  fs::create_directories(source_copy_, error);
   // Child processes inherit the lock. A compiler that outlives a killed run therefore cannot write
   // a mutated object file into the build of the next run.
-  lock_ = ::open((work_ + "/lock").c_str(), O_RDWR | O_CREAT, 0644);
-  if (lock_ < 0) return absl::InternalError("cannot create " + work_ + "/lock");
-  if (flock(lock_, LOCK_EX | LOCK_NB) != 0) {
-    std::cerr << "mutants: waiting for another run to release " << work_ << std::endl;
-    if (flock(lock_, LOCK_EX) != 0) return absl::InternalError("cannot lock " + work_ + "/lock");
+  lock_fd_ = ::open((work_directory_ + "/lock").c_str(), O_RDWR | O_CREAT, 0644);
+  if (lock_fd_ < 0) return absl::InternalError("cannot create " + work_directory_ + "/lock");
+  if (flock(lock_fd_, LOCK_EX | LOCK_NB) != 0) {
+    std::cerr << "mutants: waiting for another run to release " << work_directory_ << std::endl;
+    if (flock(lock_fd_, LOCK_EX) != 0) return absl::InternalError("cannot lock " + work_directory_ + "/lock");
   }
   return update_copy();
 }
 
 // Unchanged files keep their modification times and are not recompiled.
-absl::Status MutantBuild::update_copy() {
-  const std::set<std::string> files = list_sources(source_, work_);
+absl::Status MutantBuilder::update_copy() {
+  const std::set<std::string> files = list_sources(source_, work_directory_);
   Fingerprint hash;
   for (const std::string& file : files) {
-    const std::string from = source_ + "/" + file, to = copy_ + "/" + file;
+    const std::string from = source_ + "/" + file, to = source_copy_ + "/" + file;
     const std::string contents = contents_or_empty(from);
     if (affects_results(file)) {
       hash.add(file);
@@ -143,50 +143,50 @@ absl::Status MutantBuild::update_copy() {
   }
   source_hash_ = hash.digest().second;
   std::error_code error;
-  for (const std::string& file : list_tree(copy_)) {
-    if (!files.contains(file)) fs::remove(copy_ + "/" + file, error);
+  for (const std::string& file : list_tree(source_copy_)) {
+    if (!files.contains(file)) fs::remove(source_copy_ + "/" + file, error);
   }
   return absl::OkStatus();
 }
 
-absl::Status MutantBuild::run_patch(const Mutant& mutant, bool dry_run) const {
+absl::Status MutantBuilder::run_patch(const Mutant& mutant, bool dry_run) const {
   // Without --forward, --batch would reverse a patch whose change is already present.
-  std::vector<std::string> argv = {"patch", "-d", copy_, "-i", patch_path(copy_, mutant.name)};
+  std::vector<std::string> argv = {"patch", "-d", source_copy_, "-i", patch_path(source_copy_, mutant.name)};
   argv.insert(argv.end(), {"-p1", "--batch", "--forward", "--no-backup-if-mismatch", "-r", "-"});
   if (dry_run) argv.emplace_back("--dry-run");
-  return run_tool("patch does not apply", argv, work_ + "/patch.log");
+  return run_tool("patch does not apply", argv, work_directory_ + "/patch.log");
 }
 
 // Restores the saved contents. Reversing the patch could match at a different offset.
-absl::Status MutantBuild::revert() {
-  applied_.clear();
-  for (const auto& [path, contents] : originals_) {
+absl::Status MutantBuilder::revert() {
+  applied_mutant_.clear();
+  for (const auto& [path, contents] : original_files_) {
     if (const std::string error = write_file_atomically(path, contents); !error.empty())
       return absl::InternalError(error);
   }
-  originals_.clear();
+  original_files_.clear();
   return absl::OkStatus();
 }
 
-absl::Status MutantBuild::build(const std::string& target) {
-  if (!configured_) {
-    absl::Status status = run_tool("cmake failed", {"cmake", "-S", copy_, "--preset", "mutants"},
-                                   work_ + "/configure.log");
+absl::Status MutantBuilder::build(const std::string& target) {
+  if (!is_configured_) {
+    absl::Status status = run_tool("cmake failed", {"cmake", "-S", source_copy_, "--preset", "mutants"},
+                                   work_directory_ + "/configure.log");
     if (!status.ok()) return status;
-    configured_ = true;
+    is_configured_ = true;
   }
   // Not `cmake --build`: only a direct child is killed together with this process.
   return run_tool("build failed",
-                  {"ninja", "-C", copy_ + "/build/mutants", "-j", absl::StrCat(jobs_), target},
-                  work_ + "/build.log");
+                  {"ninja", "-C", source_copy_ + "/build/mutants", "-j", absl::StrCat(jobs_), target},
+                  work_directory_ + "/build.log");
 }
 
-absl::Status MutantBuild::check_patch(const Mutant& mutant) {
+absl::Status MutantBuilder::check_patch(const Mutant& mutant) {
   if (absl::Status status = revert(); !status.ok()) return status;
   return run_patch(mutant, /*dry_run=*/true);
 }
 
-absl::Status MutantBuild::build_baseline(const std::string& target) {
+absl::Status MutantBuilder::build_baseline(const std::string& target) {
   if (baselines_.contains(target)) return absl::OkStatus();
   absl::Status status = revert();
   if (status.ok()) status = build(target);
@@ -195,13 +195,13 @@ absl::Status MutantBuild::build_baseline(const std::string& target) {
   return status;
 }
 
-absl::Status MutantBuild::build_mutant(const Mutant& mutant, const std::string& target) {
-  if (applied_ != mutant.name) {
+absl::Status MutantBuilder::build_mutant(const Mutant& mutant, const std::string& target) {
+  if (applied_mutant_ != mutant.name) {
     if (absl::Status status = revert(); !status.ok()) return status;
     for (const std::string& file : mutant.files)
-      originals_[copy_ + "/" + file] = contents_or_empty(copy_ + "/" + file);
+      original_files_[source_copy_ + "/" + file] = contents_or_empty(source_copy_ + "/" + file);
     if (absl::Status status = run_patch(mutant, /*dry_run=*/false); !status.ok()) return status;
-    applied_ = mutant.name;
+    applied_mutant_ = mutant.name;
   }
   return build(target);
 }

@@ -14,13 +14,13 @@
 namespace vordb::server {
 
 // Methods return Internal, with the path of a log, if a tool or a file operation fails.
-class MutantBuild {
+class MutantBuilder {
  public:
   // `source` is an absolute path. `jobs` is the number of parallel compiler processes.
-  MutantBuild(std::string source, uint32_t jobs);
-  ~MutantBuild();
-  MutantBuild(const MutantBuild&) = delete;
-  MutantBuild& operator=(const MutantBuild&) = delete;
+  MutantBuilder(std::string source, uint32_t jobs);
+  ~MutantBuilder();
+  MutantBuilder(const MutantBuilder&) = delete;
+  MutantBuilder& operator=(const MutantBuilder&) = delete;
 
   // Locks the work directory, waiting for another run if necessary, and updates the copy. This also
   // removes a mutant left by an interrupted run. Must be called first.
@@ -36,8 +36,8 @@ class MutantBuild {
   // Builds mutant_program(target) with `mutant` in place of the previous one.
   absl::Status build_mutant(const Mutant& mutant, const std::string& target);
 
-  const std::string& work_directory() const { return work_; }
-  const std::string& source_copy() const { return copy_; }
+  const std::string& work_directory() const { return work_directory_; }
+  const std::string& source_copy() const { return source_copy_; }
   std::string baseline_program(const std::string& target) const;
   std::string mutant_program(const std::string& target) const;
 
@@ -48,15 +48,15 @@ class MutantBuild {
   absl::Status build(const std::string& target);
 
   std::string source_;
-  std::string work_;
-  std::string copy_;
+  std::string work_directory_;
+  std::string source_copy_;
   uint32_t jobs_;
-  int lock_ = -1;
+  int lock_fd_ = -1;
   uint64_t source_hash_ = 0;
-  bool configured_ = false;
+  bool is_configured_ = false;
   std::set<std::string> baselines_;               // targets that have a baseline program
-  std::string applied_;                           // name of the mutant in the copy, if any
-  std::map<std::string, std::string> originals_;  // path -> contents before the last patch
+  std::string applied_mutant_;                           // name of the mutant in the copy, if any
+  std::map<std::string, std::string> original_files_;  // path -> contents before the last patch
 };
 
 }  // namespace vordb::server

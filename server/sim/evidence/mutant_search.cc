@@ -45,7 +45,7 @@ struct CheckOutput {
   }
 };
 
-CheckOutput run_logged(const MutantSearch& search, const std::vector<std::string>& argv,
+CheckOutput run_logged(const MutantSearchOptions& search, const std::vector<std::string>& argv,
                        double timeout_seconds = kCheckTimeoutSeconds) {
   const std::string log = search.work_directory + "/check";
   const Stopwatch stopwatch;
@@ -57,7 +57,7 @@ CheckOutput run_logged(const MutantSearch& search, const std::vector<std::string
 }
 
 // Runs any check but a scenario. A nonzero `history` restricts a histories check to that seed.
-CheckOutput run_fixed_check(const MutantCheck& check, const MutantSearch& search,
+CheckOutput run_fixed_check(const MutantCheck& check, const MutantSearchOptions& search,
                             const std::string& program, uint64_t history = 0) {
   const std::string filter = "--test-case=" + check.test_filter;
   switch (check.kind) {
@@ -91,7 +91,7 @@ CheckResult check_error(const MutantCheck& check, std::string detail) {
   return {check.name, MutantVerdict::kError, std::move(detail)};
 }
 
-CheckResult evaluate_fixed_check(const MutantCheck& check, const MutantSearch& search) {
+CheckResult evaluate_fixed_check(const MutantCheck& check, const MutantSearchOptions& search) {
   const CheckOutput output = run_fixed_check(check, search, search.mutant_program);
   if (output.passed()) {
     if (!check.test_filter.empty() && number_after("test cases:", output.out) == 0)
@@ -114,7 +114,7 @@ CheckResult evaluate_fixed_check(const MutantCheck& check, const MutantSearch& s
 
 // Returns the command line `program command SCENARIO options... --set ...`.
 std::vector<std::string> scenario_argv(const Mutant& mutant, const MutantCheck& check,
-                                       const MutantSearch& search, const std::string& program,
+                                       const MutantSearchOptions& search, const std::string& program,
                                        const char* command,
                                        const std::vector<std::string>& options) {
   std::vector<std::string> argv = {
@@ -125,7 +125,7 @@ std::vector<std::string> scenario_argv(const Mutant& mutant, const MutantCheck& 
 }
 
 CheckResult confirm_violation(const Mutant& mutant, const MutantCheck& check,
-                              const MutantSearch& search, const std::string& property,
+                              const MutantSearchOptions& search, const std::string& property,
                               uint64_t seed) {
   const CheckOutput baseline =
       run_logged(search, scenario_argv(mutant, check, search, search.baseline_program, "run",
@@ -140,7 +140,7 @@ CheckResult confirm_violation(const Mutant& mutant, const MutantCheck& check,
 }
 
 CheckResult search_seeds(const Mutant& mutant, const MutantCheck& check,
-                         const MutantSearch& search) {
+                         const MutantSearchOptions& search) {
   const Stopwatch stopwatch;
   uint64_t runs = 0, unexpected = 0, first = search.first_seed;
   std::set<std::string> unexpected_properties;
@@ -180,15 +180,15 @@ CheckResult search_seeds(const Mutant& mutant, const MutantCheck& check,
 
 }  // namespace
 
-CheckResult run_check(const Mutant& mutant, const MutantCheck& check, const MutantSearch& search) {
+CheckResult run_check(const Mutant& mutant, const MutantCheck& check, const MutantSearchOptions& search) {
   return check.kind == MutantCheck::Kind::kScenario ? search_seeds(mutant, check, search)
                                                     : evaluate_fixed_check(check, search);
 }
 
 absl::Status save_golden_script(const Mutant& mutant, const MutantCheck& check,
-                                const CheckResult& kill, const MutantSearch& search,
+                                const CheckResult& kill, const MutantSearchOptions& search,
                                 const std::string& path) {
-  if (kill.property == kAbort) return absl::InternalError("a run that aborts cannot be recorded");
+  if (kill.property == kAbortProperty) return absl::InternalError("a run that aborts cannot be recorded");
   const std::string& program = search.mutant_program;
   const std::string recording = search.work_directory + "/run.rec";
   const std::string shrunk = search.work_directory + "/shrunk.rec";
@@ -213,10 +213,10 @@ absl::Status save_golden_script(const Mutant& mutant, const MutantCheck& check,
   return absl::OkStatus();
 }
 
-std::string violated_property(std::string_view why) {
-  const std::string_view prefix = why.substr(0, why.find(':'));
+std::string violated_property(std::string_view failure_reason) {
+  const std::string_view prefix = failure_reason.substr(0, failure_reason.find(':'));
   if (sim::find_property(prefix).has_value()) return std::string(prefix);
-  return prefix.find("signal") != std::string_view::npos ? kAbort : "";
+  return prefix.find("signal") != std::string_view::npos ? kAbortProperty : "";
 }
 
 }  // namespace vordb::server

@@ -12,7 +12,7 @@
 namespace vordb::server {
 
 // Paths are absolute.
-struct MutantSearch {
+struct MutantSearchOptions {
   std::string mutant_program;
   std::string baseline_program;
   std::string source;          // the source tree that contains the scenarios
@@ -28,17 +28,17 @@ struct MutantSearch {
 
 // A scenario check runs consecutive seeds until the first violation of a run is one of
 // `mutant.properties`.
-CheckResult run_check(const Mutant& mutant, const MutantCheck& check, const MutantSearch& search);
+CheckResult run_check(const Mutant& mutant, const MutantCheck& check, const MutantSearchOptions& search);
 
 // Minimizes the run in which a scenario check killed the mutant and saves it as a golden script (a
 // replayable regression test) that expects the behavior of the baseline. Returns Internal if a step
 // fails; a run that aborts cannot be saved.
 absl::Status save_golden_script(const Mutant& mutant, const MutantCheck& check,
-                                const CheckResult& kill, const MutantSearch& search,
+                                const CheckResult& kill, const MutantSearchOptions& search,
                                 const std::string& path);
 
 // Returns the property named in the "why" field of a failed seed in `vordb-sim swarm --json`,
 // kAbortProperty if the process crashed, or an empty string for any other failure.
-std::string violated_property(std::string_view why);
+std::string violated_property(std::string_view failure_reason);
 
 }  // namespace vordb::server

@@ -41,7 +41,7 @@ struct Harness {
 
   TempDir dir;
   Mutant mutant;
-  MutantSearch search;
+  MutantSearchOptions search;
 };
 
 const std::string kScenario =
@@ -105,7 +105,7 @@ TEST_CASE("mutant search: a scenario must violate a named property, and only wit
 
 TEST_CASE("mutant search: a failed seed is classified by its property, or as an abort") {
   CHECK(violated_property("converged: placement 3: x") == "converged");
-  CHECK(violated_property(classify_exit(SIGABRT).text) == kAbort);
+  CHECK(violated_property(classify_exit(SIGABRT).text) == kAbortProperty);
   CHECK(violated_property(classify_exit(3 << 8).text) == "");
 }
 

@@ -31,7 +31,7 @@ TEST_CASE("mutant: headers are parsed into checks, cheapest first") {
   CHECK(mutant->rule == "D1: acknowledged writes are durable.");
   CHECK(mutant->files == Strings{"core/x.cc"});
   CHECK(mutant->settings == Strings{"duration_ms=4000", "faults.swarm=false"});
-  CHECK(mutant->properties == Strings{"acked_durable", kAbort});
+  CHECK(mutant->properties == Strings{"acked_durable", kAbortProperty});
   Strings checks;
   for (const MutantCheck& check : mutant->checks) checks.push_back(check.target + "/" + check.name);
   REQUIRE(checks == Strings{"sim_test/sim_test a: b*", "vordb-proofs/proofs law",
@@ -65,7 +65,7 @@ TEST_CASE("mutant: every patch has valid headers and scenario settings") {
     for (const MutantCheck& check : mutant.checks) {
       if (check.kind != MutantCheck::Kind::kScenario) continue;
       const auto scenario =
-          load({VORDB_SOURCE_DIR "/scenarios/" + check.subject + ".json", mutant.settings});
+          load_scenario_file({VORDB_SOURCE_DIR "/scenarios/" + check.subject + ".json", mutant.settings});
       CHECK_MESSAGE(scenario.ok(), mutant.name, ": ", scenario.status().ToString());
     }
   }

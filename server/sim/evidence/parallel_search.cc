@@ -71,7 +71,7 @@ struct SharedCounterexample {
     std::strncpy(violation, counterexample.violation.c_str(), sizeof violation - 1);
     count = std::min(counterexample.choices.size(), kChoicesMax);
     std::copy_n(counterexample.choices.begin(), count, choices);
-    then_default = counterexample.then_default;
+    then_default = counterexample.ends_with_default_schedule;
   }
   sim::explore::Counterexample get() const {
     return {violation, {choices, choices + count}, then_default};
@@ -150,7 +150,7 @@ class ParallelSearch {
                  used.private_mb * limits_.jobs + used.shared_mb >= limits_.memory_mb;
       return stopped_;
     });
-    stopped_ = stopped_ || visited_.overflowed() || terminating_.overflowed();
+    stopped_ = stopped_ || visited_.has_overflowed() || terminating_.has_overflowed();
     __atomic_store_n(&self.violated, uint64_t(!search_.violation().empty()), __ATOMIC_RELAXED);
     depth_ += !should_stop();
   }
@@ -223,13 +223,13 @@ class ParallelSearch {
   ExploreResult merge_results(const std::string& error) {
     ExploreResult all;
     all.error = error;
-    all.complete = true;
+    all.is_complete = true;
     all.depth = SIZE_MAX;
     for (const SearchWorkerState& worker : workers_.all()) {
       all.stats.add(worker.stats);
       all.depth = std::min(all.depth, size_t(worker.depth));
       if (worker.violated != 0) all.counterexample = worker.counterexample.get();
-      all.complete = all.complete && worker.stopped == 0 && worker.violated == 0;
+      all.is_complete = all.is_complete && worker.stopped == 0 && worker.violated == 0;
     }
     return all;
   }
@@ -243,7 +243,7 @@ class ParallelSearch {
   size_t depth_ = 0;
   bool stopped_ = false;
   Stopwatch stopwatch_;
-  Progress progress_{true};
+  ProgressPrinter progress_{true};
   uint64_t next_progress_s_ = 1;
 };
 

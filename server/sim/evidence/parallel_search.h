@@ -23,12 +23,12 @@ struct ExploreLimits {
 struct ExploreResult {
   sim::explore::SearchStats stats;
   size_t depth = 0;  // number of fully explored levels
-  bool complete = false;
+  bool is_complete = false;
   sim::explore::Counterexample counterexample;  // its `violation` is empty if none was found
   std::string init_failure;  // assertion that failed while building the initial state; empty: none
   std::string error;         // why the search could not be run; empty on success
 
-  bool violated() const { return !counterexample.violation.empty() || !init_failure.empty(); }
+  bool has_violation() const { return !counterexample.violation.empty() || !init_failure.empty(); }
 };
 
 // Searches until the state space is exhausted, a property is violated or a limit is reached. If a

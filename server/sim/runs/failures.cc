@@ -25,7 +25,7 @@ std::string expected_behavior(const std::string& property) {
   return "A node never fails an assertion or crashes on its own.";
 }
 
-Failure failure_of_seed(const SwarmResult::Seed& seed) {
+Failure failure_of_seed(const SwarmResult::SeedResult& seed) {
   Failure failure;
   failure.signature = seed.signature;
   failure.property = seed.property;
@@ -42,7 +42,7 @@ Failure failure_of_seed(const SwarmResult::Seed& seed) {
 
 std::vector<Failure> failures_of(const SwarmResult& swarm) {
   std::map<std::string, Failure> by_signature;
-  for (const SwarmResult::Seed& seed : swarm.seeds) {
+  for (const SwarmResult::SeedResult& seed : swarm.seeds) {
     if (seed.outcome != sim::RunOutcome::kViolation) continue;
     Failure current = failure_of_seed(seed);
     const auto [it, is_new] = by_signature.emplace(seed.signature, current);
@@ -75,7 +75,7 @@ Failure failure_of(const sim::RunResult& result) {
   return failure;
 }
 
-std::string format_failure(const Failure& failure, uint64_t runs, const std::string& replay) {
+std::string format_failure(const Failure& failure, uint64_t runs, const std::string& replay_command) {
   std::string text = "\nFAILURE " + failure.property;
   if (runs > 0) {
     absl::StrAppend(&text, " in ", failure.count, " of ", runs, " runs");
@@ -90,7 +90,7 @@ std::string format_failure(const Failure& failure, uint64_t runs, const std::str
     for (const absl::string_view line : absl::StrSplit(failure.timeline, '\n', absl::SkipEmpty()))
       absl::StrAppend(&text, "    ", line, "\n");
   }
-  absl::StrAppend(&text, "  replay:    ", replay, "\n");
+  absl::StrAppend(&text, "  replay:    ", replay_command, "\n");
   const std::string& saved =
       failure.shrunk_recording.empty() ? failure.recording : failure.shrunk_recording;
   if (!saved.empty())

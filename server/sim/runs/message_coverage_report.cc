@@ -16,7 +16,7 @@ Json json_of(const sim::MessageCoverage& messages) {
   Json json = Json::object();
   for (size_t row = 0; row < kMessageRows; ++row) {
     for (size_t state = 0; state < kReceiverStates; ++state) {
-      const uint64_t seen = messages.seen(row, ReceiverState(state));
+      const uint64_t seen = messages.deliveries(row, ReceiverState(state));
       if (seen > 0)
         json[vordb::message_table()[row].name()][to_string(ReceiverState(state))] = seen;
     }
@@ -24,12 +24,12 @@ Json json_of(const sim::MessageCoverage& messages) {
   return json;
 }
 
-void add_json(const Json& json, sim::MessageCoverage& messages) {
+void merge_coverage_json(const Json& json, sim::MessageCoverage& messages) {
   for (size_t row = 0; row < kMessageRows; ++row) {
     const auto it = json.find(vordb::message_table()[row].name());
     if (it == json.end()) continue;
     for (size_t state = 0; state < kReceiverStates; ++state) {
-      messages.count(row, ReceiverState(state),
+      messages.record(row, ReceiverState(state),
                      it->value(to_string(ReceiverState(state)), uint64_t{0}));
     }
   }
@@ -41,8 +41,8 @@ namespace {
 std::string unseen_of(const sim::MessageCoverage& messages, size_t row) {
   std::vector<std::string> unseen;
   for (size_t state = 0; state < kReceiverStates; ++state) {
-    const bool possible = vordb::message_table()[row].possible(ReceiverState(state));
-    if (possible && messages.seen(row, ReceiverState(state)) == 0)
+    const bool possible = vordb::message_table()[row].is_possible(ReceiverState(state));
+    if (possible && messages.deliveries(row, ReceiverState(state)) == 0)
       unseen.emplace_back(to_string(ReceiverState(state)));
   }
   return absl::StrJoin(unseen, ", ");
@@ -64,17 +64,17 @@ std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages
 void append_message_table(std::string& out, const sim::MessageCoverage& messages) {
   absl::StrAppendFormat(&out, "\n%-20s %-11s  %-11s %9s %6s %6s  %s\n", "message", "from", "to",
                         "delivered", "states", "tested", "untested states");
-  sim::MessageCoverage::Cells all;
+  sim::MessageCoverage::RowCoverage all;
   for (size_t row = 0; row < kMessageRows; ++row) {
     const MessageRow& entry = vordb::message_table()[row];
-    const sim::MessageCoverage::Cells cells = messages.cells(row);
+    const sim::MessageCoverage::RowCoverage cells = messages.row_coverage(row);
     absl::StrAppendFormat(&out, "%-20s %-11s  %-11s %9u %6u %6u  %s\n", entry.name(),
                           kActorNames[size_t(entry.from)], kActorNames[size_t(entry.to)],
-                          messages.seen(row), cells.possible, cells.seen, unseen_of(messages, row));
-    all.possible += cells.possible;
-    all.seen += cells.seen;
+                          messages.deliveries(row), cells.possible_states, cells.covered_states, unseen_of(messages, row));
+    all.possible_states += cells.possible_states;
+    all.covered_states += cells.covered_states;
   }
-  absl::StrAppend(&out, "message coverage: ", all.seen, " of ", all.possible,
+  absl::StrAppend(&out, "message coverage: ", all.covered_states, " of ", all.possible_states,
                   " possible receiver states\n");
 }
 

@@ -12,7 +12,7 @@ namespace vordb::server {
 
 // Keyed by message and state name; zero counts are omitted.
 nlohmann::json json_of(const sim::MessageCoverage& messages);
-void add_json(const nlohmann::json& json, sim::MessageCoverage& messages);
+void merge_coverage_json(const nlohmann::json& json, sim::MessageCoverage& messages);
 
 // Returns one line for each message type that was never delivered in some possible receiver state.
 std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages);

@@ -8,7 +8,7 @@
 
 namespace vordb::server {
 
-std::string rate(uint64_t count, uint64_t ms) {
+std::string format_rate(uint64_t count, uint64_t ms) {
   return ms == 0 ? "-" : absl::StrCat(count * 1000 / ms);
 }
 
@@ -19,22 +19,22 @@ void append_cluster_table(std::string& out, const sim::NetworkStats& network,
     if (network.*field.field > 0)
       absl::StrAppendFormat(&out, "%-28s %12u\n", field.name, network.*field.field);
   }
-  if (operators.requested + operators.done > 0)
+  if (operators.requests + operators.completed > 0)
     absl::StrAppendFormat(&out, "operator commands %u: %u completed, %u rejected, %u unknown\n",
-                          operators.requested, operators.done, operators.rejected,
+                          operators.requests, operators.completed, operators.rejected,
                           operators.unknown);
 }
 
-std::string configured_rate(const sim::FaultPlan& plan, sim::FaultKind kind) {
-  if (kind == sim::FaultKind::kAimedCrash) return absl::StrCat(plan.aimed_per_million, " ppm");
+std::string format_configured_rate(const sim::FaultPlan& plan, sim::FaultKind kind) {
+  if (kind == sim::FaultKind::kTargetedCrash) return absl::StrCat(plan.targeted_crash_per_million, " ppm");
   return absl::StrCat(plan.every_ms[size_t(kind)], " ms");
 }
 
 namespace {
 
 std::string effective_rate(sim::FaultKind kind, const sim::FaultRate& stats) {
-  if (stats.occurred == 0 || kind == sim::FaultKind::kAimedCrash) return "-";
-  return absl::StrCat(stats.waited_us / 1000 / stats.occurred, " ms");
+  if (stats.occurrences == 0 || kind == sim::FaultKind::kTargetedCrash) return "-";
+  return absl::StrCat(stats.waited_us / 1000 / stats.occurrences, " ms");
 }
 
 }  // namespace
@@ -45,52 +45,52 @@ void append_fault_header(std::string& out) {
 }
 
 void append_fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
-                      const FaultSum& sum) {
+                      const FaultTotals& sum) {
   // Integer arithmetic gives the same output on every platform.
   const uint64_t hundredths = sum.rate.expected_millionths / 10'000;
   absl::StrAppendFormat(&out, "%-16s %7u %12s %12s %7u.%02u %8u %8u\n", to_string(kind), sum.runs,
-                        configured_rate(plan, kind), effective_rate(kind, sum.rate),
-                        hundredths / 100, hundredths % 100, sum.rate.occurred, sum.hits);
+                        format_configured_rate(plan, kind), effective_rate(kind, sum.rate),
+                        hundredths / 100, hundredths % 100, sum.rate.occurrences, sum.hits);
 }
 
-std::vector<SiteSum> sums_of(const sim::SiteStats& sites) {
-  std::vector<SiteSum> sums;
+std::vector<FaultPointTotals> sums_of(const sim::SiteStats& sites) {
+  std::vector<FaultPointTotals> sums;
   for (const sim::SiteStats::Count& count : sites.sites)
-    sums.push_back({count.enabled ? 1u : 0u, count.reached, count.fired});
+    sums.push_back({count.is_enabled ? 1u : 0u, count.reach_count, count.fire_count});
   return sums;
 }
 
-std::vector<std::string> unfired_sites(const std::vector<SiteSum>& sites) {
+std::vector<std::string> unfired_sites(const std::vector<FaultPointTotals>& sites) {
   std::vector<std::string> unfired;
   bool any = false;
   for (size_t site = 0; site < sim::site_count(); ++site) {
     any |= sites[site].runs > 0;
-    if (sites[site].fired == 0) unfired.emplace_back(sim::site_name(site));
+    if (sites[site].fire_count == 0) unfired.emplace_back(sim::site_name(site));
   }
   return any ? unfired : std::vector<std::string>();
 }
 
-void append_site_table(std::string& out, const std::vector<SiteSum>& sites) {
+void append_site_table(std::string& out, const std::vector<FaultPointTotals>& sites) {
   bool has_header = false;
   for (size_t site = 0; site < sim::site_count(); ++site) {
-    const SiteSum& sum = sites[site];
-    if (sum.fired == 0) continue;
+    const FaultPointTotals& sum = sites[site];
+    if (sum.fire_count == 0) continue;
     if (!std::exchange(has_header, true))
       absl::StrAppendFormat(&out, "\n%-28s %12s %12s %12s\n", "fault point", "runs", "reached",
                             "fired");
     absl::StrAppendFormat(&out, "%-28s %12u %12u %12u\n", sim::site_name(site), sum.runs,
-                          sum.reached, sum.fired);
+                          sum.reach_count, sum.fire_count);
   }
 }
 
 void append_property_table(std::string& out, const std::vector<sim::PropertyCount>& counts) {
   absl::StrAppendFormat(&out, "\n%-28s %12s %12s %9s\n", "property", "evaluated", "relevant",
                         "violated");
-  for (int property = 0; property < sim::kProperties; ++property) {
+  for (int property = 0; property < sim::kPropertyCount; ++property) {
     const sim::PropertyCount& count = counts[size_t(property)];
-    if (count.evaluated == 0 && count.violated == 0) continue;
+    if (count.checks == 0 && count.failed_checks == 0) continue;
     absl::StrAppendFormat(&out, "%-28s %12u %12u %9u\n", to_string(sim::Property(property)),
-                          count.evaluated, count.relevant, count.violated);
+                          count.checks, count.relevant_checks, count.failed_checks);
   }
 }
 

@@ -12,20 +12,20 @@
 namespace vordb::server {
 
 // Formats `count` per second, or "-" if `ms` is 0.
-std::string rate(uint64_t count, uint64_t ms);
+std::string format_rate(uint64_t count, uint64_t ms);
 // Formats the configured mean interval of a fault, such as "1500 ms". For crashes that are injected
 // at specific steps of the code, formats their probability in ppm.
-std::string configured_rate(const sim::FaultPlan& plan, sim::FaultKind kind);
+std::string format_configured_rate(const sim::FaultPlan& plan, sim::FaultKind kind);
 
 void append_property_table(std::string& out, const std::vector<sim::PropertyCount>& counts);
 void append_fault_header(std::string& out);
 void append_fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
-                      const FaultSum& sum);
-std::vector<SiteSum> sums_of(const sim::SiteStats& sites);
+                      const FaultTotals& sum);
+std::vector<FaultPointTotals> sums_of(const sim::SiteStats& sites);
 // Lists the fault points (fault injection hooks in the code) that fired.
-void append_site_table(std::string& out, const std::vector<SiteSum>& sites);
+void append_site_table(std::string& out, const std::vector<FaultPointTotals>& sites);
 // Returns the names of the fault points that never fired, or nothing if none was enabled.
-std::vector<std::string> unfired_sites(const std::vector<SiteSum>& sites);
+std::vector<std::string> unfired_sites(const std::vector<FaultPointTotals>& sites);
 void append_cluster_table(std::string& out, const sim::NetworkStats& network,
                           const sim::OperatorStats& operators);
 

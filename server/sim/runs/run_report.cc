@@ -22,32 +22,32 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
   for (const sim::Violation& violation : result.findings.violations())
     absl::StrAppend(&out, "violated ", to_string(violation.property), " at event ", violation.step,
                     ", ", violation.time_us, " us: ", violation.text, "\n");
-  for (const std::string& reason : result.untested)
+  for (const std::string& reason : result.coverage_gaps)
     absl::StrAppend(&out, "under-tested: ", reason, "\n");
-  if (result.node_lost)
+  if (result.is_node_lost)
     out += "the run ended early because a single-node cluster cannot recover from disk corruption\n";
   absl::StrAppendFormat(
       &out, "%s, %u events (%s/s), %u decisions, %u ms simulated in %u ms, %s, %s\n",
-      sim::pluralize(result.nodes, "node"), result.events, rate(result.events, real_ms), result.draws,
-      result.simulated_us / 1000, real_ms, sim::pluralize(result.boots, "node start"), result.buffered ? "buffered" : "fsync");
+      sim::pluralize(result.nodes, "node"), result.events, format_rate(result.events, real_ms), result.random_draws,
+      result.simulated_us / 1000, real_ms, sim::pluralize(result.boots, "node start"), result.is_buffered ? "buffered" : "fsync");
   const sim::ClientStats& clients = result.clients;
   absl::StrAppendFormat(
       &out, "calls %u: %u mutations acknowledged, %u reads completed, %u rejected, %u unknown, ",
-      clients.calls, clients.acknowledged, clients.reads, clients.rejected, clients.unknown);
+      clients.calls, clients.acknowledged_mutations, clients.reads, clients.rejected, clients.unknown);
   absl::StrAppendFormat(&out, "%u retries, %u abandoned, %u repeated, ", clients.retries,
-                        clients.abandoned, clients.repeats);
+                        clients.abandoned, clients.resends);
   absl::StrAppendFormat(&out, "%u pipelined (%u of them ordered after the previous call)\n",
-                        clients.pipelined, clients.ordered);
+                        clients.pipelined, clients.pipeline_waits);
   std::vector<sim::PropertyCount> counts;
-  counts.reserve(sim::kProperties);
-  for (int property = 0; property < sim::kProperties; ++property)
+  counts.reserve(sim::kPropertyCount);
+  for (int property = 0; property < sim::kPropertyCount; ++property)
     counts.push_back(result.findings.count(sim::Property(property)));
   append_property_table(out, counts);
   append_fault_header(out);
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
     if (result.faults.enabled[size_t(kind)])
       append_fault_row(out, scenario.faults, sim::FaultKind(kind),
-                       {1, result.faults.hits[size_t(kind)], result.faults.rates[size_t(kind)]});
+                       {1, result.faults.injections[size_t(kind)], result.faults.rates[size_t(kind)]});
   }
   absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "crash point", "reached", "crashes");
   for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point)
@@ -59,7 +59,7 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
     const sim::DiskFaultCount& count = result.disk[sim::DiskFault(fault)];
     if (count.injected > 0)
       absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::DiskFault(fault)),
-                            count.injected, count.seen);
+                            count.injected, count.observed);
   }
   append_site_table(out, sums_of(result.sites));
   if (result.nodes > 1) {
@@ -75,13 +75,13 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
                {"outcome", to_string(result.outcome)},
                {"hash", result.hash.hex()},
                {"events", result.events},
-               {"decisions", result.draws},
+               {"decisions", result.random_draws},
                {"simulated_us", result.simulated_us},
                {"real_ms", real_ms},
                {"nodes", result.nodes},
                {"starts", result.boots},
-               {"buffered", result.buffered},
-               {"node_lost", result.node_lost},
+               {"buffered", result.is_buffered},
+               {"node_lost", result.is_node_lost},
                {"clients", json_of(result.clients)},
                {"properties", json_of(result.findings)},
                {"faults", json_of_faults(result)},
@@ -89,7 +89,7 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
                {"network", json_of(result.network)},
                {"operators", json_of(result.operators)},
                {"messages", json_of(result.messages)},
-               {"untested", result.untested}};
+               {"untested", result.coverage_gaps}};
   json["violations"] = Json::array();
   for (const sim::Violation& violation : result.findings.violations())
     json["violations"].push_back({{"property", to_string(violation.property)},
@@ -111,17 +111,17 @@ std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds) {
   return json.dump();
 }
 
-std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& end,
+std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& exit_description,
                           const std::string& stderr_text) {
   const std::string reason = sim::abort_reason(stderr_text);
-  const std::string text = reason.empty() ? end : absl::StrCat(end, ": ", reason);
+  const std::string text = reason.empty() ? exit_description : absl::StrCat(exit_description, ": ", reason);
   Json json = {{"scenario", scenario.name},
                {"seed", seed},
                {"outcome", to_string(sim::RunOutcome::kViolation)},
                {"aborted", true}};
   json["violations"] = Json::array({{{"property", "abort"},
                                      {"text", text},
-                                     {"signature", sim::signature_of_abort(stderr_text, end)}}});
+                                     {"signature", sim::signature_of_abort(stderr_text, exit_description)}}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

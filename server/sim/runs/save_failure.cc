@@ -45,15 +45,15 @@ bool write_failure_files(const sim::Scenario& scenario, uint64_t seed, ShrinkBud
   std::string file = files.recording, heading = "full run:";
   sim::Recording best = *recording;
   sim::Scenario best_scenario = scenario;
-  sim::Attempt first = sim::run_candidate({scenario, seed, recording->script}, UINT64_MAX);
+  sim::CandidateRun first = sim::run_candidate({scenario, seed, recording->script}, UINT64_MAX);
   // Shrink only a run that reproduces.
   if (budget.seconds > 0 && first.recording.end == recording->end &&
-      !first.result.findings.clean()) {
-    const sim::ShrinkResult shrunk = shrink_within(std::move(first), budget, nullptr);
-    if (write_shrunk(shrunk, files.shrunk).empty()) {
+      !first.result.findings.has_no_violations()) {
+    const sim::ShrinkResult shrunk = shrink_with_budget(std::move(first), budget, nullptr);
+    if (write_shrunk_recording(shrunk, files.shrunk).empty()) {
       const sim::ShrinkSize size = size_of(shrunk.attempt);
       file = files.shrunk;
-      heading = absl::StrCat(shrunk.minimal ? "minimal: " : "shrunk until the time limit: ",
+      heading = absl::StrCat(shrunk.is_minimal ? "minimal: " : "shrunk until the time limit: ",
                              sim::pluralize(size.events, "event"), ", ",
                              sim::pluralize(size.faults, "fault"), ", ",
                              sim::pluralize(size.operations, "call"));

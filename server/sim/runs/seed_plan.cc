@@ -31,21 +31,21 @@ bool parse_shard(std::string_view text, SeedPlan& plan) {
          parse_number(text.substr(0, slash), 1, plan.shards, plan.shard);
 }
 
-SeedQueue::SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& done, uint64_t first,
+SeedQueue::SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& completed_seeds, uint64_t first,
                      uint64_t step)
-    : plan_(plan), done_(&done), index_(first), step_(step) {
-  if (first < plan.count()) left_ = (plan.count() - first - 1) / step + 1;
-  skip_done();
+    : plan_(plan), completed_seeds_(&completed_seeds), index_(first), step_(step) {
+  if (first < plan.count()) remaining_ = (plan.count() - first - 1) / step + 1;
+  skip_completed();
 }
 
 void SeedQueue::advance() {
   index_ += step_;
-  --left_;
-  skip_done();
+  --remaining_;
+  skip_completed();
 }
 
-void SeedQueue::skip_done() {
-  for (; left_ > 0 && done_->contains(next()); --left_) index_ += step_;
+void SeedQueue::skip_completed() {
+  for (; remaining_ > 0 && completed_seeds_->contains(next()); --remaining_) index_ += step_;
 }
 
 }  // namespace vordb::server

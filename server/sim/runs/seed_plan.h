@@ -30,20 +30,20 @@ bool parse_shard(std::string_view text, SeedPlan& plan);
 class SeedQueue {
  public:
   // `completed_seeds` must outlive the queue.
-  SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& done, uint64_t first, uint64_t step);
+  SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& completed_seeds, uint64_t first, uint64_t step);
 
-  bool empty() const { return left_ == 0; }
+  bool empty() const { return remaining_ == 0; }
   uint64_t next() const { return plan_.seed(index_); }
   void advance();
 
  private:
-  void skip_done();
+  void skip_completed();
 
   SeedPlan plan_;
-  const std::set<uint64_t>* done_;
+  const std::set<uint64_t>* completed_seeds_;
   uint64_t index_;
   uint64_t step_;
-  uint64_t left_ = 0;
+  uint64_t remaining_ = 0;
 };
 
 }  // namespace vordb::server

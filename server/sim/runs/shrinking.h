@@ -20,11 +20,11 @@ struct ShrinkBudget {
 
 // `original` must have a violation. Only candidates whose first violation is of the same property
 // are accepted. `on_progress` may be null.
-sim::ShrinkResult shrink_within(sim::Attempt first, ShrinkBudget budget,
+sim::ShrinkResult shrink_with_budget(sim::CandidateRun original, ShrinkBudget budget,
                                 const ShrinkProgress& on_progress);
 
 // Verifies that the recording replays exactly, and writes it to `path`. Returns an error message,
 // or an empty string on success.
-std::string write_shrunk(const sim::ShrinkResult& shrunk, const std::string& path);
+std::string write_shrunk_recording(const sim::ShrinkResult& result, const std::string& path);
 
 }  // namespace vordb::server

@@ -6,15 +6,15 @@ namespace vordb::server {
 
 nlohmann::json json_of(const sim::ClientStats& clients) {
   nlohmann::json json = {{"calls", clients.calls},
-                         {"acknowledged", clients.acknowledged},
+                         {"acknowledged", clients.acknowledged_mutations},
                          {"reads", clients.reads},
                          {"rejected", clients.rejected},
                          {"unknown", clients.unknown},
                          {"retries", clients.retries},
                          {"abandoned", clients.abandoned},
-                         {"repeats", clients.repeats},
+                         {"repeats", clients.resends},
                          {"pipelined", clients.pipelined},
-                         {"ordered", clients.ordered},
+                         {"ordered", clients.pipeline_waits},
                          {"contexts_given", clients.contexts_sent}};
   for (int operation = 0; operation < kOperations; ++operation)
     json["by_operation"][to_string(Operation(operation))] = clients.by_operation[size_t(operation)];
@@ -23,10 +23,10 @@ nlohmann::json json_of(const sim::ClientStats& clients) {
 
 nlohmann::json json_of(const sim::Findings& findings) {
   nlohmann::json json = nlohmann::json::object();
-  for (int property = 0; property < sim::kProperties; ++property) {
+  for (int property = 0; property < sim::kPropertyCount; ++property) {
     const sim::PropertyCount& count = findings.count(sim::Property(property));
     json[to_string(sim::Property(property))] = {
-        {"evaluated", count.evaluated}, {"relevant", count.relevant}, {"violated", count.violated}};
+        {"evaluated", count.checks}, {"relevant", count.relevant_checks}, {"violated", count.failed_checks}};
   }
   return json;
 }
@@ -46,7 +46,7 @@ nlohmann::json json_of_faults(const sim::RunResult& result) {
   for (int kind = 0; kind < sim::kFaultKinds; ++kind)
     json["kinds"][to_string(sim::FaultKind(kind))] = {
         {"on", result.faults.enabled[size_t(kind)]},
-        {"hits", result.faults.hits[size_t(kind)]},
+        {"hits", result.faults.injections[size_t(kind)]},
         {"rate", json_of(result.faults.rates[size_t(kind)])}};
   for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point)
     json["crash_points"][to_string(sim::CrashPoint(crash_point))] = {
@@ -55,7 +55,7 @@ nlohmann::json json_of_faults(const sim::RunResult& result) {
   for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
     const sim::DiskFaultCount& count = result.disk[sim::DiskFault(fault)];
     json["disk"][to_string(sim::DiskFault(fault))] = {{"injected", count.injected},
-                                                      {"seen", count.seen}};
+                                                      {"seen", count.observed}};
   }
   return json;
 }
@@ -65,8 +65,8 @@ nlohmann::json json_of(const sim::SiteStats& sites) {
   nlohmann::json json = nlohmann::json::object();
   for (size_t site = 0; site < sim::site_count(); ++site) {
     const sim::SiteStats::Count& count = sites.sites[site];
-    if (count.enabled)
-      json[sim::site_name(site)] = {{"reached", count.reached}, {"fired", count.fired}};
+    if (count.is_enabled)
+      json[sim::site_name(site)] = {{"reached", count.reach_count}, {"fired", count.fire_count}};
   }
   return json;
 }
@@ -79,8 +79,8 @@ nlohmann::json json_of(const sim::NetworkStats& network) {
 }
 
 nlohmann::json json_of(const sim::OperatorStats& operators) {
-  return {{"requested", operators.requested},
-          {"done", operators.done},
+  return {{"requested", operators.requests},
+          {"done", operators.completed},
           {"rejected", operators.rejected},
           {"unknown", operators.unknown}};
 }

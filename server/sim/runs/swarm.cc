@@ -62,7 +62,7 @@ struct Worker {
   SeedQueue seeds;  // seeds without a result yet
   pid_t process = -1;
   int pipe = -1;
-  CapturedErrors errors;
+  StderrCapture errors;
   std::string partial;
   uint64_t started_ms = 0;  // when the current seed began, on Swarm::active_ms_
 
@@ -100,28 +100,28 @@ class Swarm {
       : scenario_(scenario),
         timeout_seconds_(options.timeout_seconds),
         on_run_(std::move(options.on_run)),
-        result_(std::move(options.previous)),
+        result_(std::move(options.previous_results)),
         previous_runs_(result_.runs),
         previous_ms_(result_.real_ms) {
-    for (const SwarmResult::Seed& seed : result_.seeds) done_.insert(seed.seed);
-    result_.requested = options.seeds.count();
-    for (uint64_t job = 0; job < std::min<uint64_t>(options.jobs, result_.requested); ++job)
+    for (const SwarmResult::SeedResult& seed : result_.seeds) done_.insert(seed.seed);
+    result_.requested_runs = options.seeds.count();
+    for (uint64_t job = 0; job < std::min<uint64_t>(options.jobs, result_.requested_runs); ++job)
       workers_.push_back({SeedQueue(options.seeds, done_, job, options.jobs), -1, -1, {}, {}});
   }
 
   SwarmResult run(bool wants_progress) {
-    Progress progress(wants_progress);
+    ProgressPrinter progress(wants_progress);
     const InterruptGuard interrupts;
     while (interrupted_by == 0 && start_all() && poll_workers()) {
       kill_overdue_workers();
-      progress.show(ProgressStats{result_.runs, result_.requested, failed_,
+      progress.show(ProgressStats{result_.runs, result_.requested_runs, failed_,
                                   result_.runs - previous_runs_, stopwatch_.ms()});
     }
     progress.clear();
     result_.interrupted = interrupted_by != 0;
     if (result_.interrupted)
-      result_.not_run.insert(
-          result_.not_run.begin(),
+      result_.run_errors.insert(
+          result_.run_errors.begin(),
           absl::StrCat("interrupted by signal ", int(interrupted_by), " (",
                        strsignal(interrupted_by), "); running seeds:", running_seeds()));
     kill_all();
@@ -138,7 +138,7 @@ class Swarm {
       if (!worker.is_idle() || worker.seeds.empty() || start(worker)) continue;
       const std::string reason = absl::StrCat("cannot start a process: ", std::strerror(errno));
       if (any_running()) return true;
-      result_.not_run.push_back(reason);
+      result_.run_errors.push_back(reason);
       return false;
     }
     return any_running();
@@ -180,7 +180,7 @@ class Swarm {
     int ends[2];
     if (pipe(ends) != 0) return false;
     // If no file descriptor is available, the worker's standard error is not captured.
-    CapturedErrors errors = CapturedErrors::make();
+    StderrCapture errors = StderrCapture::create();
     worker.process = fork_child();
     if (worker.process == 0) {
       close(ends[0]);
@@ -215,7 +215,7 @@ class Swarm {
     }
     if (poll(waiting.data(), nfds_t(waiting.size()), kWorkerPollMs) < 0) {
       if (errno == EINTR) return true;
-      result_.not_run.push_back(absl::StrCat("cannot wait for results: ", std::strerror(errno)));
+      result_.run_errors.push_back(absl::StrCat("cannot wait for results: ", std::strerror(errno)));
       return false;
     }
     const uint64_t now_ms = stopwatch_.ms();
@@ -264,7 +264,7 @@ class Swarm {
     close(worker.pipe);
     worker.pipe = -1;
     const ProcessExit end = classify_exit(wait_for(worker.process));
-    const CapturedErrors errors = std::move(worker.errors);
+    const StderrCapture errors = std::move(worker.errors);
     const std::string stderr_text = errors.text();
     std::fputs(stderr_text.c_str(), stderr);
     if (worker.seeds.empty()) return;
@@ -277,7 +277,7 @@ class Swarm {
   }
 
   void record_not_run(const Worker& worker, const std::string& reason) {
-    result_.not_run.push_back(absl::StrCat("seed ", worker.seeds.next(), ": ", reason));
+    result_.run_errors.push_back(absl::StrCat("seed ", worker.seeds.next(), ": ", reason));
   }
 
   void kill_all() {
@@ -303,7 +303,7 @@ class Swarm {
 }  // namespace
 
 SwarmResult run_swarm(const sim::Scenario& scenario, SwarmOptions options) {
-  const bool progress = options.progress;
+  const bool progress = options.show_progress;
   return Swarm(scenario, std::move(options)).run(progress);
 }
 

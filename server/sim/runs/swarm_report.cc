@@ -28,7 +28,7 @@ constexpr size_t kReasonMax = 300;
 // Appends one line for each of the first seeds with this outcome.
 void append_seeds(std::string& out, const SwarmResult& swarm, sim::RunOutcome outcome) {
   uint64_t found = 0;
-  for (const SwarmResult::Seed& seed : swarm.seeds) {
+  for (const SwarmResult::SeedResult& seed : swarm.seeds) {
     if (seed.outcome != outcome || ++found > kSeedsListed) continue;
     absl::StrAppend(&out, "seed ", seed.seed, ": ", to_string(outcome), ": ",
                     sim::printable(seed.reason, kReasonMax), "\n");
@@ -54,14 +54,14 @@ std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
   std::string out;
   append_seeds(out, swarm, sim::RunOutcome::kViolation);
   append_seeds(out, swarm, sim::RunOutcome::kUnderTested);
-  for (const std::string& reason : swarm.untested)
+  for (const std::string& reason : swarm.coverage_gaps)
     absl::StrAppend(&out, "under-tested: ", reason, "\n");
   absl::StrAppendFormat(&out, "%s: %s, %u runs, %u events (%s/s), %u s simulated in %u ms\n",
                         scenario.name, verdict(swarm), swarm.runs, swarm.events,
-                        rate(swarm.events, swarm.real_ms), swarm.simulated_us / 1'000'000,
+                        format_rate(swarm.events, swarm.real_ms), swarm.simulated_us / 1'000'000,
                         swarm.real_ms);
   absl::StrAppendFormat(&out, "%u mutations acknowledged, %u with an unknown outcome, %u disks lost\n",
-                        swarm.acknowledged, swarm.unknown, swarm.nodes_lost);
+                        swarm.acknowledged_writes, swarm.unknown_outcomes, swarm.nodes_lost);
   append_property_table(out, swarm.properties);
   append_fault_header(out);
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
@@ -71,13 +71,13 @@ std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
   absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "crash point", "reached", "crashes");
   for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point)
     absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::CrashPoint(crash_point)),
-                          swarm.crash_points[size_t(crash_point)],
+                          swarm.crash_points_reached[size_t(crash_point)],
                           swarm.crash_point_hits[size_t(crash_point)]);
   absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "disk fault", "injected", "seen");
   for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
-    if (swarm.disk_injected[size_t(fault)] > 0)
+    if (swarm.disk_faults_injected[size_t(fault)] > 0)
       absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::DiskFault(fault)),
-                            swarm.disk_injected[size_t(fault)], swarm.disk_seen[size_t(fault)]);
+                            swarm.disk_faults_injected[size_t(fault)], swarm.disk_faults_hit[size_t(fault)]);
   }
   append_site_table(out, swarm.sites);
   if (const std::vector<std::string> unfired = unfired_sites(swarm.sites); !unfired.empty())
@@ -94,39 +94,39 @@ Json json_of(const SwarmReport& report) {
   const sim::Scenario& scenario = report.scenario;
   Json json = {{"scenario", scenario.name},
                {"outcome", verdict(swarm)},
-               {"requested", swarm.requested},
+               {"requested", swarm.requested_runs},
                {"runs", swarm.runs},
-               {"not_run", swarm.not_run},
+               {"not_run", swarm.run_errors},
                {"events", swarm.events},
                {"simulated_us", swarm.simulated_us},
                {"real_ms", swarm.real_ms},
-               {"acknowledged", swarm.acknowledged},
+               {"acknowledged", swarm.acknowledged_writes},
                {"network", json_of(swarm.network)},
                {"operators", json_of(swarm.operators)},
                {"messages", json_of(swarm.messages)},
-               {"untested", swarm.untested}};
-  for (int property = 0; property < sim::kProperties; ++property) {
+               {"untested", swarm.coverage_gaps}};
+  for (int property = 0; property < sim::kPropertyCount; ++property) {
     const sim::PropertyCount& count = swarm.properties[size_t(property)];
     json["properties"][to_string(sim::Property(property))] = {
-        {"evaluated", count.evaluated}, {"relevant", count.relevant}, {"violated", count.violated}};
+        {"evaluated", count.checks}, {"relevant", count.relevant_checks}, {"violated", count.failed_checks}};
   }
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
-    const FaultSum& sum = swarm.faults[size_t(kind)];
+    const FaultTotals& sum = swarm.faults[size_t(kind)];
     Json& entry = json["faults"][to_string(sim::FaultKind(kind))];
     entry = json_of(sum.rate);
-    entry["configured"] = configured_rate(scenario.faults, sim::FaultKind(kind));
+    entry["configured"] = format_configured_rate(scenario.faults, sim::FaultKind(kind));
     entry["runs"] = sum.runs;
     entry["hits"] = sum.hits;
   }
   json["sites"] = Json::object();
   for (size_t site = 0; site < sim::site_count(); ++site) {
-    const SiteSum& sum = swarm.sites[site];
+    const FaultPointTotals& sum = swarm.sites[site];
     json["sites"][sim::site_name(site)] = {
-        {"runs", sum.runs}, {"reached", sum.reached}, {"fired", sum.fired}};
+        {"runs", sum.runs}, {"reached", sum.reach_count}, {"fired", sum.fire_count}};
   }
   json["unfired_sites"] = unfired_sites(swarm.sites);
   json["seeds"] = Json::array();
-  for (const SwarmResult::Seed& seed : swarm.seeds)
+  for (const SwarmResult::SeedResult& seed : swarm.seeds)
     json["seeds"].push_back({{"seed", seed.seed},
                              {"outcome", to_string(seed.outcome)},
                              {"hash", seed.hash},
@@ -145,7 +145,7 @@ Json json_of(const SwarmReport& report) {
                                 {"timeline", failure.timeline},
                                 {"recording", failure.recording},
                                 {"shrunk_recording", failure.shrunk_recording},
-                                {"replay", report.replay(failure)}});
+                                {"replay", report.replay_command(failure)}});
   return json;
 }
 
@@ -154,7 +154,7 @@ std::string summary_of(const std::vector<SwarmReport>& reports) {
   size_t failures = 0;
   for (const SwarmReport& report : reports) {
     runs += report.swarm.runs;
-    requested += report.swarm.requested;
+    requested += report.swarm.requested_runs;
     events += report.swarm.events;
     real_ms += report.swarm.real_ms;
     failures += report.failures.size();
@@ -165,9 +165,9 @@ std::string summary_of(const std::vector<SwarmReport>& reports) {
   for (const SwarmReport& report : reports)
     absl::StrAppendFormat(&out, "%s %-12s %9u %9u %12s\n", padded(report.scenario.name, 24),
                           verdict(report.swarm), report.swarm.runs, report.failures.size(),
-                          rate(report.swarm.events, report.swarm.real_ms));
+                          format_rate(report.swarm.events, report.swarm.real_ms));
   absl::StrAppendFormat(&out, "%u of %u runs, %s, %u events (%s/s)\n", runs,
- requested, sim::pluralize(failures, "distinct failure"), events, rate(events, real_ms));
+ requested, sim::pluralize(failures, "distinct failure"), events, format_rate(events, real_ms));
   return out;
 }
 
@@ -215,7 +215,7 @@ void add_failure(std::string& out, const SwarmReport& report, const Failure& fai
   absl::StrAppend(&out, "Expected: ", escaped(failure.expected),
                   "  \nObserved: ", escaped(failure.observed), "\n\n");
   if (!failure.timeline.empty()) out += fenced("text", failure.timeline);
-  absl::StrAppend(&out, fenced("sh", report.replay(failure)), "</details>\n\n");
+  absl::StrAppend(&out, fenced("sh", report.replay_command(failure)), "</details>\n\n");
 }
 
 }  // namespace
@@ -228,15 +228,15 @@ std::string markdown_of(const std::vector<SwarmReport>& reports) {
     uint64_t failed = 0;
     for (const Failure& failure : report.failures) failed += failure.count;
     absl::StrAppend(&out, "| ", escaped(report.scenario.name), " | ", verdict(report.swarm), " | ",
-                    report.swarm.runs, " of ", report.swarm.requested, " | ", failed, " | ",
-                    rate(report.swarm.events, report.swarm.real_ms), " |\n");
+                    report.swarm.runs, " of ", report.swarm.requested_runs, " | ", failed, " | ",
+                    format_rate(report.swarm.events, report.swarm.real_ms), " |\n");
   }
   out += "\n";
   for (const SwarmReport& report : reports) {
-    for (const std::string& reason : report.swarm.untested)
+    for (const std::string& reason : report.swarm.coverage_gaps)
       absl::StrAppend(&out, "- ", escaped(report.scenario.name),
                       " is under-tested: ", escaped(reason), "\n");
-    if (!report.swarm.untested.empty()) out += "\n";
+    if (!report.swarm.coverage_gaps.empty()) out += "\n";
     for (const Failure& failure : report.failures) add_failure(out, report, failure);
   }
   return out;

@@ -20,7 +20,7 @@ struct SwarmReport {
   SwarmResult swarm;
   std::vector<Failure> failures;
 
-  std::string replay(const Failure& failure) const {
+  std::string replay_command(const Failure& failure) const {
     return run_command_line(arguments, failure.seed);
   }
 };

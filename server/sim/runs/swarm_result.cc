@@ -38,23 +38,23 @@ uint64_t count_workload_writes(const Json& by_operation) {
 // Whether a fault was injected and, if it only arms a disk error, whether a node hit that error.
 bool took_effect(const SwarmResult& swarm, sim::FaultKind kind) {
   if (kind == sim::FaultKind::kReadError)
-    return swarm.disk_seen[size_t(sim::DiskFault::kReadError)] > 0;
+    return swarm.disk_faults_hit[size_t(sim::DiskFault::kReadError)] > 0;
   if (kind == sim::FaultKind::kSyncFailure)
-    return swarm.disk_seen[size_t(sim::DiskFault::kSyncFailure)] > 0;
+    return swarm.disk_faults_hit[size_t(sim::DiskFault::kSyncFailure)] > 0;
   return swarm.faults[size_t(kind)].hits > 0;
 }
 
 void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
   for (int number = 0; number < sim::kFaultKinds; ++number) {
     const auto kind = sim::FaultKind(number);
-    const bool configured = kind == sim::FaultKind::kAimedCrash ? plan.aimed_per_million > 0
+    const bool configured = kind == sim::FaultKind::kTargetedCrash ? plan.targeted_crash_per_million > 0
                                                                 : plan.every_ms[size_t(number)] > 0;
     if (!configured || took_effect(swarm, kind)) continue;
-    const FaultSum& sum = swarm.faults[size_t(number)];
-    swarm.untested.push_back(absl::StrFormat(
+    const FaultTotals& sum = swarm.faults[size_t(number)];
+    swarm.coverage_gaps.push_back(absl::StrFormat(
         "the fault %s never took effect (enabled in %u of %u runs, due %u times): use more seeds "
         "or longer runs, or change faults.%s",
-        to_string(kind), sum.runs, swarm.runs, sum.rate.occurred, sim::setting_of(kind)));
+        to_string(kind), sum.runs, swarm.runs, sum.rate.occurrences, sim::setting_of(kind)));
   }
 }
 
@@ -63,17 +63,17 @@ void add_faults(const Json& json, SwarmResult& swarm) {
   const Json& faults = json["faults"];
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
     const Json& entry = faults["kinds"][to_string(sim::FaultKind(kind))];
-    FaultSum& sum = swarm.faults[size_t(kind)];
+    FaultTotals& sum = swarm.faults[size_t(kind)];
     sum.runs += entry["on"].get<bool>();
     sum.hits += entry["hits"].get<uint64_t>();
     for (const sim::FaultRateField& field : sim::kFaultRateFields)
       sum.rate.*field.field += entry["rate"][field.name].get<uint64_t>();
   }
   for (const auto& [name, count] : json["sites"].items()) {
-    SiteSum& sum = swarm.sites[*sim::site_named(name)];
+    FaultPointTotals& sum = swarm.sites[*sim::find_fault_point(name)];
     ++sum.runs;
-    sum.reached += count["reached"].get<uint64_t>();
-    sum.fired += count["fired"].get<uint64_t>();
+    sum.reach_count += count["reached"].get<uint64_t>();
+    sum.fire_count += count["fired"].get<uint64_t>();
   }
   if (faults["crashes_on"].get<bool>()) {
     ++swarm.crash_runs;
@@ -81,21 +81,21 @@ void add_faults(const Json& json, SwarmResult& swarm) {
   }
   for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point) {
     const Json& entry = faults["crash_points"][to_string(sim::CrashPoint(crash_point))];
-    swarm.crash_points[size_t(crash_point)] += entry["seen"].get<uint64_t>();
+    swarm.crash_points_reached[size_t(crash_point)] += entry["seen"].get<uint64_t>();
     swarm.crash_point_hits[size_t(crash_point)] += entry["hits"].get<uint64_t>();
   }
   for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
     const Json& entry = faults["disk"][to_string(sim::DiskFault(fault))];
-    swarm.disk_injected[size_t(fault)] += entry["injected"].get<uint64_t>();
-    swarm.disk_seen[size_t(fault)] += entry["seen"].get<uint64_t>();
+    swarm.disk_faults_injected[size_t(fault)] += entry["injected"].get<uint64_t>();
+    swarm.disk_faults_hit[size_t(fault)] += entry["seen"].get<uint64_t>();
   }
 }
 
 }  // namespace
 
 sim::RunOutcome SwarmResult::outcome() const {
-  bool under_tested = !untested.empty();
-  for (const Seed& seed : seeds) {
+  bool under_tested = !coverage_gaps.empty();
+  for (const SeedResult& seed : seeds) {
     if (seed.outcome == sim::RunOutcome::kViolation) return sim::RunOutcome::kViolation;
     under_tested |= seed.outcome == sim::RunOutcome::kUnderTested;
   }
@@ -106,7 +106,7 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   const Json json = Json::parse(json_line, nullptr, false);
   if (json.is_discarded() || !json.is_object() || !json.contains("seed"))
     return absl::InvalidArgumentError("invalid run result");
-  SwarmResult::Seed seed;
+  SwarmResult::SeedResult seed;
   seed.seed = json["seed"];
   const std::string outcome = json["outcome"];
   if (outcome == to_string(sim::RunOutcome::kViolation)) {
@@ -134,34 +134,34 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   ++swarm.runs;
   swarm.events += json["events"].get<uint64_t>();
   swarm.simulated_us += json["simulated_us"].get<uint64_t>();
-  swarm.acknowledged += json["clients"]["acknowledged"].get<uint64_t>();
+  swarm.acknowledged_writes += json["clients"]["acknowledged"].get<uint64_t>();
   swarm.workload_writes += count_workload_writes(json["clients"]["by_operation"]);
-  swarm.unknown += json["clients"]["unknown"].get<uint64_t>();
+  swarm.unknown_outcomes += json["clients"]["unknown"].get<uint64_t>();
   swarm.nodes_lost += json["node_lost"].get<bool>();
-  for (int property = 0; property < sim::kProperties; ++property) {
+  for (int property = 0; property < sim::kPropertyCount; ++property) {
     const Json& count = json["properties"][to_string(sim::Property(property))];
-    swarm.properties[size_t(property)].evaluated += count["evaluated"].get<uint64_t>();
-    swarm.properties[size_t(property)].relevant += count["relevant"].get<uint64_t>();
-    swarm.properties[size_t(property)].violated += count["violated"].get<uint64_t>();
+    swarm.properties[size_t(property)].checks += count["evaluated"].get<uint64_t>();
+    swarm.properties[size_t(property)].relevant_checks += count["relevant"].get<uint64_t>();
+    swarm.properties[size_t(property)].failed_checks += count["violated"].get<uint64_t>();
   }
   for (const sim::NetworkField& field : sim::kNetworkFields)
     swarm.network.*field.field += json["network"][field.name].get<uint64_t>();
-  swarm.operators.requested += json["operators"]["requested"].get<uint64_t>();
-  swarm.operators.done += json["operators"]["done"].get<uint64_t>();
+  swarm.operators.requests += json["operators"]["requested"].get<uint64_t>();
+  swarm.operators.completed += json["operators"]["done"].get<uint64_t>();
   swarm.operators.rejected += json["operators"]["rejected"].get<uint64_t>();
   swarm.operators.unknown += json["operators"]["unknown"].get<uint64_t>();
-  add_json(json["messages"], swarm.messages);
+  merge_coverage_json(json["messages"], swarm.messages);
   add_faults(json, swarm);
   return absl::OkStatus();
 }
 
 std::string describe_incomplete(const SwarmResult& swarm) {
   constexpr size_t kReasonsMax = 5;
-  std::string text = absl::StrCat(swarm.runs, " of ", swarm.requested, " runs completed");
-  for (size_t i = 0; i < std::min(swarm.not_run.size(), kReasonsMax); ++i)
-    absl::StrAppend(&text, "\n  ", swarm.not_run[i]);
-  if (swarm.not_run.size() > kReasonsMax)
-    absl::StrAppend(&text, "\n  and ", sim::pluralize(swarm.not_run.size() - kReasonsMax, "more reason"));
+  std::string text = absl::StrCat(swarm.runs, " of ", swarm.requested_runs, " runs completed");
+  for (size_t i = 0; i < std::min(swarm.run_errors.size(), kReasonsMax); ++i)
+    absl::StrAppend(&text, "\n  ", swarm.run_errors[i]);
+  if (swarm.run_errors.size() > kReasonsMax)
+    absl::StrAppend(&text, "\n  and ", sim::pluralize(swarm.run_errors.size() - kReasonsMax, "more reason"));
   return text;
 }
 
@@ -173,35 +173,35 @@ int exit_code(const SwarmResult& swarm) {
 
 void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
   std::sort(swarm.seeds.begin(), swarm.seeds.end(),
-            [](const SwarmResult::Seed& a, const SwarmResult::Seed& b) { return a.seed < b.seed; });
-  if (swarm.requested == 0) {
-    swarm.untested.emplace_back("this shard has no seeds: use more --seeds or fewer shards");
+            [](const SwarmResult::SeedResult& a, const SwarmResult::SeedResult& b) { return a.seed < b.seed; });
+  if (swarm.requested_runs == 0) {
+    swarm.coverage_gaps.emplace_back("this shard has no seeds: use more --seeds or fewer shards");
     return;
   }
-  if (swarm.workload_writes == 0 && scenario.minimum.acknowledged > 0)
-    swarm.untested.emplace_back(kNoWorkloadWrites);
+  if (swarm.workload_writes == 0 && scenario.minimum.acknowledged_mutations > 0)
+    swarm.coverage_gaps.emplace_back(kNoWorkloadWrites);
   report_ineffective_faults(scenario.faults, swarm);
-  for (const sim::Property property : scenario.minimum.relevant) {
-    if (swarm.properties[size_t(property)].relevant == 0)
-      swarm.untested.push_back(
+  for (const sim::Property property : scenario.minimum.required_properties) {
+    if (swarm.properties[size_t(property)].relevant_checks == 0)
+      swarm.coverage_gaps.push_back(
           absl::StrCat("the property ", to_string(property), " was never exercised"));
   }
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
-    const FaultSum& sum = swarm.faults[size_t(kind)];
+    const FaultTotals& sum = swarm.faults[size_t(kind)];
     const double mean = expected(sum.rate);
     if (mean < kMinExpectedCount) continue;
     const std::string fault = absl::StrCat("the fault ", to_string(sim::FaultKind(kind)));
-    if (std::abs(double(sum.rate.occurred) - mean) > kSigmas * std::sqrt(mean))
-      swarm.untested.push_back(absl::StrFormat(
+    if (std::abs(double(sum.rate.occurrences) - mean) > kSigmas * std::sqrt(mean))
+      swarm.coverage_gaps.push_back(absl::StrFormat(
           "%s was due %u times, but %.1f were expected at a configured rate of %s", fault,
-          sum.rate.occurred, mean, configured_rate(scenario.faults, sim::FaultKind(kind))));
+          sum.rate.occurrences, mean, format_configured_rate(scenario.faults, sim::FaultKind(kind))));
   }
   double crashes_expected = 0;
   for (const sim::FaultKind kind : {sim::FaultKind::kCrash, sim::FaultKind::kPowerLoss})
     crashes_expected += expected(swarm.faults[size_t(kind)].rate);
   if (crashes_expected >= kMinExpectedCount &&
       swarm.crashes < scenario.minimum.crashes * swarm.crash_runs)
-    swarm.untested.push_back(absl::StrCat("only ", sim::pluralize(swarm.crashes, "crash"), " occurred in the ",
+    swarm.coverage_gaps.push_back(absl::StrCat("only ", sim::pluralize(swarm.crashes, "crash"), " occurred in the ",
                                           swarm.crash_runs, " runs with crashes enabled"));
 }
 

@@ -27,21 +27,21 @@ inline constexpr char kNoWorkloadWrites[] =
     "the clients sent no writes: add one for the buckets' types to `operations`, or set "
     "minimum.acknowledged to 0";
 
-struct FaultSum {
+struct FaultTotals {
   uint64_t runs = 0;  // runs in which it was enabled
   uint64_t hits = 0;  // times it was injected
   sim::FaultRate rate;
 };
 
 // Totals of one fault injection point in the code (core/env/buggify.h).
-struct SiteSum {
+struct FaultPointTotals {
   uint64_t runs = 0;  // runs in which it was enabled
-  uint64_t reached = 0;
-  uint64_t fired = 0;
+  uint64_t reach_count = 0;
+  uint64_t fire_count = 0;
 };
 
 struct SwarmResult {
-  struct Seed {
+  struct SeedResult {
     uint64_t seed = 0;
     sim::RunOutcome outcome = sim::RunOutcome::kPass;
     std::string hash;
@@ -53,35 +53,35 @@ struct SwarmResult {
     std::string signature;
   };
 
-  uint64_t requested = 0;
+  uint64_t requested_runs = 0;
   uint64_t runs = 0;
   uint64_t events = 0;
   uint64_t simulated_us = 0;
-  uint64_t acknowledged = 0;
+  uint64_t acknowledged_writes = 0;
   uint64_t workload_writes = 0;  // sent, whether or not acknowledged
-  uint64_t unknown = 0;
+  uint64_t unknown_outcomes = 0;
   uint64_t nodes_lost = 0;
   uint64_t real_ms = 0;
-  std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kProperties);
-  std::vector<FaultSum> faults = std::vector<FaultSum>(sim::kFaultKinds);
-  std::vector<SiteSum> sites = std::vector<SiteSum>(sim::site_count());
+  std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kPropertyCount);
+  std::vector<FaultTotals> faults = std::vector<FaultTotals>(sim::kFaultKinds);
+  std::vector<FaultPointTotals> sites = std::vector<FaultPointTotals>(sim::site_count());
   uint64_t crash_runs = 0;  // runs in which crashes were enabled
   uint64_t crashes = 0;     // total crashes in those runs
   // For each step at which a crash can be injected: times reached, and crashes injected.
-  std::vector<uint64_t> crash_points = std::vector<uint64_t>(sim::kCrashPoints);
+  std::vector<uint64_t> crash_points_reached = std::vector<uint64_t>(sim::kCrashPoints);
   std::vector<uint64_t> crash_point_hits = std::vector<uint64_t>(sim::kCrashPoints);
-  std::vector<uint64_t> disk_injected = std::vector<uint64_t>(sim::kDiskFaults);
-  std::vector<uint64_t> disk_seen = std::vector<uint64_t>(sim::kDiskFaults);
+  std::vector<uint64_t> disk_faults_injected = std::vector<uint64_t>(sim::kDiskFaults);
+  std::vector<uint64_t> disk_faults_hit = std::vector<uint64_t>(sim::kDiskFaults);
   sim::NetworkStats network;
   sim::OperatorStats operators;
   sim::MessageCoverage messages;
-  std::vector<Seed> seeds;
-  std::vector<std::string> untested;  // why the swarm as a whole is UNDER-TESTED
-  std::vector<std::string> not_run;   // why some requested runs did not complete
+  std::vector<SeedResult> seeds;
+  std::vector<std::string> coverage_gaps;  // why the swarm as a whole is UNDER-TESTED
+  std::vector<std::string> run_errors;   // why some requested runs did not complete
   bool interrupted = false;
 
   sim::RunOutcome outcome() const;  // of the completed runs
-  bool is_complete() const { return not_run.empty() && runs == requested; }
+  bool is_complete() const { return run_errors.empty() && runs == requested_runs; }
 };
 
 // Describes an incomplete swarm: the number of completed runs, and the reasons.

@@ -47,17 +47,17 @@ std::string binary_digest() {
 
 }  // namespace
 
-void SwarmState::Close::operator()(sqlite3* database) const { sqlite3_close(database); }
-SwarmState::SwarmState(SwarmState&&) noexcept = default;
-SwarmState& SwarmState::operator=(SwarmState&&) noexcept = default;
-SwarmState::~SwarmState() = default;
+void SwarmStore::DatabaseCloser::operator()(sqlite3* database) const { sqlite3_close(database); }
+SwarmStore::SwarmStore(SwarmStore&&) noexcept = default;
+SwarmStore& SwarmStore::operator=(SwarmStore&&) noexcept = default;
+SwarmStore::~SwarmStore() = default;
 
-absl::Status SwarmState::sqlite_error() const {
+absl::Status SwarmStore::sqlite_error() const {
   return absl::UnavailableError(absl::StrCat(file_, ": ", sqlite3_errmsg(database_.get())));
 }
 
-absl::StatusOr<SwarmState> SwarmState::open(const std::string& file) {
-  SwarmState state(file);
+absl::StatusOr<SwarmStore> SwarmStore::open(const std::string& file) {
+  SwarmStore state(file);
   state.binary_digest_ = binary_digest();
   sqlite3* opened = nullptr;
   const int code = sqlite3_open(file.c_str(), &opened);
@@ -81,22 +81,22 @@ absl::StatusOr<SwarmState> SwarmState::open(const std::string& file) {
   return state;
 }
 
-absl::Status SwarmState::begin(const sim::Scenario& scenario, std::string& warning) {
+absl::Status SwarmStore::begin_swarm(const sim::Scenario& scenario, std::string& warning) {
   const std::string digest = hex(sim::digest_of(scenario.text));
   sim::SqliteStatement insert(
       database_.get(),
       "INSERT OR IGNORE INTO swarms(scenario_digest, program_digest, name, scenario) "
       "VALUES(?,?,?,?)");
-  insert.text(digest).text(binary_digest_).text(scenario.name).text(scenario.text).write();
+  insert.bind_text(digest).bind_text(binary_digest_).bind_text(scenario.name).bind_text(scenario.text).write();
   sim::SqliteStatement current(
       database_.get(), "SELECT id FROM swarms WHERE scenario_digest=? AND program_digest=?");
-  current.text(digest).text(binary_digest_);
+  current.bind_text(digest).bind_text(binary_digest_);
   if (!insert.ok() || !current.next()) return sqlite_error();
-  swarm_ = current.number_at(0);
+  swarm_id_ = current.number_at(0);
   sim::SqliteStatement others(database_.get(),
                               "SELECT scenario_digest<>?, count(*) FROM swarms JOIN runs ON "
                               "swarm=id WHERE name=? AND id<>? GROUP BY 1 ORDER BY 1");
-  others.text(digest).text(scenario.name).number(swarm_);
+  others.bind_text(digest).bind_text(scenario.name).bind_number(swarm_id_);
   warning.clear();
   while (others.next())
     absl::StrAppend(&warning, warning.empty() ? "" : " and ", sim::pluralize(others.number_at(1), "run"), " ",
@@ -108,37 +108,37 @@ absl::Status SwarmState::begin(const sim::Scenario& scenario, std::string& warni
   return others.ok() ? absl::OkStatus() : sqlite_error();
 }
 
-absl::Status SwarmState::load(const SeedPlan& seeds, SwarmResult& swarm) {
+absl::Status SwarmStore::load(const SeedPlan& seeds, SwarmResult& swarm) {
   sim::SqliteStatement rows(database_.get(), "SELECT seed, line FROM runs WHERE swarm=?");
-  rows.number(swarm_);
+  rows.bind_number(swarm_id_);
   while (rows.next()) {
     if (!seeds.contains(std::stoull(rows.text_at(0)))) continue;
     if (absl::Status added = add_run(rows.text_at(1), swarm); !added.ok()) return added;
   }
   sim::SqliteStatement time(database_.get(), "SELECT real_ms FROM swarms WHERE id=?");
-  time.number(swarm_);
+  time.bind_number(swarm_id_);
   if (time.next()) swarm.real_ms = time.number_at(0);
   return rows.ok() && time.ok() ? absl::OkStatus() : sqlite_error();
 }
 
-absl::Status SwarmState::store(std::string_view line) {
+absl::Status SwarmStore::store(std::string_view line) {
   const nlohmann::json json = nlohmann::json::parse(line);
   sim::SqliteStatement row(database_.get(), "INSERT OR REPLACE INTO runs VALUES(?,?,?,?,?,?,?,?)");
-  row.number(swarm_).text(absl::StrCat(json["seed"].get<uint64_t>()));
-  row.text(json["outcome"].get<std::string>());
+  row.bind_number(swarm_id_).bind_text(absl::StrCat(json["seed"].get<uint64_t>()));
+  row.bind_text(json["outcome"].get<std::string>());
   const bool aborted = json.contains("aborted");
-  aborted ? row.null() : row.text(json["hash"].get<std::string>());
-  aborted ? row.null() : row.number(json["events"].get<uint64_t>());
-  aborted ? row.null() : row.number(json["real_ms"].get<uint64_t>());
+  aborted ? row.bind_null() : row.bind_text(json["hash"].get<std::string>());
+  aborted ? row.bind_null() : row.bind_number(json["events"].get<uint64_t>());
+  aborted ? row.bind_null() : row.bind_number(json["real_ms"].get<uint64_t>());
   const nlohmann::json& violations = json["violations"];
-  violations.empty() ? row.null() : row.text(violations[0]["signature"].get<std::string>());
-  row.text(line).write();
+  violations.empty() ? row.bind_null() : row.bind_text(violations[0]["signature"].get<std::string>());
+  row.bind_text(line).write();
   return row.ok() ? absl::OkStatus() : sqlite_error();
 }
 
-absl::Status SwarmState::end(uint64_t real_ms) {
+absl::Status SwarmStore::end_swarm(uint64_t real_ms) {
   sim::SqliteStatement row(database_.get(), "UPDATE swarms SET real_ms=? WHERE id=?");
-  row.number(real_ms).number(swarm_).write();
+  row.bind_number(real_ms).bind_number(swarm_id_).write();
   return row.ok() ? absl::OkStatus() : sqlite_error();
 }
 

@@ -17,8 +17,8 @@ constexpr size_t kLinesMax = 24;
 std::string TimelineText::text(const std::string& recording) const {
   std::string text;
   for (const std::string& line : summary.lines) absl::StrAppend(&text, line, "\n");
-  if (summary.omitted > 0)
-    absl::StrAppend(&text, "... ", summary.omitted, " more lines: vordb-sim report ",
+  if (summary.omitted_lines > 0)
+    absl::StrAppend(&text, "... ", summary.omitted_lines, " more lines: vordb-sim report ",
                     shell_quote(recording), " --text\n");
   return text;
 }

@@ -14,7 +14,7 @@ struct TimelineText {
   sim::TimelineSummary summary;
   uint64_t load_events = 0;  // events from the start of the load phase, excluding setup
 
-  uint64_t lines() const { return summary.lines.size() + summary.omitted; }
+  uint64_t line_count() const { return summary.lines.size() + summary.omitted_lines; }
   // `recording` is the file name to show in the command that prints the full timeline.
   std::string text(const std::string& recording) const;
 };
