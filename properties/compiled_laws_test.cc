@@ -8,7 +8,7 @@
 
 #include "io/testing/files.h"
 #include "properties/architecture_rules.h"
-#include "properties/checkout_test.h"
+#include "properties/source_file_test.h"
 #include "properties/command_output.h"
 
 namespace vordb::properties::compiled_laws_test {

@@ -14,7 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "properties/checkout_test.h"
+#include "properties/source_file_test.h"
 
 namespace vordb::properties::references_test {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "properties/checkout_test.h"
+#include "properties/source_file_test.h"
 #include "sim/scenario/scenario_schema.h"
 
 namespace vordb::properties::settings_doc_test {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/api/operations.h"
-#include "core/api/rights.h"
+#include "core/api/permissions.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 

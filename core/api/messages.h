@@ -17,7 +17,7 @@
 #include "core/api/addressing.h"
 #include "core/api/client_api.h"
 #include "core/api/peer_health.h"
-#include "core/api/service.h"
+#include "core/api/service_level.h"
 #include "core/api/users.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"

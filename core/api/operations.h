@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/api/rights.h"
+#include "core/api/permissions.h"
 
 namespace vordb {
 

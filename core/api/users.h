@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "core/api/rights.h"
+#include "core/api/permissions.h"
 #include "core/base/fields.h"
 
 namespace vordb {

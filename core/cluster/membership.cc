@@ -7,7 +7,7 @@
 #include "core/base/fingerprint.h"
 #include "core/cluster/consensus/change_errors.h"
 #include "core/cluster/membership/node_startup.h"
-#include "core/env/membership_sites.h"
+#include "core/env/membership_fault_points.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 

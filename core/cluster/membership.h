@@ -25,7 +25,7 @@
 #include "core/api/messages.h"
 #include "core/api/node_options.h"
 #include "core/api/receiver_state.h"
-#include "core/api/service.h"
+#include "core/api/service_level.h"
 #include "core/base/fields.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/consensus/change_queue.h"
@@ -40,7 +40,7 @@
 #include "core/cluster/membership/start_history.h"
 #include "core/cluster/membership/start_tracker.h"
 #include "core/cluster/rebalancing/move_tracker.h"
-#include "core/cluster/rebalancing/rebuild.h"
+#include "core/cluster/rebalancing/rebuild_controller.h"
 #include "core/env/env.h"
 
 namespace vordb {

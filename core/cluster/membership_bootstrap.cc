@@ -4,7 +4,7 @@
 
 #include "core/cluster/membership.h"
 #include "core/cluster/membership/node_startup.h"
-#include "core/env/membership_sites.h"
+#include "core/env/membership_fault_points.h"
 
 namespace vordb::cluster {
 

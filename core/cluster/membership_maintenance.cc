@@ -8,7 +8,7 @@
 #include "core/cluster/membership.h"
 #include "core/cluster/membership/automatic_changes.h"
 #include "core/env/membership_knobs.h"
-#include "core/env/membership_sites.h"
+#include "core/env/membership_fault_points.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 

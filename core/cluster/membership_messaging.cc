@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/cluster/membership.h"
 #include "core/env/membership_knobs.h"
-#include "core/env/membership_sites.h"
+#include "core/env/membership_fault_points.h"
 
 namespace vordb::cluster {
 

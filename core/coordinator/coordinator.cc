@@ -9,7 +9,7 @@
 #include "core/base/fingerprint.h"
 #include "core/cluster/access/authorization.h"
 #include "core/env/coordinator_knobs.h"
-#include "core/env/coordinator_sites.h"
+#include "core/env/coordinator_fault_points.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::coordinator {

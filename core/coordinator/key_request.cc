@@ -11,7 +11,7 @@
 #include "core/cluster/config/ring.h"
 #include "core/coordinator/coordinator.h"
 #include "core/crdt/set.h"
-#include "core/env/coordinator_sites.h"
+#include "core/env/coordinator_fault_points.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/state/key_cache.h"
 #include "core/vnode/state/tasks.h"

@@ -9,7 +9,7 @@
 #include "core/cluster/config/ring.h"
 #include "core/coordinator/coordinator.h"
 #include "core/env/coordinator_knobs.h"
-#include "core/env/coordinator_sites.h"
+#include "core/env/coordinator_fault_points.h"
 
 namespace vordb::coordinator {
 

@@ -18,7 +18,7 @@
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
 #include "core/env/coordinator_knobs.h"
-#include "core/env/coordinator_sites.h"
+#include "core/env/coordinator_fault_points.h"
 #include "core/storage/causal_token.h"
 
 namespace vordb::coordinator {

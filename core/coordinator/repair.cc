@@ -11,7 +11,7 @@
 // An owner that acknowledges a dot has it in its durable clock, so it has merged the mutation's
 // effect on all entries.
 #include "core/coordinator/coordinator.h"
-#include "core/env/coordinator_sites.h"
+#include "core/env/coordinator_fault_points.h"
 
 namespace vordb::coordinator {
 

@@ -10,7 +10,7 @@
 #include "core/base/sort_unique.h"
 #include "core/coordinator/coordinator.h"
 #include "core/env/coordinator_knobs.h"
-#include "core/env/coordinator_sites.h"
+#include "core/env/coordinator_fault_points.h"
 
 namespace vordb::coordinator {
 

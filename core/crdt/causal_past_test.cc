@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "core/crdt/testing/seen.h"
+#include "core/crdt/testing/causal_past_of.h"
 
 namespace causal_past_test {
 

@@ -4,7 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "core/crdt/merge.h"
-#include "core/crdt/testing/seen.h"
+#include "core/crdt/testing/causal_past_of.h"
 
 namespace set_test {
 

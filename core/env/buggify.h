@@ -10,7 +10,7 @@
 
 namespace vordb {
 
-// Each kind of actor defines its fault points in its own header, such as core/env/vnode_sites.h, so
+// Each kind of actor defines its fault points in its own header, such as core/env/vnode_fault_points.h, so
 // that adding one recompiles only that actor's code.
 enum class VnodeSite : uint8_t;
 enum class ShardSite : uint8_t;

@@ -9,7 +9,7 @@
 #include "core/env/network.h"
 #include "core/env/random.h"
 #include "core/env/telemetry.h"
-#include "core/env/tuning.h"
+#include "core/env/knob_refs.h"
 
 namespace vordb {
 

@@ -1,4 +1,4 @@
-// Checks that the compiled rules agree with core/schema/constraints.h. The inputs are the samples
+// Checks that the compiled rules agree with core/schema/constraint_checker.h. The inputs are the samples
 // in proto/samples/, each with one field at a time set to a boundary value.
 #include "core/schema/compiled_rules.h"
 
@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "core/schema/constraints.h"
+#include "core/schema/constraint_checker.h"
 #include "proto/client.pb.h"
 #include "proto/options.pb.h"
 #include "proto/peer.pb.h"

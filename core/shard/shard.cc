@@ -14,7 +14,7 @@
 #include "core/base/fields.h"
 #include "core/base/fingerprint.h"
 #include "core/env/shard_knobs.h"
-#include "core/env/shard_sites.h"
+#include "core/env/shard_fault_points.h"
 #include "core/shard/corrected_clock.h"
 #include "core/shard/muted_network.h"
 #include "core/shard/shard_impl.h"

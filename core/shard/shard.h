@@ -22,7 +22,7 @@
 #include "core/api/client_api.h"
 #include "core/api/node_options.h"
 #include "core/api/receiver_state.h"
-#include "core/api/service.h"
+#include "core/api/service_level.h"
 #include "core/base/tick.h"
 #include "core/env/env.h"
 #include "core/shard/shard_stats.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/api/receiver_state.h"
-#include "core/api/service.h"
+#include "core/api/service_level.h"
 #include "core/base/ids.h"
 #include "core/base/lag_histogram.h"
 #include "core/env/disk.h"

@@ -10,7 +10,7 @@
 
 #include "absl/status/status.h"
 #include "core/base/fields.h"
-#include "core/shard/digests.h"
+#include "core/shard/digest_sender.h"
 #include "core/shard/shard_stats.h"
 #include "core/shard/vnode_table.h"
 #include "core/vnode/vnode.h"

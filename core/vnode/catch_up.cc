@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/env/vnode_knobs.h"
-#include "core/env/vnode_sites.h"
+#include "core/env/vnode_fault_points.h"
 #include "core/storage/codec.h"
 #include "proto/peer.pb.h"
 

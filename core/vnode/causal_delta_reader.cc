@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "core/env/vnode_sites.h"
+#include "core/env/vnode_fault_points.h"
 
 namespace vordb::vnode {
 

@@ -15,11 +15,11 @@
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
 #include "core/env/vnode_knobs.h"
-#include "core/env/vnode_sites.h"
+#include "core/env/vnode_fault_points.h"
 #include "core/storage/codec.h"
 #include "core/vnode/mutation_applier.h"
-#include "core/vnode/state/scans.h"
-#include "core/vnode/writes.h"
+#include "core/vnode/state/scan_cursor_table.h"
+#include "core/vnode/change_writer.h"
 #include "proto/storage.pb.h"
 
 namespace vordb::vnode {

@@ -5,7 +5,7 @@
 
 #include "core/base/assert.h"
 #include "core/env/vnode_knobs.h"
-#include "core/env/vnode_sites.h"
+#include "core/env/vnode_fault_points.h"
 #include "core/vnode/causal_delta_reader.h"
 #include "proto/peer.pb.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/cluster/consensus/config_operations.h"
-#include "core/env/vnode_sites.h"
+#include "core/env/vnode_fault_points.h"
 #include "core/vnode/snapshot_receiver.h"
 
 namespace vordb::vnode {

@@ -8,7 +8,7 @@
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
 #include "core/env/vnode_knobs.h"
-#include "core/env/vnode_sites.h"
+#include "core/env/vnode_fault_points.h"
 #include "core/storage/codec.h"
 #include "core/vnode/state/session_id.h"
 #include "core/vnode/state/stored_vnode.h"

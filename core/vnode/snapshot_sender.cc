@@ -7,7 +7,7 @@
 
 #include "core/base/assert.h"
 #include "core/env/vnode_knobs.h"
-#include "core/env/vnode_sites.h"
+#include "core/env/vnode_fault_points.h"
 #include "core/storage/codec.h"
 #include "core/vnode/state/key_update.h"
 #include "core/vnode/state/session_id.h"

@@ -7,7 +7,7 @@
 #include "core/base/message_arena.h"
 #include "core/base/message_writer.h"
 #include "core/schema/compiled_rules.h"
-#include "core/schema/constraints.h"
+#include "core/schema/constraint_checker.h"
 #include "core/wire/client_convert.h"
 #include "proto/client.pb.h"
 

@@ -1,6 +1,6 @@
 // Field-by-field conversion between the client protobuf messages and core/api/client_api.h. Strings
 // are moved, not copied. The caller has already validated the individual fields
-// (core/schema/constraints.h); constraints that span several fields are checked here.
+// (core/schema/constraint_checker.h); constraints that span several fields are checked here.
 #pragma once
 
 #include <string_view>

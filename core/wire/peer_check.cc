@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/base/host_port.h"
 #include "core/schema/compiled_rules.h"
-#include "core/schema/constraints.h"
+#include "core/schema/constraint_checker.h"
 #include "core/wire/peer_codec.h"
 #include "proto/peer.pb.h"
 

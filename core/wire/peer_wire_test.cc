@@ -7,7 +7,7 @@
 
 #include <string>
 
-#include "core/schema/constraints.h"
+#include "core/schema/constraint_checker.h"
 #include "core/storage/codec.h"
 #include "core/wire/peer_check.h"
 #include "proto/peer.pb.h"

@@ -16,7 +16,7 @@
 #include "core/shard/shard_stats.h"
 #include "io/metrics/log_telemetry.h"
 #include "io/net/backend.h"
-#include "io/peer/peer_shared.h"
+#include "io/peer/shared_peer_state.h"
 #include "io/rocks/store_stats.h"
 
 namespace vordb::io {

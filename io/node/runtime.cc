@@ -10,9 +10,9 @@
 
 #include "io/metrics/logging.h"
 #include "io/net/listener.h"
-#include "io/node/node_view.h"
+#include "io/node/admin_service.h"
 #include "io/node/shard_loop.h"
-#include "io/peer/peer_links.h"
+#include "io/peer/peer_link_pool.h"
 #include "io/rocks/rocks_store.h"
 
 namespace vordb::io {

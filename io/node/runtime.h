@@ -14,7 +14,7 @@
 #include "core/api/node_options.h"
 #include "io/http/web_page_guard.h"
 #include "io/net/descriptor_shares.h"
-#include "io/node/security_files.h"
+#include "io/node/security_file_loader.h"
 
 namespace spdlog {
 class logger;

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "io/peer/peer_frames.h"
-#include "io/peer/peer_links.h"
+#include "io/peer/peer_link_pool.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::io {

@@ -21,7 +21,7 @@
 #include "core/base/host_port.h"
 #include "io/net/frame_buffer.h"
 #include "io/net/socket.h"
-#include "io/peer/peer_shared.h"
+#include "io/peer/shared_peer_state.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::io {

@@ -11,7 +11,7 @@
 
 #include "core/api/addressing.h"
 #include "core/base/message_arena.h"
-#include "io/peer/peer_shared.h"
+#include "io/peer/shared_peer_state.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::io {

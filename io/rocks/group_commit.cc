@@ -11,7 +11,7 @@
 
 #include "core/base/assert.h"
 #include "io/net/steady_time.h"
-#include "io/rocks/rocks_families.h"
+#include "io/rocks/rocks_family_set.h"
 #include "io/rocks/rocks_log_mark.h"
 #include "io/rocks/rocks_store.h"
 #include "io/rocks/space_reclaimer.h"

@@ -16,7 +16,7 @@
 #include "io/rocks/data_dir.h"
 #include "io/rocks/group_commit.h"
 #include "io/rocks/read_pool.h"
-#include "io/rocks/rocks_families.h"
+#include "io/rocks/rocks_family_set.h"
 #include "io/rocks/rocks_log_check.h"
 #include "io/rocks/rocks_log_mark.h"
 #include "io/rocks/rocks_options.h"

@@ -9,7 +9,7 @@
 
 #include "io/net/steady_time.h"
 #include "io/rocks/family_usage.h"
-#include "io/rocks/rocks_families.h"
+#include "io/rocks/rocks_family_set.h"
 #include "io/rocks/space_guard.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/db.h"

@@ -14,7 +14,7 @@
 #include "core/base/big_endian.h"
 #include "io/net/listener.h"
 #include "io/peer/peer_frames.h"
-#include "io/peer/peer_links.h"
+#include "io/peer/peer_link_pool.h"
 #include "io/peer/peer_receiver.h"
 #include "io/testing/loopback.h"
 #include "proto/peer.pb.h"

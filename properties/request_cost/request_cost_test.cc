@@ -8,7 +8,7 @@
 #include <string>
 
 #include "io/testing/files.h"
-#include "properties/checkout_test.h"
+#include "properties/source_file_test.h"
 #include "properties/command_output.h"
 #include "properties/request_cost/request_cost.h"
 

@@ -1,7 +1,7 @@
 // Tests the visibility of a bucket change before and after it is acknowledged.
 #include <doctest/doctest.h>
 
-#include "sim/checkers/oracle_history.h"
+#include "sim/checkers/history_builder.h"
 
 namespace vordb::sim::bucket_oracle_test {
 namespace {

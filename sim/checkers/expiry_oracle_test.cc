@@ -2,7 +2,7 @@
 // a client has already observed the expiry.
 #include <doctest/doctest.h>
 
-#include "sim/checkers/oracle_history.h"
+#include "sim/checkers/history_builder.h"
 
 namespace vordb::sim::expiry_oracle_test {
 namespace {

@@ -17,7 +17,7 @@
 #include <memory>
 
 #include "sim/checkers/call.h"
-#include "sim/checkers/catalogue.h"
+#include "sim/checkers/workload_keyspace.h"
 #include "sim/checkers/findings.h"
 #include "sim/random/bound_ref.h"
 

@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/checkers/error_oracle.h"
-#include "sim/checkers/oracle_history.h"
+#include "sim/checkers/history_builder.h"
 
 namespace vordb::sim::oracle_audit_test {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "sim/checkers/key_deadline.h"
+#include "sim/checkers/key_expiry.h"
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/presence_model.h"
 #include "sim/random/bound_ref.h"

@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "sim/checkers/key_deadline.h"
+#include "sim/checkers/key_expiry.h"
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/weak_counter.h"
 #include "sim/random/bound_ref.h"

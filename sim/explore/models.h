@@ -13,7 +13,7 @@
 #include "core/base/assert.h"
 #include "core/cluster/config/quorum.h"
 #include "sim/explore/config_log.h"
-#include "sim/explore/operators.h"
+#include "sim/explore/admin_workload.h"
 
 namespace vordb::sim::explore {
 

@@ -11,7 +11,7 @@
 
 #include "sim/explore/explorations.h"
 #include "sim/explore/search_state.h"
-#include "sim/explore/visited.h"
+#include "sim/explore/visited_states.h"
 
 namespace vordb::sim::explore {
 

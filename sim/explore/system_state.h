@@ -8,10 +8,10 @@
 #include <string>
 #include <utility>
 
-#include "sim/explore/clients.h"
+#include "sim/explore/client_workload.h"
 #include "sim/explore/config_log.h"
 #include "sim/explore/models.h"
-#include "sim/explore/operators.h"
+#include "sim/explore/admin_workload.h"
 #include "sim/explore/path_report.h"
 #include "sim/explore/small_cluster.h"
 

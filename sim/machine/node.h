@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "core/env/buggify.h"
-#include "core/env/tuning.h"
+#include "core/env/knob_refs.h"
 #include "core/shard/shard.h"
 #include "core/wire/client_codec.h"
 #include "sim/checkers/access_oracle.h"

@@ -40,7 +40,7 @@
 #include "absl/status/status.h"
 #include "core/env/disk.h"
 #include "sim/machine/sim_disk_faults.h"
-#include "sim/machine/sim_records.h"
+#include "sim/machine/sim_record_store.h"
 #include "sim/random/bound_ref.h"
 #include "sim/random/chooser.h"
 

@@ -1,6 +1,6 @@
 // The simulated implementation of Network, one per shard. Messages between the shards of a node
 // arrive exactly once and in order, after a short delay. Responses go to the client's connection.
-// Messages for other nodes are serialized here, sent over a link (sim/machine/links.h), and parsed
+// Messages for other nodes are serialized here, sent over a link (sim/machine/link_matrix.h), and parsed
 // by the receiver.
 #pragma once
 

@@ -5,7 +5,7 @@
 #include <span>
 
 #include "sim/random/fault_kinds.h"
-#include "sim/random/site_faults.h"
+#include "sim/random/fault_point_injector.h"
 
 namespace vordb::sim {
 

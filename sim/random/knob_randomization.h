@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/env/tuning.h"
+#include "core/env/knob_refs.h"
 #include "sim/random/chooser.h"
 
 namespace vordb::sim {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "sim/replay/checkpoints.h"
+#include "sim/replay/checkpoint_store.h"
 #include "sim/replay/replay.h"
 
 namespace vordb::sim {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "sim/replay/checkpoints.h"
+#include "sim/replay/checkpoint_store.h"
 #include "sim/replay/recording.h"
 #include "sim/replay/timeline.h"
 #include "sim/scenario/scenario.h"

@@ -17,7 +17,7 @@
 #include "sim/random/bound_ref.h"
 #include "sim/random/chooser.h"
 #include "sim/workload/client_wire.h"
-#include "sim/workload/hostile.h"
+#include "sim/workload/malicious_client.h"
 #include "sim/workload/workload.h"
 
 namespace vordb::sim {

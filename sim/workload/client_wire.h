@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "sim/checkers/call.h"
-#include "sim/checkers/catalogue.h"
+#include "sim/checkers/workload_keyspace.h"
 
 namespace vordb::sim {
 

@@ -8,7 +8,7 @@
 
 #include "core/base/fields.h"
 #include "sim/checkers/call.h"
-#include "sim/checkers/catalogue.h"
+#include "sim/checkers/workload_keyspace.h"
 #include "sim/random/chooser.h"
 
 namespace vordb::sim {

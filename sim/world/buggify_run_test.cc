@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "core/env/knobs.h"
-#include "sim/random/site_faults.h"
+#include "sim/random/fault_point_injector.h"
 #include "sim/replay/recorded_run_test.h"
 #include "sim/replay/replay.h"
 #include "sim/scenario/scenario_file_test.h"

@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "sim/checkers/call.h"
-#include "sim/checkers/catalogue.h"
+#include "sim/checkers/workload_keyspace.h"
 #include "sim/checkers/findings.h"
 #include "sim/scenario/scenario.h"
-#include "sim/world/faults.h"
+#include "sim/world/fault_injector.h"
 
 namespace vordb::sim {
 

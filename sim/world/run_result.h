@@ -8,10 +8,10 @@
 #include "sim/checkers/findings.h"
 #include "sim/machine/message_coverage.h"
 #include "sim/machine/trace.h"
-#include "sim/random/site_faults.h"
+#include "sim/random/fault_point_injector.h"
 #include "sim/workload/client.h"
-#include "sim/world/faults.h"
-#include "sim/world/operators.h"
+#include "sim/world/fault_injector.h"
+#include "sim/world/sim_operator.h"
 
 namespace vordb::sim {
 

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "core/api/service.h"
+#include "core/api/service_level.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/cluster/config/configuration.h"

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/env/membership_knobs.h"
-#include "core/schema/constraints.h"
+#include "core/schema/constraint_checker.h"
 #include "core/storage/codec.h"
 #include "core/storage/hlc_upper_bounds.h"
 #include "core/storage/record_keys.h"

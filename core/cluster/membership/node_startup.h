@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "core/api/node_options.h"
-#include "core/api/service.h"
+#include "core/api/service_level.h"
 #include "core/base/fields.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/consensus/ballot.h"

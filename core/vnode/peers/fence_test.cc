@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "core/vnode/peers/seals.h"
+#include "core/vnode/peers/seal_tracker.h"
 
 namespace fence_test {
 

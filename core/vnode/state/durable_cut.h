@@ -12,7 +12,7 @@
 #include "core/crdt/vnode_clock.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/peers/fence.h"
-#include "core/vnode/peers/seals.h"
+#include "core/vnode/peers/seal_tracker.h"
 
 namespace vordb::pb {
 class VnodeState;

@@ -12,7 +12,7 @@
 #include "core/base/box.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
-#include "core/vnode/state/key_latches.h"
+#include "core/vnode/state/key_latch_table.h"
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::vnode {

@@ -20,7 +20,7 @@
 #include "server/sim/common/output.h"
 #include "server/sim/common/stopwatch.h"
 #include "server/sim/common/write_file.h"
-#include "server/sim/evidence/mutant_build.h"
+#include "server/sim/evidence/mutant_builder.h"
 #include "server/sim/evidence/mutant_report.h"
 #include "server/sim/evidence/mutant_search.h"
 #include "sim/random/pluralize.h"

@@ -20,7 +20,7 @@
 #include "server/sim/runs/save_failure.h"
 #include "server/sim/runs/swarm.h"
 #include "server/sim/runs/swarm_report.h"
-#include "server/sim/runs/swarm_state.h"
+#include "server/sim/runs/swarm_store.h"
 
 namespace vordb::server {
 

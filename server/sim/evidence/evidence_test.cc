@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "core/env/vnode_sites.h"
+#include "core/env/vnode_fault_points.h"
 
 namespace vordb::server::evidence_test {
 namespace {

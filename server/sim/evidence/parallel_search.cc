@@ -20,7 +20,7 @@
 #include "server/sim/common/progress.h"
 #include "server/sim/common/stopwatch.h"
 #include "sim/checkers/assertion_failure.h"
-#include "sim/explore/visited.h"
+#include "sim/explore/visited_states.h"
 
 namespace vordb::server {
 

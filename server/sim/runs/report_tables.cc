@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "sim/random/site_faults.h"
+#include "sim/random/fault_point_injector.h"
 
 namespace vordb::server {
 

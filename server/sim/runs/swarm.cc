@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/sim/common/captured_errors.h"
+#include "server/sim/common/stderr_capture.h"
 #include "server/sim/common/exit_code.h"
 #include "server/sim/common/process.h"
 #include "server/sim/common/progress.h"

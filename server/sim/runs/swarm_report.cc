@@ -12,7 +12,7 @@
 #include "server/sim/runs/message_coverage_report.h"
 #include "server/sim/runs/report_tables.h"
 #include "server/sim/runs/stats_json.h"
-#include "sim/random/site_faults.h"
+#include "sim/random/fault_point_injector.h"
 #include "sim/replay/printable.h"
 #include "sim/random/pluralize.h"
 

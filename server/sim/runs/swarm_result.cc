@@ -10,7 +10,7 @@
 #include "server/sim/common/exit_code.h"
 #include "server/sim/runs/message_coverage_report.h"
 #include "server/sim/runs/report_tables.h"
-#include "sim/random/site_faults.h"
+#include "sim/random/fault_point_injector.h"
 #include "sim/random/pluralize.h"
 
 namespace vordb::server {

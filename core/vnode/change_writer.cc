@@ -1,0 +1,140 @@
+// An entry is always written together with its rows in the due and unstripped indexes, and a dot
+// together with its log record.
+#include "core/vnode/change_writer.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "core/base/assert.h"
+#include "core/crdt/set.h"
+#include "core/storage/codec.h"
+#include "core/vnode/state/scan_cursor_table.h"
+
+namespace vordb::vnode {
+
+using crdt::Dot;
+using crdt::Entry;
+
+SharedEntry ChangeWriter::write_entry(const KeyTask& task, std::string_view subkey, const Entry* old_entry,
+                                Entry new_entry) {
+  CommitGroup& group = open_group();
+  const std::string name = entry_name(task.bucket, task.key, subkey);
+  const std::string key = record_key(vnode.id, Table::kEntries, name);
+  const Family data_family = column_family();
+  if (new_entry.is_empty()) {
+    group.batch.erase(data_family, key);
+  } else {
+    group.batch.put(data_family, key, encode_entry(key, new_entry));
+  }
+  const std::optional<Hlc> due_before = old_entry ? due_at(subkey, *old_entry) : std::nullopt;
+  const std::optional<Hlc> due_after = due_at(subkey, new_entry);
+  if (due_before && due_before != due_after) {
+    group.batch.erase(data_family, record_key(vnode.id, Table::kGcQueue, gc_queue_name(*due_before, name)));
+  }
+  if (due_after && due_before != due_after) {
+    group.batch.put(data_family, record_key(vnode.id, Table::kGcQueue, gc_queue_name(*due_after, name)), {});
+    if (*due_after <= vnode.time.last()) vnode.stable_time.request(*due_after);
+  }
+  index_unstripped(name, new_entry);
+  VORDB_ASSERT(new_entry.context.empty() || vnode.unstripped_entries.contains(name),
+               "an entry with a context must be in the unstripped index");
+  VORDB_ASSERT(new_entry.highest_hlc() <= vnode.time.last(),
+               "the HLC must not be behind any stored timestamp");
+  register_bucket(task.bucket);
+  auto entry = std::make_shared<const Entry>(std::move(new_entry));
+  vnode.uncommitted.write(name, entry);
+  group.changes.push_back(Change{task.bucket, task.hash, task.key, std::string(subkey), entry});
+  return entry;
+}
+
+void ChangeWriter::register_bucket(BucketId bucket) {
+  const std::vector<BucketId>& held = vnode.status.buckets;
+  const auto it = std::lower_bound(held.begin(), held.end(), bucket);
+  if (it != held.end() && *it == bucket) return;
+  const auto index = it - held.begin();
+  std::vector<BucketId>& buckets = mutable_status().buckets;
+  buckets.insert(buckets.begin() + index, bucket);
+}
+
+// Updates the index of unstripped entries, in memory and on disk.
+void ChangeWriter::index_unstripped(const std::string& name, const Entry& new_entry) {
+  const bool was_indexed = vnode.unstripped_entries.contains(name);
+  if (!was_indexed && new_entry.context.empty()) return;
+  vnode.unstripped_entries.update(name, new_entry.context);
+  const std::string key = record_key(vnode.id, Table::kUnstripped, name);
+  if (new_entry.context.empty()) {
+    open_group().batch.erase(column_family(), key);
+  } else if (!was_indexed) {
+    open_group().batch.put(column_family(), key, {});
+  }
+}
+
+Dot ChangeWriter::assign_dot(KeyTask& task, Hlc hlc) {
+  CommitGroup& group = open_group();
+  const Dot dot{vnode.self, vnode.clock.highest_of(vnode.self) + 1};
+  VORDB_ASSERT(!vnode.clock.contains(dot), "a dot must not be assigned twice");
+  if (auto* mutate = std::get_if<MutateTask>(&task.action)) mutate->dots.push_back(dot);
+  vnode.clock.add(dot);
+  group.dots.push_back(dot);
+  if (!vnode.is_sole_owner()) ++group.unlogged_dots;
+  group.lowest_hlc = std::min(group.lowest_hlc, hlc);
+  return dot;
+}
+
+void ChangeWriter::add_remote_dot(const Dot& dot) {
+  CommitGroup& group = open_group();
+  group.dots.push_back(dot);
+  ++group.unlogged_dots;
+  vnode.clock.add(dot);
+}
+
+// A void dot is logged too, so that it can be forwarded to a peer that lacks it (D15).
+void ChangeWriter::add_void_dot(const Dot& dot) {
+  if (vnode.clock.contains(dot)) return;
+  add_remote_dot(dot);
+  vnode.log.write_void(dot, column_family(), open_group());
+}
+
+// The dot log exists for the other owners, so a sole owner keeps none (D15).
+void ChangeWriter::log_dot(const KeyTask& task, const Dot& dot, std::vector<std::string> affected_subkeys,
+                     bool is_purge) {
+  if (vnode.is_sole_owner()) return;
+  CommitGroup& group = open_group();
+  Delta delta{task.bucket, task.key, {dot, std::move(affected_subkeys), std::nullopt, is_purge}, std::nullopt};
+  const bool mutates = std::holds_alternative<MutateTask>(task.action);
+  delta.needs_closure =
+      mutates && !is_purge && (task.load.probe_matched || has_uncommitted_log(task, &LoggedKey::is_purge));
+  // For a client's mutation, the waiter was added just before this call.
+  if (!group.waiters.empty() && group.waiters.back().dot == dot) {
+    delta.waiter = group.waiters.back();
+    // Acknowledging the last step of a deletion must imply all earlier steps.
+    delta.needs_closure |= mutates && std::get<MutateTask>(task.action).dots.size() > 1;
+  }
+  if (!group.stored_results.empty() && group.stored_results.back().second.dot == dot) {
+    delta.logged_dot.stored_result = group.stored_results.back();
+  }
+  write_log(task, delta.logged_dot);
+  group.deltas.push_back(std::move(delta));
+}
+
+void ChangeWriter::write_log(const KeyTask& task, const LoggedDot& logged_dot) {
+  CommitGroup& group = open_group();
+  vnode.log.write(task.bucket, task.key, logged_dot, column_family(), group);
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  if (!bucket || !bucket->has_expiry_entries()) return;
+  const bool data = std::any_of(logged_dot.subkeys.begin(), logged_dot.subkeys.end(),
+                                [](const auto& subkey) { return subkey != crdt::meta_subkey(); });
+  group.logged_keys.push_back({task.bucket, task.key, data, logged_dot.is_purge});
+}
+
+bool ChangeWriter::has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const {
+  return vnode.uncommitted.any_group([&](const CommitGroup& group) {
+    return std::any_of(group.logged_keys.begin(), group.logged_keys.end(), [&](const LoggedKey& logged) {
+      return logged.*flag && logged.bucket == task.bucket && logged.key == task.key;
+    });
+  });
+}
+
+}  // namespace vordb::vnode

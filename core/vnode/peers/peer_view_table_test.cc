@@ -1,0 +1,178 @@
+#include "core/vnode/peers/peer_view_table.h"
+
+#include <doctest/doctest.h>
+
+#include "core/vnode/peers/stable_time.h"
+
+namespace peers_test {
+
+using vordb::Configuration;
+using vordb::Hlc;
+using vordb::Member;
+using vordb::NodeNumber;
+using vordb::crdt::Dot;
+using vordb::crdt::ReplicaId;
+using vordb::crdt::VnodeClock;
+using vordb::vnode::Fence;
+using vordb::vnode::PeerContext;
+using vordb::vnode::PeerViewTable;
+using vordb::vnode::PeerView;
+using vordb::vnode::Roles;
+using vordb::vnode::StableTime;
+
+namespace {
+
+constexpr uint64_t kPv = 20;
+
+// Node 1 and two other owners, all with the same fence.
+struct Fixture {
+  Fixture() {
+    for (const NodeNumber node : {1, 2, 3}) {
+      Member member;
+      member.node = node;
+      configuration.members.push_back(member);
+      fence.raise({node, 16, 1});
+    }
+    roles.pv = kPv;
+    roles.owners = {1, 2, 3};
+    roles.receivers = roles.peers = {2, 3};
+  }
+
+  PeerView view(NodeNumber node) const {
+    PeerView view;
+    view.replica = {node, 16, 1};
+    view.fence = fence;
+    view.pv = kPv;
+    view.has_fence = true;
+    view.hlc = Hlc{100};
+    return view;
+  }
+  void announce_both() {
+    peers.update(view(2));
+    peers.update(view(3));
+  }
+  PeerContext context() const { return {roles, fence, configuration}; }
+
+  Configuration configuration;
+  Fence fence;
+  Roles roles;
+  PeerViewTable peers;
+};
+
+}  // namespace
+
+TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
+  Fixture c;
+  PeerView newer = c.view(2);
+  newer.hlc = Hlc{200};
+  CHECK(c.peers.update(newer));
+  CHECK(!c.peers.update(c.view(2)));
+  CHECK(c.peers.find(2)->hlc == Hlc{200});
+  PeerView next_generation = c.view(2);
+  next_generation.replica.generation = 2;
+  CHECK(c.peers.update(next_generation));
+  CHECK(c.peers.find(2)->hlc == Hlc{100});
+  c.peers.update_times(2, Hlc{150}, Hlc{50}, 7);
+  CHECK(c.peers.find(2)->hlc == Hlc{150});
+  CHECK(c.peers.find(2)->stable_time == Hlc{50});
+  c.peers.retain_peers({3});
+  CHECK(c.peers.find(2) == nullptr);
+}
+
+TEST_CASE(
+    "peers: an announcement is current only for the current generation and placement version") {
+  Fixture c;
+  CHECK(c.peers.find_current(2, c.context()) == nullptr);
+  c.announce_both();
+  CHECK(c.peers.find_current(2, c.context()) != nullptr);
+  SUBCASE("retired generation") { c.fence.raise({2, 16, 2}); }
+  SUBCASE("removed member") { c.configuration.members.erase(c.configuration.members.begin() + 1); }
+  SUBCASE("different placement version") { c.roles.pv = kPv + 1; }
+  SUBCASE("sender has not learned the fence") {
+    PeerView unfenced = c.view(2);
+    unfenced.has_fence = false;
+    unfenced.hlc = Hlc{200};
+    c.peers.update(unfenced);
+  }
+  CHECK(c.peers.find_current(2, c.context()) == nullptr);
+  CHECK(!c.peers.agreeing_views(c.context()));
+}
+
+TEST_CASE("peers: all_have() requires an announcement from each receiver's current generation") {
+  Fixture c;
+  const Dot dot{{1, 16, 1}, 4};
+  PeerView view = c.view(2);
+  view.clock.add(dot);
+  c.peers.update(view);
+  c.peers.update(c.view(3));
+  CHECK(!c.peers.all_have_dot(dot, c.context()));
+  view = c.view(3);
+  view.clock.add(dot);
+  c.peers.update(view);
+  CHECK(c.peers.all_have_dot(dot, c.context()));
+  // A sealed dot counts too, although the owner has no data for it.
+  view.clock = {};
+  view.sealed_counters.raise(dot);
+  view.hlc = Hlc{200};
+  c.peers.update(view);
+  CHECK(c.peers.all_have_dot(dot, c.context()));
+  // The generation that had the dot is retired, and its disk may be lost.
+  c.fence.raise({3, 17, 1});
+  CHECK(!c.peers.all_have_dot(dot, c.context()));
+}
+
+TEST_CASE("peers: agreement requires the same fence and the same member removals") {
+  Fixture c;
+  c.announce_both();
+  REQUIRE(c.peers.agreeing_views(c.context()));
+  CHECK(c.peers.agreeing_views(c.context())->size() == 2);
+  SUBCASE("a peer has a later generation in its fence") {
+    PeerView view = c.view(3);
+    view.fence.raise({2, 16, 1});
+    view.fence.raise({1, 16, 9});
+    c.peers.update(view);
+  }
+  SUBCASE("an announcement predates a removal") { c.configuration.removed_epoch = 30; }
+  CHECK(!c.peers.agreeing_views(c.context()));
+}
+
+TEST_CASE("stable time: advances to the lowest announced time once all announced dots are merged") {
+  Fixture c;
+  PeerView two = c.view(2);
+  two.hlc = Hlc{80};
+  two.stable_time = Hlc{40};
+  two.clock.add({two.replica, 1});
+  PeerView three = c.view(3);
+  three.stable_time = Hlc{70};
+  StableTime time;
+  VnodeClock durable;
+  time.advance(Hlc{90}, durable, {&two, &three});
+  CHECK(time == StableTime{});
+  durable.add({two.replica, 1});
+  time.advance(Hlc{90}, durable, {&two, &three});
+  CHECK(time.local == Hlc{80});
+  CHECK(time.global == Hlc{40});
+  // Neither time decreases.
+  two.hlc = Hlc{10};
+  two.stable_time = Hlc{5};
+  time.advance(Hlc{90}, durable, {&two, &three});
+  CHECK(time.local == Hlc{80});
+  CHECK(time.global == Hlc{40});
+}
+
+TEST_CASE("stable time: an owner's own pending mutation holds it back") {
+  Fixture c;
+  const PeerView two = c.view(2);
+  StableTime time;
+  time.advance(Hlc{60}, VnodeClock{}, {&two});
+  CHECK(time.local == Hlc{60});
+}
+
+TEST_CASE("stable time: for a sole owner all durable data is globally stable") {
+  StableTime time;
+  time.advance(Hlc{60}, VnodeClock{}, {});
+  CHECK(time.local == Hlc{60});
+  CHECK(time.global == Hlc{60});
+}
+
+}  // namespace peers_test

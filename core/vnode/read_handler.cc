@@ -1,0 +1,303 @@
+// The coordinator evaluates expiry, with one timestamp for all replicas, so every reply includes
+// the expiry entry. A reply that exposes an expiry is held until its timestamp is durable, so that
+// the key cannot reappear after a restart (D14).
+//
+// A batch becomes readable on disk shortly before its commit event arrives and updates the cache. A
+// disk read therefore evicts keys with uncommitted writes from the cache. Otherwise the next read
+// could return an older state.
+#include "core/vnode/read_handler.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "core/base/prefetch.h"
+#include "core/crdt/set.h"
+#include "core/env/vnode_knobs.h"
+#include "core/env/vnode_fault_points.h"
+#include "core/storage/causal_token.h"
+#include "core/vnode/replies.h"
+
+namespace vordb::vnode {
+
+using crdt::Entry;
+
+namespace {
+
+ClientError read_error(bool corrupt) { return corrupt ? corrupt_partition() : read_failed(); }
+
+}  // namespace
+
+void ReadHandler::begin(KeyRead&& read) {
+  if (read.now_ms != 0) observe_time(read.now_ms);
+  KeyReadReply reply;
+  reply.op = read.op;
+  reply.now_ms = vnode.time.last().ms();
+  reply.has_version_changed = read.pv != vnode.roles.pv || !vnode.roles.is_serving() || vnode.lifecycle.is_dropped();
+  if (reply.has_version_changed) {
+    turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
+    return;
+  }
+  if (vnode.is_corrupt()) {
+    reply.error = corrupt_partition();
+  } else if (turn.is_disk_stalled) {
+    reply.error = disk_stalled();
+  } else if (!vnode.status.has_fence || (read.single_replica && !vnode.status.is_synced)) {
+    reply.error = not_synced();
+  } else if (read.causal_context && read.causal_context->placement == vnode.id &&
+             !vnode.durable.token(vnode.id)->decoded.past.covers(read.causal_context->past)) {
+    reply.error = replica_behind();
+  }
+  if (reply.error) {
+    turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
+    return;
+  }
+  if (read.subkeys.empty() && read.limit == 0 && !read.after) {
+    auto cached = turn.cache.find(read.key_hash, read.bucket, read.key);
+    if (cached && !turn.env.buggify(VnodeSite::kBypassCacheOnRead)) {
+      send_reply(read, std::move(cached), false, *vnode.durable.token(vnode.id), durable_base());
+      return;
+    }
+  }
+  ReadTask task;
+  task.is_reading_meta = !read.subkeys.empty() || read.after;
+  task.groups_at_start = vnode.durable.applied_groups();
+  // The base is captured before the read. If it covered dots that the read did not see, they would
+  // be treated as removed.
+  task.base = durable_base();
+  task.token = vnode.durable.token(vnode.id);
+  task.read = std::move(read);
+  resume(std::move(task), nullptr);
+}
+
+std::optional<CachedKey> ReadHandler::find_cached(const CachedRead& read) {
+  if (read.now_ms != 0) observe_time(read.now_ms);
+  if (read.pv != vnode.roles.pv || !vnode.roles.is_serving() || vnode.is_erased() || vnode.is_corrupt() ||
+      !vnode.status.has_fence || !vnode.status.is_synced || vnode.is_stale())
+    return std::nullopt;
+  const KeyState* state = turn.cache.peek(read.key_hash, read.bucket, read.key);
+  if (!state || turn.env.buggify(VnodeSite::kBypassCacheOnRead)) return std::nullopt;
+  const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
+  if (exposes_expiry(*state, now_ms)) return std::nullopt;
+  std::string context = causal_token_of(*state, now_ms, *vnode.durable.token(vnode.id));
+  return CachedKey{state, std::move(context), now_ms};
+}
+
+void ReadHandler::observe_time(uint64_t now_ms) {
+  const Instant now = turn.env.clock.now();
+  vnode.time.observe(Hlc::from_ms(now_ms), now);
+  vnode.time.advance(now);
+}
+
+void ReadHandler::deliver(Envelope reply, uint64_t pv, bool exposes_expiry) {
+  if (!exposes_expiry) {
+    turn.outbox.push_back(std::move(reply));
+    return;
+  }
+  open_group().held_replies.push_back({std::move(reply), pv});
+}
+
+void ReadHandler::send_held_reply(HeldReply held_reply) {
+  if (auto* read = std::get_if<KeyReadReply>(&held_reply.envelope.message)) {
+    read->has_version_changed = held_reply.pv != vnode.roles.pv || !vnode.roles.is_serving();
+  }
+  turn.outbox.push_back(std::move(held_reply.envelope));
+}
+
+// Reads the expiry first, unless the requested range includes it. Then reads the requested entries,
+// individually or as a range.
+ReadRequest ReadHandler::next_read(const ReadTask& task) const {
+  const KeyRead& read = task.read;
+  // A register is a single entry, and only a point read can use the bloom filters.
+  const Bucket* bucket = turn.configuration.bucket(read.bucket);
+  if (bucket && bucket->config.type == BucketType::kLww && !read.after && read.subkeys.empty())
+    return point_read(Table::kEntries, entry_name(read.bucket, read.key, crdt::kRegisterSubkey));
+  if (task.is_reading_meta || !read.subkeys.empty()) {
+    const std::string& subkey =
+        task.is_reading_meta ? crdt::meta_subkey() : read.subkeys[task.next_subkey];
+    return point_read(Table::kEntries, entry_name(read.bucket, read.key, subkey));
+  }
+  const std::string begin =
+      read.after ? entry_name(read.bucket, read.key, crdt::element_subkey(*read.after)) + '\0'
+                 : key_begin(read.bucket, read.key);
+  ReadRequest page = range_read(Table::kEntries, begin, key_end(read.bucket, read.key));
+  // One extra record for the expiry, which sorts first.
+  const bool all = read.limit == 0 || read.limit == UINT32_MAX;
+  page.limit_records = all ? UINT32_MAX : read.limit + 1;
+  page.limit_bytes = turn.options.max_reply_bytes * 2;
+  return page;
+}
+
+void ReadHandler::resume(ReadTask task, ReadResult* read_result) {
+  for (;;) {
+    const auto request = [&] { return next_read(task); };
+    std::optional<ReadResult> result = next_result(task, read_result, request);
+    if (!result) return;
+    const bool points = task.is_reading_meta || !task.read.subkeys.empty();
+    if (!points || !result->status.ok()) return finish(task, *result);
+    absl::Status status;
+    if (!result->records.empty()) {
+      SharedEntry entry = decode(result->records[0], &status);
+      if (!status.ok()) return finish(task, ReadResult{status, {}, false});
+      task.state.set(task.is_reading_meta ? crdt::meta_subkey() : task.read.subkeys[task.next_subkey],
+                     std::move(entry));
+    }
+    if (!task.is_reading_meta) ++task.next_subkey;
+    task.is_reading_meta = false;
+    const bool all = !task.read.subkeys.empty() && task.next_subkey == task.read.subkeys.size();
+    if (all) return finish(task, ReadResult{});
+  }
+}
+
+void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
+  auto state = std::make_shared<KeyState>(std::move(task.state));
+  absl::Status status = result.status;
+  check_corruption(status);
+  for (const Record& record : result.records) {
+    EntryName name;
+    SharedEntry entry = decode(record, &status);
+    if (!entry || !parse_entry_name(std::string_view(record.key).substr(kTablePrefixBytes), &name))
+      break;
+    state->entries.push_back(KeyEntry{std::string(name.subkey), std::move(entry)});
+  }
+  const KeyRead& read = task.read;
+  const bool points = !read.subkeys.empty();
+  const bool too_large = status.ok() && result.more && read.limit == 0;
+  if (!status.ok() || too_large) {
+    KeyReadReply reply;
+    reply.op = read.op;
+    reply.error = too_large
+                      ? rejected(ErrorCode::kTooLarge, "the set is too large for one response",
+                                 "read it in pages with the limit and after parameters")
+                      : read_error(vnode.is_corrupt());
+    turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
+    return;
+  }
+  const bool whole = !points && !read.after && !result.more;
+  const bool newest = task.groups_at_start == vnode.durable.applied_groups();
+  if (!vnode.uncommitted.entries_of_key(read.bucket, read.key).empty()) {
+    turn.cache.erase(read.key_hash);
+  } else if (whole && newest && !turn.env.buggify(VnodeSite::kSkipCachingRead)) {
+    turn.cache.put(read.key_hash, read.bucket, read.key, state);
+  }
+  send_reply(read, std::move(state), result.more, *task.token, std::move(task.base));
+}
+
+crdt::VersionVector ReadHandler::durable_base() const {
+  return vnode.roles.receivers.empty() ? crdt::VersionVector{} : vnode.durable.clock.base();
+}
+
+// An entry from another owner may contain a dot that the local clock lacks. The token must cover
+// that dot too.
+std::string ReadHandler::causal_token_of(const KeyState& state, uint64_t now_ms, const ReadToken& token) {
+  if (vnode.is_sole_owner() && now_ms == 0) return token.encoded;
+  std::optional<CausalToken> extended;
+  for (const KeyEntry& e : state.entries) {
+    for (const crdt::LiveDot& live : e.entry->live) {
+      if (token.decoded.past.contains(live.dot)) continue;
+      if (!extended) extended = token.decoded;
+      extended->past.add(live.dot);
+    }
+  }
+  if (now_ms != 0) {
+    if (!extended) extended = token.decoded;
+    extended->hlc = std::max(extended->hlc, Hlc::from_ms(now_ms));
+  }
+  return extended ? encode_token(*extended) : token.encoded;
+}
+
+bool ReadHandler::exposes_expiry(const KeyState& state, uint64_t now_ms) const {
+  return now_ms != 0 && expires_between(state, turn.hlc_upper_bound.durable_bound().ms(), now_ms);
+}
+
+void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state, bool has_more,
+                       const ReadToken& token, crdt::VersionVector base) {
+  if (!state->entries.empty()) prefetch(state->entries[0].entry.get());
+  KeyReadReply reply;
+  reply.op = read.op;
+  reply.state = std::move(state);
+  reply.more = has_more;
+  reply.now_ms = vnode.time.last().ms();
+  const uint64_t expiry_now_ms = read.now_ms == 0 ? 0 : reply.now_ms;
+  reply.context = causal_token_of(*reply.state, expiry_now_ms, token);
+  reply.has_version_changed = read.pv != vnode.roles.pv;
+  reply.base = std::move(base);
+  reply.is_stale = vnode.is_stale();
+  const bool held = exposes_expiry(*reply.state, expiry_now_ms);
+  deliver(to_coordinator(vnode.self.node, read, std::move(reply)), read.pv, held);
+}
+
+void ReadHandler::begin_listing(KeyList list) {
+  // A listing queries only one owner. An owner that is not synced, or has dropped its data, would
+  // omit keys that all others have.
+  if (vnode.is_erased() || !vnode.status.has_fence || !vnode.status.is_synced || turn.is_disk_stalled) {
+    KeyListReply reply;
+    reply.op = list.op;
+    reply.error = vnode.is_erased()   ? not_owner()
+                  : turn.is_disk_stalled ? disk_stalled()
+                                      : not_synced();
+    turn.outbox.push_back(to_coordinator(vnode.self.node, list, std::move(reply)));
+    return;
+  }
+  observe_time(list.now_ms);
+  list.now_ms = vnode.time.last().ms();
+  ListTask task;
+  task.from = list.after.empty() ? bucket_begin(list.bucket) : key_end(list.bucket, list.after);
+  task.list = std::move(list);
+  resume_listing(std::move(task), nullptr);
+}
+
+void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
+  KeyListReply reply;
+  reply.op = task.list.op;
+  const Bucket* bucket = turn.configuration.bucket(task.list.bucket);
+  for (;;) {
+    if (vnode.is_corrupt() || !bucket) {
+      reply.error = bucket ? corrupt_partition() : bucket_deleted();
+      break;
+    }
+    const auto request = [&] {
+      ReadRequest page = range_read(Table::kEntries, task.from, bucket_end(task.list.bucket));
+      page.limit_records = uint32_t(turn.env.knobs.vnode.list_page_records);
+      page.limit_bytes = turn.options.max_reply_bytes;
+      if (turn.env.buggify(VnodeSite::kSingleRecordListPage)) page.limit_records = 1;
+      return page;
+    };
+    const std::optional<ReadResult> result = next_result(task, read_result, request);
+    if (!result) return;
+    absl::Status status = result->status;
+    check_corruption(status);
+    bool skipped = false;
+    for (const Record& record : result->records) {
+      EntryName name;
+      const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
+      SharedEntry entry = decode(record, &status);
+      if (!entry || !parse_entry_name(raw, &name)) break;
+      task.from = std::string(raw) + '\0';
+      const bool expired =
+          name.subkey == crdt::meta_subkey() && crdt::is_expired_at(*entry, task.list.now_ms);
+      const bool visible = is_visible(name.subkey, *entry, task.list.now_ms);
+      task.exposes_expiry |= expires_between(name.subkey, *entry,
+                                             turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
+      if (visible) task.keys.emplace_back(name.key);
+      if (!visible && !expired) continue;
+      // The key's other entries are irrelevant, so skip to the next key.
+      task.from = key_end(task.list.bucket, name.key);
+      skipped = bucket->config.type != BucketType::kLww;
+      if (skipped || task.keys.size() >= task.list.limit) break;
+    }
+    if (!status.ok()) {
+      reply.error = read_error(vnode.is_corrupt());
+      break;
+    }
+    reply.more = task.keys.size() >= task.list.limit;
+    if (reply.more || (!result->more && !skipped)) break;
+  }
+  vnode.uncommitted.for_each_change([&](const Change& change) {
+    if (change.bucket == task.list.bucket) turn.cache.erase(change.hash);
+  });
+  reply.keys = std::move(task.keys);
+  deliver(to_coordinator(vnode.self.node, task.list, std::move(reply)), 0, task.exposes_expiry);
+}
+
+}  // namespace vordb::vnode

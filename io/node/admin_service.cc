@@ -1,0 +1,368 @@
+#include "io/node/admin_service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "core/base/host_port.h"
+#include "core/cluster/config/partition_moves.h"
+#include "core/cluster/consensus/config_operations.h"
+#include "io/net/steady_time.h"
+#include "io/node/cluster_plan.h"
+#include "io/node/shard_loop.h"
+#include "io/peer/peer_link_pool.h"
+#include "io/rocks/rocks_store.h"
+
+namespace vordb::io {
+namespace {
+
+// After this time, a change fails with outcome `unknown`, although it may still take effect. For a
+// join, the time to connect to the seed is not included.
+constexpr std::chrono::seconds kChangeTimeout{35};
+// How long a user change waits for confirmation from the members: three default heartbeat
+// intervals.
+constexpr uint64_t kConfirmationUs = 3'000'000;
+constexpr std::chrono::milliseconds kConfirmationPoll{50};
+
+std::string name_of(const Configuration& configuration, NodeNumber node) {
+  const Member* member = configuration.member(node);
+  return member ? member->node_id : "node " + std::to_string(node);
+}
+
+std::vector<std::string> names_of(const Configuration& configuration,
+                                  const std::vector<NodeNumber>& nodes) {
+  std::vector<std::string> names;
+  names.reserve(nodes.size());
+  for (const NodeNumber node : nodes) names.push_back(name_of(configuration, node));
+  return names;
+}
+
+bool contains_node(const std::vector<NodeNumber>& nodes, NodeNumber node) {
+  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+}
+
+uint32_t partitions_of(const Configuration& configuration, NodeNumber node) {
+  return uint32_t(std::count_if(
+      configuration.partitions.begin(), configuration.partitions.end(),
+      [node](const Partition& partition) { return contains_node(partition.owners, node); }));
+}
+
+ClientError change_timeout_error() {
+  return {ErrorCode::kUnavailable, Outcome::kUnknown,
+          "timed out waiting for the cluster to commit the change",
+          "it may still take effect; check /admin/members"};
+}
+
+ClientError unreachable_error(const std::string& address, const std::string& reason) {
+  return {ErrorCode::kUnavailable, Outcome::kRejected, address + ": " + reason,
+          "check that a node is running at this address and that the port is its cluster port"};
+}
+
+}  // namespace
+
+void AdminService::attach(std::vector<ShardLoop*> shards, const RocksStore& store) {
+  shards_ = std::move(shards);
+  store_ = &store;
+  std::vector<MetricsCollector::Source> sources;
+  // Shard 0 is last, because the collector calls stats() and its completion callback on the last
+  // source's thread.
+  for (auto shard = shards_.rbegin(); shard != shards_.rend(); ++shard) {
+    sources.push_back({[loop = *shard](std::function<void()> task) { loop->post(std::move(task)); },
+                       &(*shard)->metrics(), [loop = *shard] { return loop->stats(); },
+                       &(*shard)->telemetry()});
+  }
+  collector_ = std::make_unique<MetricsCollector>(std::move(sources), [this] { return stats(); });
+}
+
+void AdminService::with_configuration(std::function<void(const Configuration&)> task) {
+  shards_.front()->post(
+      [this, task = std::move(task)] { task(*shards_.front()->configuration()); });
+}
+
+// Returns null until this node has joined. Runs on shard 0's thread.
+const Member* AdminService::local_member(const Configuration& configuration) const {
+  return configuration.member(shards_.front()->node());
+}
+
+NodeStats AdminService::stats() {
+  const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
+  NodeStats stats;
+  stats.ring_version = configuration->epoch;
+  const Member* own = local_member(*configuration);
+  if (own) stats.partitions_owned = partitions_of(*configuration, own->node);
+  for (const Member& member : configuration->members) {
+    if (&member == own || member.status == MemberStatus::kRemoved) continue;
+    const LinkStats link = peers_.stats(member.address);
+    stats.other_members.push_back(
+        {member.node, member.node_id, link.is_connected, link.queued_bytes, link.queue_full_drops});
+  }
+  const HandoffInfo handoff = handoff_of(*configuration);
+  stats.moving_partitions = handoff.moves.size();
+  stats.draining_partitions = handoff.draining_partitions;
+  if (const auto& certificate = shards_.front()->certificate())
+    stats.certificate_seconds_left = certificate->seconds_left();
+  stats.is_insecure = !missing_protections_.empty();
+  stats.peers = &peers_.shared().counters;
+  stats.store = store_->stats();
+  return stats;
+}
+
+NodeStatus AdminService::status_of(const Configuration& configuration) const {
+  NodeStatus status;
+  status.node_id = options_.node_id;
+  status.missing_protections = missing_protections_;
+  status.ring_version = configuration.epoch;
+  const Member* own = local_member(configuration);
+  status.is_serving = false;
+  if (configuration.epoch == 0 || !own || own->status == MemberStatus::kJoining) {
+    const bool bootstrapping = configuration.epoch == 0 && !options_.initial_members.empty();
+    status.state = bootstrapping ? "founding" : "joining";
+  } else if (own->status == MemberStatus::kRemoved) {
+    status.state = "left";
+  } else {
+    status.state = own->status == MemberStatus::kLeaving ? "leaving" : "running";
+    status.is_serving = true;
+  }
+  // Vnodes are created lazily with their first key, so count the owned partitions instead.
+  if (own) status.num_vnodes = partitions_of(configuration, own->node);
+  return status;
+}
+
+// Explains to the operator why the node is not serving requests.
+std::string AdminService::not_serving_reason(const std::string& state,
+                                         const Configuration& configuration,
+                                         const ShardStats& stats) const {
+  if (state == "disk_stalled") {
+    return "a disk operation has been pending for " + std::to_string(stats.disk.age_us / 1000) +
+           " ms; check the device of data_dir";
+  }
+  if (state == "starting") {
+    const std::string names = absl::StrJoin(names_of(configuration, stats.awaited_members), ", ");
+    return names.empty() ? "contacting the other members"
+                         : "waiting for other members to acknowledge this node's startup: " + names;
+  }
+  if (state == "founding") return "waiting for the other nodes in initial_members";
+  if (state == "quarantined")
+    return "this node's logical clock (HLC) is too far ahead of the other members; see its log for "
+           "the remedy";
+  if (state == "copy")
+    return "the data directory is a clone or an outdated copy, such as a restored backup; see the node's log";
+  if (state == "left") {
+    return cluster::member_by_id(configuration, options_.node_id)
+               ? "this node was replaced by another with the same node_id; its data is kept"
+               : "this node was removed from its cluster; its data is kept";
+  }
+  if (!stats.joining_reason.empty()) return stats.joining_reason;
+  if (configuration.epoch != 0) return "waiting to be admitted to the cluster";
+  return options_.seed_nodes.empty() ? "this node is not in a cluster"
+                                     : "this node has not yet been admitted by any of the seed_nodes";
+}
+
+void AdminService::status(AdminCallback<NodeStatus> done) {
+  collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
+    const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
+    NodeStatus status = status_of(*configuration);
+    uint32_t vnodes = 0;
+    for (const ShardSample& sample : samples) {
+      vnodes += sample.stats.vnodes;
+      const ServiceLevel service = sample.stats.service;
+      if (is_waiting_to_serve(service)) status.state = "starting";
+      if (service == ServiceLevel::kQuarantined) status.state = "quarantined";
+      if (service == ServiceLevel::kNoData) status.state = "joining";
+      if (service == ServiceLevel::kClone) status.state = "copy";
+      if (is_waiting_to_serve(service) || has_no_vnodes(service)) status.is_serving = false;
+    }
+    const ShardStats& first = samples.front().stats;
+    if (first.disk.is_stalled()) {
+      status.state = "disk_stalled";
+      status.is_serving = false;
+    }
+    status.is_isolated = status.is_serving && first.is_isolated;
+    if (!status.is_serving) status.reason = not_serving_reason(status.state, *configuration, first);
+    status.num_vnodes = std::max(status.num_vnodes, vnodes);
+    done(std::move(status));
+  });
+}
+
+void AdminService::members(AdminCallback<MembersInfo> done) {
+  collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
+    const Configuration& configuration = *shards_.front()->configuration();
+    MembersInfo all;
+    all.plaintext_peer_connections = peers_.shared().counters.plaintext_connections;
+    for (const ShardSample& sample : samples) {
+      for (const Protocol protocol : {Protocol::kHttp, Protocol::kTcp})
+        all.plaintext_client_connections += sample.metrics.connections(protocol).plaintext_open;
+    }
+    for (const Member& member : configuration.members) {
+      if (member.status == MemberStatus::kRemoved) continue;
+      MemberInfo info;
+      info.node_id = member.node_id;
+      info.address = member.address;
+      info.zone = member.zone;
+      info.status = to_string(member.status);
+      info.node = member.node;
+      info.incarnation = member.admission_epoch;
+      info.partitions_owned = partitions_of(configuration, member.node);
+      const bool is_self = member.node_id == options_.node_id;
+      const LinkStats link = peers_.stats(member.address);
+      info.is_connected = is_self || link.is_connected;
+      info.is_encrypted = is_self ? peers_.shared().security.is_enabled() : link.is_encrypted;
+      info.features = member.features;
+      all.members.push_back(std::move(info));
+    }
+    done(std::move(all));
+  });
+}
+
+void AdminService::ring(AdminCallback<RingInfo> done) {
+  with_configuration([this, done = std::move(done)](const Configuration& configuration) {
+    RingInfo ring;
+    ring.version = configuration.epoch;
+    ring.features = configuration.enabled_features;
+    const Member* own = local_member(configuration);
+    if (own) ring.partitions_owned = partitions_of(configuration, own->node);
+    for (const Partition& partition : configuration.partitions) {
+      ring.partitions.push_back({partition.pv, names_of(configuration, partition.owners),
+                                 names_of(configuration, partition.next_owners)});
+    }
+    done(std::move(ring));
+  });
+}
+
+HandoffInfo AdminService::handoff_of(const Configuration& configuration) const {
+  HandoffInfo info;
+  info.version = configuration.epoch;
+  const Member* own = local_member(configuration);
+  for (size_t p = 0; p < configuration.partitions.size(); ++p) {
+    const Partition& partition = configuration.partitions[p];
+    info.draining_partitions += partition.draining_owners.empty() ? 0 : 1;
+    info.local_draining_partitions += own && contains_node(partition.draining_owners, own->node) ? 1 : 0;
+    if (partition.move_epoch == 0) continue;
+    info.moves.push_back({uint32_t(p), partition.move_epoch, names_of(configuration, partition.owners),
+                          names_of(configuration, partition.next_owners)});
+  }
+  return info;
+}
+
+void AdminService::handoff_status(AdminCallback<HandoffInfo> done) {
+  collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
+    const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
+    HandoffInfo info = handoff_of(*configuration);
+    info.unresponsive_members = names_of(
+        *configuration, cluster::blocking_members(*configuration, samples.front().stats.suspected_members));
+    for (const Member& member : configuration->members) {
+      if (member.status == MemberStatus::kJoining) info.joining_nodes.push_back(member.node_id);
+    }
+    const ServiceLevel service = samples.front().stats.service;
+    if (configuration->epoch == 0 || service == ServiceLevel::kReadOnly || service == ServiceLevel::kNoData)
+      info.joining_nodes.push_back(options_.node_id);
+    info.stats = handoff_stats(sum_stats(samples));
+    done(std::move(info));
+  });
+}
+
+void AdminService::repair_status(AdminCallback<RepairInfo> done) {
+  collector_->gather([done = std::move(done)](const std::vector<ShardSample>& samples) {
+    done({repair_stats(sum_stats(samples))});
+  });
+}
+
+void AdminService::preview_change(PlanRequest request, AdminCallback<PlanInfo> done) {
+  with_configuration(
+      [request = std::move(request), done = std::move(done)](const Configuration& configuration) {
+        done(plan_change(configuration, request));
+      });
+}
+
+// ---- admin commands
+
+void AdminService::change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) {
+  if (change.kind == ClusterChange::Kind::kJoin)
+    return join_via_seed(std::move(change), std::move(done));
+  if (change.kind == ClusterChange::Kind::kUser) {
+    done = [this, respond = std::move(done)](AdminOutcome outcome) {
+      if (outcome.error) return respond(std::move(outcome));
+      with_configuration([this, respond](const Configuration& configuration) {
+        await_members(configuration.epoch, steady_us() + kConfirmationUs,
+                      [respond, users = configuration.users](AdminOutcome confirmed) {
+                        confirmed.users = users;
+                        respond(std::move(confirmed));
+                      });
+      });
+    };
+  }
+  if (change.node.empty()) change.node = options_.node_id;
+  shards_.front()->post([this, change = std::move(change), done = std::move(done)]() mutable {
+    submit_change(std::move(change), std::move(done));
+  });
+}
+
+void AdminService::await_members(uint64_t epoch, uint64_t deadline_us,
+                             const AdminCallback<AdminOutcome>& done) {
+  ShardLoop& first = *shards_.front();
+  std::map<NodeNumber, PeerStats> peers = first.stats().peers;
+  std::vector<std::string> unconfirmed;
+  for (const Member& member : first.configuration()->members) {
+    if (member.node == first.node() || member.status == MemberStatus::kRemoved) continue;
+    if (peers[member.node].epoch < epoch) unconfirmed.push_back(member.node_id);
+  }
+  if (unconfirmed.empty() || steady_us() >= deadline_us) return done({.unconfirmed_members = unconfirmed});
+  const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kConfirmationPoll);
+  pause->async_wait([this, pause, epoch, deadline_us, done](boost::system::error_code) {
+    await_members(epoch, deadline_us, done);
+  });
+}
+
+void AdminService::join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done) {
+  const std::optional<Seed> seed = parse_seed(change.node);
+  if (!seed) return done({unreachable_error(change.node, "invalid address")});
+  const std::string name = seed->name;
+  const std::string address = seed->address;
+  PeerLink* const link = peers_.link(address);
+  if (!link) return done({unreachable_error(address, "this node is stopping")});
+  link->ensure_connected([this, change = std::move(change), done = std::move(done), name, address](
+                             const pb::PeerHello* peer, const std::string& reason) mutable {
+    if (!peer) return done({unreachable_error(address, reason)});
+    if (!name.empty() && peer->node_id() != name) {
+      return done({ClientError{ErrorCode::kConflict, Outcome::kRejected,
+                               "the node at " + address + " does not have node_id " + name, ""}});
+    }
+    shards_.front()->post([this, change = std::move(change), done = std::move(done)]() mutable {
+      submit_change(std::move(change), std::move(done));
+    });
+  });
+}
+
+void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcome> done) {
+  change.request = ++last_request_id_;
+  PendingCommand pending;
+  pending.done = std::move(done);
+  if (change.kind != ClusterChange::Kind::kLeave) {
+    pending.timeout_timer = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
+    pending.timeout_timer->expires_after(kChangeTimeout);
+    pending.timeout_timer->async_wait([this, request = change.request](boost::system::error_code error) {
+      if (!error) complete_command({request, change_timeout_error()});
+    });
+  }
+  pending_commands_.emplace(change.request, std::move(pending));
+  shards_.front()->change_cluster(change);
+}
+
+void AdminService::complete_command(ClusterChangeReply reply) {
+  const auto found = pending_commands_.find(reply.request);
+  if (found == pending_commands_.end()) return;  // already timed out
+  const AdminCallback<AdminOutcome> done = std::move(found->second.done);
+  pending_commands_.erase(found);
+  done({std::move(reply.error)});
+}
+
+void AdminService::start_scrub(AdminCallback<AdminOutcome> done) {
+  for (ShardLoop* shard : shards_) {
+    shard->post([shard] { shard->start_scrub(); });
+  }
+  done({});
+}
+
+void AdminService::metrics(AdminCallback<std::string> done) { collector_->scrape(std::move(done)); }
+
+}  // namespace vordb::io

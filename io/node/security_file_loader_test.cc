@@ -1,0 +1,70 @@
+#include "io/node/security_file_loader.h"
+
+#include <doctest/doctest.h>
+#include <openssl/pem.h>
+
+#include "io/access/secret_file.h"
+#include "io/testing/files.h"
+#include "io/testing/memory_log.h"
+
+namespace vordb::io::security_file_loader_test {
+namespace {
+
+// Returns the certificate with another validity period, in days from now.
+std::string with_validity(const std::string& pem, const CertificateAndKey& signer, int from, int to) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> bio(BIO_new(BIO_s_mem()), BIO_free);
+  BIO_puts(bio.get(), (pem + signer.key).c_str());
+  X509* const certificate = PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr);
+  EVP_PKEY* const key = PEM_read_bio_PrivateKey(bio.get(), nullptr, nullptr, nullptr);
+  X509_time_adj_ex(X509_getm_notBefore(certificate), from, 0, nullptr);
+  X509_time_adj_ex(X509_getm_notAfter(certificate), to, 0, nullptr);
+  REQUIRE(X509_sign(certificate, key, EVP_sha256()) > 0);
+  PEM_write_bio_X509(bio.get(), certificate);
+  X509_free(certificate);
+  EVP_PKEY_free(key);
+  char text[4096];
+  return {text, size_t(BIO_read(bio.get(), text, sizeof text))};
+}
+
+struct Fixture {
+  void install(const CertificateAndKey& pair) const {
+    std::filesystem::remove(path);
+    REQUIRE(create_file(path, pair.certificate + pair.key, 0600).ok());
+  }
+
+  TempDir dir;
+  const std::string path = dir.path() + "/node.pem";
+  testing::MemoryLog log;
+  AuditLog audit{log.logger};
+  SecurityFileLoader files{{.tls_cert = path, .tls_key = path}, log.logger, audit};
+  const CertificateAndKey ca = new_certificate_authority();
+  CertificateAndKey next = issue_certificate(ca, {"new"}, 365).value();
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(Fixture, "security files: an unusable certificate does not replace a valid one") {
+  install(issue_certificate(ca, {"old"}, 30).value());
+  REQUIRE(files.load().ok());
+  files.log_changes();
+  SUBCASE("expired") { next.certificate = with_validity(next.certificate, ca, -2, -1); }
+  SUBCASE("not yet valid") { next.certificate = with_validity(next.certificate, ca, 1, 2); }
+  SUBCASE("expired issuer") { next.certificate += with_validity(ca.certificate, ca, -2, -1); }
+  SUBCASE("unrelated chain") { next.certificate += new_certificate_authority().certificate; }
+  SUBCASE("not for servers") { next = ca; }
+  install(next);
+  CHECK_FALSE(files.reload());
+  CHECK(files.secrets().certificate->names_text() == "old");
+  CHECK(log.count("[error]") == 1);
+}
+
+TEST_CASE_FIXTURE(Fixture, "security files: the expiry is the earliest one in the chain") {
+  install(next);
+  REQUIRE(files.load().ok());
+  next.certificate += with_validity(ca.certificate, ca, -1, 1);
+  install(next);
+  files.reload();
+  CHECK((files.secrets().certificate->seconds_left() + 3600) / 86400 == 1);
+}
+
+}  // namespace vordb::io::security_file_loader_test

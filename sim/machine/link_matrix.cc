@@ -1,0 +1,127 @@
+#include "sim/machine/link_matrix.h"
+
+#include <algorithm>
+
+#include "core/base/assert.h"
+
+namespace vordb::sim {
+
+namespace {
+
+constexpr uint64_t kDelayUsMin = 40;
+constexpr uint64_t kDelayUsMax = 300;
+// One message in a hundred is delayed by a congested switch or a retransmission.
+constexpr uint32_t kTailPerMillion = 10'000;
+constexpr uint64_t kTailUsMax = 20'000;
+constexpr uint64_t kReorderUsMax = 50'000;
+
+bool happens(const ChoiceStream& choices, Decision decision, uint32_t per_million) {
+  return per_million != 0 && choices.chance(decision, per_million);
+}
+
+uint64_t draw_delay_us(const ChoiceStream& choices) {
+  const uint64_t delay_us = choices.between(Decision::kDelay, kDelayUsMin, kDelayUsMax);
+  if (!happens(choices, Decision::kIsDelayLong, kTailPerMillion)) return delay_us;
+  return delay_us + choices.below(Decision::kLongDelay, kTailUsMax);
+}
+
+}  // namespace
+
+LinkMatrix::LinkMatrix(uint32_t machine_count, Chooser& chooser, const uint64_t& now_us)
+    : machines_(machine_count),
+      chooser_(chooser),
+      now_us_(now_us),
+      links_(size_t(machine_count) * machine_count) {}
+
+LinkMatrix::SendResult LinkMatrix::send(uint32_t from, uint32_t to, uint64_t bytes) {
+  VORDB_ASSERT(from < machines_ && to < machines_, "link endpoint is out of range");
+  Link& link = at(from, to);
+  const ChoiceStream choices = chooser_->stream(StreamKind::kLink, from * machines_ + to);
+  ++stats_.sent;
+  stats_.bytes += bytes;
+  const bool held = link.held_until_us > now_us_;
+  if (link.causes != 0 && !held) {
+    ++stats_.cut_drops;
+    return {0, DeliveryResult::kLinkCut};
+  }
+  if (link.queue_length >= kQueueMax) {
+    ++stats_.queue_full_drops;
+    return {0, DeliveryResult::kQueueFull};
+  }
+  if (happens(choices, Decision::kLose, link.fault_rates.loss)) {
+    ++stats_.random_drops;
+    return {0, DeliveryResult::kLost};
+  }
+  if (happens(choices, Decision::kResetConnection, link.fault_rates.reset)) {
+    ++link.connection;
+    ++stats_.resets;
+    return {0, DeliveryResult::kResetOnSend};
+  }
+  if (held) ++stats_.held;
+  const uint32_t slow_us_max = link.fault_rates.delay_us_max;
+  const uint64_t slow_us = slow_us_max == 0 ? 0 : choices.below(Decision::kSlowDelay, slow_us_max);
+  if (slow_us > 0) ++stats_.delayed;
+  SendResult sent;
+  sent.connection = link.connection;
+  sent.copies = happens(choices, Decision::kDuplicate, link.fault_rates.duplication) ? 2 : 1;
+  if (sent.copies == 2) ++stats_.duplicated;
+  for (uint32_t copy = 0; copy < sent.copies; ++copy) {
+    const uint64_t from_us = std::max(*now_us_, link.held_until_us) + slow_us;
+    uint64_t& at_us = sent.arrival_us[copy];
+    if (copy > 0 || happens(choices, Decision::kReorder, link.fault_rates.reordering)) {
+      // This copy is scheduled independently of the messages before and after it.
+      const uint64_t delay_us = draw_delay_us(choices);
+      at_us = from_us + delay_us + choices.below(Decision::kReorderDelay, kReorderUsMax);
+      ++stats_.reordered;
+    } else {
+      link.last_us = std::max(link.last_us, from_us + draw_delay_us(choices));
+      at_us = link.last_us;
+    }
+    last_arrival_us_ = std::max(last_arrival_us_, at_us);
+    ++link.queue_length;
+  }
+  return sent;
+}
+
+DeliveryResult LinkMatrix::deliver(uint32_t from, uint32_t to, uint32_t connection) {
+  Link& link = at(from, to);
+  VORDB_ASSERT(link.queue_length > 0, "a message arrived on an empty link");
+  --link.queue_length;
+  if (link.connection != connection) {
+    ++stats_.reset_drops;
+    return DeliveryResult::kResetInFlight;
+  }
+  // Always true unless a script overrides it, which lets a script drop a single message.
+  if (!chooser_->stream(StreamKind::kArrival, from * machines_ + to).yes(Decision::kDeliver)) {
+    ++stats_.random_drops;
+    return DeliveryResult::kLost;
+  }
+  return DeliveryResult::kArrived;
+}
+
+void LinkMatrix::cut(uint32_t cause, uint32_t from, uint32_t to, uint64_t until_us) {
+  VORDB_ASSERT(cause < kMaxCutCauses, "cut cause is out of range");
+  if (from == to) return;
+  Link& link = at(from, to);
+  link.causes |= 1u << cause;
+  if (until_us != 0) link.held_until_us = std::max(link.held_until_us, until_us);
+}
+
+void LinkMatrix::heal(uint32_t cause) {
+  for (Link& link : links_) link.causes &= ~(1u << cause);
+}
+
+void LinkMatrix::clog(uint32_t from, uint32_t to, uint64_t until_us) {
+  Link& link = at(from, to);
+  link.held_until_us = std::max(link.held_until_us, until_us);
+}
+
+void LinkMatrix::clear_faults() {
+  for (Link& link : links_) {
+    link.causes = 0;
+    link.held_until_us = 0;
+    link.fault_rates = {};
+  }
+}
+
+}  // namespace vordb::sim

@@ -1,0 +1,166 @@
+// The fault injector. It chooses the fault kinds of a run and the time and target of each fault,
+// including crashes at crash points (critical steps of a node). It counts injections, so that a
+// configured fault that never occurs is noticed.
+//
+// The cluster must not lose data under these faults: crashes of any number of machines, power
+// losses (with `fsync` durability), clock errors within the tolerance, pauses, slow or full disks,
+// failed syncs, and all network faults. A disk is lost or corrupted only while the cluster is
+// healthy and stable, so that two replicas are never lost at once (see sim/world/sim_operator.h).
+// After read errors, or corruption in a single-node cluster, requests may fail, but must never
+// return wrong data.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <vector>
+
+#include "sim/machine/event_queue.h"
+#include "sim/machine/node.h"
+#include "sim/random/bound_ref.h"
+#include "sim/random/fault_kinds.h"
+#include "sim/random/fault_rate.h"
+#include "sim/world/network_fault_injector.h"
+
+namespace vordb::sim {
+
+struct FaultStats {
+  std::array<bool, kFaultKinds> enabled{};
+  std::array<uint64_t, kFaultKinds> injections{};
+  std::array<FaultRate, kFaultKinds> rates{};
+  std::array<uint64_t, kCrashPoints> crash_points{};      // how often each was reached
+  std::array<uint64_t, kCrashPoints> crash_point_hits{};  // how often a crash was injected there
+
+  uint64_t crashes() const {
+    return injections[size_t(FaultKind::kCrash)] + injections[size_t(FaultKind::kPowerLoss)] +
+           injections[size_t(FaultKind::kTargetedCrash)] + injections[size_t(FaultKind::kSyncFailure)] +
+           injections[size_t(FaultKind::kCrashAll)];
+  }
+};
+
+// The services that the simulation provides to fault injection.
+class FaultHost {
+ public:
+  virtual ~FaultHost() = default;
+  // The machines that faults may target: members, and machines that are joining.
+  virtual std::vector<uint32_t> machines_in_service() const = 0;
+  virtual SimNode& machine(uint32_t index) = 0;
+  virtual LinkMatrix& links() = 0;
+  // Schedules the start of a fault, or its end if `is_end` is set.
+  virtual void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) = 0;
+  virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;
+  virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
+  // Restarts the machine with the current version.
+  virtual void upgrade(uint32_t machine) = 0;
+  // Starts a fault that affects a disk, the membership or addresses. Returns false if that is not
+  // possible now.
+  virtual bool change_membership(FaultKind kind) = 0;
+  // Writes the fault to the trace. `duration_us` is 0 if it is instantaneous or of unknown length.
+  virtual void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) = 0;
+};
+
+class FaultInjector {
+ public:
+  struct Limits {
+    bool is_buffered = false;
+    uint64_t duration_ms = 0;
+    uint32_t machines = 1;
+    int64_t clock_offset_ms = 0;  // the maximum offset of a wall clock, in either direction
+  };
+
+  FaultInjector(const FaultPlan& plan, const Limits& limits, Chooser& chooser, FaultHost& host);
+
+  // Rebinds the references after the simulation has been copied (see BoundRef).
+  void attach(Chooser& chooser, FaultHost& host) {
+    chooser_.bind(chooser);
+    host_.bind(host);
+    network_.attach(host.links(), chooser);
+  }
+
+  // Schedules the first fault of each enabled kind.
+  void start(uint64_t now_us);
+  // Stops injecting and heals the transient faults.
+  void stop(uint64_t now_us);
+
+  // Handles an event that was scheduled with FaultHost::schedule_fault().
+  void on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us);
+  void on_crash_point(uint32_t machine, CrashPoint point);
+
+  FaultStats stats(uint64_t now_us) const;
+  bool is_enabled(FaultKind kind) const { return stats_.enabled[size_t(kind)]; }
+  // True if some disk was short of space at or after this time.
+  bool was_low_on_space_since(uint64_t time_us) const;
+  bool is_low_on_space(uint32_t machine) const { return machine_faults_[machine].no_space.is_active; }
+  bool is_corrupt(uint32_t machine) const { return machine_faults_[machine].corruption.is_active; }
+  // True if some disk had corrupt data or read errors at or after this time.
+  bool was_corrupt_since(uint64_t time_us) const;
+  // Marks the machine's disk as corrupt, or as repaired.
+  void set_disk_corrupt(uint32_t machine, bool corrupt, uint64_t now_us);
+  // The end of the latest pause or disk stall. Responses may be delayed until then.
+  uint64_t stalled_until_us() const { return stalled_until_us_; }
+  // True if a stall long enough to cause timeouts was in progress at or after this time.
+  bool had_long_stall_since(uint64_t time_us) const {
+    return stalled_until_us_ >= time_us && stalled_until_us_ - stalled_from_us_ >= kLongStallUs;
+  }
+  // True if a network fault, pause or disk stall was active at or after this time.
+  bool had_fault_since(uint64_t time_us) const {
+    return active_network_faults_ > 0 || network_fault_end_us_ >= time_us ||
+           stalled_until_us_ >= time_us;
+  }
+  bool is_running() const { return is_running_; }
+  // The number of calls of stop(). Fault events scheduled in an earlier period are ignored.
+  uint64_t period() const { return period_; }
+
+ private:
+  void record_stall(uint64_t now_us, uint64_t duration_us);
+  // A fault with its end time, because its effects may be observed after it has ended.
+  struct ActiveFault {
+    bool is_active = false;
+    uint64_t until_us = 0;  // when it last ended
+    void end(uint64_t now_us) {
+      if (is_active) until_us = now_us;
+      is_active = false;
+    }
+    bool was_active_since(uint64_t time_us) const { return is_active || until_us >= time_us; }
+  };
+  // The persistent effects of faults on one machine.
+  struct MachineFaults {
+    ActiveFault no_space;
+    ActiveFault corruption;
+    int64_t clock_offset_ms = 0;
+  };
+
+  void schedule_next(FaultKind kind);
+  // Counts an occurrence and arms the fault again from `rearm_us`.
+  void record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t rearm_us);
+  ChoiceStream timing_choices(FaultKind kind) {
+    return chooser_->stream(StreamKind::kFault, uint32_t(kind));
+  }
+  ChoiceStream injection_choices(FaultKind kind) {
+    return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
+  }
+  SimDiskImage::CrashKind crash_kind(FaultKind kind);
+  void step_clock(uint32_t machine);
+  void upgrade_next(uint32_t machine);
+  void inject(FaultKind kind, uint32_t machine, uint64_t now_us);
+  void inject_network(FaultKind kind, uint64_t now_us);
+  void end(FaultKind kind, uint32_t machine, uint64_t now_us);
+
+  const FaultPlan& plan_;
+  const Limits limits_;
+  BoundRef<Chooser> chooser_;
+  BoundRef<FaultHost> host_;
+  NetworkFaultInjector network_;
+  FaultStats stats_;
+  FaultRateTracker rates_;
+  std::vector<MachineFaults> machine_faults_;
+  static constexpr uint64_t kLongStallUs = 1'000'000;
+
+  uint64_t stalled_from_us_ = 0;
+  uint64_t stalled_until_us_ = 0;
+  uint64_t network_fault_end_us_ = 0;
+  uint32_t active_network_faults_ = 0;
+  bool is_running_ = false;
+  uint64_t period_ = 0;
+};
+
+}  // namespace vordb::sim
