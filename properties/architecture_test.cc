@@ -136,9 +136,11 @@ TEST_CASE("architecture: the include cycle rules detect violations") {
         "core/a/x.h includes core/b, core/b/y.h includes core/c, core/c/z.cc includes core/a");
   CHECK(directory_cycle_violations({a, file("core/b/y.h", "core/a/x.h")}).size() == 1);
   const SourceFile reads = file("core/vnode/read_handler.cc", "core/vnode/change_writer.h");
-  CHECK(component_cycle_violations({reads, file("core/vnode/change_writer.h", "core/vnode/component.h")})
+  CHECK(component_cycle_violations(
+            {reads, file("core/vnode/change_writer.h", "core/vnode/component.h")})
             .empty());
-  CHECK(component_cycle_violations({reads, file("core/vnode/change_writer.h", "core/vnode/read_handler.h")})
+  CHECK(component_cycle_violations(
+            {reads, file("core/vnode/change_writer.h", "core/vnode/read_handler.h")})
             .size() == 1);
 }
 

@@ -8,8 +8,8 @@
 
 #include "io/testing/files.h"
 #include "properties/architecture_rules.h"
-#include "properties/source_file_test.h"
 #include "properties/command_output.h"
+#include "properties/source_file_test.h"
 
 namespace vordb::properties::compiled_laws_test {
 namespace {

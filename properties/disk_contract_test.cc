@@ -33,7 +33,8 @@ Batch puts(Family family, const std::vector<Record>& records) {
 
 std::vector<Record> point(DiskFixture& fixture, Family family, std::string key,
                           SnapshotId snapshot = 0) {
-  const ReadResult result = fixture.read(0, DiskFixture::point_request(family, std::move(key), snapshot));
+  const ReadResult result =
+      fixture.read(0, DiskFixture::point_request(family, std::move(key), snapshot));
   CHECK(result.status.ok());
   CHECK_FALSE(result.more);
   return result.records;
@@ -173,7 +174,8 @@ TEST_CASE("disk: a range read returns the half-open range in byte order") {
     CHECK(fixture.all_records(0, kA) == records);
     const auto keys = [&](std::string begin, std::string end) {
       std::string all;
-      for (const Record& record : fixture.read(0, DiskFixture::range_request(kA, begin, end)).records) {
+      for (const Record& record :
+           fixture.read(0, DiskFixture::range_request(kA, begin, end)).records) {
         all += record.value;
       }
       return all;
@@ -306,7 +308,8 @@ TEST_CASE("disk: the position grows with durable batches and never decreases") {
 TEST_CASE("disk: commit_at_start is durable when it returns") {
   for_each_disk([](DiskFixture& fixture) {
     CHECK(fixture.disk(0).commit_at_start(puts(kA, {{"boot", "1"}})).ok());
-    CHECK(fixture.disk(0).read_at_start(DiskFixture::point_request(kA, "boot")).records.size() == 1);
+    CHECK(fixture.disk(0).read_at_start(DiskFixture::point_request(kA, "boot")).records.size() ==
+          1);
     fixture.reopen();
     CHECK(point(fixture, kA, "boot").at(0).value == "1");
   });

@@ -137,11 +137,11 @@ struct SimCrash {
         ++n;
       }
       if (chooser.below(3) == 0 || n == target + 10) disk.end_turn();
-      highest_read =
-          std::max(highest_read,
-                   last_batch_number(image.records().find(kMetaFamily, "n")
-                                         ? disk.read_at_start(DiskFixture::point_request(0, "n")).records
-                                         : std::vector<Record>()));
+      highest_read = std::max(
+          highest_read,
+          last_batch_number(image.records().find(kMetaFamily, "n")
+                                ? disk.read_at_start(DiskFixture::point_request(0, "n")).records
+                                : std::vector<Record>()));
       if (chooser.below(2) == 0) continue;
       if (acknowledged >= target) return;
       if (image.next_due_us() == sim::SimDiskImage::kNever) continue;

@@ -17,7 +17,8 @@ class SimDiskFixture : public DiskFixture {
   explicit SimDiskFixture(uint64_t seed)
       : seed_(seed),
         chooser_(seed),
-        image_({.column_families = kFamilies - 1, .is_buffered = seed % 2 == 1}, chooser_, now_us_) {
+        image_({.column_families = kFamilies - 1, .is_buffered = seed % 2 == 1}, chooser_,
+               now_us_) {
     image_.knobs().async_reads = 300'000;
     make_disks();
   }
@@ -122,7 +123,7 @@ ReadRequest DiskFixture::point_request(Family family, std::string key, SnapshotI
 }
 
 ReadRequest DiskFixture::range_request(Family family, std::string begin, std::string end,
-                               SnapshotId snapshot) {
+                                       SnapshotId snapshot) {
   ReadRequest request = point_request(family, std::move(begin), snapshot);
   request.end = std::move(end);
   request.limit_records = UINT32_MAX;

@@ -42,7 +42,7 @@ class DiskFixture {
 
   static ReadRequest point_request(Family family, std::string key, SnapshotId snapshot = 0);
   static ReadRequest range_request(Family family, std::string begin, std::string end,
-                           SnapshotId snapshot = 0);
+                                   SnapshotId snapshot = 0);
   // Returns all records of the family with keys less than "\xff\xff".
   std::vector<Record> all_records(uint16_t shard, Family family);
 

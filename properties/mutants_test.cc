@@ -49,8 +49,8 @@ bool exists(const MutantCheck& check) {
 
 TEST_CASE("mutants: a check that does not exist is detected") {
   for (const std::string header :
-       {"Red: core_test mutants: every check*", "Red: explore read", "Red: walks write-read 100",
-        "Red: proofs counter", "Histories: unknown"}) {
+       {"Check: core_test mutants: every check*", "Check: explore read",
+        "Check: walks write-read 100", "Check: proofs counter", "Histories: unknown"}) {
     const auto mutant = server::parse_mutant("x", "Rule: x\n" + header + "\ndiff \n+++ b/x.cc\n");
     CHECK_MESSAGE(!exists(mutant.value().checks[0]), header);
   }

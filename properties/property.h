@@ -89,9 +89,9 @@ inline uint64_t any_uint64() {
   }
 }
 
-inline std::string any_bytes(size_t length_max) {
+inline std::string any_bytes(size_t max_length) {
   std::string bytes;
-  for (uint64_t length = below(length_max + 1); length > 0; --length) {
+  for (uint64_t length = below(max_length + 1); length > 0; --length) {
     bytes.push_back(char(uint8_t(boolean() ? below(4) + 0xfe : below(256))));
   }
   return bytes;

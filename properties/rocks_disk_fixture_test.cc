@@ -84,7 +84,8 @@ class RocksDiskFixture : public DiskFixture {
 class TempRocksDiskFixture : public DiskFixture {
  public:
   explicit TempRocksDiskFixture(bool buffered)
-      : fixture_(std::make_unique<RocksDiskFixture>(small_store_options(temp_.store(), buffered))) {}
+      : fixture_(std::make_unique<RocksDiskFixture>(small_store_options(temp_.store(), buffered))) {
+  }
   std::string name() const override { return fixture_->name(); }
   Disk& disk(uint16_t shard) override { return fixture_->disk(shard); }
   void reopen() override { fixture_->reopen(); }

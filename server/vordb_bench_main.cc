@@ -37,9 +37,10 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
   app.add_option("--clients", spec.clients, "Open this many connections")
       ->check(CLI::Range(1, 10000))
       ->capture_default_str();
-  app.add_option("--depth", spec.depth,
-                 "Limit the requests in flight per connection; default: 1, or 1000 if --rate is given")
-      ->check(CLI::Range(1u, kBenchDepthMax));
+  app.add_option(
+         "--depth", spec.depth,
+         "Limit the requests in flight per connection; default: 1, or 1000 if --rate is given")
+      ->check(CLI::Range(1u, kMaxBenchDepth));
   app.add_option("--reads", spec.read_percent, "Set the percentage of reads")
       ->check(CLI::Range(0, 100))
       ->capture_default_str();
@@ -57,9 +58,8 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
          "Run a YCSB workload: Zipfian keys with 50% (A), 95% (B) or 100% (C) reads")
       ->transform(CLI::IsMember(workloads, CLI::ignore_case))
       ->excludes("--reads");
-  app.add_option(
-         "--rate", spec.rate,
-         "Send this many requests per second, regardless of the response time (open loop)")
+  app.add_option("--rate", spec.rate,
+                 "Send this many requests per second, regardless of the response time (open loop)")
       ->check(CLI::Range(1, 100000000));
   app.add_option("--keys", spec.keys, "Use this many distinct keys")
       ->check(CLI::Range(1, 1000000000))
@@ -70,7 +70,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
   app.add_option("--elements", spec.elements, "Set the number of elements per set")
       ->check(CLI::Range(1, 100000000))
       ->capture_default_str();
-  app.add_option("--max-elements", arguments.options.elements_max,
+  app.add_option("--max-elements", arguments.options.max_elements,
                  "Limit the set size in the `sets` benchmark")
       ->check(CLI::Range(10, 100000000))
       ->capture_default_str();
@@ -81,7 +81,8 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
       ->type_name("");
   app.add_option("--bucket", spec.bucket, "Use this bucket instead of the type's default bucket");
   app.add_option("--seconds", spec.seconds,
-                 "Set the duration of each measurement in seconds; default: 5 (8 for `report`, 1200 for `soak`)")
+                 "Set the duration of each measurement in seconds; default: 5 (8 for `report`, "
+                 "1200 for `soak`)")
       ->check(CLI::Range(0.01, 86400.0));
   app.add_option("--operations", spec.operations,
                  "Stop each measurement after this many requests; 0 = no limit")
@@ -113,7 +114,8 @@ void declare_cluster_options(CLI::App& app, Arguments& arguments) {
            for (const std::string& text : texts)
              arguments.options.nodes.push_back(node("--node", text));
          },
-         "Spread the connections over these nodes, each host:tcp_port:http_port. The `cluster` and `join` benchmarks default to the three nodes of `make cluster`")
+         "Spread the connections over these nodes, each host:tcp_port:http_port. The `cluster` and "
+         "`join` benchmarks default to the three nodes of `make cluster`")
       ->type_name("NODE");
   app.add_option("--start-nodes", arguments.start_nodes,
                  "Start this many temporary nodes and measure them")
@@ -134,14 +136,16 @@ void declare_cluster_options(CLI::App& app, Arguments& arguments) {
   app.add_flag("--quiet-join", arguments.options.join_without_load,
                "Generate no client load during the join");
   app.add_option("--away-pid", arguments.options.pause_pid,
-                 "Pause the process with this ID (the last --node) during writes in the `cluster` benchmark, and measure its catch-up")
+                 "Pause the process with this ID (the last --node) during writes in the `cluster` "
+                 "benchmark, and measure its catch-up")
       ->check(CLI::Range(1, 1 << 30));
   app.add_option("--away-writes", arguments.options.writes_during_pause,
                  "Send this many writes while the --away-pid process is paused")
       ->check(CLI::Range(1, 100000000))
       ->capture_default_str();
   app.add_option("--cache-mb", arguments.options.cache_mb,
-                 "Set each node's cache size for the `soak` benchmark, in MiB; ten times as much data is preloaded")
+                 "Set each node's cache size for the `soak` benchmark, in MiB; ten times as much "
+                 "data is preloaded")
       ->check(CLI::Range(1, 1024))
       ->capture_default_str();
 }
@@ -313,7 +317,7 @@ int run(int argc, char** argv) {
   if (arguments.protocol == "both") arguments.options.protocols = {Protocol::kTcp, Protocol::kHttp};
   if (arguments.protocol == "redis") arguments.options.protocols = {Protocol::kRedis};
   if (app.count("--rate") > 0 && app.count("--depth") == 0)
-    arguments.options.spec.depth = kBenchDepthMax;
+    arguments.options.spec.depth = kMaxBenchDepth;
   arguments.seconds_given = app.count("--seconds") > 0;
   absl::Status status = check_arguments(app, arguments);
   if (status.ok()) status = resolve_nodes(app, arguments);

@@ -47,7 +47,7 @@ sigset_t handled_signals() {
 
 // HTTP has no connection limit setting. It uses tcp_max_connections, but at least this value, which
 // covers the active and idle clients of a small deployment.
-constexpr uint64_t kHttpConnectionsMin = 4096;
+constexpr uint64_t kMinHttpConnections = 4096;
 
 // Raises the soft limit on open files to the hard limit, since the usual 1,024 is too low for
 // connections and table files. Returns the effective limit, or 0 if it cannot be read.
@@ -66,7 +66,7 @@ absl::StatusOr<io::DescriptorShares> share_descriptors(const Settings& settings,
   request.limit = raise_descriptor_limit();
   request.shards = uint16_t(settings.shards);
   request.tcp_connections = uint32_t(settings.tcp_max_connections);
-  request.http_connections = uint32_t(std::max(settings.tcp_max_connections, kHttpConnectionsMin));
+  request.http_connections = uint32_t(std::max(settings.tcp_max_connections, kMinHttpConnections));
   absl::StatusOr<io::DescriptorShares> shares = io::allocate_descriptors(request);
   if (shares.ok() && shares->is_reduced) {
     log.warn(

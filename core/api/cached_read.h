@@ -15,7 +15,7 @@ struct KeyState;
 
 struct CachedRead {
   PlacementId placement;  // partition and replication factor
-  uint64_t pv = 0;
+  uint64_t partition_version = 0;
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
   std::string_view key;

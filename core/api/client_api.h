@@ -18,7 +18,7 @@ namespace vordb {
 // The value of `ttl_seconds` that selects the node's default TTL.
 inline constexpr uint64_t kDefaultTtl = UINT64_MAX;
 
-inline constexpr size_t kBucketNameBytesMax = 64;
+inline constexpr size_t kMaxBucketNameBytes = 64;
 
 // The settings of a bucket. Defaults are filled in when the bucket is created.
 struct BucketConfig {
@@ -76,8 +76,8 @@ enum class ErrorCode : uint8_t {
   kCorrupt,          // the local data is corrupt and is not served
   kPurging,          // an expired key is still being purged
   kNotReady,         // this node is starting, joining, has left or is stopping
-  kForbidden,  // the user lacks a permission, or tried to delete a default bucket
-  kLeftCluster,             // this node has left its cluster
+  kForbidden,        // the user lacks a permission, or tried to delete a default bucket
+  kLeftCluster,      // this node has left its cluster
   kNotEmpty,         // a node that holds data cannot join another cluster
   kConflict,         // the cluster's current state does not allow this change
   kUndecodable,      // the bytes cannot be parsed as a request
@@ -91,8 +91,8 @@ const char* http_error_code(ErrorCode code);
 struct ClientError {
   ErrorCode code = ErrorCode::kBadRequest;
   Outcome outcome = Outcome::kRejected;
-  std::string message;        // the problem; contains no user data
-  std::string hint;           // the remedy, or empty
+  std::string message;             // the problem; contains no user data
+  std::string hint;                // the remedy, or empty
   std::string expected_type = {};  // for kTypeMismatch: the bucket's type
   VORDB_FIELDS(ClientError, code, outcome, message, hint, expected_type)
 };

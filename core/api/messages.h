@@ -37,7 +37,7 @@ struct KeyMutation {
   OpId op = 0;
   NodeNumber from = 0;  // the coordinator's node; 0: this node
   uint16_t shard = 0;   // the coordinator's shard
-  uint64_t pv = 0;
+  uint64_t partition_version = 0;
   bool wants_acks = false;  // the other owners must send a KeyAck
   PlacementId placement;
   BucketId bucket = 0;
@@ -52,8 +52,9 @@ struct KeyMutation {
   std::string request_token;
   // The mutation is rejected unless it is applied within this time after arrival. 0: no limit.
   uint32_t timeout_ms = 0;
-  VORDB_FIELDS(KeyMutation, op, from, shard, pv, wants_acks, placement, bucket, key_hash, operation,
-               key, value, elements, amount, now_ms, causal_context, request_token, timeout_ms)
+  VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, placement, bucket,
+               key_hash, operation, key, value, elements, amount, now_ms, causal_context,
+               request_token, timeout_ms)
 };
 
 struct KeyMutationReply {
@@ -62,7 +63,7 @@ struct KeyMutationReply {
   uint64_t timestamp_ms = 0;
   std::string context;
   NodeNumber node = 0;  // the vnode's node; 0: this node
-  crdt::Dot dot;  // the mutation's unique ID; counter 0: it was a no-op
+  crdt::Dot dot;        // the mutation's unique ID; counter 0: it was a no-op
   // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool has_version_changed = false;
@@ -74,7 +75,7 @@ struct KeyRead {
   OpId op = 0;
   NodeNumber from = 0;  // as in KeyMutation
   uint16_t shard = 0;
-  uint64_t pv = 0;
+  uint64_t partition_version = 0;
   PlacementId placement;
   BucketId bucket = 0;
   uint64_t key_hash = 0;
@@ -86,8 +87,8 @@ struct KeyRead {
   // Only this replica is read, so it must reject the read if its data is incomplete.
   bool single_replica = false;
   std::shared_ptr<const CausalToken> causal_context;
-  VORDB_FIELDS(KeyRead, op, from, shard, pv, placement, bucket, key_hash, key, subkeys, after,
-               limit, now_ms, single_replica, causal_context)
+  VORDB_FIELDS(KeyRead, op, from, shard, partition_version, placement, bucket, key_hash, key,
+               subkeys, after, limit, now_ms, single_replica, causal_context)
 };
 
 struct KeyReadReply {
@@ -98,11 +99,12 @@ struct KeyReadReply {
   std::string context;
   // The vnode's time. A key that had expired by then stays expired for every later read (D14).
   uint64_t now_ms = 0;
-  NodeNumber node = 0;       // the vnode's node; 0: this node
-  crdt::VersionVector base;  // contiguous part of the vnode clock (D6); only for R > 1
-  bool has_version_changed = false;        // the partition version differs: ignore this reply (C14)
-  bool is_stale = false;        // the replica is catching up (D18)
-  VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base, has_version_changed, is_stale)
+  NodeNumber node = 0;               // the vnode's node; 0: this node
+  crdt::VersionVector base;          // contiguous part of the vnode clock (D6); only for R > 1
+  bool has_version_changed = false;  // the partition version differs: ignore this reply (C14)
+  bool is_stale = false;             // the replica is catching up (D18)
+  VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base,
+               has_version_changed, is_stale)
 };
 
 // Coordinator -> vnode: list the live keys of one bucket that follow the raw key `after`, in the
@@ -133,7 +135,7 @@ struct KeyPush {
   OpId op = 0;
   NodeNumber from = 0;
   uint16_t shard = 0;
-  uint64_t pv = 0;
+  uint64_t partition_version = 0;
   PlacementId placement;
   BucketId bucket = 0;
   std::string key;
@@ -141,15 +143,16 @@ struct KeyPush {
   crdt::Dot dot;
   // May include the receiver, which acknowledges if it has the dot.
   std::vector<NodeNumber> targets;
-  VORDB_FIELDS(KeyPush, op, from, shard, pv, placement, bucket, key, subkeys, dot, targets)
+  VORDB_FIELDS(KeyPush, op, from, shard, partition_version, placement, bucket, key, subkeys, dot,
+               targets)
 };
 
 // Vnode -> coordinator: `node` has durably stored the data that `source` sent for this operation,
 // under the partition version of the request.
 struct KeyAck {
   OpId op = 0;
-  NodeNumber node = 0;    // 0: this node
-  NodeNumber source = 0;  // the sender of the acknowledged delta or push
+  NodeNumber node = 0;       // 0: this node
+  NodeNumber source = 0;     // the sender of the acknowledged delta or push
   bool is_rejected = false;  // the version differs, or the node could not store the entries
   VORDB_FIELDS(KeyAck, op, node, source, is_rejected)
 };
@@ -173,10 +176,10 @@ struct BucketChangeReply {
 struct ClusterChange {
   enum class Kind : uint8_t { kJoin, kLeave, kDown, kRemove, kReplace, kForce, kUser };
   Kind kind = Kind::kJoin;
-  uint64_t request = 0;  // request ID, echoed in the reply
-  std::string node;  // a node ID; for kJoin, the seed's host:port or name@host[:port]
+  uint64_t request = 0;      // request ID, echoed in the reply
+  std::string node;          // a node ID; for kJoin, the seed's host:port or name@host[:port]
   bool accept_loss = false;  // proceed even if acknowledged writes may be lost
-  UserChange user = {};  // for kUser, which does not use `node`
+  UserChange user = {};      // for kUser, which does not use `node`
   VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss, user)
 };
 struct ClusterChangeReply {
@@ -209,7 +212,7 @@ struct ClockStatus {
   // Cluster time minus local monotonic time; nullopt: only the local clock is available.
   std::optional<int64_t> cluster_offset_ms = std::nullopt;
   bool awaits_peer_clock = false;  // the node started while no peer was reachable
-  bool is_muted = false;       // no peer has confirmed the HLC yet: only membership may send (C35)
+  bool is_muted = false;  // no peer has confirmed the HLC yet: only membership may send (C35)
   VORDB_FIELDS(ClockStatus, is_ahead, cluster_offset_ms, awaits_peer_clock, is_muted)
 };
 
@@ -230,8 +233,8 @@ struct ServiceChanged {
 // Every shard -> membership, periodically: the progress of the shard's vnodes (C19, C22).
 struct ShardReport {
   uint16_t shard = 0;
-  uint16_t shards = 1;  // the node's shard count
-  uint64_t epoch = 0;   // of the configuration that the shard uses
+  uint16_t shards = 1;     // the node's shard count
+  uint64_t epoch = 0;      // of the configuration that the shard uses
   bool is_paused = false;  // mutations are rejected, and none is in flight
   struct CaughtUpVnode {
     PlacementId placement;
@@ -242,16 +245,16 @@ struct ShardReport {
   std::vector<CaughtUpVnode> caught_up_vnodes;  // pending owners that are caught up for their move
   // Partitions that list this node as draining and have no data left on it.
   std::vector<uint16_t> drained_partitions;
-  bool has_data = false;  // some vnode holds a live entry
-  bool has_corruption = false;   // a vnode or the disk has detected corruption
-  VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions, has_data, has_corruption)
+  bool has_data = false;        // some vnode holds a live entry
+  bool has_corruption = false;  // a vnode or the disk has detected corruption
+  VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,
+               has_data, has_corruption)
 };
 
-using Message =
-    std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList, KeyListReply,
-                 KeyPush, KeyAck, BucketChange, BucketChangeReply, ConfigurationChosen,
-                 ConfigurationInUse, PeerHealth, MemberEndpoints, ClockStatus, NodeRejoined,
-                 ServiceChanged, ShardReport>;
+using Message = std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList,
+                             KeyListReply, KeyPush, KeyAck, BucketChange, BucketChangeReply,
+                             ConfigurationChosen, ConfigurationInUse, PeerHealth, MemberEndpoints,
+                             ClockStatus, NodeRejoined, ServiceChanged, ShardReport>;
 
 // A message and its destination. `node` 0 is this node. Only messages between coordinators and
 // vnodes may be addressed to another node.

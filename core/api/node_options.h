@@ -33,12 +33,12 @@ struct NodeOptions {
   uint64_t sync_interval_ms = 1000;
   uint64_t ring_gossip_interval_ms = 5000;
   uint64_t ttl_sweep_interval_ms = 60000;
-  uint64_t scrub_interval_ms = 86'400'000;  // between replica comparisons; 0: on request only
+  uint64_t scrub_interval_ms = 86'400'000;   // between replica comparisons; 0: on request only
   uint64_t handoff_bytes_per_s = 32u << 20;  // 0: unlimited
   uint64_t max_clock_drift_ms = 5000;
   uint64_t cache_bytes = 256ull << 20;     // key cache size per shard
   uint64_t max_reply_bytes = 16ull << 20;  // larger replies are rejected with a hint to paginate
-  bool durability_buffered = false;  // acknowledge writes before they are synced
+  bool durability_buffered = false;        // acknowledge writes before they are synced
   // The interval between two heartbeats to each other member.
   uint64_t heartbeat_us() const { return ring_gossip_interval_ms * 1000 / 5; }
   VORDB_FIELDS(NodeOptions, node_id, address, zone, features, seed_nodes, initial_members,

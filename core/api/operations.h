@@ -56,7 +56,7 @@ struct OperationRow {
   const char* name;
   // The required permission. list_buckets and get_bucket also return a bucket to a user who has any
   // permission on it (core/coordinator/authorize.cc).
-  Right right;
+  Permission permission;
   bool is_key_op;  // operates on a key, not on a bucket or the node
   bool is_mutation;
   BucketType type = BucketType::kLww;  // the required bucket type; delete accepts any
@@ -67,32 +67,32 @@ struct OperationRow {
 };
 
 inline constexpr OperationRow kOperationTable[kOperations] = {
-    {Operation::kPut, "put", Right::kWrite, true, true, BucketType::kLww, nullptr, "put",
+    {Operation::kPut, "put", Permission::kWrite, true, true, BucketType::kLww, nullptr, "put",
      "Write a register"},
-    {Operation::kGet, "get", Right::kRead, true, false, BucketType::kLww, nullptr, "get",
+    {Operation::kGet, "get", Permission::kRead, true, false, BucketType::kLww, nullptr, "get",
      "Read a key of any bucket type"},
-    {Operation::kDelete, "delete", Right::kWrite, true, true, BucketType::kLww, nullptr, "delete",
-     "Delete a register, set or counter"},
-    {Operation::kSetAdd, "set_add", Right::kWrite, true, true, BucketType::kOrswot, "add", "add",
-     "Add elements to a set"},
-    {Operation::kSetRemove, "set_remove", Right::kWrite, true, true, BucketType::kOrswot, "remove",
-     "remove", "Remove elements from a set"},
-    {Operation::kSetMembers, "set_members", Right::kRead, true, false, BucketType::kOrswot, nullptr,
-     "members", "List the elements of a set in byte order"},
-    {Operation::kSetContains, "set_contains", Right::kRead, true, false, BucketType::kOrswot,
+    {Operation::kDelete, "delete", Permission::kWrite, true, true, BucketType::kLww, nullptr,
+     "delete", "Delete a register, set or counter"},
+    {Operation::kSetAdd, "set_add", Permission::kWrite, true, true, BucketType::kOrswot, "add",
+     "add", "Add elements to a set"},
+    {Operation::kSetRemove, "set_remove", Permission::kWrite, true, true, BucketType::kOrswot,
+     "remove", "remove", "Remove elements from a set"},
+    {Operation::kSetMembers, "set_members", Permission::kRead, true, false, BucketType::kOrswot,
+     nullptr, "members", "List the elements of a set in byte order"},
+    {Operation::kSetContains, "set_contains", Permission::kRead, true, false, BucketType::kOrswot,
      "contains", "contains", "Check whether a set contains an element"},
-    {Operation::kCounterIncrement, "counter_increment", Right::kWrite, true, true,
+    {Operation::kCounterIncrement, "counter_increment", Permission::kWrite, true, true,
      BucketType::kPnCounter, "increment", "incr", "Increment a counter"},
-    {Operation::kCounterDecrement, "counter_decrement", Right::kWrite, true, true,
+    {Operation::kCounterDecrement, "counter_decrement", Permission::kWrite, true, true,
      BucketType::kPnCounter, "decrement", "decr", "Decrement a counter"},
-    {Operation::kCounterValue, "counter_value", Right::kRead, true, false, BucketType::kPnCounter,
-     nullptr, "value", "Read a counter"},
-    {Operation::kListKeys, "list_keys", Right::kRead, false, false},
-    {Operation::kCreateBucket, "create_bucket", Right::kBuckets, false, true},
-    {Operation::kListBuckets, "list_buckets", Right::kMonitor, false, false},
-    {Operation::kGetBucket, "get_bucket", Right::kRead, false, false},
-    {Operation::kDeleteBucket, "delete_bucket", Right::kBuckets, false, true},
-    {Operation::kPing, "ping", Right::kNone, false, false},
+    {Operation::kCounterValue, "counter_value", Permission::kRead, true, false,
+     BucketType::kPnCounter, nullptr, "value", "Read a counter"},
+    {Operation::kListKeys, "list_keys", Permission::kRead, false, false},
+    {Operation::kCreateBucket, "create_bucket", Permission::kBuckets, false, true},
+    {Operation::kListBuckets, "list_buckets", Permission::kMonitor, false, false},
+    {Operation::kGetBucket, "get_bucket", Permission::kRead, false, false},
+    {Operation::kDeleteBucket, "delete_bucket", Permission::kBuckets, false, true},
+    {Operation::kPing, "ping", Permission::kNone, false, false},
 };
 
 // A consistency level: a named pair of write and read quorums.

@@ -27,7 +27,9 @@ struct PeerHealth {
   bool is_suspected(NodeNumber node) const {
     return std::binary_search(suspected_nodes.begin(), suspected_nodes.end(), node);
   }
-  bool is_slow(NodeNumber node) const { return std::binary_search(slow_nodes.begin(), slow_nodes.end(), node); }
+  bool is_slow(NodeNumber node) const {
+    return std::binary_search(slow_nodes.begin(), slow_nodes.end(), node);
+  }
   bool is_link_broken(NodeNumber a, NodeNumber b) const {
     return std::binary_search(broken_links.begin(), broken_links.end(), Link(std::minmax(a, b)));
   }

@@ -6,8 +6,8 @@
 namespace vordb {
 
 // These values are stored in the configuration. Add new ones at the end.
-enum class Right : uint8_t {
-  kNone,  // no permission is required, not even authentication
+enum class Permission : uint8_t {
+  kNone,     // no permission is required, not even authentication
   kRead,     // read the keys of a bucket
   kWrite,    // does not include kRead
   kBuckets,  // create and delete buckets
@@ -16,14 +16,15 @@ enum class Right : uint8_t {
 };
 
 // Returns the name used in grants.
-constexpr const char* to_string(Right right) {
+constexpr const char* to_string(Permission permission) {
   constexpr const char* kNames[] = {"none", "read", "write", "buckets", "monitor", "admin"};
-  return kNames[uint8_t(right)];
+  return kNames[uint8_t(permission)];
 }
 
 // Whether the permission is granted per bucket rather than for the whole cluster.
-constexpr bool is_bucket_scoped(Right right) {
-  return right == Right::kRead || right == Right::kWrite || right == Right::kBuckets;
+constexpr bool is_bucket_scoped(Permission permission) {
+  return permission == Permission::kRead || permission == Permission::kWrite ||
+         permission == Permission::kBuckets;
 }
 
 // The epoch of the configuration entry that created the user. An ID is never reused within a

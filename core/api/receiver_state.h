@@ -12,17 +12,17 @@ enum class ReceiverState : uint8_t {
   // ---- determined before dispatch: the message does not reach the actor
   kIllFormed,         // violates the schema, or its sender differs from the envelope's
   kFromSelf,          // from this node's own number, or from none where a member is required
-  kInvalidTarget,         // for a placement or shard that does not exist in this cluster
-  kStarting,              // this node has just started and is not serving yet
+  kInvalidTarget,     // for a placement or shard that does not exist in this cluster
+  kStarting,          // this node has just started and is not serving yet
   kNoCluster,         // this node is not in a cluster yet
-  kWrongCluster,           // from another cluster
-  kWrongMember,      // for another member, which previously had this node's address
+  kWrongCluster,      // from another cluster
+  kWrongMember,       // for another member, which previously had this node's address
   kNonMember,         // the sender is not a member in this node's configuration
   kUnknownSender,     // membership: the sender is not even a removed member
   kUnacceptedSender,  // from a process of the sender that this node has not accepted
   kUnrelatedSender,   // vnode: the sender has no role in the placement
   kRetiredSender,     // vnode: a newer generation of the sender is known
-  kFutureDots,  // vnode: refers to mutation IDs that it has not issued yet (D7)
+  kFutureDots,        // vnode: refers to mutation IDs that it has not issued yet (D7)
 
   // ---- vnode states
   kAbsent,       // no vnode, and this node does not serve the placement

@@ -12,12 +12,12 @@ namespace vordb {
 
 namespace {
 
-constexpr Right kGrantable[] = {Right::kRead, Right::kWrite, Right::kBuckets, Right::kMonitor,
-                                Right::kAdmin};
+constexpr Permission kGrantable[] = {Permission::kRead, Permission::kWrite, Permission::kBuckets,
+                                     Permission::kMonitor, Permission::kAdmin};
 
-absl::Status unknown_right(const std::string& subject) {
+absl::Status unknown_permission(const std::string& subject) {
   std::vector<std::string> names;
-  for (const Right right : kGrantable) names.emplace_back(to_string(right));
+  for (const Permission permission : kGrantable) names.emplace_back(to_string(permission));
   return absl::InvalidArgumentError(
       absl::StrCat(subject, " ", must_be_one_of(names), ", as in read,write:cart*"));
 }
@@ -26,7 +26,7 @@ absl::Status check_pattern(std::string_view pattern) {
   if (pattern.ends_with('*')) pattern.remove_suffix(1);
   if (pattern.find('*') != std::string_view::npos)
     return absl::InvalidArgumentError("* is allowed only at the end of a grant, as in read:cart*");
-  if (pattern.size() > kBucketNameBytesMax || !is_utf8(pattern))
+  if (pattern.size() > kMaxBucketNameBytes || !is_utf8(pattern))
     return absl::InvalidArgumentError(
         "a grant's bucket or prefix must be at most 64 bytes of UTF-8");
   return absl::OkStatus();
@@ -41,20 +41,20 @@ bool Grant::covers(std::string_view bucket) const {
 
 absl::Status check_grant(const Grant& grant) {
   uint32_t known = 0;
-  for (const Right right : kGrantable) {
-    if (!grant.allows(right)) continue;
-    known |= bit_of(right);
-    const char* name = to_string(right);
-    if (is_bucket_scoped(right) && grant.pattern.empty()) {
+  for (const Permission permission : kGrantable) {
+    if (!grant.allows(permission)) continue;
+    known |= bit_of(permission);
+    const char* name = to_string(permission);
+    if (is_bucket_scoped(permission) && grant.pattern.empty()) {
       return absl::InvalidArgumentError(absl::StrCat(name, " requires a bucket or a prefix: ", name,
                                                      ":cart, ", name, ":cart* or ", name, ":*"));
     }
-    if (!is_bucket_scoped(right) && !grant.pattern.empty()) {
+    if (!is_bucket_scoped(permission) && !grant.pattern.empty()) {
       return absl::InvalidArgumentError(
           absl::StrCat(name, " does not take a bucket; use a separate grant: ", name));
     }
   }
-  if (known == 0 || known != grant.rights) return unknown_right("a grant's permission");
+  if (known == 0 || known != grant.permissions) return unknown_permission("a grant's permission");
   return check_pattern(grant.pattern);
 }
 
@@ -64,15 +64,15 @@ absl::StatusOr<Grant> parse_grant(std::string_view text) {
   if (colon != std::string_view::npos) grant.pattern = text.substr(colon + 1);
   const std::vector<std::string> names = absl::StrSplit(std::string(text.substr(0, colon)), ',');
   for (const std::string& name : names) {
-    const Right* right =
+    const Permission* permission =
         std::find_if(std::begin(kGrantable), std::end(kGrantable),
-                     [&](Right candidate) { return name == to_string(candidate); });
-    if (right == std::end(kGrantable))
-      return unknown_right(absl::StrCat("'", name, "' is not a permission: it"));
-    grant.rights |= bit_of(*right);
+                     [&](Permission candidate) { return name == to_string(candidate); });
+    if (permission == std::end(kGrantable))
+      return unknown_permission(absl::StrCat("'", name, "' is not a permission: it"));
+    grant.permissions |= bit_of(*permission);
   }
   if (absl::Status valid = check_grant(grant); !valid.ok()) return valid;
-  // "admin:$BUCKET" with an empty variable must not grant admin rights.
+  // "admin:$BUCKET" with an empty variable must not grant admin permissions.
   if (colon != std::string_view::npos && grant.pattern.empty())
     return absl::InvalidArgumentError(
         absl::StrCat(to_string(grant), " must not be followed by a colon"));
@@ -81,8 +81,8 @@ absl::StatusOr<Grant> parse_grant(std::string_view text) {
 
 std::string to_string(const Grant& grant) {
   std::vector<std::string> names;
-  for (const Right right : kGrantable) {
-    if (grant.allows(right)) names.emplace_back(to_string(right));
+  for (const Permission permission : kGrantable) {
+    if (grant.allows(permission)) names.emplace_back(to_string(permission));
   }
   return absl::StrCat(absl::StrJoin(names, ","), grant.pattern.empty() ? "" : ":", grant.pattern);
 }

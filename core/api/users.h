@@ -20,18 +20,18 @@ inline constexpr std::string_view kAnonymousName = "anonymous";
 
 inline constexpr size_t kSecretHashBytes = 32;
 
-constexpr uint32_t bit_of(Right right) { return 1u << uint8_t(right); }
+constexpr uint32_t bit_of(Permission permission) { return 1u << uint8_t(permission); }
 
 // A set of permissions on the buckets that match a pattern, or on the cluster.
 struct Grant {
-  uint32_t rights = 0;  // a mask of bit_of() values
+  uint32_t permissions = 0;  // a mask of bit_of() values
   // A bucket name, or a name prefix followed by '*'. Empty for monitor and admin.
   std::string pattern;
 
-  bool allows(Right right) const { return (rights & bit_of(right)) != 0; }
+  bool allows(Permission permission) const { return (permissions & bit_of(permission)) != 0; }
   bool covers(std::string_view bucket) const;
   bool operator==(const Grant&) const = default;
-  VORDB_FIELDS(Grant, rights, pattern)
+  VORDB_FIELDS(Grant, permissions, pattern)
 };
 
 // Parses a grant such as "read,write:cart*", "read:products" or "monitor". Returns InvalidArgument
@@ -57,7 +57,7 @@ struct UserChange {
   enum class Kind : uint8_t {
     kCreate,          // secret_hash, grants
     kGrant,           // grants
-    kRevoke,  // grants: each is subtracted from the user's grant with the same pattern
+    kRevoke,          // grants: each is subtracted from the user's grant with the same pattern
     kRotate,          // secret_hash: valid in addition to the old one
     kFinishRotation,  // invalidates the old secret
     kDelete,

@@ -31,7 +31,8 @@ TEST_CASE("grants: parse errors explain the valid syntax") {
     const std::string message(parse_grant(test.first).status().message());
     CHECK_MESSAGE(message.find(test.second) != std::string::npos, test.first << ": " << message);
   }
-  for (const uint32_t rights : {0u, 1u, 3u, 66u}) CHECK_FALSE(check_grant({rights, "a"}).ok());
+  for (const uint32_t permissions : {0u, 1u, 3u, 66u})
+    CHECK_FALSE(check_grant({permissions, "a"}).ok());
 }
 
 TEST_CASE("grants: only a trailing star makes a pattern a prefix") {

@@ -82,7 +82,8 @@ void describe(const T& value, size_t max_bytes, std::string& out) {
     absl::StrAppend(&out, "0x", absl::Hex(uint64_t(value >> 64)), "'", absl::Hex(uint64_t(value)));
   } else if constexpr (std::is_convertible_v<const T&, std::string_view>) {
     const std::string_view text = value;
-    absl::StrAppend(&out, "\"", absl::CHexEscape({text.data(), std::min(text.size(), max_bytes)}), "\"");
+    absl::StrAppend(&out, "\"", absl::CHexEscape({text.data(), std::min(text.size(), max_bytes)}),
+                    "\"");
   } else if constexpr (std::is_same_v<T, std::monostate>) {
     out += "nothing";
   } else if constexpr (fields::Message<T>) {

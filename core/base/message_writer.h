@@ -81,7 +81,7 @@ class MessageWriter {
   }
 
   absl::FixedArray<char, 512> buffer_;  // short messages need no heap allocation
-  size_t begin_;  // offset of the first byte written so far
+  size_t begin_;                        // offset of the first byte written so far
 };
 
 }  // namespace vordb

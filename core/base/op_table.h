@@ -25,7 +25,7 @@ class OpTable {
 
   OpId insert(T value) {
     if (free_slots_.empty()) {
-      VORDB_ASSERT(slots_.size() < kSlotsMax, "too many pending operations (limit 2^24)");
+      VORDB_ASSERT(slots_.size() < kMaxSlots, "too many pending operations (limit 2^24)");
       free_slots_.push_back(uint32_t(slots_.size()));
       slots_.emplace_back();
       slots_.back().generation = first_generation_;
@@ -41,7 +41,7 @@ class OpTable {
 
   // Returns null if the operation is not in the table.
   const T* find(OpId op) const {
-    const size_t index = op & (kSlotsMax - 1);
+    const size_t index = op & (kMaxSlots - 1);
     if (index >= slots_.size()) return nullptr;
     const Slot& slot = slots_[index];
     return slot.is_used && slot.generation == op >> kIndexBits ? &slot.value : nullptr;
@@ -53,10 +53,10 @@ class OpTable {
     T* found = find(op);
     VORDB_ASSERT(found, "operation is not in the table");
     T value = std::move(*found);
-    Slot& slot = slots_[op & (kSlotsMax - 1)];
+    Slot& slot = slots_[op & (kMaxSlots - 1)];
     slot.is_used = false;
     slot.value = T{};
-    free_slots_.push_back(uint32_t(op & (kSlotsMax - 1)));
+    free_slots_.push_back(uint32_t(op & (kMaxSlots - 1)));
     return value;
   }
 
@@ -74,7 +74,7 @@ class OpTable {
 
  private:
   static constexpr int kIndexBits = 24;
-  static constexpr size_t kSlotsMax = size_t{1} << kIndexBits;
+  static constexpr size_t kMaxSlots = size_t{1} << kIndexBits;
 
   static constexpr uint64_t kGenerations = uint64_t{1} << (64 - kIndexBits);
 

@@ -22,8 +22,8 @@ const ClientError kNotAMember{ErrorCode::kNotReady, Outcome::kRejected,
                               "the node is not in a cluster yet", ""};
 const ClientError kIsJoining{ErrorCode::kNotReady, Outcome::kRejected,
                              "the node is joining another cluster", ""};
-const ClientError kHasLeft{ErrorCode::kLeftCluster, Outcome::kRejected, "the node has left its cluster",
-                           ""};
+const ClientError kHasLeft{ErrorCode::kLeftCluster, Outcome::kRejected,
+                           "the node has left its cluster", ""};
 
 }  // namespace
 
@@ -35,8 +35,8 @@ Membership::Membership(const StartState& start, const NodeOptions& options)
       current_(start.configuration),
       change_queue_(options.shards, start.configuration->epoch),
       clock_monitor_(start.hlc_upper_bound.ms(), start.service == ServiceLevel::kFull
-                                              ? ClockMonitor::Verdict::kConfirmed
-                                              : ClockMonitor::Verdict::kUnconfirmed),
+                                                     ? ClockMonitor::Verdict::kConfirmed
+                                                     : ClockMonitor::Verdict::kUnconfirmed),
       start_tracker_(start.peer_starts),
       clone_detector_(start.history, start.service, start.hlc_upper_bound.ms()),
       prober_(options),
@@ -60,8 +60,8 @@ void Membership::announce_start(Turn& turn) {
 
 void Membership::step(BucketChange change, Turn& turn) {
   ConfigOperation operation;
-  operation.kind =
-      change.is_create ? ConfigOperation::Kind::kCreateBucket : ConfigOperation::Kind::kDeleteBucket;
+  operation.kind = change.is_create ? ConfigOperation::Kind::kCreateBucket
+                                    : ConfigOperation::Kind::kDeleteBucket;
   operation.bucket = std::move(change.config);
   enqueue(std::move(operation), {Requester::Kind::kClient, change.op, change.shard}, turn);
 }
@@ -110,8 +110,8 @@ void Membership::enqueue_internal(ConfigOperation operation, Turn& turn) {
 
 // Proposes the next queued change, unless a proposal is in progress.
 void Membership::propose_next(Turn& turn) {
-  while (is_member() && clone_detector_.can_vote() && !installing_configuration_ && !paxos_->is_proposing() &&
-         change_queue_.has_next()) {
+  while (is_member() && clone_detector_.can_vote() && !installing_configuration_ &&
+         !paxos_->is_proposing() && change_queue_.has_next()) {
     apply_effects(change_queue_.advance(*current_, turn.env.clock.monotonic_us()), turn);
   }
 }
@@ -160,7 +160,7 @@ void Membership::store(Batch batch, PendingWrite continuation, Turn& turn) {
 
 void Membership::apply_effects(PaxosEffects effects, Turn& turn) {
   for (OutgoingMessage& outgoing : effects.requests) {
-    if (turn.env.buggify(MembershipSite::kDuplicatePaxosRequest))
+    if (turn.env.buggify(MembershipFaultPoint::kDuplicatePaxosRequest))
       send(outgoing.to, pb::ClusterMessage(outgoing.message), turn);
     send(outgoing.to, std::move(outgoing.message), turn);
   }
@@ -205,7 +205,8 @@ void Membership::install(std::shared_ptr<const Configuration> chosen, bool is_ch
   paxos_->abandon();
   Batch batch;
   put_configuration(*installing_configuration_, &batch);
-  store(std::move(batch), {.kind = PendingWrite::Kind::kInstall, .is_chosen_locally = is_chosen_locally}, turn);
+  store(std::move(batch),
+        {.kind = PendingWrite::Kind::kInstall, .is_chosen_locally = is_chosen_locally}, turn);
 }
 
 // A downgraded binary may lack features that the cluster has enabled since this member last ran.
@@ -249,7 +250,7 @@ void Membership::step(const DiskEvent& event, Turn& turn) {
   if (done.kind == PendingWrite::Kind::kServing) on_serving_durable(turn);
   if (done.handshake) send_handshake(*done.handshake, turn);
   for (OutgoingMessage& outgoing : done.responses) {
-    if (turn.env.buggify(MembershipSite::kDuplicatePaxosResponse))
+    if (turn.env.buggify(MembershipFaultPoint::kDuplicatePaxosResponse))
       send(outgoing.to, pb::ClusterMessage(outgoing.message), turn);
     send(outgoing.to, std::move(outgoing.message), turn);
   }
@@ -286,7 +287,9 @@ void Membership::change_service(ServiceLevel service, Turn& turn) {
 }
 
 void Membership::step(ConfigurationInUse in_use, Turn& turn) {
-  apply_effects(change_queue_.on_shard_epoch(in_use.shard, in_use.epoch, turn.env.clock.monotonic_us()), turn);
+  apply_effects(
+      change_queue_.on_shard_epoch(in_use.shard, in_use.epoch, turn.env.clock.monotonic_us()),
+      turn);
 }
 
 // Recovers from the permanent loss of a majority (C10). Creates a new cluster ID with this node as
@@ -332,7 +335,7 @@ void Membership::tick(Turn& turn) {
   evaluate_start(turn);
   find_suspects(turn);
   if (!is_waiting_to_serve(clone_detector_.service())) check_clock(turn);
-  if (turn.env.buggify(MembershipSite::kAbandonBallot)) paxos_->abandon();
+  if (turn.env.buggify(MembershipFaultPoint::kAbandonBallot)) paxos_->abandon();
   if (paxos_->is_proposing()) {
     PaxosEffects effects;
     paxos_->tick({now_us, turn.env.random.next(), turn.env.knobs.membership}, effects);
@@ -344,7 +347,9 @@ void Membership::tick(Turn& turn) {
   deliver_to_self(turn);
 }
 
-bool Membership::is_idle() const { return pending_writes_.empty() && !change_queue_.has_client_changes(); }
+bool Membership::is_idle() const {
+  return pending_writes_.empty() && !change_queue_.has_client_changes();
+}
 
 void Membership::check() const {
   change_queue_.check();

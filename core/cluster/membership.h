@@ -82,7 +82,9 @@ class Membership {
   uint64_t epoch_of(NodeNumber node) const { return failure_detector_.epoch_of(node); }
 
   // The members that must still accept this process as the node's current one before it serves.
-  const std::vector<NodeNumber>& awaited_members() const { return clone_detector_.awaited_members(); }
+  const std::vector<NodeNumber>& awaited_members() const {
+    return clone_detector_.awaited_members();
+  }
 
   // Explains why a join has not completed; empty if the node is not joining.
   std::string join_wait_reason() const { return join_ ? join_->wait_reason() : ""; }
@@ -120,7 +122,7 @@ class Membership {
     Kind kind = Kind::kOther;
     std::vector<OutgoingMessage> responses = {};  // to be sent
     NodeNumber node = 0;                          // the member number that this node assumes
-    bool is_chosen_locally = false;                     // the other members must be notified
+    bool is_chosen_locally = false;               // the other members must be notified
     std::optional<HandshakeStep> handshake = std::nullopt;  // to be sent
     OpId op = 0;
     VORDB_FIELDS(PendingWrite, kind, responses, node, is_chosen_locally, handshake, op)
@@ -169,7 +171,9 @@ class Membership {
   void record_clock_before_joining(const pb::PeerMessage& message, Turn& turn);
   void check_clock(Turn& turn);
   void report_quarantine(Turn& turn);
-  bool is_quarantined() const { return clock_monitor_.verdict() == ClockMonitor::Verdict::kQuarantined; }
+  bool is_quarantined() const {
+    return clock_monitor_.verdict() == ClockMonitor::Verdict::kQuarantined;
+  }
   bool is_unresponsive(NodeNumber node, const Turn& turn) const;
 
   // ---- Handshakes
@@ -266,10 +270,10 @@ class Membership {
   uint64_t missing_features_logged_us_ = 0;
   bool removal_logged_ = false;
   VORDB_FIELDS(Membership, options_, self_, rebuild_, nonce_, current_, paxos_, change_queue_,
-               installing_configuration_, pending_writes_, last_op_, messages_to_self_, deferred_votes_, failure_detector_,
-               clock_monitor_, health_, slow_until_us_, start_tracker_, clone_detector_, prober_, join_,
-               bootstrap_, bootstrap_leader_, move_tracker_, features_current_us_,
-               missing_features_logged_us_, removal_logged_)
+               installing_configuration_, pending_writes_, last_op_, messages_to_self_,
+               deferred_votes_, failure_detector_, clock_monitor_, health_, slow_until_us_,
+               start_tracker_, clone_detector_, prober_, join_, bootstrap_, bootstrap_leader_,
+               move_tracker_, features_current_us_, missing_features_logged_us_, removal_logged_)
 };
 
 }  // namespace vordb::cluster

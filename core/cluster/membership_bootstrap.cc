@@ -15,7 +15,7 @@ bool Membership::is_bootstrapping() const {
 }
 
 void Membership::tick_bootstrap(Turn& turn) {
-  if (!is_bootstrapping() || turn.env.buggify(MembershipSite::kDelayBootstrap)) return;
+  if (!is_bootstrapping() || turn.env.buggify(MembershipFaultPoint::kDelayBootstrap)) return;
   BootstrapEffects effects;
   bootstrap_->tick(turn.env.clock.monotonic_us(), turn.env.random, effects);
   apply_effects(std::move(effects), turn);
@@ -68,7 +68,8 @@ void Membership::apply_effects(BootstrapEffects effects, Turn& turn) {
     store(std::move(batch), {.kind = PendingWrite::Kind::kBootstrapRecord}, turn);
   }
   for (auto& [address, body] : effects.messages) send_to(address, std::move(body), turn);
-  if (effects.chosen_configuration) store_bootstrap_entry(std::move(effects.chosen_configuration), turn);
+  if (effects.chosen_configuration)
+    store_bootstrap_entry(std::move(effects.chosen_configuration), turn);
 }
 
 // `node`: this node's member number; 0: not a member yet.

@@ -128,7 +128,8 @@ void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
   }
   if (is_known && message.epoch() < current_->epoch && may_send_update(from, turn))
     send_to(handshake.address(), make_config_update(false), turn);
-  if (!is_waiting_to_serve(clone_detector_.service()) && clock_monitor_.verdict() != ClockMonitor::Verdict::kConfirmed)
+  if (!is_waiting_to_serve(clone_detector_.service()) &&
+      clock_monitor_.verdict() != ClockMonitor::Verdict::kConfirmed)
     check_clock(turn);
   evaluate_start(turn);
 }
@@ -137,8 +138,8 @@ void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
 bool Membership::consider_start(NodeNumber from, const pb::Handshake& handshake,
                                 const StartHistory& history, Turn& turn) {
   const bool serving = handshake.heartbeat().serving();
-  const StartTracker::Verdict verdict =
-      start_tracker_.consider({from, history, handshake.address(), serving, is_unresponsive(from, turn)});
+  const StartTracker::Verdict verdict = start_tracker_.consider(
+      {from, history, handshake.address(), serving, is_unresponsive(from, turn)});
   if (verdict == StartTracker::Verdict::kRejected)
     failure_detector_.record_rejected_start(from, turn.env.clock.monotonic_us());
   return verdict == StartTracker::Verdict::kUpdated;
@@ -173,7 +174,7 @@ void Membership::evaluate_start(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const Timeouts limits = timeouts(turn);
   const CloneDetector::Inputs now{now_us, turn.env.clock.wall_ms(), failure_detector_.started_us(),
-                               turn.env.knobs.vnode.hlc_bound_lead_ms, limits};
+                                  turn.env.knobs.vnode.hlc_bound_lead_ms, limits};
   switch (clone_detector_.evaluate(*current_, self_, options_.address, now)) {
     case CloneDetector::Action::kNone:
       return;
@@ -228,8 +229,8 @@ void Membership::put_first_start(Batch* batch) {
 void Membership::store_starts(std::optional<HandshakeStep> continuation, Turn& turn) {
   Batch batch;
   put_starts(clone_detector_.history(), start_tracker_, &batch);
-  store(std::move(batch), {.kind = PendingWrite::Kind::kStarts, .handshake = std::move(continuation)},
-        turn);
+  store(std::move(batch),
+        {.kind = PendingWrite::Kind::kStarts, .handshake = std::move(continuation)}, turn);
 }
 
 bool Membership::is_in_flight(PendingWrite::Kind kind) const {

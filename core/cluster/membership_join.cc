@@ -13,8 +13,8 @@
 #include "core/cluster/consensus/change_errors.h"
 #include "core/cluster/membership.h"
 #include "core/cluster/membership/node_startup.h"
-#include "core/env/membership_knobs.h"
 #include "core/env/membership_fault_points.h"
+#include "core/env/membership_knobs.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 
@@ -124,7 +124,7 @@ bool Membership::may_rejoin() const {
 void Membership::check_shard_empty(const ShardReport& report, Turn& turn) {
   if (!join_ || !join_->is_waiting_for(report)) return;
   if (report.has_data) return end_join(not_empty("the node holds data"), turn);
-  if (turn.env.buggify(MembershipSite::kRestartEmptyCheck))
+  if (turn.env.buggify(MembershipFaultPoint::kRestartEmptyCheck))
     return join_->reset_empty_reports(report.shard);
   join_->record_empty_report(report.shard, turn.env.knobs.membership.join_empty_reports);
 }
@@ -138,7 +138,7 @@ void Membership::tick_join(Turn& turn) {
       return end_join(conflict("the node was removed before its join completed"), turn);
   }
   const JoinAttempt::Inputs now{turn.env.clock.monotonic_us(), turn.env.random,
-                             turn.env.knobs.membership};
+                                turn.env.knobs.membership};
   apply_effects(join_->tick(now, {*current_, bootstrap_, !pending_writes_.empty()}), turn);
 }
 
@@ -179,7 +179,8 @@ void Membership::on_admission_durable(NodeNumber node, Turn& turn) {
   nonce_ = join_->nonce();
   bootstrap_.reset();
   bootstrap_leader_.clear();
-  if (installing_configuration_->cluster_id != current_->cluster_id) clock_monitor_.defer_to_peers();
+  if (installing_configuration_->cluster_id != current_->cluster_id)
+    clock_monitor_.defer_to_peers();
   become_member(node, turn);
   join_->confirm();
   rebuild_ = RebuildController(false);

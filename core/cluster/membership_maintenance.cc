@@ -7,8 +7,8 @@
 #include "absl/strings/str_join.h"
 #include "core/cluster/membership.h"
 #include "core/cluster/membership/automatic_changes.h"
-#include "core/env/membership_knobs.h"
 #include "core/env/membership_fault_points.h"
+#include "core/env/membership_knobs.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 
@@ -30,14 +30,14 @@ NodeNumber Membership::pick_proposer(uint64_t since_us, const Turn& turn) const 
   if (candidates.empty()) return self_;
   const uint64_t waited_us = turn.env.clock.monotonic_us() - since_us;
   uint64_t index = waited_us / turn.env.knobs.membership.move_failover_us;
-  if (turn.env.buggify(MembershipSite::kFailOverMoveReport)) ++index;
+  if (turn.env.buggify(MembershipFaultPoint::kFailOverMoveReport)) ++index;
   return candidates[index % candidates.size()];
 }
 
 void Membership::send_move_report(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (!move_tracker_.is_report_due({now_us, turn.env.knobs.membership}) &&
-      !turn.env.buggify(MembershipSite::kSendMoveReportEarly))
+      !turn.env.buggify(MembershipFaultPoint::kSendMoveReportEarly))
     return;
   std::optional<pb::MoveReport> report = move_tracker_.make_report(now_us);
   if (!report) return;
@@ -50,20 +50,22 @@ void Membership::send_move_report(Turn& turn) {
 
 void Membership::propose_progress(Turn& turn) {
   const MoveTracker::Inputs now{turn.env.clock.monotonic_us(), turn.env.knobs.membership};
-  const bool too_soon =
-      !move_tracker_.is_proposal_due(now) && !turn.env.buggify(MembershipSite::kProposeProgressEarly);
+  const bool too_soon = !move_tracker_.is_proposal_due(now) &&
+                        !turn.env.buggify(MembershipFaultPoint::kProposeProgressEarly);
   if (too_soon || change_queue_.has_internal_change(ConfigOperation::Kind::kProgress, 0)) return;
-  ConfigOperation operation = move_tracker_.propose(*current_, failure_detector_.suspected_nodes(), now);
+  ConfigOperation operation =
+      move_tracker_.propose(*current_, failure_detector_.suspected_nodes(), now);
   if (operation.completed_moves.empty() && operation.completed_handoffs.empty()) return;
   enqueue_internal(std::move(operation), turn);
 }
 
 // Runs the periodic tasks that no request triggers.
 void Membership::run_maintenance(Turn& turn) {
-  if (change_queue_.has_pending_leaves() && failure_detector_.is_stored_by_majority(*current_, self_))
+  if (change_queue_.has_pending_leaves() &&
+      failure_detector_.is_stored_by_majority(*current_, self_))
     apply_effects(change_queue_.finish_leaves(*current_), turn);
   report_blocked_moves(turn);
-  if (!is_member() || turn.env.buggify(MembershipSite::kDelayMaintenance)) return;
+  if (!is_member() || turn.env.buggify(MembershipFaultPoint::kDelayMaintenance)) return;
   const bool confirmed = !has_status(MemberStatus::kJoining);
   if (confirmed) {
     send_move_report(turn);
@@ -102,8 +104,8 @@ void Membership::report_blocked_moves(Turn& turn) {
   const std::string hint = "start them, or remove them with `vordb-cli cluster remove`";
   turn.env.telemetry.log(LogLevel::kWarning, absl::StrCat(problem, "; ", hint));
   apply_effects(change_queue_.reject_leaves({ErrorCode::kUnavailable, Outcome::kUnknown,
-                                  "the node is leaving, but " + problem, hint}),
-          turn);
+                                             "the node is leaving, but " + problem, hint}),
+                turn);
 }
 
 // Rebuild after corruption (see class Rebuild): the member records the corruption, leaves, discards
@@ -112,7 +114,7 @@ void Membership::report_blocked_moves(Turn& turn) {
 void Membership::tick_rebuild(Turn& turn) {
   if (join_ || !pending_writes_.empty()) return;
   const RebuildController::MemberState state{has_status(MemberStatus::kUp), is_member(),
-                                   current_->has_other_members(self_)};
+                                             current_->has_other_members(self_)};
   switch (rebuild_.next_action(state, move_tracker_.has_corruption())) {
     case RebuildController::Action::kNone:
       return;
@@ -131,10 +133,11 @@ void Membership::leave_for_rebuild(Turn& turn) {
   ConfigOperation operation;
   operation.kind = ConfigOperation::Kind::kLeaveForRebuild;
   operation.node = self_;
-  if (!failure_detector_.suspected_nodes().empty() || change_queue_.has_internal_change(operation.kind, self_))
+  if (!failure_detector_.suspected_nodes().empty() ||
+      change_queue_.has_internal_change(operation.kind, self_))
     return;
   operation.is_exclusive = rebuild_.request_leave(turn.env.clock.monotonic_us(),
-                                               turn.env.knobs.membership.rebuild_exclusive_us);
+                                                  turn.env.knobs.membership.rebuild_exclusive_us);
   enqueue_internal(std::move(operation), turn);
 }
 

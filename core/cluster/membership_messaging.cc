@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/cluster/membership.h"
-#include "core/env/membership_knobs.h"
 #include "core/env/membership_fault_points.h"
+#include "core/env/membership_knobs.h"
 
 namespace vordb::cluster {
 
@@ -76,7 +76,9 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
   if (body.body_case() == Body::kJoin) return receive_join(body.join(), turn);
   if (body.body_case() == Body::kJoinReply) {
     if (join_)
-      apply_effects(join_->receive(body.join_reply(), {*current_, bootstrap_, !pending_writes_.empty()}), turn);
+      apply_effects(
+          join_->receive(body.join_reply(), {*current_, bootstrap_, !pending_writes_.empty()}),
+          turn);
     return;
   }
   if (is_bootstrap_message(body)) return receive_bootstrap(body, turn);
@@ -102,7 +104,8 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
   // accepted.
   if (body.has_config_update())
     receive_config_update(body.config_update(), message.epoch(), from, turn);
-  if (incoming.addressing.to != self_ || !start_tracker_.accepts(from, incoming.addressing.start_id))
+  if (incoming.addressing.to != self_ ||
+      !start_tracker_.accepts(from, incoming.addressing.start_id))
     return;
   if (body.body_case() == Body::kHeartbeat) {
     receive_heartbeat(from, body.heartbeat(), turn);
@@ -128,12 +131,14 @@ ReceiverState Membership::state_for(const IncomingMessage& incoming) const {
   if (from == self_) return ReceiverState::kFromSelf;
   if (!current_->member(from)) return ReceiverState::kUnknownSender;
   if (incoming.addressing.to != self_) return ReceiverState::kWrongMember;
-  return start_tracker_.accepts(from, incoming.addressing.start_id) ? receiver_state()
-                                                             : ReceiverState::kUnacceptedSender;
+  return start_tracker_.accepts(from, incoming.addressing.start_id)
+             ? receiver_state()
+             : ReceiverState::kUnacceptedSender;
 }
 
 ReceiverState Membership::receiver_state() const {
-  if (installing_configuration_ && (current_->epoch == 0 || is_joining())) return ReceiverState::kStoring;
+  if (installing_configuration_ && (current_->epoch == 0 || is_joining()))
+    return ReceiverState::kStoring;
   if (current_->epoch == 0)
     return is_bootstrapping() && !join_ ? ReceiverState::kBootstrapping
                                         : ReceiverState::kRequestingJoin;
@@ -161,10 +166,12 @@ ReceiverState Membership::receiver_state() const {
 void Membership::record_message(const Addressing& addressing, NodeNumber from, uint64_t epoch,
                                 Turn& turn) {
   if (current_->epoch == 0 || from == self_ || !current_->member(from)) return;
-  const bool is_verified = addressing.to == self_ && start_tracker_.accepts(from, addressing.start_id);
+  const bool is_verified =
+      addressing.to == self_ && start_tracker_.accepts(from, addressing.start_id);
   failure_detector_.record_message(from, epoch, is_verified, turn.env.clock.monotonic_us());
   if (epoch > current_->epoch) {
-    if (!installing_configuration_ && may_send_update(from, turn)) send(from, make_config_update(true), turn);
+    if (!installing_configuration_ && may_send_update(from, turn))
+      send(from, make_config_update(true), turn);
   } else if (epoch < current_->epoch) {
     if (may_send_update(from, turn)) send(from, make_config_update(false), turn);
   } else if (!current_->is_member(from) && may_send_update(from, turn)) {
@@ -235,7 +242,8 @@ void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message
 
 void Membership::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
   const StartPoint start{heartbeat.start_id(), heartbeat.boot(), heartbeat.position()};
-  if (start_tracker_.record_heartbeat(from, start, heartbeat.serving())) store_starts(std::nullopt, turn);
+  if (start_tracker_.record_heartbeat(from, start, heartbeat.serving()))
+    store_starts(std::nullopt, turn);
   record_clock(from, heartbeat, turn);
   failure_detector_.record_health(from, {heartbeat.disk_stalled(),
                                          heartbeat.slow(),
@@ -258,7 +266,8 @@ pb::Heartbeat Membership::heartbeat(NodeNumber to, Turn& turn) const {
   heartbeat.set_quarantined(is_quarantined());
   heartbeat.set_disk_stalled(health_.disk_stalled);
   heartbeat.set_slow(health_.is_slow || is_waiting_to_serve(clone_detector_.service()));
-  heartbeat.mutable_silent()->Assign(health_.unresponsive_nodes.begin(), health_.unresponsive_nodes.end());
+  heartbeat.mutable_silent()->Assign(health_.unresponsive_nodes.begin(),
+                                     health_.unresponsive_nodes.end());
   return heartbeat;
 }
 
@@ -270,7 +279,8 @@ void Membership::send_heartbeat(NodeNumber to, Turn& turn) {
 }
 
 void Membership::send_heartbeats(Turn& turn) {
-  if (!failure_detector_.should_send_heartbeats(turn.env.clock.monotonic_us(), timeouts(turn))) return;
+  if (!failure_detector_.should_send_heartbeats(turn.env.clock.monotonic_us(), timeouts(turn)))
+    return;
   if (!is_member() && !change_queue_.has_pending_leaves()) return;
   // A heartbeat would make other members wait for this node to accept their starts.
   if (has_no_vnodes(clone_detector_.service())) return probe_missing(turn);
@@ -278,17 +288,17 @@ void Membership::send_heartbeats(Turn& turn) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
     // A silent member may have been down for so long that all members known to it are gone.
     const bool send_update = is_unresponsive(m.node, turn) && may_send_update(m.node, turn);
-    if (send_update || turn.env.buggify(MembershipSite::kSendExtraConfigUpdate))
+    if (send_update || turn.env.buggify(MembershipFaultPoint::kSendExtraConfigUpdate))
       send(m.node, make_config_update(false), turn);
-    if (turn.env.buggify(MembershipSite::kRequestExtraConfigUpdate))
+    if (turn.env.buggify(MembershipFaultPoint::kRequestExtraConfigUpdate))
       send(m.node, make_config_update(true), turn);
-    if (!turn.env.buggify(MembershipSite::kSkipHeartbeat)) send_heartbeat(m.node, turn);
+    if (!turn.env.buggify(MembershipFaultPoint::kSkipHeartbeat)) send_heartbeat(m.node, turn);
   }
   probe_missing(turn);
 }
 
 bool Membership::is_unresponsive(NodeNumber node, const Turn& turn) const {
-  if (turn.env.buggify(MembershipSite::kSuspectMember)) return true;
+  if (turn.env.buggify(MembershipFaultPoint::kSuspectMember)) return true;
   return failure_detector_.is_unresponsive(node, turn.env.clock.monotonic_us(), timeouts(turn));
 }
 
@@ -326,9 +336,9 @@ void Membership::find_suspects(Turn& turn) {
 void Membership::record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
   if (!current_->is_member(from)) return;
   clock_monitor_.record(current_->member(from)->node_id,
-                 {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us(), heartbeat.hlc_ms(),
-                  heartbeat.hlc_confirmed()},
-                 turn.env.clock.now());
+                        {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us(),
+                         heartbeat.hlc_ms(), heartbeat.hlc_confirmed()},
+                        turn.env.clock.now());
 }
 
 // A new member serves requests before it receives its first heartbeat.
@@ -347,7 +357,8 @@ std::vector<std::pair<NodeNumber, int64_t>> Membership::clock_skews_ms() const {
   std::vector<std::pair<NodeNumber, int64_t>> leads;
   for (const Member& m : current_->members) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
-    if (const auto lead_ms = clock_monitor_.lead_ms(m.node_id)) leads.emplace_back(m.node, *lead_ms);
+    if (const auto lead_ms = clock_monitor_.lead_ms(m.node_id))
+      leads.emplace_back(m.node, *lead_ms);
   }
   return leads;
 }
@@ -363,10 +374,10 @@ void Membership::check_clock(Turn& turn) {
   const bool was_quarantined = is_quarantined();
   if (!clock_monitor_.update(peers, options_.max_clock_drift_ms, now)) return;
   const State state = clock_monitor_.state();
-  notify_shards(
-      ClockStatus{state == State::kAhead, clock_monitor_.cluster_offset_ms(), state == State::kAwaitingPeer,
-                   clock_monitor_.verdict() != ClockMonitor::Verdict::kConfirmed},
-      turn);
+  notify_shards(ClockStatus{state == State::kAhead, clock_monitor_.cluster_offset_ms(),
+                            state == State::kAwaitingPeer,
+                            clock_monitor_.verdict() != ClockMonitor::Verdict::kConfirmed},
+                turn);
   if (is_quarantined() != was_quarantined) report_quarantine(turn);
   if (state == before || state == State::kAwaitingPeer) return;
   if (state == State::kInSync)
@@ -384,13 +395,13 @@ void Membership::report_quarantine(Turn& turn) {
     const bool confirmed = clock_monitor_.verdict() == ClockMonitor::Verdict::kConfirmed;
     return turn.env.telemetry.log(
         LogLevel::kWarning,
-        confirmed
-            ? "the quarantine has ended: a member has confirmed the node's timestamps"
-            : "the quarantine is suspended: no member is reachable, so the node serves requests on its own");
+        confirmed ? "the quarantine has ended: a member has confirmed the node's timestamps"
+                  : "the quarantine is suspended: no member is reachable, so the node serves "
+                    "requests on its own");
   }
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  const int64_t lead_ms =
-      clock_offset_ms({clock_monitor_.hlc_ms(now_us), now_us}) - *clock_monitor_.cluster_offset_ms();
+  const int64_t lead_ms = clock_offset_ms({clock_monitor_.hlc_ms(now_us), now_us}) -
+                          *clock_monitor_.cluster_offset_ms();
   turn.env.telemetry.log(
       LogLevel::kError,
       absl::StrCat("the node is quarantined: its timestamps (", clock_monitor_.hlc_ms(now_us),

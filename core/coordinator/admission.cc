@@ -53,7 +53,7 @@ void ConcurrencyLimit::record_success(uint64_t latency_us, bool is_uncontended, 
 void ConcurrencyLimit::adjust(size_t max, bool has_waiters, uint64_t now_us) {
   if (samples_ == 0) return;
   const uint64_t latency_us = std::exchange(latency_sum_us_, 0) / std::exchange(samples_, 0);
-  const uint64_t target_us = std::max(kTargetUsMin, 2 * base_latency_us_);
+  const uint64_t target_us = std::max(kMinTargetUs, 2 * base_latency_us_);
   const size_t limit = value(max);
   if (latency_us <= target_us) {
     limit_ = limit + limit / 8 + 1;

@@ -39,8 +39,8 @@ class AdmissionQueue {
   };
 
   std::map<uint64_t, std::deque<QueuedRequest>> queues_;  // none is empty
-  uint64_t current_connection_ = 0;                           // the connection that is being served
-  uint32_t served_count_ = 0;  // requests served in its current quantum
+  uint64_t current_connection_ = 0;                       // the connection that is being served
+  uint32_t served_count_ = 0;                             // requests served in its current quantum
   size_t size_ = 0;
   VORDB_FIELDS(AdmissionQueue, queues_, current_connection_, served_count_, size_)
 };
@@ -51,7 +51,7 @@ class AdmissionQueue {
 class ConcurrencyLimit {
  public:
   static constexpr size_t kMin = 32;
-  static constexpr uint64_t kTargetUsMin = 100'000;
+  static constexpr uint64_t kMinTargetUs = 100'000;
 
   size_t value(size_t max) const { return std::min(limit_, max); }
   // `is_uncontended`: the request was admitted with at most kMin others in flight.
@@ -65,11 +65,13 @@ class ConcurrencyLimit {
   uint64_t last_decrease_us_ = 0;
   uint64_t latency_sum_us_ = 0;  // since the last tick
   uint64_t samples_ = 0;
-  VORDB_FIELDS(ConcurrencyLimit, limit_, base_latency_us_, last_decrease_us_, latency_sum_us_, samples_)
+  VORDB_FIELDS(ConcurrencyLimit, limit_, base_latency_us_, last_decrease_us_, latency_sum_us_,
+               samples_)
 };
 
 // Limits retries that make a replica read and send data to a fraction of the requests, so that
-// they cannot amplify an overload. See "Handling Overload" in Site Reliability Engineering (2016).
+// they cannot amplify an overload. See "Handling Overload" in FaultPoint Reliability Engineering
+// (2016).
 class RetryBudget {
  public:
   static constexpr uint64_t kRequestsPerRetry = 10;

@@ -21,7 +21,8 @@ std::string_view bucket_acted_on(const ClientRequest& request) {
 
 bool is_granted(const ClientRequest& request, const Configuration& configuration) {
   const std::string_view bucket = bucket_acted_on(request);
-  if (has_permission(configuration, request.user, row_of(request.operation).right, bucket)) return true;
+  if (has_permission(configuration, request.user, row_of(request.operation).permission, bucket))
+    return true;
   if (request.operation == Operation::kGetBucket)
     return can_see_bucket(configuration, request.user, bucket);
   // The list is filtered to the buckets that the user may see.
@@ -29,7 +30,8 @@ bool is_granted(const ClientRequest& request, const Configuration& configuration
 }
 
 void Coordinator::reject_forbidden(const AdmittedRequest& request, Turn& turn) {
-  ClientError error = forbidden_error(row_of(request.operation).right, bucket_acted_on(request));
+  ClientError error =
+      forbidden_error(row_of(request.operation).permission, bucket_acted_on(request));
   reject(request, error.code, std::move(error.message), std::move(error.hint), turn);
 }
 

@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "core/base/fingerprint.h"
 #include "core/cluster/access/authorization.h"
-#include "core/env/coordinator_knobs.h"
 #include "core/env/coordinator_fault_points.h"
+#include "core/env/coordinator_knobs.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::coordinator {
@@ -86,9 +86,9 @@ uint32_t apply_timeout_ms(const RequestState& pending, const Turn& turn) {
 }
 
 uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
-  if (turn.env.buggify(CoordinatorSite::kRetryWithoutDelay)) return 0;
+  if (turn.env.buggify(CoordinatorFaultPoint::kRetryWithoutDelay)) return 0;
   return std::min(turn.env.knobs.coordinator.retry_us << std::min<uint8_t>(round, 8),
-                  turn.env.knobs.coordinator.retry_max_us);
+                  turn.env.knobs.coordinator.max_retry_us);
 }
 
 NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
@@ -154,7 +154,8 @@ void Coordinator::start(ClientRequest&& request, Turn& turn) {
 
 // A full queue still takes one request of each connection, so that a flood cannot lock others out.
 void Coordinator::enqueue(ClientRequest&& request, Turn& turn) {
-  if (admission_.size() >= kMaxQueueFactor * concurrency_limit_ && admission_.has_requests(request.connection))
+  if (admission_.size() >= kMaxQueueFactor * concurrency_limit_ &&
+      admission_.has_requests(request.connection))
     return shed(request, turn);
   admission_.push(std::move(request),
                   turn.env.clock.monotonic_us() + turn.env.knobs.coordinator.queue_timeout_us);
@@ -162,9 +163,9 @@ void Coordinator::enqueue(ClientRequest&& request, Turn& turn) {
 
 void Coordinator::shed(const ClientRequest& request, Turn& turn) {
   ++load_.shed_requests;
-  ClientReply reply =
-      ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected, "the node is overloaded",
-                           "retry after a delay, or send fewer requests"});
+  ClientReply reply = ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected,
+                                               "the node is overloaded",
+                                               "retry after a delay, or send fewer requests"});
   reply.operation = request.operation;
   respond(request.client, {}, std::move(reply), turn);
 }
@@ -279,7 +280,7 @@ void Coordinator::respond(ClientId client, const LockRequest& locks, ClientReply
                           Turn& turn) {
   locks_.release(locks, ready_requests_);
   if (!reply.context.empty()) sign_token(turn.configuration.cluster_id, &reply.context);
-  if (reply.context.size() > kTokenBytesMax) {
+  if (reply.context.size() > kMaxTokenBytes) {
     reply.context.clear();
     ++omitted_contexts_;
   }
@@ -418,7 +419,7 @@ void Coordinator::expire(OpId op, Turn& turn) {
   if (pending.listing) {
     return end_listing(op,
                        ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected,
-                                            "timed out waiting for replicas", "retry"}),
+                                                "timed out waiting for replicas", "retry"}),
                        turn);
   }
   const QuorumState* quorum = pending.quorum ? &*pending.quorum : nullptr;
@@ -464,17 +465,19 @@ void Coordinator::retry(OpId op, Turn& turn) {
     case Stage::kReadingQuorum:
       // All replicas have responded, but the responses were insufficient. Read them again, because
       // they may have received more data since.
-      if ((quorum.sets.members & ~quorum.responders) == 0) return begin_quorum_read(renew_id(op), turn);
+      if ((quorum.sets.members & ~quorum.responders) == 0)
+        return begin_quorum_read(renew_id(op), turn);
       return send_reads(op, ~quorum.responders, turn);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {
       // A sender may be down, and gossip may have delivered its data anyway, so every other round
       // repeats the read.
-      if (quorum.responders == 0 ||
-          (quorum.retry_round % 2 != 0 && !turn.env.buggify(CoordinatorSite::kRepeatQuorumRead)))
+      if (quorum.responders == 0 || (quorum.retry_round % 2 != 0 &&
+                                     !turn.env.buggify(CoordinatorFaultPoint::kRepeatQuorumRead)))
         return push_entries(op, turn);
       // The mutation has not been sent yet, so another owner may execute it instead.
-      if (quorum.stage == Stage::kRepairingOwner) quorum.tried_owners |= quorum.sets.bit(quorum.mutator);
+      if (quorum.stage == Stage::kRepairingOwner)
+        quorum.tried_owners |= quorum.sets.bit(quorum.mutator);
       return begin_quorum_read(renew_id(op), turn);
     }
     case Stage::kWaiting:
@@ -512,7 +515,7 @@ void Coordinator::apply_configuration(OpId op, Turn& turn) {
   if (bucket != 0 && !turn.configuration.bucket(bucket)) return fail_bucket_dropped(op, turn);
   const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
   if (sets == quorum.sets) return;
-  if (sets.pv == quorum.sets.pv) {
+  if (sets.partition_version == quorum.sets.partition_version) {
     // A member was removed: its responses no longer count.
     quorum.sets.members = sets.members;
     return;

@@ -100,7 +100,8 @@ class Coordinator {
 
   // The number of requests that have not been replied to yet.
   size_t unfinished_requests() const {
-    return admission_.size() + pending_ops_.size() + locks_.waiter_count() + (ready_requests_.size() - next_ready_);
+    return admission_.size() + pending_ops_.size() + locks_.waiter_count() +
+           (ready_requests_.size() - next_ready_);
   }
   // Whether so many requests are waiting that the caller should apply backpressure.
   bool is_saturated() const {
@@ -163,11 +164,12 @@ class Coordinator {
   bool check_quorum(const AdmittedRequest& request, const Bucket& bucket, PlacementId placement,
                     Turn& turn);
   bool check_replica_count(const AdmittedRequest& request, const QuorumState& quorum, Turn& turn);
-  bool check_mutation(const AdmittedRequest& request, const Bucket& bucket, const KeyMutation& mutation,
-                      Turn& turn);
-  bool parse_context(const AdmittedRequest& request, std::shared_ptr<const CausalToken>* causal_context, Turn& turn);
-  RequestState make_pending(const AdmittedRequest& request, const Bucket& bucket, PlacementId placement,
-                       Turn& turn) const;
+  bool check_mutation(const AdmittedRequest& request, const Bucket& bucket,
+                      const KeyMutation& mutation, Turn& turn);
+  bool parse_context(const AdmittedRequest& request,
+                     std::shared_ptr<const CausalToken>* causal_context, Turn& turn);
+  RequestState make_pending(const AdmittedRequest& request, const Bucket& bucket,
+                            PlacementId placement, Turn& turn) const;
   template <typename Request>
   void send_to_vnode(Request&& request, RequestState&& pending, Turn& turn);
   void mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& turn);
@@ -233,9 +235,9 @@ class Coordinator {
   // Placements whose local vnode recently rejected a request. Other replicas are preferred until
   // the given time.
   std::map<PlacementId, uint64_t> avoid_local_until_us_;
-  VORDB_FIELDS(Coordinator, shard_, hlc_, pending_ops_, admission_, concurrency_limit_, stuck_count_, retry_budget_,
-               load_, locks_, ready_requests_, next_ready_, omitted_contexts_, read_repairs_,
-               avoid_local_until_us_)
+  VORDB_FIELDS(Coordinator, shard_, hlc_, pending_ops_, admission_, concurrency_limit_,
+               stuck_count_, retry_budget_, load_, locks_, ready_requests_, next_ready_,
+               omitted_contexts_, read_repairs_, avoid_local_until_us_)
 };
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.

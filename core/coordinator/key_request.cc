@@ -104,8 +104,8 @@ std::string scoped_request_token(const ClientRequest& request, BucketId bucket) 
 }
 
 // Returns the initial state for a mutation that involves other replicas.
-QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w, bool read_first,
-                   const Turn& turn) {
+QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w,
+                          bool read_first, const Turn& turn) {
   QuorumState quorum;
   quorum.sets = OwnerSets::of(turn.configuration, mutation.placement);
   quorum.w = w;
@@ -158,7 +158,7 @@ bool Coordinator::try_cached_read(const ClientRequest& request, Turn& turn) {
   const bool local_suffices = is_sole_owner(read.placement, turn) ||
                               (!is_strict(*bucket) && is_owned_here(read.placement, turn));
   if (r != 1 || !local_suffices || should_avoid_local(read.placement, turn)) return false;
-  read.pv = turn.configuration.partition(read.placement).pv;
+  read.partition_version = turn.configuration.partition(read.placement).partition_version;
   const bool expires = bucket->config.ttl_seconds != 0;
   if (expires) read.now_ms = hlc_.tick(turn.env.clock.now()).ms();
   std::optional<CachedKey> found = turn.vnodes.find_cached(read);
@@ -206,8 +206,8 @@ bool Coordinator::check_type(const AdmittedRequest& request, const Bucket& bucke
   return false;
 }
 
-bool Coordinator::check_quorum(const AdmittedRequest& request, const Bucket& bucket, PlacementId placement,
-                               Turn& turn) {
+bool Coordinator::check_quorum(const AdmittedRequest& request, const Bucket& bucket,
+                               PlacementId placement, Turn& turn) {
   const bool is_write = mutates(request.operation);
   const uint32_t requested = is_write ? request.w : request.r;
   const uint8_t n = bucket.config.replication_n;
@@ -229,7 +229,8 @@ bool Coordinator::check_quorum(const AdmittedRequest& request, const Bucket& buc
 
 // Rejects a request that needs more replicas than the cluster can have: quorums are never lowered.
 // If there are enough members, a handoff will add the missing replicas, and the request waits.
-bool Coordinator::check_replica_count(const AdmittedRequest& request, const QuorumState& quorum, Turn& turn) {
+bool Coordinator::check_replica_count(const AdmittedRequest& request, const QuorumState& quorum,
+                                      Turn& turn) {
   if (quorum.responses_needed <= quorum.sets.max_quorum()) return true;
   const size_t members = remaining_members(turn.configuration).size();
   if (quorum.responses_needed <= members) return true;
@@ -241,7 +242,7 @@ bool Coordinator::check_replica_count(const AdmittedRequest& request, const Quor
 }
 
 RequestState Coordinator::make_pending(const AdmittedRequest& request, const Bucket& bucket,
-                                  PlacementId placement, Turn& turn) const {
+                                       PlacementId placement, Turn& turn) const {
   RequestState pending;
   pending.client = request.client;
   pending.locks = request.locks;
@@ -249,7 +250,7 @@ RequestState Coordinator::make_pending(const AdmittedRequest& request, const Buc
   pending.type = bucket.config.type;
   pending.is_uncontended = pending_ops_.size() <= ConcurrencyLimit::kMin + stuck_count_;
   pending.placement = placement;
-  pending.pv = turn.configuration.partition(placement).pv;
+  pending.partition_version = turn.configuration.partition(placement).partition_version;
   const uint64_t timeout_ms = mutates(request.operation) ? turn.options.write_quorum_timeout_ms
                                                          : turn.options.read_quorum_timeout_ms;
   pending.deadline_us = turn.env.clock.monotonic_us() + timeout_ms * 1000;
@@ -266,8 +267,8 @@ void Coordinator::send_to_vnode(Request&& request, RequestState&& pending, Turn&
 
 // Verifies and decodes the request's causal context, if any. Returns false if the request was
 // rejected.
-bool Coordinator::parse_context(const AdmittedRequest& request, std::shared_ptr<const CausalToken>* causal_context,
-                                Turn& turn) {
+bool Coordinator::parse_context(const AdmittedRequest& request,
+                                std::shared_ptr<const CausalToken>* causal_context, Turn& turn) {
   if (request.context.empty()) return true;
   absl::StatusOr<CausalToken> token = verify_token(turn.configuration.cluster_id, request.context);
   if (!token.ok()) {
@@ -284,7 +285,7 @@ bool Coordinator::check_mutation(const AdmittedRequest& request, const Bucket& b
                                  const KeyMutation& mutation, Turn& turn) {
   size_t bytes = 0;
   for (const std::string& element : request.elements) bytes += element.size();
-  if (bytes > vnode::kDotBytesMax) {
+  if (bytes > vnode::kMaxDotBytes) {
     reject(request, ErrorCode::kTooLarge,
            "the elements of a request must not exceed 4 MiB in total",
            "send them in several requests", turn);
@@ -297,7 +298,8 @@ bool Coordinator::check_mutation(const AdmittedRequest& request, const Bucket& b
   }
   const bool is_removal =
       request.operation == Operation::kDelete || request.operation == Operation::kSetRemove;
-  if (is_removal && mutation.causal_context && mutation.causal_context->placement != mutation.placement) {
+  if (is_removal && mutation.causal_context &&
+      mutation.causal_context->placement != mutation.placement) {
     reject(request, ErrorCode::kBadRequest, "the context belongs to a key in another partition",
            "use the context from a response for the same key", turn);
     return false;
@@ -313,7 +315,7 @@ void Coordinator::mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& 
   mutation.placement = placement_of(mutation.key_hash, bucket, turn);
   if (!check_mutation(request, bucket, mutation, turn)) return;
   RequestState pending = make_pending(request, bucket, mutation.placement, turn);
-  mutation.pv = pending.pv;
+  mutation.partition_version = pending.partition_version;
   mutation.shard = shard_;
   mutation.operation = request.operation;
   mutation.key = std::move(request.key);
@@ -347,7 +349,8 @@ void Coordinator::read(AdmittedRequest&& request, const Bucket& bucket, Turn& tu
   KeyRead read;
   if (!parse_context(request, &read.causal_context, turn)) return;
   if (read.causal_context) {
-    observe_token_time(*read.causal_context, turn.env.clock.now(), turn.options.max_clock_drift_ms, hlc_);
+    observe_token_time(*read.causal_context, turn.env.clock.now(), turn.options.max_clock_drift_ms,
+                       hlc_);
   }
   if (request.operation == Operation::kSetContains && request.elements.size() != 1) {
     return reject(request, ErrorCode::kBadRequest, "no element was given", "send exactly 1 element",
@@ -362,7 +365,7 @@ void Coordinator::read(AdmittedRequest&& request, const Bucket& bucket, Turn& tu
   // HLC timestamps never decrease, so an expired key cannot become visible again.
   if (bucket.config.ttl_seconds != 0) pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
   if (request.operation == Operation::kSetMembers) pending.limit = request.limit;
-  read.pv = pending.pv;
+  read.partition_version = pending.partition_version;
   read.limit = pending.limit;
   read.now_ms = pending.now_ms;
   read.shard = shard_;
@@ -398,7 +401,7 @@ void Coordinator::read(AdmittedRequest&& request, const Bucket& bucket, Turn& tu
 }
 
 bool Coordinator::should_avoid_local(PlacementId placement, Turn& turn) const {
-  if (turn.disk_stalled || turn.env.buggify(CoordinatorSite::kAvoidLocalReplica)) return true;
+  if (turn.disk_stalled || turn.env.buggify(CoordinatorFaultPoint::kAvoidLocalReplica)) return true;
   if (avoid_local_until_us_.empty()) return false;
   const auto at = avoid_local_until_us_.find(placement);
   return at != avoid_local_until_us_.end() && turn.env.clock.monotonic_us() < at->second;

@@ -8,8 +8,8 @@
 
 #include "core/cluster/config/ring.h"
 #include "core/coordinator/coordinator.h"
-#include "core/env/coordinator_knobs.h"
 #include "core/env/coordinator_fault_points.h"
+#include "core/env/coordinator_knobs.h"
 
 namespace vordb::coordinator {
 
@@ -74,8 +74,8 @@ void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
 
 // Queries further partitions, up to the concurrency limit. `after` applies to the first of them.
 void Coordinator::request_next_parts(OpId op, std::string after, Turn& turn) {
-  const bool one_by_one =
-      turn.configuration.members.size() == 1 || turn.env.buggify(CoordinatorSite::kListSequentially);
+  const bool one_by_one = turn.configuration.members.size() == 1 ||
+                          turn.env.buggify(CoordinatorFaultPoint::kListSequentially);
   const size_t parallelism = one_by_one ? 1 : turn.env.knobs.coordinator.list_parallelism;
   for (;;) {
     RequestState& pending = *pending_ops_.find(op);
@@ -106,7 +106,7 @@ void Coordinator::request_part(OpId op, Turn& turn) {
   NodeNumber to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
   if (to == 0) to = choose_replica(sets, sets.owners, part.tried_owners = 0, self_last, turn);
   part.retry_us = turn.env.clock.monotonic_us();
-  if (!turn.env.buggify(CoordinatorSite::kFailOverListEarly))
+  if (!turn.env.buggify(CoordinatorFaultPoint::kFailOverListEarly))
     part.retry_us += turn.env.knobs.coordinator.list_failover_us;
   if (to == 0) return;  // no owner is left: the listing will time out
   part.tried_owners |= sets.bit(to);

@@ -112,7 +112,8 @@ struct EntryVersions {
 }  // namespace
 
 MergedResponses merge_responses(std::span<const OwnerResponse> responses,
-                                std::span<const std::string> requested_subkeys, bool exact_absence) {
+                                std::span<const std::string> requested_subkeys,
+                                bool exact_absence) {
   MergedResponses merged;
   const std::optional<std::string> end = common_end(responses);
   auto state = std::make_shared<KeyState>();
@@ -122,8 +123,8 @@ MergedResponses merge_responses(std::span<const OwnerResponse> responses,
     for (const OwnerResponse& response : responses)
       versions.entries.push_back(find(response, subkey));
     SharedEntry result = versions.merged();
-    const bool exact =
-        exact_absence && std::binary_search(requested_subkeys.begin(), requested_subkeys.end(), subkey);
+    const bool exact = exact_absence && std::binary_search(requested_subkeys.begin(),
+                                                           requested_subkeys.end(), subkey);
     const OwnerMask holders = versions.holders(*result, exact);
     if (!result->is_empty()) state->entries.push_back(KeyEntry{subkey, std::move(result)});
     merged.entries.push_back({std::move(subkey), holders});

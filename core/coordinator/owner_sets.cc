@@ -5,12 +5,12 @@
 
 namespace vordb::coordinator {
 
-static_assert(2 * kReplicationMax <= 32, "OwnerMask is too narrow for both owner sets");
+static_assert(2 * kMaxReplication <= 32, "OwnerMask is too narrow for both owner sets");
 
 OwnerSets OwnerSets::of(const Configuration& configuration, PlacementId placement) {
   OwnerSets sets;
   if (placement.partition >= configuration.partitions.size()) return sets;
-  sets.pv = configuration.partition(placement).pv;
+  sets.partition_version = configuration.partition(placement).partition_version;
   const auto add = [&](NodeNumber node) {
     if (const OwnerMask known = sets.bit(node); known != 0) return known;
     const OwnerMask fresh = OwnerMask{1} << sets.nodes.size();
@@ -38,7 +38,8 @@ bool OwnerSets::has_quorum(OwnerMask mask, unsigned needed) const {
 
 unsigned OwnerSets::max_quorum() const {
   const unsigned current = unsigned(std::popcount(owners & members));
-  return next_owners == 0 ? current : std::min(current, unsigned(std::popcount(next_owners & members)));
+  return next_owners == 0 ? current
+                          : std::min(current, unsigned(std::popcount(next_owners & members)));
 }
 
 }  // namespace vordb::coordinator

@@ -19,12 +19,12 @@ namespace vordb::coordinator {
 using OwnerMask = uint32_t;
 
 struct OwnerSets {
-  uint64_t pv = 0;
+  uint64_t partition_version = 0;
   // The current owners in ring order, followed by the pending owners that are not among them.
   absl::InlinedVector<NodeNumber, 6> nodes;
   OwnerMask owners = 0;
-  OwnerMask next_owners = 0;     // the next owner set; 0: the placement is not moving
-  OwnerMask members = 0;  // the nodes that have not been removed
+  OwnerMask next_owners = 0;  // the next owner set; 0: the placement is not moving
+  OwnerMask members = 0;      // the nodes that have not been removed
 
   static OwnerSets of(const Configuration& configuration, PlacementId placement);
 
@@ -36,7 +36,7 @@ struct OwnerSets {
   unsigned max_quorum() const;
 
   bool operator==(const OwnerSets&) const = default;
-  VORDB_FIELDS(OwnerSets, pv, nodes, owners, next_owners, members)
+  VORDB_FIELDS(OwnerSets, partition_version, nodes, owners, next_owners, members)
 };
 
 }  // namespace vordb::coordinator

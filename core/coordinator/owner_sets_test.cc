@@ -35,7 +35,7 @@ OwnerMask of(const OwnerSets& sets, std::initializer_list<NodeNumber> nodes) {
 
 TEST_CASE("owner sets: one set") {
   const OwnerSets sets = OwnerSets::of(cluster({3, 1, 2}), kPlacement);
-  CHECK(sets.pv == 29);
+  CHECK(sets.partition_version == 29);
   CHECK(sets.bit(4) == 0);
   CHECK_FALSE(sets.has_quorum(of(sets, {1}), 2));
   CHECK(sets.has_quorum(of(sets, {1, 3}), 2));

@@ -1,5 +1,5 @@
 // A randomized linearizability test. Many clients use one register in a bucket with W+R > N, while
-// messages are lost, duplicated and reordered, and owners learn of new placement versions late.
+// messages are lost, duplicated and reordered, and owners learn of new partition versions late.
 // Each operation must take effect after all operations that completed before it began. The check
 // uses the timestamps that the owners assign to values, which only increase.
 #include <doctest/doctest.h>
@@ -31,7 +31,7 @@ class RandomRegister {
     // Stop losing messages: every client must now get a reply.
     quiescent_ = true;
     for (int i = 0; i < 150; ++i) {
-      for (NodeNumber node = 1; node <= kNodes; ++node) owner(node).pv = version();
+      for (NodeNumber node = 1; node <= kNodes; ++node) owner(node).partition_version = version();
       for (int j = 0; j < 200; ++j) deliver_message();
       harness_.advance_ms(50);
       check_replies();
@@ -50,7 +50,7 @@ class RandomRegister {
     uint64_t ms = 0;
   };
   struct Owner {
-    uint64_t pv = 20;
+    uint64_t partition_version = 20;
     uint64_t clock = 0;
     Value value;
     std::vector<crdt::Dot> dots;
@@ -59,7 +59,7 @@ class RandomRegister {
   struct Transfer {
     NodeNumber from = 0, to = 0;
     Value value;
-    uint64_t pv = 0;
+    uint64_t partition_version = 0;
     OpId op = 0;
   };
   struct Call {
@@ -74,7 +74,7 @@ class RandomRegister {
     return (state_ >> 11) % below;
   }
   Owner& owner(NodeNumber node) { return owners_[node - 1]; }
-  uint64_t version() { return harness_.configuration().partitions[0].pv; }
+  uint64_t version() { return harness_.configuration().partitions[0].partition_version; }
 
   void step() {
     const uint64_t action = random(40);
@@ -87,7 +87,7 @@ class RandomRegister {
     } else if (action == 4 && random(10) == 0) {
       harness_.change_owners({1, 2, 3});
     } else if (action == 5) {
-      owner(NodeNumber(1 + random(kNodes))).pv = version();
+      owner(NodeNumber(1 + random(kNodes))).partition_version = version();
     } else {
       deliver_message();
     }
@@ -120,7 +120,7 @@ class RandomRegister {
       transfers_.erase(transfers_.begin() + ptrdiff_t(at));
       if (should_drop()) return;
       merge(owner(transfer.to), transfer.value);
-      acknowledge(transfer.to, transfer.from, transfer.op, transfer.pv);
+      acknowledge(transfer.to, transfer.from, transfer.op, transfer.partition_version);
     }
   }
 
@@ -132,14 +132,14 @@ class RandomRegister {
       owner.value = value;
     }
   }
-  void acknowledge(NodeNumber node, NodeNumber source, OpId op, uint64_t pv) {
+  void acknowledge(NodeNumber node, NodeNumber source, OpId op, uint64_t partition_version) {
     KeyAck ack = harness_.ack(op, node, source);
-    ack.is_rejected = owner(node).pv != pv;
+    ack.is_rejected = owner(node).partition_version != partition_version;
     replies_.emplace_back(ack);
   }
   void transfer(NodeNumber from, NodeNumber to, OpId op) {
-    if (from == to) return acknowledge(to, from, op, owner(from).pv);
-    transfers_.push_back({from, to, owner(from).value, owner(from).pv, op});
+    if (from == to) return acknowledge(to, from, op, owner(from).partition_version);
+    transfers_.push_back({from, to, owner(from).value, owner(from).partition_version, op});
   }
 
   // The owners' clocks are far apart, so an owner learns of higher timestamps only by merging.
@@ -150,7 +150,7 @@ class RandomRegister {
     merge(at, value);
     KeyMutationReply reply = harness_.mutation_reply(m, node, last_dot_);
     reply.timestamp_ms = value.ms;
-    reply.has_version_changed = at.pv != m.pv;
+    reply.has_version_changed = at.partition_version != m.partition_version;
     replies_.emplace_back(reply);
     for (NodeNumber other = 1; other <= kNodes; ++other) {
       if (other != node) transfer(node, other, reply.has_version_changed ? 0 : m.op);
@@ -161,14 +161,14 @@ class RandomRegister {
     const Value& v = at.value;
     auto state = v.dot.counter == 0 ? nullptr : Harness::register_state("", v.dot, v.ms);
     KeyReadReply reply = harness_.read_reply(r, node, std::move(state));
-    reply.has_version_changed = at.pv != r.pv;
+    reply.has_version_changed = at.partition_version != r.partition_version;
     replies_.emplace_back(reply);
   }
   void handle(NodeNumber node, KeyPush& push) {
     Owner& at = owner(node);
     const bool has = push.dot.counter == 0 ||
                      std::find(at.dots.begin(), at.dots.end(), push.dot) != at.dots.end();
-    if (at.pv != push.pv || !has) return;
+    if (at.partition_version != push.partition_version || !has) return;
     for (const NodeNumber target : push.targets) transfer(node, target, push.op);
   }
   template <typename Other>

@@ -17,8 +17,8 @@
 #include "core/crdt/key_state.h"
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
-#include "core/env/coordinator_knobs.h"
 #include "core/env/coordinator_fault_points.h"
+#include "core/env/coordinator_knobs.h"
 #include "core/storage/causal_token.h"
 
 namespace vordb::coordinator {
@@ -59,7 +59,7 @@ void Coordinator::read_next_replica(OpId op, Turn& turn) {
   if (!quorum.responses.empty() && (to == 0 || turn.peers.is_suspected(to)))
     return merge_reads(op, turn);
   if (to == 0) {
-    if (quorum.error && quorum.retry_round >= turn.env.knobs.coordinator.retry_rounds_max)
+    if (quorum.error && quorum.retry_round >= turn.env.knobs.coordinator.max_retry_rounds)
       return fail(op, *quorum.error, turn);
     quorum.tried_owners = 0;
     quorum.retry_us = now_us + retry_delay_us(quorum.retry_round, turn);
@@ -86,10 +86,10 @@ void Coordinator::begin_quorum_read(OpId op, Turn& turn) {
 void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
   QuorumState& quorum = *pending_ops_.find(op)->quorum;
   quorum.read.op = op;
-  quorum.read.pv = quorum.sets.pv;
+  quorum.read.partition_version = quorum.sets.partition_version;
   for (const NodeNumber node : quorum.sets.nodes) {
     if ((quorum.sets.bit(node) & quorum.sets.members & to) == 0) continue;
-    if (turn.env.buggify(CoordinatorSite::kDuplicateRead))
+    if (turn.env.buggify(CoordinatorFaultPoint::kDuplicateRead))
       turn.outbox.push_back(to_owner(node, quorum.read, turn));
     turn.outbox.push_back(to_owner(node, quorum.read, turn));
   }
@@ -150,16 +150,17 @@ void Coordinator::add_read_response(QuorumState& quorum, OwnerMask from, KeyRead
   quorum.responders |= from;
   quorum.responses.push_back(
       OwnerResponse{from, std::move(reply.state), std::move(reply.base), reply.more});
-  if (absl::StatusOr<CausalToken> causal_context = decode_token(reply.context); causal_context.ok()) {
+  if (absl::StatusOr<CausalToken> causal_context = decode_token(reply.context);
+      causal_context.ok()) {
     quorum.merged_token.past.join(causal_context->past);
     quorum.merged_token.hlc = std::max(quorum.merged_token.hlc, causal_context->hlc);
   }
 }
 
-// Handles one response to a quorum read. Responses under another placement version are ignored and
+// Handles one response to a quorum read. Responses under another partition version are ignored and
 // requested again.
 void Coordinator::handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn) {
-  if (turn.env.buggify(CoordinatorSite::kIgnoreReadResponse)) return;
+  if (turn.env.buggify(CoordinatorFaultPoint::kIgnoreReadResponse)) return;
   RequestState& pending = *pending_ops_.find(op);
   QuorumState& quorum = *pending.quorum;
   const NodeNumber node = reply.node == 0 ? turn.node : reply.node;
@@ -174,7 +175,8 @@ void Coordinator::handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn) 
   add_read_response(quorum, bit, std::move(reply));
   if (!quorum.sets.has_quorum(quorum.responders, quorum.responses_needed)) return;
   const CausalToken* causal_context = quorum.causal_context.get();
-  if (causal_context && causal_context->placement == pending.placement && !quorum.merged_token.past.covers(causal_context->past)) {
+  if (causal_context && causal_context->placement == pending.placement &&
+      !quorum.merged_token.past.covers(causal_context->past)) {
     quorum.error =
         ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                     "the replicas have not caught up with the request's causal context", "retry"};
@@ -207,7 +209,7 @@ void Coordinator::complete_read(OpId op, const MergedResponses& merged, Turn& tu
     return begin_quorum_read(renew_id(op), turn);
   }
   quorum.reply = to_reply(pending.operation, *merged.state, pending.now_ms, pending.limit,
-                        merged.more, merged.last_subkey);
+                          merged.more, merged.last_subkey);
   quorum.reply.context = encode_token(quorum.merged_token);
   OwnerMask holders = quorum.responders;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
@@ -261,8 +263,9 @@ bool Coordinator::probe_set(OpId op, ClientReply& reply, Turn& turn) {
 
 // Sends missing entries to the owners whose responses were stale. The client does not wait for
 // this.
-void Coordinator::read_repair(const RequestState& pending, const MergedResponses& merged, Turn& turn) {
-  if (turn.env.buggify(CoordinatorSite::kSkipReadRepair)) return;
+void Coordinator::read_repair(const RequestState& pending, const MergedResponses& merged,
+                              Turn& turn) {
+  if (turn.env.buggify(CoordinatorFaultPoint::kSkipReadRepair)) return;
   const QuorumState& quorum = *pending.quorum;
   OwnerMask holders = quorum.responders;
   KeyPush push;
@@ -273,9 +276,10 @@ void Coordinator::read_repair(const RequestState& pending, const MergedResponses
   }
   if (push.subkeys.empty()) return;
   ++read_repairs_;
-  const OwnerMask senders = holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
+  const OwnerMask senders =
+      holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
   push.shard = shard_;
-  push.pv = quorum.sets.pv;
+  push.partition_version = quorum.sets.partition_version;
   push.placement = pending.placement;
   push.bucket = quorum.read.bucket;
   push.key = quorum.read.key;
@@ -322,7 +326,8 @@ void Coordinator::prepare_mutation(OpId op, const MergedResponses& merged, Turn&
   }
   if (quorum.subkeys.empty()) return send_mutation(op, turn);
   quorum.stage = Stage::kRepairingOwner;
-  quorum.senders = quorum.holders != 0 ? pick_owner(quorum.holders, quorum.sets, turn) : quorum.responders;
+  quorum.senders =
+      quorum.holders != 0 ? pick_owner(quorum.holders, quorum.sets, turn) : quorum.responders;
   push_entries(op, turn);
 }
 

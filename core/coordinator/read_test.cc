@@ -39,7 +39,7 @@ TEST_CASE("coordinator: an R=1 read fails over to the next owner") {
     harness.deliver(rejected);
     harness.respond_to_read(3, Harness::register_state("v", kDot1, 5));
   }
-  SUBCASE("when the first has another placement version") {
+  SUBCASE("when the first has another partition version") {
     KeyReadReply moved = harness.read_reply(first, 2);
     moved.has_version_changed = true;
     harness.deliver(moved);
@@ -55,8 +55,8 @@ TEST_CASE("coordinator: an R=1 read fails over to the next owner") {
 TEST_CASE("coordinator: a replica that is catching up does not serve an R=1 read alone (D18)") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kGet, "lww 1,1");
-  KeyReadReply stale =
-      harness.read_reply(harness.take<KeyRead>(1), 1, Harness::register_state("local", kDot1, 5), {kDot1});
+  KeyReadReply stale = harness.read_reply(harness.take<KeyRead>(1), 1,
+                                          Harness::register_state("local", kDot1, 5), {kDot1});
   stale.is_stale = true;
   std::string expected = "local";
   SUBCASE("a current replica has a newer value") {
@@ -185,8 +185,8 @@ TEST_CASE("coordinator: responses under another version are dropped, and the rea
   const ClientId client = harness.submit(Operation::kGet, "lww 2,2");
   const KeyRead late = harness.take<KeyRead>(2);
   harness.respond_to_read(1, Harness::register_state("old", kDot1, 5), {kDot1});
-  KeyReadReply moved =
-      harness.read_reply(harness.take<KeyRead>(3), 3, Harness::register_state("old", kDot1, 5), {kDot1});
+  KeyReadReply moved = harness.read_reply(harness.take<KeyRead>(3), 3,
+                                          Harness::register_state("old", kDot1, 5), {kDot1});
   moved.has_version_changed = true;
   harness.deliver(moved);
   CHECK_FALSE(harness.has_reply(client));
@@ -287,8 +287,8 @@ TEST_CASE("coordinator: a merged page ends where the shortest response ends") {
   CHECK(one.limit == 2);
   KeyReadReply first =
       harness.read_reply(one, 1, Harness::set_state({{"a", kDot1}, {"c", kDot1}}), {kDot1});
-  KeyReadReply second = harness.read_reply(harness.take<KeyRead>(2), 2,
-                                           Harness::set_state({{"a", kDot1}, {"d", kDot1}}), {kDot1});
+  KeyReadReply second = harness.read_reply(
+      harness.take<KeyRead>(2), 2, Harness::set_state({{"a", kDot1}, {"d", kDot1}}), {kDot1});
   first.more = second.more = true;
   harness.deliver(first);
   harness.deliver(second);

@@ -145,12 +145,12 @@ TEST_CASE("coordinator: a no-op removal waits until W owners hold the observed s
     harness.advance_ms(5100);
     CHECK(harness.has_failed(client, Outcome::kRejected));
   }
-  SUBCASE("the placement version changes") {
+  SUBCASE("the partition version changes") {
     harness.change_owners({1, 3, 4});
     const KeyPush before = harness.take<KeyPush>(1);
     harness.deliver(harness.ack(before.op, 2, 1));
     const KeyPush after = harness.take<KeyPush>(1);
-    CHECK(after.pv == 21);
+    CHECK(after.partition_version == 21);
     harness.deliver(harness.ack(after.op, 3, 1));
     CHECK_FALSE(harness.has_reply(client));  // node 1 has not acknowledged under the new version
     harness.deliver(harness.ack(after.op, 1, 1));

@@ -2,7 +2,7 @@
 // a request, and tracks which owners hold them.
 //
 // An owner that acknowledges a push of entries from `source` durably holds, under the attempt's
-// placement version, at least the state that `source` returned for the read, including removals.
+// partition version, at least the state that `source` returned for the read, including removals.
 // This is because a push is built from durable state, which only grows, and each entry is sent with
 // its clock base. An owner therefore holds the merged entries once it has acknowledged the push of
 // every sender. One sender is enough if its response already equaled the merged result (see
@@ -24,7 +24,7 @@ void Coordinator::push_entries(OpId op, Turn& turn) {
   KeyPush push;
   push.op = op;
   push.shard = shard_;
-  push.pv = sets.pv;
+  push.partition_version = sets.partition_version;
   push.placement = pending.placement;
   push.bucket = quorum.read.bucket;
   push.key = quorum.read.key;
@@ -73,7 +73,7 @@ void Coordinator::push_dot(OpId op, Turn& turn) {
   KeyPush push;
   push.op = op;
   push.shard = shard_;
-  push.pv = quorum.sets.pv;
+  push.partition_version = quorum.sets.partition_version;
   push.placement = pending.placement;
   push.dot = quorum.dot;
   std::vector<NodeNumber> missing;
@@ -93,7 +93,8 @@ void Coordinator::push_dot(OpId op, Turn& turn) {
 void Coordinator::step(KeyAck ack, Turn& turn) {
   record_response(ack.node, turn);
   RequestState* pending = pending_ops_.find(ack.op);
-  if (!pending || !pending->quorum || ack.is_rejected || turn.env.buggify(CoordinatorSite::kIgnoreAck))
+  if (!pending || !pending->quorum || ack.is_rejected ||
+      turn.env.buggify(CoordinatorFaultPoint::kIgnoreAck))
     return;
   QuorumState& quorum = *pending->quorum;
   const OwnerSets& sets = quorum.sets;

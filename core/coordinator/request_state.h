@@ -27,7 +27,7 @@ enum class Stage : uint8_t {
   kRepairingOwner,  // pushing the quorum's state to the owner that will execute the mutation
   kWaiting,         // no owner has accepted the mutation; waiting to retry
   kMutating,        // the mutation was sent to one owner; waiting for its reply
-  kCollecting,  // waiting for W acknowledgements of the mutation's dot (unique ID)
+  kCollecting,      // waiting for W acknowledgements of the mutation's dot (unique ID)
   kWritingBack,     // waiting until W owners hold the state that the reply reports
 };
 
@@ -36,12 +36,13 @@ struct QuorumState {
   OwnerSets sets;                // of the current attempt
   uint8_t responses_needed = 1;  // read responses required per owner set
   uint8_t w = 1;                 // owners per set that must hold the result before the reply
-  bool is_strict = false;           // a read with W+R > N
-  bool is_probing_set = false;      // the page was empty: checking whether the set exists
-  bool needs_read = false;      // a mutation that needs a quorum read first (C16)
+  bool is_strict = false;        // a read with W+R > N
+  bool is_probing_set = false;   // the page was empty: checking whether the set exists
+  bool needs_read = false;       // a mutation that needs a quorum read first (C16)
 
-  KeyRead read;                             // the read that is sent to owners
-  std::shared_ptr<const CausalToken> causal_context;  // the result must cover this token; may be null
+  KeyRead read;  // the read that is sent to owners
+  std::shared_ptr<const CausalToken>
+      causal_context;  // the result must cover this token; may be null
   Box<KeyMutation> mutation;
 
   // The largest quorum that any stage of the request needs.
@@ -86,10 +87,10 @@ struct QuorumState {
 
   uint64_t retry_us = UINT64_MAX;  // when to retry
   uint8_t retry_round = 0;
-  VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_probing_set, needs_read, read, causal_context,
-               mutation, tried_owners, responders, responses, merged_token, error, subkeys, senders,
-               holders, acked_senders, mutator, was_resent, ignore_acks, reported_subkeys,
-               uncovered_subkeys, dot, reply, retry_us, retry_round)
+  VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_probing_set, needs_read,
+               read, causal_context, mutation, tried_owners, responders, responses, merged_token,
+               error, subkeys, senders, holders, acked_senders, mutator, was_resent, ignore_acks,
+               reported_subkeys, uncovered_subkeys, dot, reply, retry_us, retry_round)
 };
 
 // The state of a key listing (list_keys.cc). Each partition is a separate operation (ListingPart).
@@ -119,17 +120,17 @@ struct RequestState {
   Operation operation = Operation::kPing;
   BucketType type = BucketType::kLww;
   PlacementId placement;
-  uint32_t limit = 0;        // page size
+  uint32_t limit = 0;           // page size
   bool is_uncontended = false;  // see ConcurrencyLimit
-  bool is_stuck = false;  // waits only for unresponsive replicas: exempt from the limit
+  bool is_stuck = false;        // waits only for unresponsive replicas: exempt from the limit
   uint64_t deadline_us = 0;
-  uint64_t now_ms = 0;  // reads: the time at which expiry is evaluated
-  uint64_t pv = 0;  // as sent to the vnode
+  uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated
+  uint64_t partition_version = 0;  // as sent to the vnode
   Box<QuorumState> quorum;
   Box<ListingState> listing;
   Box<ListingPart> part;
-  VORDB_FIELDS(RequestState, client, locks, operation, type, placement, limit, is_uncontended, is_stuck,
-               deadline_us, now_ms, pv, quorum, listing, part)
+  VORDB_FIELDS(RequestState, client, locks, operation, type, placement, limit, is_uncontended,
+               is_stuck, deadline_us, now_ms, partition_version, quorum, listing, part)
 };
 
 }  // namespace vordb::coordinator

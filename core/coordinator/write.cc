@@ -9,8 +9,8 @@
 
 #include "core/base/sort_unique.h"
 #include "core/coordinator/coordinator.h"
-#include "core/env/coordinator_knobs.h"
 #include "core/env/coordinator_fault_points.h"
+#include "core/env/coordinator_knobs.h"
 
 namespace vordb::coordinator {
 
@@ -85,7 +85,8 @@ void Coordinator::wait_for_owner(OpId op, Turn& turn) {
   }
   const bool transient = !quorum.error || quorum.error->code == ErrorCode::kUnavailable ||
                          quorum.error->code == ErrorCode::kNotReady;
-  if (quorum.error && (!transient || quorum.retry_round >= turn.env.knobs.coordinator.retry_rounds_max))
+  if (quorum.error &&
+      (!transient || quorum.retry_round >= turn.env.knobs.coordinator.max_retry_rounds))
     return fail(op, *quorum.error, turn);
   quorum.stage = Stage::kWaiting;
   quorum.tried_owners = 0;
@@ -107,13 +108,14 @@ void Coordinator::send_mutation(OpId op, Turn& turn) {
   quorum.stage = Stage::kMutating;
   quorum.ignore_acks = false;
   quorum.holders = 0;
-  pending.pv = quorum.mutation->pv = quorum.sets.pv;
+  pending.partition_version = quorum.mutation->partition_version = quorum.sets.partition_version;
   quorum.mutation->op = op;
   quorum.mutation->timeout_ms = apply_timeout_ms(pending, turn);
   quorum.mutation->wants_acks = !quorum.sets.has_quorum(quorum.sets.bit(quorum.mutator), quorum.w);
   const bool idempotent = !quorum.mutation->request_token.empty();
-  quorum.retry_us = idempotent ? turn.env.clock.monotonic_us() + retry_delay_us(0, turn) : UINT64_MAX;
-  if (quorum.mutator != turn.node && turn.env.buggify(CoordinatorSite::kDuplicateMutation))
+  quorum.retry_us =
+      idempotent ? turn.env.clock.monotonic_us() + retry_delay_us(0, turn) : UINT64_MAX;
+  if (quorum.mutator != turn.node && turn.env.buggify(CoordinatorFaultPoint::kDuplicateMutation))
     turn.outbox.push_back(to_owner(quorum.mutator, *quorum.mutation, turn));
   turn.outbox.push_back(to_owner(quorum.mutator, *quorum.mutation, turn));
 }
@@ -173,11 +175,12 @@ void Coordinator::handle_local_reply(KeyMutationReply&& reply, Turn& turn) {
   out.timestamp_ms = reply.timestamp_ms;
   out.context = std::move(reply.context);
   const bool current = pending.placement.partition < turn.configuration.partitions.size() &&
-                       turn.configuration.partition(pending.placement).pv == pending.pv;
+                       turn.configuration.partition(pending.placement).partition_version ==
+                           pending.partition_version;
   if ((current && !reply.has_version_changed) || reply.dot.counter == 0) {
     return finish(op, std::move(out), turn);
   }
-  // The mutation is durable under an outdated placement version. It must be acknowledged again
+  // The mutation is durable under an outdated partition version. It must be acknowledged again
   // under the current one.
   QuorumState quorum;
   quorum.stage = Stage::kCollecting;

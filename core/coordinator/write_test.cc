@@ -1,5 +1,5 @@
 // Tests of mutations, which are executed once by one owner and acknowledged by W distinct owners of
-// each set under one placement version.
+// each set under one partition version.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_harness.h"
@@ -32,7 +32,7 @@ TEST_CASE("coordinator: a W=1 write takes one round trip to the local vnode") {
   const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
   CHECK(harness.count<KeyMutation>() == 1);
   const KeyMutation m = harness.take<KeyMutation>(1);
-  CHECK(m.pv == 20);
+  CHECK(m.partition_version == 20);
   harness.deliver(harness.mutation_reply(m, 1));
   CHECK(harness.has_succeeded(client));
   CHECK(harness.count<KeyPush>() == 0);
@@ -150,7 +150,7 @@ TEST_CASE("coordinator: a version change invalidates acknowledgements, and the d
   CHECK(harness.count<KeyMutation>() == 0);
   // Each owner is queried for the dot, and the executing owner is instructed to push it.
   const KeyPush own = harness.take<KeyPush>(1);
-  CHECK(own.pv == 21);
+  CHECK(own.partition_version == 21);
   CHECK(own.op != m.op);
   CHECK(own.dot == Harness::dot(1, 1));
   CHECK(own.targets == std::vector<NodeNumber>{1});
@@ -188,17 +188,17 @@ TEST_CASE("coordinator: a W=1 write applied under another version is acknowledge
   moved.has_version_changed = true;
   harness.deliver(moved);
   CHECK_FALSE(harness.has_reply(client));
-  CHECK(harness.take<KeyPush>(1).pv == 20);
+  CHECK(harness.take<KeyPush>(1).partition_version == 20);
   harness.drop_all();
   harness.change_owners({1, 2, 3}, {1, 2, 4});
   const KeyPush push = harness.take<KeyPush>(1);
-  CHECK(push.pv == 21);
+  CHECK(push.partition_version == 21);
   CHECK(push.dot == Harness::dot(1, 1));
   harness.deliver(harness.ack(push.op, 1, 1));
   CHECK(harness.has_succeeded(client));
 }
 
-TEST_CASE("coordinator: an owner with another placement version does not count toward W") {
+TEST_CASE("coordinator: an owner with another partition version does not count toward W") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kPut, "lww 2,1");
   const KeyMutation m = harness.take<KeyMutation>(1);

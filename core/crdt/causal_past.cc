@@ -25,7 +25,8 @@ bool CausalPast::contains(const Dot& dot) const {
 
 bool CausalPast::covers(const CausalPast& other) const {
   const bool covers_bounds = std::all_of(
-      other.generation_bounds_.begin(), other.generation_bounds_.end(), [&](const ReplicaId& replica) {
+      other.generation_bounds_.begin(), other.generation_bounds_.end(),
+      [&](const ReplicaId& replica) {
         const auto at = find_node(generation_bounds_, replica.node);
         return at != generation_bounds_.end() && at->node == replica.node && replica <= *at;
       });

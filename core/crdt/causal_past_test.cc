@@ -31,7 +31,8 @@ TEST_CASE("causal past: contains the dots of its clock and of fully covered gene
 }
 
 TEST_CASE("causal past: fully covered generations leave the clock, and the bound never decreases") {
-  CausalPast past = causal_past_of({{replica(1), 1}, {replica(2), 1}, {replica(3), 1}, {replica(1, 2), 1}});
+  CausalPast past =
+      causal_past_of({{replica(1), 1}, {replica(2), 1}, {replica(3), 1}, {replica(1, 2), 1}});
   past.add_generations_below(replica(3));
   past.add_generations_below(replica(2));
   CHECK(past.clock() == causal_past_of({{replica(3), 1}, {replica(1, 2), 1}}).clock());
@@ -65,7 +66,8 @@ TEST_CASE("causal past: a join covers both operands and is commutative") {
   joined.join(other);
   CHECK(joined.covers(one));
   CHECK(joined.covers(other));
-  CHECK(joined.clock() == causal_past_of({{replica(4), 1}, {replica(4), 2}, {replica(7, 2), 1}}).clock());
+  CHECK(joined.clock() ==
+        causal_past_of({{replica(4), 1}, {replica(4), 2}, {replica(7, 2), 1}}).clock());
   CausalPast reversed = other;
   reversed.join(one);
   CHECK(reversed == joined);
@@ -73,11 +75,11 @@ TEST_CASE("causal past: a join covers both operands and is commutative") {
 
 TEST_CASE("causal past: covering a huge range of dots is checked without enumerating them") {
   VnodeClock claimed;
-  claimed.raise_base(replica(2), kDotCounterMax);
+  claimed.raise_base(replica(2), kMaxDotCounter);
   CausalPast past = causal_past_of({{replica(3), 1}});
   past.add_generations_below(replica(3));
   CHECK(past.covers(CausalPast(claimed)));
-  claimed.raise_base(replica(3), kDotCounterMax);
+  claimed.raise_base(replica(3), kMaxDotCounter);
   CHECK_FALSE(past.covers(CausalPast(claimed)));
 }
 

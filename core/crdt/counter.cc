@@ -49,7 +49,8 @@ CounterShare counter_share(const Entry& entry) {
 }
 
 bool can_drop_counter(const Entry& entry, Hlc global_stable) {
-  return !entry.live.empty() && !is_counter_present(entry) && entry.baseline.reset_hlc < global_stable;
+  return !entry.live.empty() && !is_counter_present(entry) &&
+         entry.baseline.reset_hlc < global_stable;
 }
 
 void CounterSum::add(const Entry& entry) {

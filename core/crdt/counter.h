@@ -57,6 +57,6 @@ class CounterSum {
 
 // The largest total. It allows 2^33 maximal increments per replica and counter epoch, and the sum
 // of 2^31 such totals cannot overflow.
-inline constexpr CounterTotal kCounterTotalMax = (CounterTotal{1} << 96) - 1;
+inline constexpr CounterTotal kMaxCounterTotal = (CounterTotal{1} << 96) - 1;
 
 }  // namespace vordb::crdt

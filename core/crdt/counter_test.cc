@@ -102,12 +102,12 @@ TEST_CASE("counter: totals may exceed 64 bits while the value fits") {
 
 TEST_CASE("counter: the sum of many maximal totals is exact") {
   Entry entry = raise({}, 1, 1, 0);
-  entry.live[0].payload.p = kCounterTotalMax;
+  entry.live[0].payload.p = kMaxCounterTotal;
   CounterSum sum;
   for (int i = 0; i < 10'000; ++i) sum.add(entry);
   CHECK_FALSE(sum.fits_int64());
   entry.live[0].payload.p = 7;
-  entry.live[0].payload.n = kCounterTotalMax;
+  entry.live[0].payload.n = kMaxCounterTotal;
   for (int i = 0; i < 10'000; ++i) sum.add(entry);
   CHECK(sum.fits_int64());
   CHECK(sum.saturated_value() == 70'000);

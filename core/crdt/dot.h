@@ -41,7 +41,7 @@ constexpr bool are_generations_ordered() {
 }
 static_assert(are_generations_ordered());
 
-inline constexpr Number kDotCounterMax = Number{1} << 62;
+inline constexpr Number kMaxDotCounter = Number{1} << 62;
 
 // Identifies mutation number `counter` of a replica. Counters start at 1.
 struct Dot {

@@ -22,13 +22,13 @@ enum class EntryKind : uint8_t { kRegister, kElement, kCounter, kMeta };
 
 // The payload of a live dot. Set elements have none.
 struct Payload {
-  Hlc hlc;                   // registers
-  Number expires_at_ms = 0;  // registers and meta entries; 0 = never
-  Number counter_epoch = 0;  // counters: identifies this series of totals (D13)
-  CounterTotal p = 0;        // counters: cumulative increments in this counter epoch
-  CounterTotal n = 0;        // counters: cumulative decrements in this counter epoch
-  bool is_tombstone = false;    // registers
-  std::string value;         // registers
+  Hlc hlc;                    // registers
+  Number expires_at_ms = 0;   // registers and meta entries; 0 = never
+  Number counter_epoch = 0;   // counters: identifies this series of totals (D13)
+  CounterTotal p = 0;         // counters: cumulative increments in this counter epoch
+  CounterTotal n = 0;         // counters: cumulative decrements in this counter epoch
+  bool is_tombstone = false;  // registers
+  std::string value;          // registers
   auto operator<=>(const Payload&) const = default;
   VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, p, n, is_tombstone, value)
 };

@@ -8,7 +8,7 @@ namespace vordb {
 
 namespace {
 
-constexpr Number kTimes[] = {0, 1, 0xffff, 0x10000, 0x20001, Hlc::kWordMax - 1, Hlc::kWordMax};
+constexpr Number kTimes[] = {0, 1, 0xffff, 0x10000, 0x20001, Hlc::kMaxWord - 1, Hlc::kMaxWord};
 
 // Checks law(clock, observed, now) for clocks that were constructed and then observed a timestamp,
 // with `now` at or after that observation.
@@ -33,7 +33,7 @@ constexpr bool holds(Law law) {
 static_assert(holds([](HlcClock clock, Hlc observed, const Instant& now) {
                 const Hlc last = clock.last();
                 const Hlc tick = clock.tick(now);
-                return (tick > last && tick > observed) || tick.word == Hlc::kWordMax;
+                return (tick > last && tick > observed) || tick.word == Hlc::kMaxWord;
               }),
               "a tick does not exceed all issued and observed timestamps");
 static_assert(holds([](HlcClock clock, Hlc, const Instant& now) {

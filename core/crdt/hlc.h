@@ -15,11 +15,11 @@ namespace vordb {
 struct Hlc {
   Number word = 0;
 
-  static constexpr Number kMsMax = (Number{1} << 47) - 1;
-  static constexpr Number kWordMax = (Number{1} << 63) - 1;
+  static constexpr Number kMaxMs = (Number{1} << 47) - 1;
+  static constexpr Number kMaxWord = (Number{1} << 63) - 1;
 
-  // Saturates at the maximum timestamp if `ms` exceeds kMsMax.
-  static constexpr Hlc from_ms(Number ms) { return Hlc{ms > kMsMax ? kWordMax : ms << 16}; }
+  // Saturates at the maximum timestamp if `ms` exceeds kMaxMs.
+  static constexpr Hlc from_ms(Number ms) { return Hlc{ms > kMaxMs ? kMaxWord : ms << 16}; }
   constexpr Number ms() const { return word >> 16; }
   constexpr auto operator<=>(const Hlc&) const = default;
   VORDB_FIELDS(Hlc, word)
@@ -83,7 +83,7 @@ class HlcClock {
   static constexpr Number kNever = UINT64_MAX;
 
   static constexpr Hlc clamp_to_max(Hlc time) {
-    return time.word > Hlc::kWordMax ? Hlc{Hlc::kWordMax} : time;
+    return time.word > Hlc::kMaxWord ? Hlc{Hlc::kMaxWord} : time;
   }
 
   constexpr Number extrapolated_us(const Instant& now) const {

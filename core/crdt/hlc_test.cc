@@ -94,7 +94,7 @@ TEST_CASE("hlc: after a restart, time is extrapolated from the first reading, no
 }
 
 TEST_CASE("hlc: the clock saturates at the maximum timestamp") {
-  constexpr Hlc kMax{Hlc::kWordMax};
+  constexpr Hlc kMax{Hlc::kMaxWord};
   for (const Hlc seen : {kMax, Hlc{uint64_t{1} << 63}, Hlc{UINT64_MAX}}) {
     HlcClock clock;
     clock.tick(wall(1000));
@@ -105,16 +105,16 @@ TEST_CASE("hlc: the clock saturates at the maximum timestamp") {
     CHECK(clock.tick({1001, 16'000'000}) == kMax);
     CHECK(HlcClock(seen).tick(wall(1)) == kMax);
   }
-  HlcClock before(Hlc{Hlc::kWordMax - 1});
+  HlcClock before(Hlc{Hlc::kMaxWord - 1});
   CHECK(before.tick(wall(1)) == kMax);
   CHECK(before.tick(wall(1)) == kMax);
   HlcClock far;
   CHECK(far.tick(wall(UINT64_MAX)) == kMax);
 }
 
-static_assert(Hlc::from_ms(Hlc::kMsMax).ms() == Hlc::kMsMax);
-static_assert(Hlc::from_ms(Hlc::kMsMax + 1).word == Hlc::kWordMax);
-static_assert(Hlc::from_ms(UINT64_MAX).word == Hlc::kWordMax);
+static_assert(Hlc::from_ms(Hlc::kMaxMs).ms() == Hlc::kMaxMs);
+static_assert(Hlc::from_ms(Hlc::kMaxMs + 1).word == Hlc::kMaxWord);
+static_assert(Hlc::from_ms(UINT64_MAX).word == Hlc::kMaxWord);
 static_assert(Hlc::from_ms(1).word == 65536 && Hlc{65535}.ms() == 0);
 
 }  // namespace hlc_test

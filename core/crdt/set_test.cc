@@ -57,7 +57,8 @@ TEST_CASE("set: a removal with a client context keeps additions that the client 
   REQUIRE(left.live.size() == 1);
   CHECK(left.live[0].dot == Dot{kB, 1});
   CHECK(apply(both, element_remove_observed(both, {})).live == both.live);
-  CHECK_FALSE(is_element_present(apply(both, element_remove_observed(both, causal_past_of({{kA, 1}, {kB, 1}})))));
+  CHECK_FALSE(is_element_present(
+      apply(both, element_remove_observed(both, causal_past_of({{kA, 1}, {kB, 1}})))));
 }
 
 TEST_CASE("set: an unseen dot below a seen one of its replica survives the removal") {
@@ -75,7 +76,8 @@ TEST_CASE("set: deadlines never move backwards and merge by max") {
   const Entry earlier = apply(first, meta_extend_expiry(first, {kA, 2}, 500), EntryKind::kMeta);
   CHECK(meta_expiry_ms(earlier) == 1000);
   CHECK(earlier.live.size() == 1);
-  const Entry concurrent = apply(earlier, meta_extend_expiry(first, {kB, 1}, 2000), EntryKind::kMeta);
+  const Entry concurrent =
+      apply(earlier, meta_extend_expiry(first, {kB, 1}, 2000), EntryKind::kMeta);
   CHECK(concurrent.live.size() == 2);
   CHECK(meta_expiry_ms(concurrent) == 2000);
 }

@@ -40,8 +40,7 @@ void VersionVector::join(const VersionVector& other) {
 }
 
 void VersionVector::remove_covered(const VersionVector& other) {
-  std::erase_if(components_,
-                [&](const Component& c) { return c.counter <= other.get(c.replica); });
+  std::erase_if(components_, [&](const Component& c) { return c.counter <= other.get(c.replica); });
 }
 
 }  // namespace vordb::crdt

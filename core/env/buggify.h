@@ -10,24 +10,28 @@
 
 namespace vordb {
 
-// Each kind of actor defines its fault points in its own header, such as core/env/vnode_fault_points.h, so
-// that adding one recompiles only that actor's code.
-enum class VnodeSite : uint8_t;
-enum class ShardSite : uint8_t;
-enum class CoordinatorSite : uint8_t;
-enum class MembershipSite : uint8_t;
+// Each kind of actor defines its fault points in its own header, such as
+// core/env/vnode_fault_points.h, so that adding one recompiles only that actor's code.
+enum class VnodeFaultPoint : uint8_t;
+enum class ShardFaultPoint : uint8_t;
+enum class CoordinatorFaultPoint : uint8_t;
+enum class MembershipFaultPoint : uint8_t;
 
 // A fault point of any kind of actor.
-struct Site {
+struct FaultPoint {
   enum class Kind : uint8_t { kVnode, kShard, kCoordinator, kMembership };
 
   // NOLINTBEGIN(google-explicit-constructor): callers pass the enum of their own actor
-  constexpr Site(VnodeSite site) : kind(Kind::kVnode), index(uint8_t(site)) {}
-  constexpr Site(ShardSite site) : kind(Kind::kShard), index(uint8_t(site)) {}
-  constexpr Site(CoordinatorSite site) : kind(Kind::kCoordinator), index(uint8_t(site)) {}
-  constexpr Site(MembershipSite site) : kind(Kind::kMembership), index(uint8_t(site)) {}
+  constexpr FaultPoint(VnodeFaultPoint fault_point)
+      : kind(Kind::kVnode), index(uint8_t(fault_point)) {}
+  constexpr FaultPoint(ShardFaultPoint fault_point)
+      : kind(Kind::kShard), index(uint8_t(fault_point)) {}
+  constexpr FaultPoint(CoordinatorFaultPoint fault_point)
+      : kind(Kind::kCoordinator), index(uint8_t(fault_point)) {}
+  constexpr FaultPoint(MembershipFaultPoint fault_point)
+      : kind(Kind::kMembership), index(uint8_t(fault_point)) {}
   // NOLINTEND(google-explicit-constructor)
-  bool operator==(const Site&) const = default;
+  bool operator==(const FaultPoint&) const = default;
 
   Kind kind;
   uint8_t index;
@@ -37,7 +41,7 @@ class Buggify {
  public:
   virtual ~Buggify() = default;
   // Returns whether the fault point fires this time.
-  virtual bool should_fire(Site site) = 0;
+  virtual bool should_fire(FaultPoint fault_point) = 0;
 };
 
 }  // namespace vordb

@@ -5,7 +5,7 @@
 
 namespace vordb {
 
-enum class CoordinatorSite : uint8_t {
+enum class CoordinatorFaultPoint : uint8_t {
   kAvoidLocalReplica,
   kDuplicateRead,
   kIgnoreReadResponse,
@@ -13,9 +13,9 @@ enum class CoordinatorSite : uint8_t {
   kRetryWithoutDelay,
   kSkipReadRepair,
   kDuplicateMutation,  // a mutation for another node is sent twice
-  kListSequentially,  // a key listing queries one partition at a time
+  kListSequentially,   // a key listing queries one partition at a time
   kFailOverListEarly,  // a key listing tries another replica without waiting
-  kRepeatQuorumRead,  // instead of retrying a pending repair or write-back
+  kRepeatQuorumRead,   // instead of retrying a pending repair or write-back
 };
 
 }  // namespace vordb

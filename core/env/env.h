@@ -6,10 +6,10 @@
 #include "core/env/buggify.h"
 #include "core/env/clock.h"
 #include "core/env/disk.h"
+#include "core/env/knob_refs.h"
 #include "core/env/network.h"
 #include "core/env/random.h"
 #include "core/env/telemetry.h"
-#include "core/env/knob_refs.h"
 
 namespace vordb {
 
@@ -20,10 +20,12 @@ struct Env {
   Random& random;
   Telemetry& telemetry;
   KnobRefs knobs;
-  Buggify* sites = nullptr;  // null in production
+  Buggify* fault_points = nullptr;  // null in production
 
   // Whether the fault point fires this time (core/env/buggify.h).
-  bool buggify(Site site) const { return sites != nullptr && sites->should_fire(site); }
+  bool buggify(FaultPoint fault_point) const {
+    return fault_points != nullptr && fault_points->should_fire(fault_point);
+  }
 };
 
 }  // namespace vordb

@@ -5,9 +5,9 @@
 #pragma once
 
 #include "core/env/coordinator_knobs.h"
+#include "core/env/knob_refs.h"
 #include "core/env/membership_knobs.h"
 #include "core/env/shard_knobs.h"
-#include "core/env/knob_refs.h"
 #include "core/env/vnode_knobs.h"
 
 namespace vordb {

@@ -5,13 +5,13 @@
 
 namespace vordb {
 
-enum class MembershipSite : uint8_t {
+enum class MembershipFaultPoint : uint8_t {
   kSkipHeartbeat,
   kSendExtraConfigUpdate,  // although the member has not requested it
   kRequestExtraConfigUpdate,
-  kSuspectMember,  // a healthy member is treated as unresponsive
-  kSendMoveReportEarly,  // the progress report on partition moves
-  kFailOverMoveReport,  // the report goes to the next member
+  kSuspectMember,         // a healthy member is treated as unresponsive
+  kSendMoveReportEarly,   // the progress report on partition moves
+  kFailOverMoveReport,    // the report goes to the next member
   kProposeProgressEarly,  // completed moves are proposed without delay
   kAbandonBallot,
   kDuplicatePaxosRequest,

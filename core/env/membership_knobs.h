@@ -7,7 +7,7 @@ namespace vordb {
 
 struct MembershipKnobs {
   uint64_t config_update_us = 150'000;  // between configuration updates for one member
-  uint64_t max_missed_heartbeats = 5;  // before a member counts as unresponsive
+  uint64_t max_missed_heartbeats = 5;   // before a member counts as unresponsive
   // A starting node serves nothing until all other members accept its process (C24). It waits for
   // unresponsive members for this many heartbeats beyond max_missed_heartbeats. 0: the node serves
   // at once, so a node on a stale clone of its disk may return old data and accept writes.

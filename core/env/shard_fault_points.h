@@ -5,8 +5,8 @@
 
 namespace vordb {
 
-enum class ShardSite : uint8_t {
-  kResendDigest,  // an unchanged anti-entropy digest is sent early
+enum class ShardFaultPoint : uint8_t {
+  kResendDigest,       // an unchanged anti-entropy digest is sent early
   kRepeatShardReport,  // an unchanged report is sent to membership
   kDelayShardReport,
 };

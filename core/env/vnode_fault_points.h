@@ -5,29 +5,29 @@
 
 namespace vordb {
 
-enum class VnodeSite : uint8_t {
+enum class VnodeFaultPoint : uint8_t {
   // ---- reads
-  kBypassCacheOnLoad,  // a mutation loads its key from the disk
-  kBypassCacheOnRead,  // a read loads its key from the disk
-  kSkipCachingLoad,      // a key loaded for a mutation is not cached
-  kSkipCachingRead,      // a key loaded for a read is not cached
-  kSkipCachingWrite,     // a key that was just written is not cached
-  kSingleEntryDeleteStep,    // a deletion removes one entry of the key per batch
+  kBypassCacheOnLoad,      // a mutation loads its key from the disk
+  kBypassCacheOnRead,      // a read loads its key from the disk
+  kSkipCachingLoad,        // a key loaded for a mutation is not cached
+  kSkipCachingRead,        // a key loaded for a read is not cached
+  kSkipCachingWrite,       // a key that was just written is not cached
+  kSingleEntryDeleteStep,  // a deletion removes one entry of the key per batch
   kSingleRecordListPage,
   // ---- writes and replication
   kCommitEmptyBatch,
   kRewriteVnodeRecord,  // although it is unchanged
-  kDelayAnnouncement,  // the periodic message with the vnode's replication state
+  kDelayAnnouncement,   // the periodic message with the vnode's replication state
   kRepeatAnnouncement,
   kRequestAnnouncementReply,
   kDuplicateMutationReply,
   kDuplicateAck,
   kSendAckAsRejection,
-  kRejectEarlyAck,  // instead of deferring it until its partition version arrives
-  kDuplicateDelta,  // a replication message is sent twice
-  kFlushDeltaEarly,  // a replication message is sent before it is full
+  kRejectEarlyAck,           // instead of deferring it until its partition version arrives
+  kDuplicateDelta,           // a replication message is sent twice
+  kFlushDeltaEarly,          // a replication message is sent before it is full
   kGossipInFlightMutations,  // although their replication is probably still in progress
-  kStartCatchUpEarly,  // although the backlog is below the threshold
+  kStartCatchUpEarly,        // although the backlog is below the threshold
   kDelayGossip,
   kSingleMutationGossip,
   kSingleKeyUpdateMessage,
@@ -46,8 +46,8 @@ enum class VnodeSite : uint8_t {
   kDelaySweep,  // the periodic garbage collection scan
   kSingleRecordSweepPage,
   kDelayLogTrim,
-  kKeepLogRecord,  // although it could be trimmed
-  kKeepStoredResult,  // although its idempotency key has expired
+  kKeepLogRecord,        // although it could be trimmed
+  kKeepStoredResult,     // although its idempotency key has expired
   kPurgeWithoutStagger,  // an expired key is purged without waiting for earlier owners
   kDelayPurge,
   kKeepObsoleteEntry,  // an entry that no longer has any effect is kept
@@ -57,7 +57,7 @@ enum class VnodeSite : uint8_t {
   kAbortScrub,
   kReportScrubIncomparable,
   kDelayHandoff,
-  kDelayErase,  // of data that was handed off
+  kDelayErase,       // of data that was handed off
   kDelayStableTime,  // the time up to which all mutations are known to be merged
   kSkipTick,
 };

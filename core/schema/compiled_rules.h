@@ -1,6 +1,6 @@
 // Generated validators for the field constraints declared in the schema (proto/options.proto). They
-// are about ten times faster than the reflection-based core/schema/constraint_checker.h, but do not report
-// which rule is violated. The build generates them with core/schema/rule_compiler_main.cc.
+// are about ten times faster than the reflection-based core/schema/constraint_checker.h, but do not
+// report which rule is violated. The build generates them with core/schema/rule_compiler_main.cc.
 #pragma once
 
 namespace vordb {

@@ -1,5 +1,5 @@
-// Checks that the compiled rules agree with core/schema/constraint_checker.h. The inputs are the samples
-// in proto/samples/, each with one field at a time set to a boundary value.
+// Checks that the compiled rules agree with core/schema/constraint_checker.h. The inputs are the
+// samples in proto/samples/, each with one field at a time set to a boundary value.
 #include "core/schema/compiled_rules.h"
 
 #include <doctest/doctest.h>
@@ -194,7 +194,8 @@ TEST_CASE("compiled rules: agree with the constraints on client requests") {
 }
 
 TEST_CASE("compiled rules: agree with the constraints on causal tokens") {
-  check_all<pb::CausalToken>("client", "CausalToken", ConstraintChecker::UnknownFieldPolicy::kAllow);
+  check_all<pb::CausalToken>("client", "CausalToken",
+                             ConstraintChecker::UnknownFieldPolicy::kAllow);
 }
 
 TEST_CASE("compiled rules: agree with the constraints on peer messages" *

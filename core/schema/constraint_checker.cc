@@ -229,7 +229,7 @@ struct ConstraintChecker::Tables {
 };
 
 ConstraintChecker::ConstraintChecker(const std::vector<const google::protobuf::Descriptor*>& roots,
-                         UnknownFieldPolicy unknown_fields)
+                                     UnknownFieldPolicy unknown_fields)
     : tables_(new Tables{RuleTables(roots, unknown_fields == UnknownFieldPolicy::kReject), {}}) {
   google::protobuf::TextFormat::Printer& printer = tables_->printer;
   for (const google::protobuf::Descriptor* type : tables_->rules.types()) {

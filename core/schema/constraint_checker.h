@@ -23,7 +23,7 @@ class ConstraintChecker {
   enum class UnknownFieldPolicy : uint8_t { kAllow, kReject };
   // Builds tables for `roots` and all message types that they contain.
   explicit ConstraintChecker(const std::vector<const google::protobuf::Descriptor*>& roots,
-                       UnknownFieldPolicy unknown_fields = UnknownFieldPolicy::kAllow);
+                             UnknownFieldPolicy unknown_fields = UnknownFieldPolicy::kAllow);
   ~ConstraintChecker();
   ConstraintChecker(const ConstraintChecker&) = delete;
   ConstraintChecker& operator=(const ConstraintChecker&) = delete;

@@ -22,11 +22,11 @@ struct Limits {
 std::optional<uint64_t> max_value(pb::Bound bound) {
   switch (bound) {
     case pb::HLC:
-      return Hlc::kWordMax;
+      return Hlc::kMaxWord;
     case pb::MS:
-      return Hlc::kMsMax;
+      return Hlc::kMaxMs;
     case pb::COUNT:
-      return crdt::kDotCounterMax;
+      return crdt::kMaxDotCounter;
     default:
       return std::nullopt;
   }

@@ -43,7 +43,8 @@ struct FieldRule {
   bool is_ascending = false;
 
   bool has_byte_rules() const {
-    return min_bytes > 0 || max_bytes != std::numeric_limits<uint32_t>::max() || is_utf8_text || is_subkey;
+    return min_bytes > 0 || max_bytes != std::numeric_limits<uint32_t>::max() || is_utf8_text ||
+           is_subkey;
   }
   bool has_rules() const {
     return !range.is_unbounded() || has_byte_rules() || is_required || is_ascending ||

@@ -21,9 +21,9 @@ class CorrectedClock final : public Clock {
 
 struct CorrectedEnv {
   CorrectedEnv(const Env& base, uint64_t wall_ms)
-      : clock({wall_ms, base.clock.monotonic_us()}), env{clock,       base.network,   base.disk,
-                                                         base.random, base.telemetry, base.knobs,
-                                                         base.sites} {}
+      : clock({wall_ms, base.clock.monotonic_us()}),
+        env{clock,          base.network, base.disk,        base.random,
+            base.telemetry, base.knobs,   base.fault_points} {}
   CorrectedEnv(const CorrectedEnv&) = delete;
   CorrectedEnv& operator=(const CorrectedEnv&) = delete;
 

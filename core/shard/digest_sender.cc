@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "core/base/fingerprint.h"
-#include "core/env/shard_knobs.h"
 #include "core/env/shard_fault_points.h"
+#include "core/env/shard_knobs.h"
 #include "proto/peer.pb.h"
 
 namespace vordb {
@@ -34,7 +34,7 @@ void add_stable(const std::vector<std::pair<int, Hlc>>& stable, pb::Announcement
 
 Hlc stable_at(const pb::AnnouncementDigest& digest, int index) {
   const uint64_t offset = index < digest.stable_offsets_size() ? digest.stable_offsets(index) : 0;
-  return Hlc{std::min(Hlc::kWordMax, digest.stable_hlc() + offset)};
+  return Hlc{std::min(Hlc::kMaxWord, digest.stable_hlc() + offset)};
 }
 
 }  // namespace
@@ -80,13 +80,14 @@ void DigestSender::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vno
 }
 
 bool DigestSender::is_due(const Peer& to, const pb::PeerMessage& message, bool is_converged,
-                     const vnode::Turn& turn) {
+                          const vnode::Turn& turn) {
   Fingerprint fingerprint;
   fingerprint.add(message.SerializeAsString());
   SentDigest& last = last_sent_[to];
   const bool unchanged = last.hash == fingerprint.digest();
-  if (unchanged && is_converged && ++last.skipped_intervals < turn.env.knobs.shard.digest_resend_intervals &&
-      !turn.env.buggify(ShardSite::kResendDigest))
+  if (unchanged && is_converged &&
+      ++last.skipped_intervals < turn.env.knobs.shard.digest_resend_intervals &&
+      !turn.env.buggify(ShardFaultPoint::kResendDigest))
     return false;
   last = {fingerprint.digest(), 0};
   return true;
@@ -95,7 +96,7 @@ bool DigestSender::is_due(const Peer& to, const pb::PeerMessage& message, bool i
 void dispatch_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_t ring_size,
                      vnode::Turn& turn) {
   const pb::AnnouncementDigest& digest = message.digest();
-  if (digest.step() == 0 || digest.replication_n() > kReplicationMax) return;
+  if (digest.step() == 0 || digest.replication_n() > kMaxReplication) return;
   vnode::IdleDigest item;
   item.hlc = Hlc{digest.hlc()};
   item.requested_stable_time = Hlc{digest.requested_stable_hlc()};

@@ -30,7 +30,7 @@ class DigestSender {
   using Peer = std::pair<NodeNumber, uint8_t>;  // node and replication factor
   struct SentDigest {
     std::pair<uint64_t, uint64_t> hash{0, 0};  // fingerprint of the digest
-    uint32_t skipped_intervals = 0;                      // intervals since it was sent
+    uint32_t skipped_intervals = 0;            // intervals since it was sent
     bool operator==(const SentDigest&) const = default;
     VORDB_FIELDS(SentDigest, hash, skipped_intervals)
   };

@@ -31,8 +31,8 @@ class MutedNetwork final : public Network {
 
 struct MutedEnv {
   explicit MutedEnv(const Env& base)
-      : network(base.network), env{base.clock,     network,    base.disk, base.random,
-                                   base.telemetry, base.knobs, base.sites} {}
+      : network(base.network), env{base.clock,     network,    base.disk,        base.random,
+                                   base.telemetry, base.knobs, base.fault_points} {}
   MutedEnv(const MutedEnv&) = delete;
   MutedEnv& operator=(const MutedEnv&) = delete;
 

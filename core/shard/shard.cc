@@ -13,8 +13,8 @@
 #include "core/base/describe.h"
 #include "core/base/fields.h"
 #include "core/base/fingerprint.h"
-#include "core/env/shard_knobs.h"
 #include "core/env/shard_fault_points.h"
+#include "core/env/shard_knobs.h"
 #include "core/shard/corrected_clock.h"
 #include "core/shard/muted_network.h"
 #include "core/shard/shard_impl.h"
@@ -36,10 +36,10 @@ enum Tag : uint8_t { kTagRequest, kTagCommitted, kTagRead, kTagPeer, kTagTick, k
 // memory. Anti-entropy resends it. A burst that the disk absorbs quickly has a higher limit.
 bool pauses_replication(const DiskBacklog& backlog) {
   constexpr uint64_t kBurstUs = 500'000;
-  constexpr uint64_t kBurstBytesMax = 256 << 20;
-  constexpr uint64_t kSustainedBytesMax = 16 << 20;
+  constexpr uint64_t kMaxBurstBytes = 256 << 20;
+  constexpr uint64_t kMaxSustainedBytes = 16 << 20;
   return backlog.is_stalled() ||
-         backlog.bytes >= (backlog.age_us < kBurstUs ? kBurstBytesMax : kSustainedBytesMax);
+         backlog.bytes >= (backlog.age_us < kBurstUs ? kMaxBurstBytes : kMaxSustainedBytes);
 }
 
 }  // namespace
@@ -73,8 +73,8 @@ struct Shard::Call final : LocalVnodes {
 
   // ---- actors
   coordinator::Turn coordinator_turn() {
-    return {checked_env(),      *s.configuration, *s.options, s.cache,       s.outbox,
-            s.start_state.node,     s.peer_health,          s.service,  s.clock.is_ahead, *this,
+    return {checked_env(),         *s.configuration, *s.options, s.cache,          s.outbox,
+            s.start_state.node,    s.peer_health,    s.service,  s.clock.is_ahead, *this,
             s.backlog.is_stalled()};
   }
   cluster::Turn membership_turn() { return {env, s.outbox}; }
@@ -161,7 +161,8 @@ struct Shard::Call final : LocalVnodes {
   }
 
   void accept(ClientRequest&& request) {
-    if (s.service == ServiceLevel::kStarting) return s.queued_requests.push_back(std::move(request));
+    if (s.service == ServiceLevel::kStarting)
+      return s.queued_requests.push_back(std::move(request));
     env.telemetry.record_received(ActorKind::kCoordinator, kTagRequest);
     coordinator::Turn turn = coordinator_turn();
     s.coordinator.edit().submit(std::move(request), turn);
@@ -337,11 +338,12 @@ struct Shard::Call final : LocalVnodes {
     out.has_corruption = env.disk.has_corruption();
     s.vnodes.add_to(out, *s.configuration);
     const ShardReport& last = s.last_report;
-    if (env.buggify(ShardSite::kDelayShardReport)) return;
+    if (env.buggify(ShardFaultPoint::kDelayShardReport)) return;
     const bool due = s.ticks >= s.last_report_tick + env.knobs.shard.report_ticks ||
-                     env.buggify(ShardSite::kRepeatShardReport);
-    if (!due && out.caught_up_vnodes == last.caught_up_vnodes && out.drained_partitions == last.drained_partitions &&
-        out.is_paused == last.is_paused && out.epoch == last.epoch && out.has_corruption == last.has_corruption)
+                     env.buggify(ShardFaultPoint::kRepeatShardReport);
+    if (!due && out.caught_up_vnodes == last.caught_up_vnodes &&
+        out.drained_partitions == last.drained_partitions && out.is_paused == last.is_paused &&
+        out.epoch == last.epoch && out.has_corruption == last.has_corruption)
       return;
     s.last_report_tick = s.ticks;
     s.last_report = out;
@@ -554,12 +556,12 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   stats.suspected_members = s.peer_health.suspected_nodes;
   stats.disk = s.backlog;
   stats.is_isolated = s.configuration->has_other_members(s.start_state.node) &&
-                   std::all_of(s.configuration->members.begin(), s.configuration->members.end(),
-                               [&](const Member& member) {
-                                 return member.node == s.start_state.node ||
-                                        member.status == MemberStatus::kRemoved ||
-                                        s.peer_health.is_suspected(member.node);
-                               });
+                      std::all_of(s.configuration->members.begin(), s.configuration->members.end(),
+                                  [&](const Member& member) {
+                                    return member.node == s.start_state.node ||
+                                           member.status == MemberStatus::kRemoved ||
+                                           s.peer_health.is_suspected(member.node);
+                                  });
   if (s.membership) {
     stats.is_rebuilding = (*s.membership)->is_rebuilding();
     stats.joining_reason = (*s.membership)->join_wait_reason();
@@ -582,8 +584,8 @@ void Shard::Impl::add_to(Fingerprint& fingerprint) const {
   for_each_field(
       [&](std::string_view name, const auto& field) {
         const bool included =
-            name != "cache" && name != "ticks" && name != "reported_at" &&
-            name != "configured_at" && name != "commits" && name != "rejected_messages" &&
+            name != "cache" && name != "ticks" && name != "last_report_tick" &&
+            name != "last_config_tick" && name != "commits" && name != "rejected_messages" &&
             (name != "configuration" || !membership);  // already covered by the membership actor
         if (included) add_fields(field, fingerprint);
       },
@@ -632,7 +634,8 @@ void Shard::diff_values(const Shard& before, size_t max_bytes, const VisitChange
       *before.impl_, *impl_, [&](ActorId actor, const auto& old_state, const auto& new_state) {
         const auto compare = [&](const char* name, const auto& old, const auto& now) {
           if (same_fields(old, now)) return;
-          visit(actor, display_name(name), debug_string(old, max_bytes), debug_string(now, max_bytes));
+          visit(actor, display_name(name), debug_string(old, max_bytes),
+                debug_string(now, max_bytes));
         };
         for_each_field(compare, old_state, new_state);
       });

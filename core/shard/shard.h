@@ -97,8 +97,8 @@ class Shard {
   using VisitDifference = std::function<void(ActorId, std::string_view field, uint8_t index)>;
   void diff_fields(const Shard& before, const VisitDifference& visit) const;
   // Like diff_fields(), but passes the old and new values as text, each truncated to `max_bytes`.
-  using VisitChange = std::function<void(ActorId, std::string_view field, const std::string& old_value,
-                                         const std::string& new_value)>;
+  using VisitChange = std::function<void(
+      ActorId, std::string_view field, const std::string& old_value, const std::string& new_value)>;
   void diff_values(const Shard& before, size_t max_bytes, const VisitChange& visit) const;
   // Calls `visit` for every field of every actor, with its value as text truncated to `max_bytes`.
   using VisitField = std::function<void(ActorId, std::string_view field, const std::string& value)>;

@@ -66,10 +66,10 @@ struct Shard::Impl {
   // Adds the state that Shard::fingerprint() covers.
   void add_to(Fingerprint& fingerprint) const;
 
-  VORDB_FIELDS(Impl, index, options, start_state, configuration, membership, coordinator, vnodes, peer_health,
-               backlog, endpoints, service, clock, cache, ticks, last_config_tick, last_report,
-               last_report_tick, outbox, requests, queued_requests, next_out, next_request, is_dispatching,
-               committed_in_turn, commits, rejected_messages)
+  VORDB_FIELDS(Impl, index, options, start_state, configuration, membership, coordinator, vnodes,
+               peer_health, backlog, endpoints, service, clock, cache, ticks, last_config_tick,
+               last_report, last_report_tick, outbox, requests, queued_requests, next_out,
+               next_request, is_dispatching, committed_in_turn, commits, rejected_messages)
 };
 
 }  // namespace vordb

@@ -16,7 +16,7 @@ namespace vordb {
 
 // Statistics about one peer.
 struct PeerStats {
-  uint64_t unacknowledged_dots = 0;  // mutations stored here but not acknowledged by the peer
+  uint64_t unacknowledged_dots = 0;       // mutations stored here but not acknowledged by the peer
   std::optional<int64_t> clock_ahead_ms;  // local wall clock minus the peer's; shard 0 only
   uint64_t epoch = 0;  // last epoch received from the peer; 0: unknown; shard 0 only
 };
@@ -38,9 +38,9 @@ struct ShardStats {
   uint64_t queued_requests = 0;   // waiting for admission
   uint64_t shed_requests = 0;     // rejected because of overload
   uint64_t deferred_retries = 0;  // postponed by the retry budget
-  uint64_t dot_log_records = 0;  // mutations retained for repair; an upper bound
+  uint64_t dot_log_records = 0;   // mutations retained for repair; an upper bound
   uint64_t catching_up_vnodes = 0;
-  uint64_t moving_vnodes = 0;  // current or pending owners of a moving partition
+  uint64_t moving_vnodes = 0;     // current or pending owners of a moving partition
   uint64_t receiving_vnodes = 0;  // subset of moving: pending owners that are not owners yet
   uint64_t caught_up_vnodes = 0;  // subset of receiving: caught up (C19)
   uint64_t draining_vnodes = 0;   // former owners that are still handing off their data
@@ -49,13 +49,13 @@ struct ShardStats {
   uint64_t delta_bytes = 0;
   uint64_t gossip_keys = 0;
   uint64_t gossip_bytes = 0;
-  uint64_t read_repairs = 0;          // read repairs
-  uint64_t uncollected_entries = 0;      // garbage found by the last scans that cannot be deleted yet
-  uint64_t fetching_vnodes = 0;  // currently receiving a snapshot
+  uint64_t read_repairs = 0;         // read repairs
+  uint64_t uncollected_entries = 0;  // garbage found by the last scans that cannot be deleted yet
+  uint64_t fetching_vnodes = 0;      // currently receiving a snapshot
   uint64_t handoff_received_bytes = 0;  // snapshot bytes
   uint64_t handoff_sent_bytes = 0;
   uint64_t handoff_received_entries = 0;
-  uint64_t scrubbing_vnodes = 0;  // comparing their entries with other replicas
+  uint64_t scrubbing_vnodes = 0;   // comparing their entries with other replicas
   uint64_t scrub_ranges = 0;       // ranges found equal
   uint64_t scrub_entries = 0;      // entries in those ranges
   uint64_t scrub_differences = 0;  // ranges that differ although the clocks are equal
@@ -69,7 +69,7 @@ struct ShardStats {
   LagHistogram convergence;  // sampled time from local commit until all owners have acknowledged
   std::map<NodeNumber, PeerStats> peers;
   std::vector<NodeNumber> suspected_members;  // members that are not expected to respond
-  bool is_isolated = false;              // there are other members, and all are suspected
+  bool is_isolated = false;                   // there are other members, and all are suspected
   std::vector<NodeNumber>
       awaited_members;         // members whose confirmation is needed before serving (C24)
   std::string joining_reason;  // why the node is not a member yet

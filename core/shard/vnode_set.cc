@@ -81,7 +81,7 @@ const vnode::Vnode* VnodeSet::peek(PlacementId id) const {
 
 bool VnodeSet::serves(PlacementId id, const Configuration& configuration) const {
   const bool used =
-      id.n > 0 && id.n <= kReplicationMax && configuration.replication_since[id.n - 1] != 0;
+      id.n > 0 && id.n <= kMaxReplication && configuration.replication_since[id.n - 1] != 0;
   return used && vnode::roles_of(configuration, id, identity_.node).is_serving();
 }
 
@@ -118,7 +118,7 @@ void VnodeSet::replace_dropped(PlacementId id, vnode::Turn& turn) {
 // announcements. The vnodes of a sole owner are created on the first request.
 void VnodeSet::add_owned(vnode::Turn& turn) {
   const Configuration& configuration = turn.configuration;
-  for (uint8_t n = 1; n <= kReplicationMax; ++n) {
+  for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     if (configuration.replication_since[n - 1] == 0) continue;
     for (uint32_t p = shard_; p < configuration.partitions.size(); p += turn.options.shards) {
       const PlacementId id{n, uint16_t(p)};
@@ -205,7 +205,8 @@ bool VnodeSet::is_idle() const {
 void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) const {
   std::vector<uint16_t> undrained;  // partitions with a vnode that is still draining
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
-    if (vnode.is_caught_up()) report.caught_up_vnodes.push_back({vnode.id(), vnode.roles().move_epoch});
+    if (vnode.is_caught_up())
+      report.caught_up_vnodes.push_back({vnode.id(), vnode.roles().move_epoch});
     report.has_data = report.has_data || vnode.has_data();
     report.has_corruption = report.has_corruption || (vnode.is_corrupt() && !vnode.is_dropped());
     if (vnode.roles().is_draining && !vnode.is_dropped()) undrained.push_back(vnode.id().partition);

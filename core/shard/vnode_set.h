@@ -91,9 +91,10 @@ class VnodeSet {
   DigestSender digest_sender_;
   PlacementId tick_cursor_;
   PlacementId sweep_cursor_;
-  VORDB_FIELDS(VnodeSet, unflushed_vnodes, hlc_upper_bound, active_fetches, metrics, background_limits, shard_,
-               identity_, boot_, vnodes_, last_generations_, vnodes_created_, tick_credit_,
-               sweep_credit_, digest_wait_ms_, digest_sender_, tick_cursor_, sweep_cursor_)
+  VORDB_FIELDS(VnodeSet, unflushed_vnodes, hlc_upper_bound, active_fetches, metrics,
+               background_limits, shard_, identity_, boot_, vnodes_, last_generations_,
+               vnodes_created_, tick_credit_, sweep_credit_, digest_wait_ms_, digest_sender_,
+               tick_cursor_, sweep_cursor_)
 };
 
 }  // namespace vordb

@@ -17,7 +17,7 @@ namespace {
 
 // Upper bound on each encoded part: the header, one replica's clock without ranges, or one replica
 // ID.
-constexpr size_t kPartBytesMax = 64;
+constexpr size_t kMaxPartBytes = 64;
 
 void write_placement(PlacementId placement, Hlc hlc, MessageWriter& out) {
   out.write_fixed64(3, hlc.word);
@@ -41,7 +41,7 @@ TokenTag compute_tag(std::string_view key, std::string_view token) {
 }  // namespace
 
 std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot) {
-  MessageWriter out(2 * kPartBytesMax);
+  MessageWriter out(2 * kMaxPartBytes);
   const bool first = dot.counter == 1;
   const crdt::VnodeClock::Range range{dot.counter, dot.counter};
   out.write_message(4, [&] {
@@ -56,18 +56,18 @@ std::string encode_token(const CausalToken& token) {
   const auto& full_below = token.past.generation_bounds();
   // Distribute the range budget over the replicas in order. Each keeps its newest ranges.
   absl::InlinedVector<size_t, 8> dots;
-  size_t left = kTokenDotsMax;
+  size_t left = kMaxTokenDots;
   for (const crdt::VnodeClock::Replica& replica : replicas) {
     dots.push_back(std::min(left, replica.ranges.size()));
     left -= dots.back();
   }
-  MessageWriter out((1 + replicas.size() + full_below.size()) * kPartBytesMax +
-                    2 * (kTokenDotsMax - left) * kMaxVarintBytes);
+  MessageWriter out((1 + replicas.size() + full_below.size()) * kMaxPartBytes +
+                    2 * (kMaxTokenDots - left) * kMaxVarintBytes);
   for (size_t i = full_below.size(); i-- > 0;) write_id(5, full_below[i], out);
   for (size_t i = replicas.size(); i-- > 0;) {
     const absl::Span<const crdt::VnodeClock::Range> above = replicas[i].ranges;
-    out.write_message(4,
-                [&] { write_clock(replicas[i].id, replicas[i].base, above.last(dots[i]), out); });
+    out.write_message(
+        4, [&] { write_clock(replicas[i].id, replicas[i].base, above.last(dots[i]), out); });
   }
   write_placement(token.placement, token.hlc, out);
   return std::string(out.output());
@@ -87,7 +87,8 @@ absl::StatusOr<CausalToken> decode_token(std::string_view bytes) {
   seen.placement = {uint8_t(token.replication_n()), uint16_t(token.partition())};
   seen.hlc = Hlc{token.hlc()};
   seen.past = crdt::CausalPast(clock_from_pb(token.clock()));
-  for (const pb::ReplicaId& below : token.full_below()) seen.past.add_generations_below(from_pb(below));
+  for (const pb::ReplicaId& below : token.full_below())
+    seen.past.add_generations_below(from_pb(below));
   return seen;
 }
 

@@ -19,7 +19,7 @@ namespace vordb {
 struct CausalToken {
   PlacementId placement;
   Hlc hlc;                // requests with this token are evaluated at a later time
-  crdt::CausalPast past;  // may omit mutations after a gap (kTokenDotsMax)
+  crdt::CausalPast past;  // may omit mutations after a gap (kMaxTokenDots)
   VORDB_FIELDS(CausalToken, placement, hlc, past)
 };
 
@@ -32,10 +32,10 @@ struct ReadToken {
 
 // The maximum number of ranges of dots (mutation IDs) after a gap that an encoded token keeps. Each
 // replica's newest ranges are kept.
-inline constexpr size_t kTokenDotsMax = 64;
+inline constexpr size_t kMaxTokenDots = 64;
 
 // Larger tokens are not returned to clients, because a request could not carry them.
-inline constexpr size_t kTokenBytesMax = 4096;
+inline constexpr size_t kMaxTokenBytes = 4096;
 
 std::string encode_token(const CausalToken& token);
 // Encodes a token that covers only the mutation `dot`.

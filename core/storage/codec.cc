@@ -40,8 +40,8 @@ std::string with_checksum(std::string_view key, const MessageWriter& message) {
 
 template <typename From>
 void check_totals(const From& from) {
-  VORDB_ASSERT(from.p <= crdt::kCounterTotalMax && from.n <= crdt::kCounterTotalMax,
-               "a counter total exceeds kCounterTotalMax");
+  VORDB_ASSERT(from.p <= crdt::kMaxCounterTotal && from.n <= crdt::kMaxCounterTotal,
+               "a counter total exceeds kMaxCounterTotal");
 }
 
 // Sets the totals of a payload or a baseline.
@@ -107,10 +107,10 @@ void to_pb(const VersionVector& from, ReplicaClocks* to) {
 void join_from_pb(const pb::ReplicaClock& from, VnodeClock* to) {
   const ReplicaId id = from_pb(from.replica());
   // No replica can reach such a counter, so the clock is invalid and is ignored.
-  if (from.base() > crdt::kDotCounterMax) return;
+  if (from.base() > crdt::kMaxDotCounter) return;
   to->raise_base(id, from.base());
   const auto add = [&](uint64_t first, uint64_t last) {
-    if (first > 0 && first <= last && last <= crdt::kDotCounterMax) to->add(id, {first, last});
+    if (first > 0 && first <= last && last <= crdt::kMaxDotCounter) to->add(id, {first, last});
   };
   for (const uint64_t counter : from.above()) add(counter, counter);
   for (int i = 0; i + 1 < from.ranges_size(); i += 2) add(from.ranges(i), from.ranges(i + 1));

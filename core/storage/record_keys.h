@@ -19,11 +19,11 @@ namespace vordb::vnode {
 enum class Table : char {
   kEntries = 'e',     // bucket, key, subkey -> Entry
   kDots = 'd',        // dot -> DotRecord
-  kEntryDots = 't',     // bucket, key, subkey, dot -> empty: an entry's logged dots (D3)
+  kEntryDots = 't',   // bucket, key, subkey, dot -> empty: an entry's logged dots (D3)
   kPurges = 'p',      // bucket, key, dot -> empty: a key's logged expiry removals (D12)
   kUnstripped = 'x',  // bucket, key, subkey -> empty: entries with a stored causal context (D6)
-  kGcQueue = 'g',      // time, bucket, key, subkey -> empty: garbage collection queue
-  kResults = 'a',  // idempotency key -> StoredResult
+  kGcQueue = 'g',     // time, bucket, key, subkey -> empty: garbage collection queue
+  kResults = 'a',     // idempotency key -> StoredResult
 };
 
 // Keys of the records in the metadata column family.

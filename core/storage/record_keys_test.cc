@@ -103,8 +103,8 @@ TEST_CASE("the entries of a key are sorted by subkey") {
 
 TEST_CASE("the key ranges of all tables and vnodes are disjoint") {
   const std::vector<PlacementId> placements = {{1, 0}, {1, 255}, {1, 256}, {3, 0xffff}, {255, 0}};
-  const Table tables[] = {Table::kEntries,    Table::kDots, Table::kEntryDots,
-                          Table::kUnstripped, Table::kGcQueue,  Table::kResults};
+  const Table tables[] = {Table::kEntries,    Table::kDots,    Table::kEntryDots,
+                          Table::kUnstripped, Table::kGcQueue, Table::kResults};
   for (const PlacementId id : placements) {
     for (const Table table : tables) {
       CHECK(table_begin(id, table).size() == kTablePrefixBytes);

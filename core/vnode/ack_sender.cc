@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "core/base/assert.h"
-#include "core/env/vnode_knobs.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/causal_token.h"
 #include "core/storage/codec.h"
-#include "core/vnode/replies.h"
 #include "core/vnode/change_writer.h"
+#include "core/vnode/replies.h"
 #include "proto/storage.pb.h"
 
 namespace vordb::vnode {
@@ -25,8 +25,8 @@ void AckSender::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc) {
 
 void AckSender::add_waiter(const KeyTask& task, const Dot& dot, Hlc hlc) {
   const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
-  open_group().waiters.push_back(Waiter{m.op, m.from, m.shard, m.pv, hlc.ms(), dot, m.wants_acks,
-                                        causal_token_after(task, hlc)});
+  open_group().waiters.push_back(Waiter{m.op, m.from, m.shard, m.partition_version, hlc.ms(), dot,
+                                        m.wants_acks, causal_token_after(task, hlc)});
 }
 
 // The state that made the mutation a no-op may not be durable yet, nor may the reply's timestamp,
@@ -86,8 +86,9 @@ void AckSender::send_reply(Waiter&& waiter) {
   reply.timestamp_ms = waiter.timestamp_ms;
   reply.context = std::move(waiter.causal_token);
   reply.dot = waiter.dot;
-  reply.has_version_changed = waiter.pv != vnode.roles.pv || !vnode.roles.is_serving();
-  if (turn.env.buggify(VnodeSite::kDuplicateMutationReply)) {
+  reply.has_version_changed =
+      waiter.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving();
+  if (turn.env.buggify(VnodeFaultPoint::kDuplicateMutationReply)) {
     KeyMutationReply copy = reply;
     turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, std::move(copy)));
   }
@@ -105,11 +106,13 @@ void AckSender::acknowledge_merge(const AckWaiter& waiter, bool is_rejected) {
 }
 
 void AckSender::acknowledge_durable(const AckWaiter& waiter) {
-  const bool delayed = waiter.pv > vnode.roles.pv && !turn.env.buggify(VnodeSite::kRejectEarlyAck) &&
-                       vnode.requests.delay_ack(waiter, turn.env.knobs.vnode.early_acks_max);
+  const bool delayed = waiter.partition_version > vnode.roles.partition_version &&
+                       !turn.env.buggify(VnodeFaultPoint::kRejectEarlyAck) &&
+                       vnode.requests.delay_ack(waiter, turn.env.knobs.vnode.max_early_acks);
   if (!delayed) {
-    send_ack(waiter, waiter.pv != vnode.roles.pv || !vnode.roles.is_serving() ||
-                         turn.env.buggify(VnodeSite::kSendAckAsRejection));
+    send_ack(waiter, waiter.partition_version != vnode.roles.partition_version ||
+                         !vnode.roles.is_serving() ||
+                         turn.env.buggify(VnodeFaultPoint::kSendAckAsRejection));
   }
 }
 
@@ -118,7 +121,7 @@ void AckSender::send_ack(const AckWaiter& waiter, bool is_rejected) {
   ack.op = waiter.op;
   ack.source = waiter.source;
   ack.is_rejected = is_rejected;
-  if (turn.env.buggify(VnodeSite::kDuplicateAck))
+  if (turn.env.buggify(VnodeFaultPoint::kDuplicateAck))
     turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, ack));
   turn.outbox.push_back(to_coordinator(vnode.self.node, waiter, ack));
 }

@@ -3,15 +3,16 @@
 #include "core/base/assert.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/storage/codec.h"
-#include "core/vnode/stability_tracker.h"
 #include "core/vnode/catch_up.h"
 #include "core/vnode/gossip.h"
 #include "core/vnode/handoff.h"
+#include "core/vnode/stability_tracker.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::vnode {
 
-void AnnouncementHandler::announce(std::span<const NodeNumber> to, bool request_reply, bool request_catch_up) {
+void AnnouncementHandler::announce(std::span<const NodeNumber> to, bool request_reply,
+                                   bool request_catch_up) {
   if (!vnode.durable.has_batch || vnode.lifecycle.is_dropped() || vnode.is_superseded() ||
       vnode.has_pending_results())
     return;
@@ -32,7 +33,8 @@ void AnnouncementHandler::announce(std::span<const NodeNumber> to, bool request_
   to_pb(view.retired_contexts, announcement->mutable_contexts());
   to_pb(view.sealed_counters, announcement->mutable_sealed());
   for (const NodeNumber other : to) send(other, message);
-  if (to.size() == vnode.roles.peers.size()) vnode.announcement_schedule.record_broadcast(view.content_hash);
+  if (to.size() == vnode.roles.peers.size())
+    vnode.announcement_schedule.record_broadcast(view.content_hash);
 }
 
 void AnnouncementHandler::announce_if_urgent() {
@@ -43,7 +45,7 @@ void AnnouncementHandler::announce_if_urgent() {
     open_group();
     return;
   }
-  if (turn.env.buggify(VnodeSite::kDelayAnnouncement)) return;
+  if (turn.env.buggify(VnodeFaultPoint::kDelayAnnouncement)) return;
   vnode.announcement_schedule.clear_urgent();
   announce(vnode.roles.peers, true);
 }
@@ -56,9 +58,11 @@ void AnnouncementHandler::tick() {
   vnode.announcement_schedule.begin_interval();
   const bool fenced = vnode.status.has_fence;
   if (!fenced ||
-      !vnode.announcement_schedule.is_last_broadcast(vnode.own_view(turn.configuration).content_hash) ||
-      turn.env.buggify(VnodeSite::kRepeatAnnouncement)) {
-    announce(vnode.roles.peers, !fenced || turn.env.buggify(VnodeSite::kRequestAnnouncementReply));
+      !vnode.announcement_schedule.is_last_broadcast(
+          vnode.own_view(turn.configuration).content_hash) ||
+      turn.env.buggify(VnodeFaultPoint::kRepeatAnnouncement)) {
+    announce(vnode.roles.peers,
+             !fenced || turn.env.buggify(VnodeFaultPoint::kRequestAnnouncementReply));
   }
 }
 
@@ -72,7 +76,7 @@ void AnnouncementHandler::receive(const pb::PeerMessage& message, const crdt::Re
   PeerView view;
   view.replica = from;
   view.epoch = message.epoch();
-  view.pv = message.pv();
+  view.partition_version = message.partition_version();
   view.has_fence = announcement.fenced();
   view.is_complete = announcement.complete();
   view.clock = clock_from_pb(announcement.clock());
@@ -94,11 +98,13 @@ void AnnouncementHandler::receive(const pb::PeerMessage& message, const crdt::Re
   if (!vnode.peers.update(view)) return;
   StabilityTracker(*this).merge_fence(view.fence);
   if (!vnode.status.has_fence) Handoff(*this).try_activate(view);
-  if (announcement.catch_up() && vnode.status.has_fence) Gossip(*this).begin_requested_round(from.node);
+  if (announcement.catch_up() && vnode.status.has_fence)
+    Gossip(*this).begin_requested_round(from.node);
   on_peer_update(from.node, first, active_replicas);
 }
 
-void AnnouncementHandler::on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch) {
+void AnnouncementHandler::on_idle_digest(NodeNumber from, const IdleDigest& digest,
+                                         uint64_t epoch) {
   if (vnode.is_corrupt() || vnode.is_erased()) return;
   if (!contains(vnode.roles.peers, from)) return;
   turn.hlc_upper_bound.request(digest.requested_stable_time);
@@ -114,7 +120,7 @@ void AnnouncementHandler::on_idle_digest(NodeNumber from, const IdleDigest& dige
 }
 
 void AnnouncementHandler::on_peer_update(NodeNumber from, bool is_first,
-                                   const std::vector<crdt::ReplicaId>& active_replicas) {
+                                         const std::vector<crdt::ReplicaId>& active_replicas) {
   if (!vnode.status.has_fence) return;
   ConvergenceProbe& probe = vnode.progress.probe();
   if (probe.dot() && vnode.peers.all_have_dot(*probe.dot(), vnode.peer_context(turn.configuration)))

@@ -37,7 +37,8 @@ class AnnouncementHandler : Component {
   void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch);
 
  private:
-  void on_peer_update(NodeNumber from, bool is_first, const std::vector<crdt::ReplicaId>& active_replicas);
+  void on_peer_update(NodeNumber from, bool is_first,
+                      const std::vector<crdt::ReplicaId>& active_replicas);
 };
 
 }  // namespace vordb::vnode

@@ -3,8 +3,8 @@
 #include <optional>
 #include <utility>
 
-#include "core/env/vnode_knobs.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "proto/peer.pb.h"
 
@@ -14,9 +14,9 @@ using Phase = CatchUpState::Phase;
 
 // Returns the peer's announcement if the peer can supply missing dots, otherwise null.
 const PeerView* CatchUp::source_view(NodeNumber peer) const {
-  if (!vnode.roles.is_serving() || !vnode.status.has_fence || vnode.is_corrupt() || vnode.is_erased() ||
-      vnode.incoming_snapshot.in_progress() || vnode.incoming_snapshot.queued_source() != 0 ||
-      contains(turn.blocked_peers, peer))
+  if (!vnode.roles.is_serving() || !vnode.status.has_fence || vnode.is_corrupt() ||
+      vnode.is_erased() || vnode.incoming_snapshot.in_progress() ||
+      vnode.incoming_snapshot.queued_source() != 0 || contains(turn.blocked_peers, peer))
     return nullptr;
   const PeerView* view = vnode.peers.find_current(peer, vnode.peer_context(turn.configuration));
   return view && view->is_complete && !vnode.clock.covers(view->clock) ? view : nullptr;
@@ -50,7 +50,7 @@ void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
   }
   const bool due = overdue ||
                    lost.count_missing(vnode.clock) > turn.env.knobs.vnode.catch_up_threshold ||
-                   turn.env.buggify(VnodeSite::kStartCatchUpEarly);
+                   turn.env.buggify(VnodeFaultPoint::kStartCatchUpEarly);
   // The peer that announced last is the most likely to be up when a slot becomes free.
   if ((due && !state.is_active()) || state.session.phase == Phase::kQueued)
     state.session = {Phase::kQueued, peer, next_deadline_us(), {}};
@@ -68,8 +68,8 @@ void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
     if (progress) vnode.announcement_schedule.schedule_ack(peer);
     return;
   }
-  turn.background_limits.catch_up_rate.charge(updates.ByteSizeLong(), turn.options.handoff_bytes_per_s,
-                                       turn.env.clock.monotonic_us());
+  turn.background_limits.catch_up_rate.charge(
+      updates.ByteSizeLong(), turn.options.handoff_bytes_per_s, turn.env.clock.monotonic_us());
   if (!progress) return stop();
   session = {Phase::kMerging, peer, next_deadline_us(), std::move(dots)};
 }
@@ -92,8 +92,8 @@ NodeNumber CatchUp::advance() {
   if (session.phase != Phase::kQueued || !vnode.durable.status.has_fence ||
       !turn.background_limits.catch_up_rate.allows(now_us) ||
       turn.env.disk.free_space() == FreeSpace::kCritical ||
-      !turn.background_limits.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.catch_ups_max, now_us,
-                                         deadline_us))
+      !turn.background_limits.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.max_catch_ups,
+                                                now_us, deadline_us))
     return 0;
   vnode.announcement_schedule.cancel_ack(session.source);
   session.phase = Phase::kRequested;

@@ -7,11 +7,11 @@
 namespace vordb::vnode {
 
 CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) const {
-  const BodyLimits body = turn.env.buggify(VnodeSite::kSingleKeyUpdateMessage)
+  const BodyLimits body = turn.env.buggify(VnodeFaultPoint::kSingleKeyUpdateMessage)
                               ? BodyLimits{1, 1, 1, 1}
                               : BodyLimits::of(turn.env.knobs.vnode);
   crdt::VersionVector known = vnode.peers.acknowledged_base(vnode.durable.clock.base(), to,
-                                                       vnode.peer_context(turn.configuration));
+                                                            vnode.peer_context(turn.configuration));
   known.join(vnode.log.trimmed_through());
   return {vnode.id, turn.env.disk.open_snapshot(), turn.options.max_reply_bytes, body,
           crdt::VnodeClock(known)};
@@ -22,7 +22,9 @@ std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResul
   const auto* round = std::get_if<GossipRound>(&task.purpose);
   while (status.ok()) {
     // The peer needs a snapshot, which will include the remaining dots.
-    if (round && round->is_peer_incomplete && !read_result && task.causal_delta.first_unlogged_dot()) break;
+    if (round && round->is_peer_incomplete && !read_result &&
+        task.causal_delta.first_unlogged_dot())
+      break;
     std::optional<ReadRequest> request;
     if (!read_result && !(request = task.causal_delta.next_read(column_family()))) break;
     const std::optional<ReadResult> result =

@@ -17,8 +17,8 @@ namespace vordb::vnode {
 using crdt::Dot;
 using crdt::Entry;
 
-SharedEntry ChangeWriter::write_entry(const KeyTask& task, std::string_view subkey, const Entry* old_entry,
-                                Entry new_entry) {
+SharedEntry ChangeWriter::write_entry(const KeyTask& task, std::string_view subkey,
+                                      const Entry* old_entry, Entry new_entry) {
   CommitGroup& group = open_group();
   const std::string name = entry_name(task.bucket, task.key, subkey);
   const std::string key = record_key(vnode.id, Table::kEntries, name);
@@ -31,10 +31,12 @@ SharedEntry ChangeWriter::write_entry(const KeyTask& task, std::string_view subk
   const std::optional<Hlc> due_before = old_entry ? due_at(subkey, *old_entry) : std::nullopt;
   const std::optional<Hlc> due_after = due_at(subkey, new_entry);
   if (due_before && due_before != due_after) {
-    group.batch.erase(data_family, record_key(vnode.id, Table::kGcQueue, gc_queue_name(*due_before, name)));
+    group.batch.erase(data_family,
+                      record_key(vnode.id, Table::kGcQueue, gc_queue_name(*due_before, name)));
   }
   if (due_after && due_before != due_after) {
-    group.batch.put(data_family, record_key(vnode.id, Table::kGcQueue, gc_queue_name(*due_after, name)), {});
+    group.batch.put(data_family,
+                    record_key(vnode.id, Table::kGcQueue, gc_queue_name(*due_after, name)), {});
     if (*due_after <= vnode.time.last()) vnode.stable_time.request(*due_after);
   }
   index_unstripped(name, new_entry);
@@ -98,14 +100,18 @@ void ChangeWriter::add_void_dot(const Dot& dot) {
 }
 
 // The dot log exists for the other owners, so a sole owner keeps none (D15).
-void ChangeWriter::log_dot(const KeyTask& task, const Dot& dot, std::vector<std::string> affected_subkeys,
-                     bool is_purge) {
+void ChangeWriter::log_dot(const KeyTask& task, const Dot& dot,
+                           std::vector<std::string> affected_subkeys, bool is_purge) {
   if (vnode.is_sole_owner()) return;
   CommitGroup& group = open_group();
-  Delta delta{task.bucket, task.key, {dot, std::move(affected_subkeys), std::nullopt, is_purge}, std::nullopt};
+  Delta delta{task.bucket,
+              task.key,
+              {dot, std::move(affected_subkeys), std::nullopt, is_purge},
+              std::nullopt};
   const bool mutates = std::holds_alternative<MutateTask>(task.action);
   delta.needs_closure =
-      mutates && !is_purge && (task.load.probe_matched || has_uncommitted_log(task, &LoggedKey::is_purge));
+      mutates && !is_purge &&
+      (task.load.probe_matched || has_uncommitted_log(task, &LoggedKey::is_purge));
   // For a client's mutation, the waiter was added just before this call.
   if (!group.waiters.empty() && group.waiters.back().dot == dot) {
     delta.waiter = group.waiters.back();
@@ -131,9 +137,10 @@ void ChangeWriter::write_log(const KeyTask& task, const LoggedDot& logged_dot) {
 
 bool ChangeWriter::has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const {
   return vnode.uncommitted.any_group([&](const CommitGroup& group) {
-    return std::any_of(group.logged_keys.begin(), group.logged_keys.end(), [&](const LoggedKey& logged) {
-      return logged.*flag && logged.bucket == task.bucket && logged.key == task.key;
-    });
+    return std::any_of(
+        group.logged_keys.begin(), group.logged_keys.end(), [&](const LoggedKey& logged) {
+          return logged.*flag && logged.bucket == task.bucket && logged.key == task.key;
+        });
   });
 }
 

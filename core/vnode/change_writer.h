@@ -17,8 +17,8 @@ class ChangeWriter : Component {
   explicit ChangeWriter(const Component& component) : Component(component) {}
 
   // Replaces `old_entry`, which is null if absent, and returns the new entry.
-  SharedEntry write_entry(const KeyTask& task, std::string_view subkey, const crdt::Entry* old_entry,
-                          crdt::Entry new_entry);
+  SharedEntry write_entry(const KeyTask& task, std::string_view subkey,
+                          const crdt::Entry* old_entry, crdt::Entry new_entry);
   // Assigns this vnode's next dot to a mutation with timestamp `hlc`.
   crdt::Dot assign_dot(KeyTask& task, Hlc hlc);
   // Logs one of this vnode's dots and queues its delta for the other owners. `is_purge` is stored

@@ -87,7 +87,7 @@ void Component::send(std::span<const NodeNumber> to, pb::PeerMessage& message) {
   message.set_from_node(vnode.self.node);
   message.set_cluster(turn.configuration.cluster_hash());
   message.set_epoch(vnode.roles.epoch);
-  message.set_pv(vnode.roles.pv);
+  message.set_partition_version(vnode.roles.partition_version);
   if (!message.has_back_refs()) to_pb(vnode.self, message.mutable_from_replica());
   const auto form_for = [&](NodeNumber node) { return wire_form(turn.configuration, node); };
   const auto is_short = [&](NodeNumber node) { return form_for(node) == WireForm::kShort; };

@@ -10,8 +10,8 @@
 #include "core/base/assert.h"
 #include "core/base/sort_unique.h"
 #include "core/base/stack_arena.h"
-#include "core/env/vnode_knobs.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/vnode/ack_sender.h"
 #include "core/vnode/causal_delta_reader.h"
@@ -64,7 +64,8 @@ const Entry& entry_at(const std::vector<const Change*>& changes, const EntryId& 
 std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
   std::vector<std::string_view> touched;
   for (const Delta* delta : deltas) {
-    touched.insert(touched.end(), delta->logged_dot.subkeys.begin(), delta->logged_dot.subkeys.end());
+    touched.insert(touched.end(), delta->logged_dot.subkeys.begin(),
+                   delta->logged_dot.subkeys.end());
   }
   sort_unique(touched);
   return touched;
@@ -75,7 +76,8 @@ std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
 // Entries are sent with the clock base as of the batch. All mutations of one key go in the same
 // message, because its entries reflect all of them (D3).
 void DeltaSender::send_group(const CommitGroup& group) {
-  if (group.deltas.empty() || !vnode.durable.status.has_fence || vnode.roles.receivers.empty()) return;
+  if (group.deltas.empty() || !vnode.durable.status.has_fence || vnode.roles.receivers.empty())
+    return;
   std::vector<const Delta*> deltas;
   std::vector<Dot> voids;
   for (const Delta& delta : group.deltas) {
@@ -104,7 +106,7 @@ void DeltaSender::send_group(const CommitGroup& group) {
     turn.metrics.replication.delta_messages += receivers;
     turn.metrics.replication.delta_bytes += body->size.bytes * receivers;
     for (const NodeNumber receiver : vnode.roles.receivers) {
-      if (turn.env.buggify(VnodeSite::kDuplicateDelta)) send(receiver, *body->message);
+      if (turn.env.buggify(VnodeFaultPoint::kDuplicateDelta)) send(receiver, *body->message);
     }
     send(vnode.roles.receivers, *body->message);
     body.reset();
@@ -131,7 +133,7 @@ void DeltaSender::send_group(const CommitGroup& group) {
     }
     turn.metrics.replication.delta_keys += receivers;
     const bool full = body->size.add_and_check_full(key->ByteSizeLong(), of_key.size(), limits);
-    if (full || turn.env.buggify(VnodeSite::kFlushDeltaEarly)) send_body();
+    if (full || turn.env.buggify(VnodeFaultPoint::kFlushDeltaEarly)) send_body();
   }
   for (const Dot& dot : voids) {
     to_pb(dot, open_body()->add_voids());
@@ -144,7 +146,8 @@ void DeltaSender::send_group(const CommitGroup& group) {
 // version has changed since the mutation arrived.
 std::optional<Origin> DeltaSender::origin_of(const Delta& delta) const {
   const std::optional<Waiter>& waiter = delta.waiter;
-  if (!waiter || !waiter->wants_acks || waiter->pv != vnode.roles.pv) return std::nullopt;
+  if (!waiter || !waiter->wants_acks || waiter->partition_version != vnode.roles.partition_version)
+    return std::nullopt;
   return Origin{waiter->op, waiter->from == 0 ? vnode.self.node : waiter->from, waiter->shard};
 }
 
@@ -182,11 +185,12 @@ void DeltaSender::finish_closed_delta(const ClosedDelta& delta, const CausalDelt
 // Like gossip, a push sends a causal delta of durable data. Each target acknowledges it to the
 // coordinator.
 void DeltaSender::begin_push(KeyPush push) {
-  const AckWaiter waiter{push.op, push.from, push.shard, push.pv, vnode.self.node};
+  const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
   const bool by_dot = push.dot.counter != 0;
   const bool is_empty = push.subkeys.empty() && !by_dot;
-  if (vnode.is_corrupt() || vnode.is_erased() || !vnode.status.has_fence || push.pv != vnode.roles.pv ||
-      is_empty || turn.is_disk_stalled || turn.env.buggify(VnodeSite::kRejectPushRequest) ||
+  if (vnode.is_corrupt() || vnode.is_erased() || !vnode.status.has_fence ||
+      push.partition_version != vnode.roles.partition_version || is_empty || turn.is_disk_stalled ||
+      turn.env.buggify(VnodeFaultPoint::kRejectPushRequest) ||
       (by_dot && !vnode.durable.clock_without_voids().contains(push.dot))) {
     return AckSender(*this).send_ack(waiter, true);
   }
@@ -206,11 +210,12 @@ void DeltaSender::begin_push(KeyPush push) {
 }
 
 void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok) {
-  const AckWaiter waiter{push.op, push.from, push.shard, push.pv, vnode.self.node};
+  const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
   size_t entries = 0;
   for (const CausalDelta::Key& key : causal_delta.keys()) entries += key.entries.size();
   if (!ok || vnode.is_corrupt() || causal_delta.keys().empty() ||
-      entries > turn.env.knobs.vnode.push_entries_max || push.pv != vnode.roles.pv) {
+      entries > turn.env.knobs.vnode.max_push_entries ||
+      push.partition_version != vnode.roles.partition_version) {
     return AckSender(*this).send_ack(waiter, true);
   }
   pb::PeerMessage message;
@@ -221,7 +226,7 @@ void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_del
     if (target == vnode.self.node) {
       AckSender(*this).send_ack(waiter, false);
     } else {
-      if (turn.env.buggify(VnodeSite::kDuplicatePush)) send(target, message);
+      if (turn.env.buggify(VnodeFaultPoint::kDuplicatePush)) send(target, message);
       send(target, message);
     }
   }

@@ -14,12 +14,12 @@
 #include "core/crdt/counter.h"
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
-#include "core/env/vnode_knobs.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
+#include "core/vnode/change_writer.h"
 #include "core/vnode/mutation_applier.h"
 #include "core/vnode/state/scan_cursor_table.h"
-#include "core/vnode/change_writer.h"
 #include "proto/storage.pb.h"
 
 namespace vordb::vnode {
@@ -42,15 +42,15 @@ void GarbageCollector::begin_scan(ScanTask::Kind kind) {
   if (vnode.is_corrupt() || vnode.scan_cursors.in_progress(kind)) return;
   if (kind == ScanTask::Kind::kResults &&
       !vnode.scan_cursors.try_begin_results_scan(vnode.time.at(turn.env.clock.now()).ms() /
-                                          kResultScanIntervalMs))
+                                                 kResultScanIntervalMs))
     return;
-  vnode.scan_cursors.begin(kind,
-                    kind == ScanTask::Kind::kDue ? vnode.time.tick(turn.env.clock.now()) : Hlc{});
+  vnode.scan_cursors.begin(
+      kind, kind == ScanTask::Kind::kDue ? vnode.time.tick(turn.env.clock.now()) : Hlc{});
   scan(kind, turn.env.knobs.vnode.sweep_page_records);
 }
 
 void GarbageCollector::begin_log_trim() {
-  if (!turn.env.buggify(VnodeSite::kDelayLogTrim)) begin_scan(ScanTask::Kind::kDotLog);
+  if (!turn.env.buggify(VnodeFaultPoint::kDelayLogTrim)) begin_scan(ScanTask::Kind::kDotLog);
 }
 
 void GarbageCollector::continue_scans() {
@@ -63,11 +63,13 @@ void GarbageCollector::continue_fast_scans() {
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   for (const ScanTask::Kind kind : ScanCursorTable::kKinds) {
-    if (!vnode.scan_cursors.is_backlogged(kind) || !vnode.scan_cursors.is_ready(kind) || vnode.is_erased()) continue;
+    if (!vnode.scan_cursors.is_backlogged(kind) || !vnode.scan_cursors.is_ready(kind) ||
+        vnode.is_erased())
+      continue;
     // The tasks of the last page may still be waiting for the disk.
     if (kind == ScanTask::Kind::kDue && vnode.tasks.size() > knobs.fast_page_records) continue;
-    if (turn.background_limits.fast_scans.acquire(vnode.id, knobs.fast_scans_max, now_us,
-                                           now_us + kFastScanLeaseUs))
+    if (turn.background_limits.fast_scans.acquire(vnode.id, knobs.max_fast_scans, now_us,
+                                                  now_us + kFastScanLeaseUs))
       scan(kind, knobs.fast_page_records);
   }
 }
@@ -102,8 +104,9 @@ void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
     request.begin = std::move(untrimmed.begin);
     request.end = std::move(untrimmed.end);
   }
-  request.limit_records = turn.env.buggify(VnodeSite::kSingleRecordSweepPage) ? 1 : uint32_t(records);
-  request.limit_bytes = kDotBytesMax;
+  request.limit_records =
+      turn.env.buggify(VnodeFaultPoint::kSingleRecordSweepPage) ? 1 : uint32_t(records);
+  request.limit_bytes = kMaxDotBytes;
   request.is_background = true;
   std::optional<ReadResult> result = read(request);
   if (!result) {
@@ -158,7 +161,8 @@ void GarbageCollector::start_sweeps(const ReadResult& result) {
   // Entries newer than the stable time cannot be deleted yet, so a fast scan would not help.
   const std::string_view last =
       std::string_view(result.records.back().key).substr(kTablePrefixBytes);
-  if (last < gc_queue_name(vnode.stable_time.local, {})) vnode.scan_cursors.mark_backlog(ScanTask::Kind::kDue);
+  if (last < gc_queue_name(vnode.stable_time.local, {}))
+    vnode.scan_cursors.mark_backlog(ScanTask::Kind::kDue);
 }
 
 void GarbageCollector::plan(KeyTask& task) {
@@ -166,7 +170,7 @@ void GarbageCollector::plan(KeyTask& task) {
   if (sweep.subkey == crdt::meta_subkey()) {
     task.load.reads_range = true;
     task.load.range_after = sweep.purge_after;
-    task.load.limit = uint32_t(turn.env.knobs.vnode.step_entries_max);
+    task.load.limit = uint32_t(turn.env.knobs.vnode.max_step_entries);
     if (!vnode.is_sole_owner()) task.load.probes = vnode.log.data_ranges(task.bucket, task.key);
   }
   task.load.point_subkeys.push_back(sweep.subkey);
@@ -181,8 +185,8 @@ bool GarbageCollector::sweep(KeyTask& task) {
   if (due_at(sweep.subkey, entry) != sweep.due_time) {
     // The index row is stale. If the entry still has a due time, it has another row.
     const std::string name = entry_name(task.bucket, task.key, sweep.subkey);
-    open_group().batch.erase(column_family(),
-                             record_key(vnode.id, Table::kGcQueue, gc_queue_name(sweep.due_time, name)));
+    open_group().batch.erase(column_family(), record_key(vnode.id, Table::kGcQueue,
+                                                         gc_queue_name(sweep.due_time, name)));
     return true;
   }
   crdt::EntryKind kind;
@@ -192,7 +196,7 @@ bool GarbageCollector::sweep(KeyTask& task) {
       kind == crdt::EntryKind::kRegister
           ? crdt::can_drop_register(entry, vnode.stable_time.local) && !has_unsealed_gaps()
           : crdt::can_drop_counter(entry, vnode.stable_time.global);
-  if (!collectable || turn.env.buggify(VnodeSite::kKeepObsoleteEntry)) {
+  if (!collectable || turn.env.buggify(VnodeFaultPoint::kKeepObsoleteEntry)) {
     vnode.stable_time.request(sweep.due_time);
     return true;
   }
@@ -208,7 +212,8 @@ bool GarbageCollector::sweep(KeyTask& task) {
 bool GarbageCollector::has_unsealed_gaps() const {
   const auto& replicas = vnode.clock.replicas();
   return std::any_of(replicas.begin(), replicas.end(), [&](const auto& replica) {
-    return !replica.ranges.empty() && is_retired(replica.id, vnode.status.fence, turn.configuration);
+    return !replica.ranges.empty() &&
+           is_retired(replica.id, vnode.status.fence, turn.configuration);
   });
 }
 
@@ -223,11 +228,12 @@ bool GarbageCollector::purge(KeyTask& task) {
   const Hlc now = vnode.time.tick(turn.env.clock.now());
   uint64_t delay_ms =
       std::min(now.ms(), uint64_t(position) * turn.env.knobs.vnode.purge_stagger_ms);
-  if (turn.env.buggify(VnodeSite::kPurgeWithoutStagger)) delay_ms = 0;
+  if (turn.env.buggify(VnodeFaultPoint::kPurgeWithoutStagger)) delay_ms = 0;
   const Entry& meta_entry = *task.load.state.find(crdt::meta_subkey());
-  const bool should_purge = vnode.roles.is_owner && crdt::is_expired_at(meta_entry, now.ms() - delay_ms);
+  const bool should_purge =
+      vnode.roles.is_owner && crdt::is_expired_at(meta_entry, now.ms() - delay_ms);
   if (!should_purge || turn.env.disk.free_space() == FreeSpace::kCritical ||
-      turn.env.buggify(VnodeSite::kDelayPurge))
+      turn.env.buggify(VnodeFaultPoint::kDelayPurge))
     return true;
   if (!has_all_renewals(*turn.configuration.bucket(task.bucket), sweep.due_time)) {
     vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
@@ -237,8 +243,8 @@ bool GarbageCollector::purge(KeyTask& task) {
   sweep.purge_after = task.load.last_subkey;
   if (task.load.has_more) return false;
   const bool removals_pending =
-      !vnode.is_sole_owner() &&
-      (task.load.probe_matched || ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::affects_data));
+      !vnode.is_sole_owner() && (task.load.probe_matched || ChangeWriter(*this).has_uncommitted_log(
+                                                                task, &LoggedKey::affects_data));
   const bool stable = sweep.due_time < vnode.stable_time.local;
   if (!stable) vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
   if (removals_pending || !stable) return true;
@@ -273,7 +279,7 @@ void GarbageCollector::expire_results(const ReadResult& result) {
     const absl::Status opened = decode_record(record.key, record.value, &stored);
     check_corruption(opened);
     if (opened.ok() && Hlc{stored.hlc()}.ms() + kResultTtlMs < now_ms &&
-        !turn.env.buggify(VnodeSite::kKeepStoredResult)) {
+        !turn.env.buggify(VnodeFaultPoint::kKeepStoredResult)) {
       open_group().batch.erase(column_family(), record.key);
     }
   }
@@ -288,7 +294,7 @@ void GarbageCollector::trim_log(const Dot& last, const ReadResult& result) {
     if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) continue;
     const absl::Status opened = decode_record(row.key, row.value, &record);
     check_corruption(opened);
-    if (!opened.ok() || turn.env.buggify(VnodeSite::kKeepLogRecord)) return end_scan(kKind);
+    if (!opened.ok() || turn.env.buggify(VnodeFaultPoint::kKeepLogRecord)) return end_scan(kKind);
     vnode.log.erase(dot, record, column_family(), open_group().batch);
     vnode.log.set_trimmed_through(dot);
   }
@@ -298,13 +304,14 @@ void GarbageCollector::trim_log(const Dot& last, const ReadResult& result) {
 }
 
 void GarbageCollector::begin_strips() {
-  if (vnode.unstripped_entries.empty() || vnode.unstripped_entries.is_stripping() || vnode.is_corrupt() ||
-      vnode.is_erased())
+  if (vnode.unstripped_entries.empty() || vnode.unstripped_entries.is_stripping() ||
+      vnode.is_corrupt() || vnode.is_erased())
     return;
-  if (turn.env.buggify(VnodeSite::kDelayContextStrip)) return;
+  if (turn.env.buggify(VnodeFaultPoint::kDelayContextStrip)) return;
   const uint64_t limit =
-      turn.env.buggify(VnodeSite::kStripSingleEntry) ? 1 : turn.env.knobs.vnode.strips_max;
-  const std::vector<std::string> names = vnode.unstripped_entries.find_strippable(vnode.clock.base(), limit);
+      turn.env.buggify(VnodeFaultPoint::kStripSingleEntry) ? 1 : turn.env.knobs.vnode.max_strips;
+  const std::vector<std::string> names =
+      vnode.unstripped_entries.find_strippable(vnode.clock.base(), limit);
   vnode.unstripped_entries.begin_strips(names.size());
   for (const std::string& raw : names) {
     EntryName name;

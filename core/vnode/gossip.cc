@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/base/assert.h"
-#include "core/env/vnode_knobs.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/vnode/causal_delta_reader.h"
 #include "proto/peer.pb.h"
 
@@ -14,14 +14,15 @@ namespace vordb::vnode {
 using crdt::Dot;
 
 void Gossip::maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas) {
-  if (vnode.progress.in_round(to, true) || turn.env.buggify(VnodeSite::kDelayGossip)) return;
+  if (vnode.progress.in_round(to, true) || turn.env.buggify(VnodeFaultPoint::kDelayGossip)) return;
   begin(to, false, active_replicas);
 }
 
 void Gossip::begin_requested_round(NodeNumber to) { begin(to, true, {}); }
 
 // An incomplete vnode sends nothing, because its entries may contain dots that its clock lacks.
-void Gossip::begin(NodeNumber to, bool is_requested, const std::vector<crdt::ReplicaId>& active_replicas) {
+void Gossip::begin(NodeNumber to, bool is_requested,
+                   const std::vector<crdt::ReplicaId>& active_replicas) {
   if (contains(turn.blocked_peers, to)) return;
   const PeerView* peer = vnode.peers.find(to);
   const bool receives = contains(vnode.roles.receivers, to);
@@ -32,7 +33,7 @@ void Gossip::begin(NodeNumber to, bool is_requested, const std::vector<crdt::Rep
   crdt::VnodeClock omitted = peer->covered_dots();
   for (const crdt::ReplicaId& replica : active_replicas) {
     const crdt::VnodeClock::Range tail{omitted.highest_of(replica) + 1, known.highest_of(replica)};
-    if (tail.first <= tail.last && !turn.env.buggify(VnodeSite::kGossipInFlightMutations))
+    if (tail.first <= tail.last && !turn.env.buggify(VnodeFaultPoint::kGossipInFlightMutations))
       omitted.add(replica, tail);
   }
   if (!is_requested && known.count_missing(omitted) > knobs.catch_up_threshold) return;
@@ -42,7 +43,8 @@ void Gossip::begin(NodeNumber to, bool is_requested, const std::vector<crdt::Rep
     }
     omitted.raise_base(after->replica, after->counter);
   }
-  const uint64_t limit = turn.env.buggify(VnodeSite::kSingleMutationGossip) ? 1 : knobs.gossip_dots_max;
+  const uint64_t limit =
+      turn.env.buggify(VnodeFaultPoint::kSingleMutationGossip) ? 1 : knobs.max_gossip_dots;
   std::vector<Dot> wanted;
   known.for_each_missing(omitted, [&](const Dot& dot) {
     wanted.push_back(dot);

@@ -9,13 +9,13 @@
 #include "core/storage/codec.h"
 #include "core/storage/hlc_upper_bounds.h"
 #include "core/vnode/ack_sender.h"
-#include "core/vnode/stability_tracker.h"
 #include "core/vnode/announcement_handler.h"
 #include "core/vnode/delta_sender.h"
 #include "core/vnode/garbage_collector.h"
 #include "core/vnode/handoff.h"
 #include "core/vnode/read_handler.h"
 #include "core/vnode/snapshot_receiver.h"
+#include "core/vnode/stability_tracker.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/storage.pb.h"
 
@@ -35,7 +35,7 @@ void GroupCommitter::flush() {
   } else if (!vnode.is_erased()) {
     put_clock(group);
   }
-  const bool rewrite = turn.env.buggify(VnodeSite::kRewriteVnodeRecord);
+  const bool rewrite = turn.env.buggify(VnodeFaultPoint::kRewriteVnodeRecord);
   if (group.erases_vnode || group.record_changed || !vnode.durable.has_batch || rewrite) {
     // A batch that follows the drop must not mark the erased replica as live again.
     put_record(vnode.id, vnode.to_record(vnode.is_erased()), &group.batch);
@@ -76,7 +76,7 @@ void GroupCommitter::renew_upper_bound() {
   turn.hlc_upper_bound.request(vnode.stable_time.pending_request());
   if (!vnode.durable.has_batch ||
       turn.hlc_upper_bound.begin_renewal(vnode.time.at(now), now, turn.env.knobs.vnode) ||
-      turn.env.buggify(VnodeSite::kCommitEmptyBatch)) {
+      turn.env.buggify(VnodeFaultPoint::kCommitEmptyBatch)) {
     open_group();
   }
 }
@@ -101,8 +101,9 @@ void GroupCommitter::erase_dropped_buckets() {
 }
 
 std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
-  VORDB_ASSERT(vnode.time.last_announced() < group.lowest_hlc || group.lowest_hlc.word == Hlc::kWordMax,
-               "a timestamp must not be announced before all mutations up to it are durable");
+  VORDB_ASSERT(
+      vnode.time.last_announced() < group.lowest_hlc || group.lowest_hlc.word == Hlc::kMaxWord,
+      "a timestamp must not be announced before all mutations up to it are durable");
   vnode.durable.advance(group);
   if (group.hlc_upper_bound) turn.hlc_upper_bound.mark_durable(*group.hlc_upper_bound);
   for (const Change& change : group.changes) {
@@ -110,7 +111,7 @@ std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
         turn.cache.update(change.hash, change.bucket, change.key, change.subkey, change.entry);
     if (!cached && change.subkey == crdt::kRegisterSubkey &&
         vnode.uncommitted.entries_of_key(change.bucket, change.key).empty() &&
-        !turn.env.buggify(VnodeSite::kSkipCachingWrite)) {
+        !turn.env.buggify(VnodeFaultPoint::kSkipCachingWrite)) {
       // A register's single entry is its complete state. It is not cached if a later batch changes
       // it, because a disk read may already have returned the newer value.
       turn.cache.put_register(change.hash, change.bucket, change.key, change.entry);

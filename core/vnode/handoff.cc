@@ -19,7 +19,9 @@ void Handoff::try_activate(const PeerView& view) {
   Hlc latest;
   for (const NodeNumber other : vnode.roles.peers) {
     const PeerView* peer = vnode.peers.find(other);
-    if (!peer || peer->pv != vnode.roles.pv || peer->has_fence || !peer->clock.empty()) return;
+    if (!peer || peer->partition_version != vnode.roles.partition_version || peer->has_fence ||
+        !peer->clock.empty())
+      return;
     latest = std::max(latest, peer->hlc);
   }
   if (!vnode.clock.empty()) return;
@@ -39,8 +41,8 @@ size_t Handoff::count_covered_owners() const {
   size_t num_covered = 0;
   for (const NodeNumber owner : vnode.roles.owners) {
     const PeerView* peer = vnode.peers.find(owner);
-    const bool covered = peer && peer->pv == vnode.roles.pv && peer->has_fence &&
-                         vnode.durable.clock.covers(peer->clock);
+    const bool covered = peer && peer->partition_version == vnode.roles.partition_version &&
+                         peer->has_fence && vnode.durable.clock.covers(peer->clock);
     if (owner == vnode.self.node || covered) ++num_covered;
   }
   return num_covered;
@@ -75,7 +77,7 @@ void Handoff::update_results_since() {
 void Handoff::advance() {
   if (vnode.is_corrupt()) return maybe_drop();
   if (!vnode.status.has_fence || vnode.incoming_snapshot.in_progress() ||
-      turn.env.buggify(VnodeSite::kDelayHandoff))
+      turn.env.buggify(VnodeFaultPoint::kDelayHandoff))
     return;
   update_results_since();
   if (!vnode.status.is_complete && covers_complete_owner()) {
@@ -126,7 +128,7 @@ void Handoff::maybe_drop() {
   if (!vnode.is_idle() || vnode.progress.in_any_round() || !vnode.snapshot_sessions.empty()) return;
   if (vnode.incoming_snapshot.in_progress()) return;
   if (!vnode.is_corrupt() && !is_handed_off()) return;
-  if (turn.env.buggify(VnodeSite::kDelayErase)) return;
+  if (turn.env.buggify(VnodeFaultPoint::kDelayErase)) return;
   CommitGroup& group = open_group();
   group.erases_vnode = true;
   vnode.lifecycle.begin_drop();

@@ -41,7 +41,8 @@ void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoad&& previous) {
     load.point_subkeys.clear();
   }
   if (previous.purges_probed) {
-    load.probe_matched = previous.probe_matched || ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::is_purge);
+    load.probe_matched = previous.probe_matched ||
+                         ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::is_purge);
     load.purges_probed = true;
     load.probes.clear();
   }
@@ -74,7 +75,7 @@ LoadProgress KeyLoader::load_stored_result(KeyTask& task, ReadResult* read_resul
 // Loads the key's complete state from the cache and applies uncommitted writes to it.
 bool KeyLoader::load_cached(KeyTask& task) {
   const std::shared_ptr<const KeyState> cached = turn.cache.find(task.hash, task.bucket, task.key);
-  if (!cached || turn.env.buggify(VnodeSite::kBypassCacheOnLoad)) return false;
+  if (!cached || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnLoad)) return false;
   task.load.state = *cached;
   for (KeyEntry& entry : vnode.uncommitted.entries_of_key(task.bucket, task.key)) {
     task.load.state.set(entry.subkey, std::move(entry.entry));
@@ -99,8 +100,8 @@ LoadProgress KeyLoader::load_range(KeyTask& task, ReadResult* read_result) {
                    key_end(task.bucket, task.key));
     page.limit_records = load.limit == 0 ? UINT32_MAX : load.limit;
     if (load.limit == 0) return page;
-    page.limit_bytes = kDotBytesMax;
-    if (turn.env.buggify(VnodeSite::kSingleEntryDeleteStep)) page.limit_records = 1;
+    page.limit_bytes = kMaxDotBytes;
+    if (turn.env.buggify(VnodeFaultPoint::kSingleEntryDeleteStep)) page.limit_records = 1;
     return page;
   };
   const std::optional<ReadResult> result = next_result(task, read_result, request);
@@ -125,7 +126,8 @@ void KeyLoader::consume_range(KeyTask& task, const ReadResult& result) {
   }
   const bool whole = load.status.ok() && !load.has_more && !load.range_after;
   load.is_complete = whole;
-  if (whole && load.uncommitted_entries.empty() && !turn.env.buggify(VnodeSite::kSkipCachingLoad)) {
+  if (whole && load.uncommitted_entries.empty() &&
+      !turn.env.buggify(VnodeFaultPoint::kSkipCachingLoad)) {
     turn.cache.put(task.hash, task.bucket, task.key, std::make_shared<KeyState>(load.state));
   }
   for (KeyEntry& entry : load.uncommitted_entries) {

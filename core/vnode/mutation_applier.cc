@@ -14,8 +14,8 @@
 #include "core/crdt/set.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/ack_sender.h"
-#include "core/vnode/replies.h"
 #include "core/vnode/change_writer.h"
+#include "core/vnode/replies.h"
 
 namespace vordb::vnode {
 
@@ -77,13 +77,15 @@ bool MutationApplier::apply_set(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   for (std::string& subkey : subkeys) {
     const Entry* found = task.load.state.find(subkey);
     const Entry current = found ? *found : Entry{};
-    const Entry delta = adds     ? crdt::element_add(current, dot)
-                        : m.causal_context ? crdt::element_remove_observed(current, m.causal_context->past)
-                                 : crdt::element_remove(current);
+    const Entry delta = adds ? crdt::element_add(current, dot)
+                        : m.causal_context
+                            ? crdt::element_remove_observed(current, m.causal_context->past)
+                            : crdt::element_remove(current);
     merge_delta(task, std::move(subkey), delta, affected_subkeys);
   }
   // The reply implies that these elements are absent, but only this owner may have removed them.
-  for (std::string& subkey : absent) attach_unchanged_entry(task, std::move(subkey), affected_subkeys);
+  for (std::string& subkey : absent)
+    attach_unchanged_entry(task, std::move(subkey), affected_subkeys);
   // A renewal that is in flight may revive an expired set, so a removal must take effect there too.
   // It counts as a partial purge, and does not renew the expiry (D12).
   const Entry* meta = task.load.state.find(crdt::meta_subkey());
@@ -118,7 +120,7 @@ bool MutationApplier::apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc
         rejected(ErrorCode::kOverflow, "counter value would overflow a signed 64-bit integer", ""));
     return true;
   }
-  if (p > crdt::kCounterTotalMax - totals.p || n > crdt::kCounterTotalMax - totals.n) {
+  if (p > crdt::kMaxCounterTotal - totals.p || n > crdt::kMaxCounterTotal - totals.n) {
     AckSender(*this).reject(
         m, rejected(ErrorCode::kOverflow,
                     "the counter's total increments or decrements would exceed 2^96",
@@ -144,7 +146,8 @@ bool MutationApplier::apply_delete(KeyTask& task, Hlc hlc) {
   std::vector<std::string> links;
   if (!mutate.dots.empty()) links.push_back(*mutate.purge_after);
   if (task.load.has_more) links.push_back(task.load.last_subkey);
-  const std::optional<Dot> dot = clear_entries(task, hlc, causal_token, !task.load.has_more, std::move(links));
+  const std::optional<Dot> dot =
+      clear_entries(task, hlc, causal_token, !task.load.has_more, std::move(links));
   if (task.load.has_more) {
     mutate.purge_after = task.load.last_subkey;
     return false;
@@ -157,7 +160,8 @@ bool MutationApplier::apply_delete(KeyTask& task, Hlc hlc) {
 // `link_subkeys` has entries that chain this step to them. The expiry is kept but touched by the
 // dot, so that no owner receives part of the key without its expiry, or the removal of expired data
 // after the expiry's renewal (D12).
-std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const CausalToken* causal_token,
+std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc,
+                                                  const CausalToken* causal_token,
                                                   bool is_final_step,
                                                   std::vector<std::string> link_subkeys) {
   std::vector<std::pair<std::string, Entry>> deltas;
@@ -165,8 +169,8 @@ std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const 
     crdt::EntryKind kind;
     if (!crdt::parse_kind(e.subkey, &kind)) continue;
     if (kind == crdt::EntryKind::kElement && crdt::is_element_present(*e.entry)) {
-      Entry delta =
-          causal_token ? crdt::element_remove_observed(*e.entry, causal_token->past) : crdt::element_remove(*e.entry);
+      Entry delta = causal_token ? crdt::element_remove_observed(*e.entry, causal_token->past)
+                                 : crdt::element_remove(*e.entry);
       if (!delta.context.empty()) deltas.emplace_back(e.subkey, std::move(delta));
     } else if (kind == crdt::EntryKind::kCounter && crdt::is_counter_present(*e.entry)) {
       // Totals are cumulative, so the part that the client saw cannot be separated from a newer
@@ -180,7 +184,8 @@ std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const 
   const Dot dot = ChangeWriter(*this).assign_dot(task, hlc);
   if (is_final_step) AckSender(*this).acknowledge(task, dot, hlc);
   std::vector<std::string> affected_subkeys;
-  for (auto& [subkey, delta] : deltas) merge_delta(task, std::move(subkey), delta, affected_subkeys);
+  for (auto& [subkey, delta] : deltas)
+    merge_delta(task, std::move(subkey), delta, affected_subkeys);
   bool purge = false;
   const std::string expiry_subkey = crdt::meta_subkey();
   if (const Entry* meta = task.load.state.find(expiry_subkey); meta && !vnode.is_sole_owner()) {
@@ -188,7 +193,8 @@ std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc, const 
     link_subkeys.push_back(expiry_subkey);
   }
   for (std::string& subkey : link_subkeys) {
-    const bool changed = std::find(affected_subkeys.begin(), affected_subkeys.end(), subkey) != affected_subkeys.end();
+    const bool changed = std::find(affected_subkeys.begin(), affected_subkeys.end(), subkey) !=
+                         affected_subkeys.end();
     if (!changed) attach_unchanged_entry(task, std::move(subkey), affected_subkeys);
   }
   // A non-final step is indexed like a purge, so that a causal delta never omits it.
@@ -207,18 +213,19 @@ void MutationApplier::remove_expiry(KeyTask& task, Hlc hlc) {
 }
 
 void MutationApplier::extend_expiry(KeyTask& task, const Bucket& bucket, Hlc hlc, const Dot& dot,
-                                     std::vector<std::string>& affected_subkeys) {
+                                    std::vector<std::string>& affected_subkeys) {
   if (bucket.config.ttl_seconds == 0) return;
   const std::string subkey = crdt::meta_subkey();
   const Entry* found = task.load.state.find(subkey);
   const Entry current = found ? *found : Entry{};
-  merge_delta(task, subkey, crdt::meta_extend_expiry(current, dot, hlc.ms() + bucket.ttl_ms()), affected_subkeys);
+  merge_delta(task, subkey, crdt::meta_extend_expiry(current, dot, hlc.ms() + bucket.ttl_ms()),
+              affected_subkeys);
 }
 
 // Makes the dot touch an entry without changing it, so that every owner that receives the dot also
 // receives the entry's local state. The entry must be loaded.
 void MutationApplier::attach_unchanged_entry(const KeyTask& task, std::string subkey,
-                                      std::vector<std::string>& affected_subkeys) {
+                                             std::vector<std::string>& affected_subkeys) {
   if (vnode.is_sole_owner()) return;
   const Entry* found = task.load.state.find(subkey);
   auto entry = std::make_shared<const Entry>(found ? *found : Entry{});

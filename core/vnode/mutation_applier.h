@@ -22,7 +22,8 @@ class MutationApplier : Component {
   // it is set. `is_final_step` also schedules the reply. `link_subkeys` are replicated with the dot
   // to chain the steps of a large deletion. Returns nullopt if no dot was needed.
   std::optional<crdt::Dot> clear_entries(KeyTask& task, Hlc hlc, const CausalToken* causal_token,
-                                         bool is_final_step, std::vector<std::string> link_subkeys = {});
+                                         bool is_final_step,
+                                         std::vector<std::string> link_subkeys = {});
   // Removes the expiration time of an otherwise empty key, under a new dot.
   void remove_expiry(KeyTask& task, Hlc hlc);
 
@@ -32,8 +33,9 @@ class MutationApplier : Component {
   bool apply_counter(KeyTask& task, const Bucket& bucket, Hlc hlc);
   bool apply_delete(KeyTask& task, Hlc hlc);
   void extend_expiry(KeyTask& task, const Bucket& bucket, Hlc hlc, const crdt::Dot& dot,
-                      std::vector<std::string>& affected_subkeys);
-  void attach_unchanged_entry(const KeyTask& task, std::string subkey, std::vector<std::string>& affected_subkeys);
+                     std::vector<std::string>& affected_subkeys);
+  void attach_unchanged_entry(const KeyTask& task, std::string subkey,
+                              std::vector<std::string>& affected_subkeys);
   void merge_delta(KeyTask& task, std::string subkey, const crdt::Entry& delta,
                    std::vector<std::string>& affected_subkeys);
 };

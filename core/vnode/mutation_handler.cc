@@ -25,7 +25,8 @@ bool is_collection(const Bucket& bucket) { return bucket.config.type != BucketTy
 }  // namespace
 
 std::optional<ClientError> MutationHandler::admission_error(const KeyMutation& mutation) const {
-  if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.lifecycle.is_dropped()) return not_owner();
+  if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.lifecycle.is_dropped())
+    return not_owner();
   if (vnode.is_corrupt()) return corrupt_partition();
   if (!vnode.status.has_fence) return not_synced();
   if (turn.is_clock_ahead) return clock_ahead();
@@ -99,7 +100,7 @@ void MutationHandler::plan(KeyTask& task) {
     // With some entries removed, a counter would show a value that it never had. It is therefore
     // deleted in one step, unless it has already expired.
     const bool whole = !mutate.is_purging && bucket->config.type == BucketType::kPnCounter;
-    load.limit = whole ? 0 : uint32_t(turn.env.knobs.vnode.step_entries_max);
+    load.limit = whole ? 0 : uint32_t(turn.env.knobs.vnode.max_step_entries);
     return;
   }
   switch (m.operation) {
@@ -117,7 +118,8 @@ void MutationHandler::plan(KeyTask& task) {
     default:
       // A blind put leaves the due-index row of an old expiry or tombstone behind. The garbage
       // collector deletes that row.
-      if (vnode.allows_blind_writes() && bucket->config.ttl_seconds == 0 && !m.causal_context) return;
+      if (vnode.allows_blind_writes() && bucket->config.ttl_seconds == 0 && !m.causal_context)
+        return;
       load.point_subkeys.emplace_back(crdt::kRegisterSubkey);
   }
 }
@@ -154,7 +156,8 @@ bool MutationHandler::apply(KeyTask& task) {
   }
   // A coordinator with a newer partition version may know that another owner has handled
   // idempotency keys in the meantime.
-  if (!m.request_token.empty() && (!vnode.has_all_results() || m.pv > vnode.roles.pv))
+  if (!m.request_token.empty() &&
+      (!vnode.has_all_results() || m.partition_version > vnode.roles.partition_version))
     return reject(idempotency_not_ready());
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   const Entry* meta = task.load.state.find(crdt::meta_subkey());
@@ -171,10 +174,10 @@ bool MutationHandler::handle_retry(KeyTask& task) {
   const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
   const StoredResult& stored = *task.load.stored_result;
   if (stored.fingerprint != fingerprint_of(m)) {
-    AckSender(*this).reject(
-        m, rejected(ErrorCode::kTokenReused,
-                    "the idempotency key was already used for a different request",
-                    "use a new idempotency key for each request"));
+    AckSender(*this).reject(m,
+                            rejected(ErrorCode::kTokenReused,
+                                     "the idempotency key was already used for a different request",
+                                     "use a new idempotency key for each request"));
     return true;
   }
   AckSender(*this).acknowledge_noop(task, stored.hlc);
@@ -200,9 +203,10 @@ bool MutationHandler::purge_step(KeyTask& task, Hlc hlc) {
     return false;
   }
   mutate.purge_after = task.load.last_subkey;
-  if (++mutate.purge_steps < turn.env.knobs.vnode.purge_steps_max) return false;
+  if (++mutate.purge_steps < turn.env.knobs.vnode.max_purge_steps) return false;
   AckSender(*this).reject(
-      m, rejected(ErrorCode::kPurging, "the key has expired and its old data is still being removed", "retry"));
+      m, rejected(ErrorCode::kPurging,
+                  "the key has expired and its old data is still being removed", "retry"));
   return true;
 }
 

@@ -13,8 +13,8 @@
 
 #include "core/base/prefetch.h"
 #include "core/crdt/set.h"
-#include "core/env/vnode_knobs.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/replies.h"
 
@@ -33,7 +33,8 @@ void ReadHandler::begin(KeyRead&& read) {
   KeyReadReply reply;
   reply.op = read.op;
   reply.now_ms = vnode.time.last().ms();
-  reply.has_version_changed = read.pv != vnode.roles.pv || !vnode.roles.is_serving() || vnode.lifecycle.is_dropped();
+  reply.has_version_changed = read.partition_version != vnode.roles.partition_version ||
+                              !vnode.roles.is_serving() || vnode.lifecycle.is_dropped();
   if (reply.has_version_changed) {
     turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
     return;
@@ -54,7 +55,7 @@ void ReadHandler::begin(KeyRead&& read) {
   }
   if (read.subkeys.empty() && read.limit == 0 && !read.after) {
     auto cached = turn.cache.find(read.key_hash, read.bucket, read.key);
-    if (cached && !turn.env.buggify(VnodeSite::kBypassCacheOnRead)) {
+    if (cached && !turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) {
       send_reply(read, std::move(cached), false, *vnode.durable.token(vnode.id), durable_base());
       return;
     }
@@ -72,11 +73,12 @@ void ReadHandler::begin(KeyRead&& read) {
 
 std::optional<CachedKey> ReadHandler::find_cached(const CachedRead& read) {
   if (read.now_ms != 0) observe_time(read.now_ms);
-  if (read.pv != vnode.roles.pv || !vnode.roles.is_serving() || vnode.is_erased() || vnode.is_corrupt() ||
-      !vnode.status.has_fence || !vnode.status.is_synced || vnode.is_stale())
+  if (read.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving() ||
+      vnode.is_erased() || vnode.is_corrupt() || !vnode.status.has_fence ||
+      !vnode.status.is_synced || vnode.is_stale())
     return std::nullopt;
   const KeyState* state = turn.cache.peek(read.key_hash, read.bucket, read.key);
-  if (!state || turn.env.buggify(VnodeSite::kBypassCacheOnRead)) return std::nullopt;
+  if (!state || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) return std::nullopt;
   const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
   if (exposes_expiry(*state, now_ms)) return std::nullopt;
   std::string context = causal_token_of(*state, now_ms, *vnode.durable.token(vnode.id));
@@ -89,17 +91,18 @@ void ReadHandler::observe_time(uint64_t now_ms) {
   vnode.time.advance(now);
 }
 
-void ReadHandler::deliver(Envelope reply, uint64_t pv, bool exposes_expiry) {
+void ReadHandler::deliver(Envelope reply, uint64_t partition_version, bool exposes_expiry) {
   if (!exposes_expiry) {
     turn.outbox.push_back(std::move(reply));
     return;
   }
-  open_group().held_replies.push_back({std::move(reply), pv});
+  open_group().held_replies.push_back({std::move(reply), partition_version});
 }
 
 void ReadHandler::send_held_reply(HeldReply held_reply) {
   if (auto* read = std::get_if<KeyReadReply>(&held_reply.envelope.message)) {
-    read->has_version_changed = held_reply.pv != vnode.roles.pv || !vnode.roles.is_serving();
+    read->has_version_changed =
+        held_reply.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving();
   }
   turn.outbox.push_back(std::move(held_reply.envelope));
 }
@@ -139,8 +142,9 @@ void ReadHandler::resume(ReadTask task, ReadResult* read_result) {
     if (!result->records.empty()) {
       SharedEntry entry = decode(result->records[0], &status);
       if (!status.ok()) return finish(task, ReadResult{status, {}, false});
-      task.state.set(task.is_reading_meta ? crdt::meta_subkey() : task.read.subkeys[task.next_subkey],
-                     std::move(entry));
+      task.state.set(
+          task.is_reading_meta ? crdt::meta_subkey() : task.read.subkeys[task.next_subkey],
+          std::move(entry));
     }
     if (!task.is_reading_meta) ++task.next_subkey;
     task.is_reading_meta = false;
@@ -177,7 +181,7 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
   const bool newest = task.groups_at_start == vnode.durable.applied_groups();
   if (!vnode.uncommitted.entries_of_key(read.bucket, read.key).empty()) {
     turn.cache.erase(read.key_hash);
-  } else if (whole && newest && !turn.env.buggify(VnodeSite::kSkipCachingRead)) {
+  } else if (whole && newest && !turn.env.buggify(VnodeFaultPoint::kSkipCachingRead)) {
     turn.cache.put(read.key_hash, read.bucket, read.key, state);
   }
   send_reply(read, std::move(state), result.more, *task.token, std::move(task.base));
@@ -189,7 +193,8 @@ crdt::VersionVector ReadHandler::durable_base() const {
 
 // An entry from another owner may contain a dot that the local clock lacks. The token must cover
 // that dot too.
-std::string ReadHandler::causal_token_of(const KeyState& state, uint64_t now_ms, const ReadToken& token) {
+std::string ReadHandler::causal_token_of(const KeyState& state, uint64_t now_ms,
+                                         const ReadToken& token) {
   if (vnode.is_sole_owner() && now_ms == 0) return token.encoded;
   std::optional<CausalToken> extended;
   for (const KeyEntry& e : state.entries) {
@@ -210,8 +215,8 @@ bool ReadHandler::exposes_expiry(const KeyState& state, uint64_t now_ms) const {
   return now_ms != 0 && expires_between(state, turn.hlc_upper_bound.durable_bound().ms(), now_ms);
 }
 
-void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state, bool has_more,
-                       const ReadToken& token, crdt::VersionVector base) {
+void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state,
+                             bool has_more, const ReadToken& token, crdt::VersionVector base) {
   if (!state->entries.empty()) prefetch(state->entries[0].entry.get());
   KeyReadReply reply;
   reply.op = read.op;
@@ -220,22 +225,23 @@ void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState
   reply.now_ms = vnode.time.last().ms();
   const uint64_t expiry_now_ms = read.now_ms == 0 ? 0 : reply.now_ms;
   reply.context = causal_token_of(*reply.state, expiry_now_ms, token);
-  reply.has_version_changed = read.pv != vnode.roles.pv;
+  reply.has_version_changed = read.partition_version != vnode.roles.partition_version;
   reply.base = std::move(base);
   reply.is_stale = vnode.is_stale();
   const bool held = exposes_expiry(*reply.state, expiry_now_ms);
-  deliver(to_coordinator(vnode.self.node, read, std::move(reply)), read.pv, held);
+  deliver(to_coordinator(vnode.self.node, read, std::move(reply)), read.partition_version, held);
 }
 
 void ReadHandler::begin_listing(KeyList list) {
   // A listing queries only one owner. An owner that is not synced, or has dropped its data, would
   // omit keys that all others have.
-  if (vnode.is_erased() || !vnode.status.has_fence || !vnode.status.is_synced || turn.is_disk_stalled) {
+  if (vnode.is_erased() || !vnode.status.has_fence || !vnode.status.is_synced ||
+      turn.is_disk_stalled) {
     KeyListReply reply;
     reply.op = list.op;
-    reply.error = vnode.is_erased()   ? not_owner()
+    reply.error = vnode.is_erased()      ? not_owner()
                   : turn.is_disk_stalled ? disk_stalled()
-                                      : not_synced();
+                                         : not_synced();
     turn.outbox.push_back(to_coordinator(vnode.self.node, list, std::move(reply)));
     return;
   }
@@ -260,7 +266,7 @@ void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
       ReadRequest page = range_read(Table::kEntries, task.from, bucket_end(task.list.bucket));
       page.limit_records = uint32_t(turn.env.knobs.vnode.list_page_records);
       page.limit_bytes = turn.options.max_reply_bytes;
-      if (turn.env.buggify(VnodeSite::kSingleRecordListPage)) page.limit_records = 1;
+      if (turn.env.buggify(VnodeFaultPoint::kSingleRecordListPage)) page.limit_records = 1;
       return page;
     };
     const std::optional<ReadResult> result = next_result(task, read_result, request);
@@ -277,8 +283,8 @@ void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
       const bool expired =
           name.subkey == crdt::meta_subkey() && crdt::is_expired_at(*entry, task.list.now_ms);
       const bool visible = is_visible(name.subkey, *entry, task.list.now_ms);
-      task.exposes_expiry |= expires_between(name.subkey, *entry,
-                                             turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
+      task.exposes_expiry |= expires_between(
+          name.subkey, *entry, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
       if (visible) task.keys.emplace_back(name.key);
       if (!visible && !expired) continue;
       // The key's other entries are irrelevant, so skip to the next key.

@@ -33,7 +33,7 @@ class ReadHandler : Component {
  private:
   // Advances the HLC, so that later requests evaluate expiry at `now_ms` or later.
   void observe_time(uint64_t now_ms);
-  void deliver(Envelope reply, uint64_t pv, bool exposes_expiry);
+  void deliver(Envelope reply, uint64_t partition_version, bool exposes_expiry);
   ReadRequest next_read(const ReadTask& task) const;
   void finish(ReadTask& task, const ReadResult& result);
   // The gap-free prefix of the durable clock, sent with a reply; empty without other replicas.

@@ -51,8 +51,7 @@ absl::Status Recovery::recover_unstripped() {
     const ReadRequest entry_at = point_read(Table::kEntries, name);
     const ReadResult found = turn.env.disk.read_at_start(entry_at);
     if (!found.status.ok()) return found.status;
-    if (found.records.empty())
-      return absl::DataLossError("an index row refers to a missing entry");
+    if (found.records.empty()) return absl::DataLossError("an index row refers to a missing entry");
     Entry entry;
     absl::Status decoded = decode_entry(entry_at.begin, found.records[0].value, &entry);
     if (!decoded.ok()) return decoded;

@@ -53,7 +53,8 @@ ClientError bucket_deleted() {
   return rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", "");
 }
 
-void reject_without_vnode(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox) {
+void reject_without_vnode(const KeyMutation& mutation, NodeNumber self,
+                          std::vector<Envelope>& outbox) {
   KeyMutationReply reply;
   reply.op = mutation.op;
   reply.error = not_owner();

@@ -24,9 +24,9 @@ ClientError rejected(ErrorCode code, std::string message, std::string hint);
 
 ClientError not_owner();
 ClientError corrupt_partition();
-ClientError read_failed();     // a disk read failed without evidence of corruption
-ClientError not_synced();      // the vnode is not active or has not caught up yet
-ClientError replica_behind();  // the client's causal token is ahead of this replica
+ClientError read_failed();            // a disk read failed without evidence of corruption
+ClientError not_synced();             // the vnode is not active or has not caught up yet
+ClientError replica_behind();         // the client's causal token is ahead of this replica
 ClientError idempotency_not_ready();  // a previous owner may have handled the idempotency key
 ClientError clock_ahead();
 ClientError disk_stalled();
@@ -34,7 +34,8 @@ ClientError bucket_deleted();
 
 // Rejects a request for a partition for which this node has no vnode, without creating one. Such
 // requests come from peers with a different configuration.
-void reject_without_vnode(const KeyMutation& mutation, NodeNumber self, std::vector<Envelope>& outbox);
+void reject_without_vnode(const KeyMutation& mutation, NodeNumber self,
+                          std::vector<Envelope>& outbox);
 void reject_without_vnode(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox);
 void reject_without_vnode(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox);
 void reject_without_vnode(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox);

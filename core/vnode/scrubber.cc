@@ -7,8 +7,8 @@
 #include "core/crdt/counter.h"
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
-#include "core/env/vnode_knobs.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/vnode/state/session_id.h"
 #include "core/vnode/state/stored_vnode.h"
@@ -47,7 +47,7 @@ void Scrubber::tick() {
   }
   if (interval_us() == 0) return;
   if (vnode.scrub.is_due(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
-      turn.env.buggify(VnodeSite::kStartScrubEarly))
+      turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
     begin(false);
 }
 
@@ -61,7 +61,7 @@ void Scrubber::compare_range() {
   if (!can_scrub()) return vnode.scrub.stop();
   const NodeNumber peer = vnode.scrub.peer();
   if (!contains(vnode.roles.owners, peer) || vnode.scrub.is_out_of_retries() ||
-      turn.env.buggify(VnodeSite::kAbortScrub))
+      turn.env.buggify(VnodeFaultPoint::kAbortScrub))
     return abandon_peer();
   ScrubTask task;
   task.peer = peer;
@@ -76,7 +76,7 @@ void Scrubber::compare_range() {
 
 void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch) {
   if (!can_scrub() || epoch != turn.configuration.epoch ||
-      turn.env.buggify(VnodeSite::kReportScrubIncomparable))
+      turn.env.buggify(VnodeFaultPoint::kReportScrubIncomparable))
     return respond(from, request.session(), kIncomparable, 0);
   ScrubTask task;
   task.peer = from;
@@ -157,9 +157,9 @@ std::optional<ReadRequest> Scrubber::next_read(const ScrubTask& task) const {
   }
   // Beyond this many entries the range is known to differ. The limit is relative to the peer's
   // count, because the peer's range size may be much larger than the local one.
-  const uint64_t entries_max = task.peer_digest.entries + 4 * turn.env.knobs.vnode.scrub_records;
-  const bool differs =
-      task.is_responder && (task.clock_hash != task.peer_clock_hash || task.digest.entries > entries_max);
+  const uint64_t max_entries = task.peer_digest.entries + 4 * turn.env.knobs.vnode.scrub_records;
+  const bool differs = task.is_responder && (task.clock_hash != task.peer_clock_hash ||
+                                             task.digest.entries > max_entries);
   if (task.is_done || differs) return std::nullopt;
   ReadRequest page = table_read(Table::kEntries);
   page.begin.append(task.cursor);
@@ -221,7 +221,8 @@ absl::Status Scrubber::hash_entry(const Record& record, ScrubTask& task) const {
 void Scrubber::finish(ScrubTask task) {
   turn.env.disk.close_snapshot(task.disk_snapshot);
   if (task.is_responder) {
-    const bool comparable = task.clock_hash == task.peer_clock_hash && task.epoch == turn.configuration.epoch;
+    const bool comparable =
+        task.clock_hash == task.peer_clock_hash && task.epoch == turn.configuration.epoch;
     const Verdict verdict = !comparable                       ? kIncomparable
                             : task.digest == task.peer_digest ? kSame
                                                               : kDifferent;

@@ -9,16 +9,16 @@
 
 #include "core/base/assert.h"
 #include "core/crdt/merge.h"
-#include "core/env/vnode_knobs.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/vnode/ack_sender.h"
-#include "core/vnode/stability_tracker.h"
+#include "core/vnode/change_writer.h"
 #include "core/vnode/garbage_collector.h"
-#include "core/vnode/update_merger.h"
+#include "core/vnode/stability_tracker.h"
 #include "core/vnode/state/key_update.h"
 #include "core/vnode/state/session_id.h"
-#include "core/vnode/change_writer.h"
+#include "core/vnode/update_merger.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::vnode {
@@ -33,13 +33,14 @@ void SnapshotReceiver::maybe_fetch(NodeNumber from) {
   snapshot.set_queued_source(0);
   if (snapshot.in_progress() || vnode.is_corrupt() || vnode.is_erased()) return;
   if (!(vnode.roles.is_serving() || vnode.needs_snapshot_to_drain()) || !peer) return;
-  if (vnode.clock.covers(peer->clock) && !turn.env.buggify(VnodeSite::kForceSnapshotFetch)) return;
-  if (turn.incoming_snapshots >= turn.env.knobs.vnode.fetches_max ||
-      turn.env.buggify(VnodeSite::kDelaySnapshotFetch))
+  if (vnode.clock.covers(peer->clock) && !turn.env.buggify(VnodeFaultPoint::kForceSnapshotFetch))
+    return;
+  if (turn.incoming_snapshots >= turn.env.knobs.vnode.max_fetches ||
+      turn.env.buggify(VnodeFaultPoint::kDelaySnapshotFetch))
     return snapshot.set_queued_source(from);
   ++turn.incoming_snapshots;
-  VORDB_ASSERT(turn.incoming_snapshots <= turn.env.knobs.vnode.fetches_max,
-               "the number of incoming snapshots per shard must not exceed fetches_max");
+  VORDB_ASSERT(turn.incoming_snapshots <= turn.env.knobs.vnode.max_fetches,
+               "the number of incoming snapshots per shard must not exceed max_fetches");
   snapshot.begin(from, new_session_id(turn.env.random));
   request_part();
 }
@@ -48,14 +49,15 @@ void SnapshotReceiver::request_part() {
   pb::PeerMessage message;
   vnode.incoming_snapshot.build_request(turn.env.clock.monotonic_us(),
                                         message.mutable_snapshot_pull());
-  if (turn.env.buggify(VnodeSite::kDuplicatePartRequest)) send(vnode.incoming_snapshot.source(), message);
+  if (turn.env.buggify(VnodeFaultPoint::kDuplicatePartRequest))
+    send(vnode.incoming_snapshot.source(), message);
   send(vnode.incoming_snapshot.source(), message);
 }
 
 void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& from) {
   IncomingSnapshot& snapshot = vnode.incoming_snapshot;
   if (!snapshot.expects(part, from.node)) return;
-  if (snapshot.should_abort(part, from) || turn.env.buggify(VnodeSite::kAbortSnapshotFetch))
+  if (snapshot.should_abort(part, from) || turn.env.buggify(VnodeFaultPoint::kAbortSnapshotFetch))
     return abort_session();
   if (!snapshot.begin_part(part, from)) return;
   MergeTask common;
@@ -77,7 +79,8 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   if (!snapshot.buffer_log(part, vnode.roles.epoch, vnode.clock)) return abort_session();
   // The shard's incoming snapshots share the configured rate.
   const uint64_t rate = turn.options.handoff_bytes_per_s;
-  const uint64_t cost_us = rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate;
+  const uint64_t cost_us =
+      rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate;
   snapshot.end_part(part.last(), turn.env.clock.monotonic_us() + cost_us);
   if (part.last()) {
     vnode.tasks.hold();
@@ -110,7 +113,8 @@ void SnapshotReceiver::poll() {
   // A corrupt vnode accepts no parts.
   if (sender_left || vnode.is_corrupt() || snapshot.is_out_of_retries(now_us, knobs))
     return abort_session();
-  if (snapshot.should_request(now_us, knobs) || turn.env.buggify(VnodeSite::kRequestPartWithoutDelay))
+  if (snapshot.should_request(now_us, knobs) ||
+      turn.env.buggify(VnodeFaultPoint::kRequestPartWithoutDelay))
     request_part();
 }
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "core/base/assert.h"
-#include "core/env/vnode_knobs.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/vnode/state/key_update.h"
 #include "core/vnode/state/session_id.h"
@@ -26,7 +26,7 @@ void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber fro
   const uint64_t now_us = turn.env.clock.monotonic_us();
   SnapshotSessionTable& sessions = vnode.snapshot_sessions;
   if (sessions.is_outdated(from, pull) ||
-      (sessions.is_idle(from) && turn.env.buggify(VnodeSite::kDropSenderSession)))
+      (sessions.is_idle(from) && turn.env.buggify(VnodeFaultPoint::kDropSenderSession)))
     end_session(from);
   const Action action = sessions.handle_request(from, pull, now_us);
   if (action == Action::kNone) return;
@@ -76,7 +76,7 @@ void SnapshotSender::resume(SnapshotSendTask task, ReadResult* read_result) {
 }
 
 PartLimits SnapshotSender::part_limits() const {
-  if (turn.env.buggify(VnodeSite::kSingleRecordSnapshotPart)) return {1, 1};
+  if (turn.env.buggify(VnodeFaultPoint::kSingleRecordSnapshotPart)) return {1, 1};
   return {uint32_t(turn.env.knobs.vnode.part_records), turn.env.knobs.vnode.part_bytes};
 }
 
@@ -188,7 +188,7 @@ void SnapshotSender::end_idle_sessions() {
     const bool receiver_left = !contains(vnode.roles.peers, to);
     const bool timed_out =
         sessions.has_timed_out(to, now_us, turn.env.knobs.vnode.snapshot_idle_timeout_us) ||
-        turn.env.buggify(VnodeSite::kTimeOutSenderSession);
+        turn.env.buggify(VnodeFaultPoint::kTimeOutSenderSession);
     const PeerView* view = vnode.peers.find_current(to, vnode.peer_context(turn.configuration));
     const bool delivered = view && sessions.is_delivered(to, *view);
     if (sessions.is_idle(to) && (receiver_left || timed_out || delivered)) end_session(to);

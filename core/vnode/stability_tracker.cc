@@ -28,9 +28,10 @@ void StabilityTracker::merge_fence(const Fence& fence) {
   if (!vnode.is_superseded() || !vnode.status.has_fence) return;
   // This node runs from a cloned disk or a restored backup, and must not serve.
   mutable_status().has_fence = false;
-  turn.env.telemetry.log(LogLevel::kError,
-                         "peers report a later start of this node, so its disk is a clone or backup; "
-                         "deactivating this vnode");
+  turn.env.telemetry.log(
+      LogLevel::kError,
+      "peers report a later start of this node, so its disk is a clone or backup; "
+      "deactivating this vnode");
 }
 
 void StabilityTracker::seal_retired_replicas() {
@@ -82,7 +83,8 @@ void StabilityTracker::update_stable_time() {
   vnode.stable_time.is_limited_locally = true;
   const Hlc own = announced_time();
   if (vnode.is_sole_owner()) return vnode.stable_time.advance(own, vnode.durable.clock, {});
-  if (!vnode.status.has_fence || !vnode.durable.has_batch || turn.env.buggify(VnodeSite::kDelayStableTime))
+  if (!vnode.status.has_fence || !vnode.durable.has_batch ||
+      turn.env.buggify(VnodeFaultPoint::kDelayStableTime))
     return;
   const auto views = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));
   if (views) vnode.stable_time.advance(own, vnode.durable.clock, *views);

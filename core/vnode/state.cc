@@ -18,8 +18,9 @@ State::State(PlacementId placement, const VnodeInit& init, const Configuration& 
   update_roles(configuration);
   // There is no fence to learn (D8) if the placement still has its initial owners, so that nothing
   // was written before, or if no other node can have data.
-  const bool is_initial_owner = roles.is_owner && id.n > 0 && id.n <= kReplicationMax &&
-                                roles.pv <= configuration.replication_since[id.n - 1];
+  const bool is_initial_owner =
+      roles.is_owner && id.n > 0 && id.n <= kMaxReplication &&
+      roles.partition_version <= configuration.replication_since[id.n - 1];
   status.has_fence = status.is_complete = status.is_synced = is_sole_owner() || is_initial_owner;
   if (is_initial_owner) status.results_since_epoch = roles.idempotency_owner_since;
   status.fence.raise(self);
@@ -43,7 +44,7 @@ PeerView State::own_view(const Configuration& configuration) const {
   view.retired_contexts = retired_contexts(durable, configuration);
   view.sealed_counters = sealed_counters(durable);
   view.epoch = roles.epoch;
-  view.pv = roles.pv;
+  view.partition_version = roles.partition_version;
   view.has_fence = durable.status.has_fence;
   view.is_complete = durable.status.is_complete;
   view.content_hash = announcement_hash(view);
@@ -51,7 +52,8 @@ PeerView State::own_view(const Configuration& configuration) const {
 }
 
 bool State::is_converged(const Configuration& configuration) const {
-  if (stable_time.pending_request() != Hlc{} || !durable.status.has_fence || !durable.status.is_complete)
+  if (stable_time.pending_request() != Hlc{} || !durable.status.has_fence ||
+      !durable.status.is_complete)
     return false;
   const auto views = peers.agreeing_views(peer_context(configuration));
   if (!views) return false;
@@ -66,16 +68,17 @@ std::vector<std::pair<NodeNumber, uint64_t>> State::unacknowledged_dots() const 
   std::vector<std::pair<NodeNumber, uint64_t>> missing;
   for (const NodeNumber receiver : roles.receivers) {
     const PeerView* peer = peers.find(receiver);
-    missing.emplace_back(receiver, local.count_missing(peer ? peer->covered_dots() : crdt::VnodeClock{}));
+    missing.emplace_back(receiver,
+                         local.count_missing(peer ? peer->covered_dots() : crdt::VnodeClock{}));
   }
   return missing;
 }
 
 void State::update_roles(const Configuration& configuration) {
-  const uint64_t pv_before = roles.pv;
+  const uint64_t partition_version_before = roles.partition_version;
   roles = roles_of(configuration, id, self.node);
   // Announcements made under another partition version do not count toward a move.
-  if (roles.pv != pv_before) announcement_schedule.mark_urgent();
+  if (roles.partition_version != partition_version_before) announcement_schedule.mark_urgent();
   peers.retain_peers(roles.peers);
   progress.retain_peers(roles.peers);
   std::erase_if(catch_up.first_missing,

@@ -10,19 +10,19 @@
 #include "core/base/ids.h"
 #include "core/cluster/config/configuration.h"
 #include "core/crdt/vnode_clock.h"
-#include "core/vnode/peers/catch_up_state.h"
 #include "core/vnode/peers/announcement_schedule.h"
+#include "core/vnode/peers/catch_up_state.h"
 #include "core/vnode/peers/peer_progress.h"
 #include "core/vnode/peers/peer_view_table.h"
 #include "core/vnode/peers/roles.h"
 #include "core/vnode/peers/stable_time.h"
 #include "core/vnode/peers/vnode_time.h"
-#include "core/vnode/state/request_tracker.h"
 #include "core/vnode/state/dot_log.h"
 #include "core/vnode/state/durable_cut.h"
 #include "core/vnode/state/hlc_upper_bound.h"
 #include "core/vnode/state/incoming_snapshot.h"
 #include "core/vnode/state/lifecycle.h"
+#include "core/vnode/state/request_tracker.h"
 #include "core/vnode/state/scan_cursor_table.h"
 #include "core/vnode/state/scrub_progress.h"
 #include "core/vnode/state/snapshot_session_table.h"
@@ -88,7 +88,8 @@ struct State {
   bool is_corrupt() const { return lifecycle.is_corrupt(); }
   // Whether this owner has every stored result, so that an unknown idempotency key is new (D17).
   bool has_all_results() const {
-    return roles.is_idempotency_owner && status.results_since_epoch == roles.idempotency_owner_since;
+    return roles.is_idempotency_owner &&
+           status.results_since_epoch == roles.idempotency_owner_since;
   }
   // Whether this node has stopped deduplicating idempotency keys but has stored results that are
   // not durable yet. It must not announce (report its clock to its peers) meanwhile, because its
@@ -130,9 +131,10 @@ struct State {
   // hashed relative to the next one, so that equivalent states have equal fingerprints.
   void add_to(Fingerprint& fingerprint) const;
   void check_invariants() const;
-  VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped_entries, log, lifecycle, durable,
-               peers, stable_time, announcement_schedule, progress, catch_up, incoming_snapshot, snapshot_sessions,
-               uncommitted, tasks, scan_cursors, requests, scrub)
+  VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped_entries, log, lifecycle,
+               durable, peers, stable_time, announcement_schedule, progress, catch_up,
+               incoming_snapshot, snapshot_sessions, uncommitted, tasks, scan_cursors, requests,
+               scrub)
 };
 
 }  // namespace vordb::vnode

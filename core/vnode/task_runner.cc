@@ -10,12 +10,12 @@
 #include "core/vnode/garbage_collector.h"
 #include "core/vnode/gossip.h"
 #include "core/vnode/key_loader.h"
-#include "core/vnode/update_merger.h"
 #include "core/vnode/mutation_handler.h"
 #include "core/vnode/read_handler.h"
 #include "core/vnode/scrubber.h"
 #include "core/vnode/snapshot_receiver.h"
 #include "core/vnode/snapshot_sender.h"
+#include "core/vnode/update_merger.h"
 
 namespace vordb::vnode {
 
@@ -114,7 +114,8 @@ void TaskRunner::run(CollectTask& task, ReadResult* read_result) {
   } else if (const auto* delta = std::get_if<ClosedDelta>(&task.purpose)) {
     if (status->ok()) DeltaSender(*this).finish_closed_delta(*delta, task.causal_delta);
   } else {
-    DeltaSender(*this).finish_push(std::get<KeyPush>(task.purpose), task.causal_delta, status->ok());
+    DeltaSender(*this).finish_push(std::get<KeyPush>(task.purpose), task.causal_delta,
+                                   status->ok());
   }
 }
 

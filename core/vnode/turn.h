@@ -25,7 +25,7 @@ struct Turn {
   const NodeOptions& options;
   KeyCache& cache;
   uint16_t shard = 0;
-  std::vector<Envelope>& outbox;        // messages to other actors
+  std::vector<Envelope>& outbox;              // messages to other actors
   std::vector<PlacementId>& vnodes_to_flush;  // flushed at the end of the turn
   HlcUpperBound& hlc_upper_bound;
   uint32_t& incoming_snapshots;  // number in progress on this shard

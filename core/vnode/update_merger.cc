@@ -9,9 +9,9 @@
 #include "core/crdt/merge.h"
 #include "core/storage/codec.h"
 #include "core/vnode/ack_sender.h"
+#include "core/vnode/change_writer.h"
 #include "core/vnode/garbage_collector.h"
 #include "core/vnode/state/key_update.h"
-#include "core/vnode/change_writer.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::vnode {
@@ -19,11 +19,11 @@ namespace vordb::vnode {
 using crdt::Entry;
 using crdt::ReplicaId;
 
-void UpdateMerger::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t pv,
-                     bool is_background) {
+void UpdateMerger::receive(const pb::Updates& updates, const ReplicaId& from,
+                           uint64_t partition_version, bool is_background) {
   MergeTask prototype;
   prototype.is_background = is_background;
-  prototype.pv = pv;
+  prototype.partition_version = partition_version;
   prototype.from = from;
   prototype.base = vector_from_pb(updates.base());
   prototype.hlc = Hlc{updates.hlc()};
@@ -110,8 +110,8 @@ void UpdateMerger::apply(KeyTask& task) {
       }
       after.context.remove_covered(base_after);
       if (after != before) {
-        task.load.state.set(remote.subkey, ChangeWriter(*this).write_entry(task, remote.subkey, &before,
-                                                                     std::move(after)));
+        task.load.state.set(remote.subkey, ChangeWriter(*this).write_entry(
+                                               task, remote.subkey, &before, std::move(after)));
       }
     }
   }
@@ -119,7 +119,7 @@ void UpdateMerger::apply(KeyTask& task) {
   GarbageCollector(*this).begin_strips();
   for (const Origin& origin : merge.origins) {
     AckSender(*this).acknowledge_merge(
-        {origin.op, origin.node, origin.shard, merge.pv, merge.from.node}, dropped);
+        {origin.op, origin.node, origin.shard, merge.partition_version, merge.from.node}, dropped);
   }
 }
 

@@ -18,7 +18,7 @@ class UpdateMerger : Component {
 
   // Starts a merge task for each key. `partition_version` is the sender's. `is_background` gives
   // the disk reads low priority.
-  void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t pv,
+  void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t partition_version,
                bool is_background = false);
   // Starts the merge task of one key. `prototype` has the fields shared by all keys of the message.
   // Returns false if the update is malformed or its bucket is not known yet.

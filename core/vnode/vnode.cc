@@ -7,14 +7,12 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/storage/codec.h"
 #include "core/vnode/ack_sender.h"
-#include "core/vnode/stability_tracker.h"
 #include "core/vnode/announcement_handler.h"
 #include "core/vnode/catch_up.h"
-#include "core/vnode/group_committer.h"
 #include "core/vnode/delta_sender.h"
 #include "core/vnode/garbage_collector.h"
+#include "core/vnode/group_committer.h"
 #include "core/vnode/handoff.h"
-#include "core/vnode/update_merger.h"
 #include "core/vnode/mutation_handler.h"
 #include "core/vnode/peers/unissued_dots.h"
 #include "core/vnode/read_handler.h"
@@ -22,7 +20,9 @@
 #include "core/vnode/scrubber.h"
 #include "core/vnode/snapshot_receiver.h"
 #include "core/vnode/snapshot_sender.h"
+#include "core/vnode/stability_tracker.h"
 #include "core/vnode/task_runner.h"
+#include "core/vnode/update_merger.h"
 #include "core/wire/peer_codec.h"
 #include "proto/peer.pb.h"
 #include "proto/storage.pb.h"
@@ -43,8 +43,9 @@ void Vnode::run_step(Turn& turn, Step&& step) {
 }
 
 void Vnode::step(KeyMutation&& mutation, Turn& turn) {
-  run_step(turn,
-           [&](const Component& component) { MutationHandler(component).begin(std::move(mutation)); });
+  run_step(turn, [&](const Component& component) {
+    MutationHandler(component).begin(std::move(mutation));
+  });
 }
 
 void Vnode::step(KeyRead&& read, Turn& turn) { ReadHandler({state_, turn}).begin(std::move(read)); }
@@ -53,7 +54,9 @@ std::optional<CachedKey> Vnode::find_cached(const CachedRead& read, Turn& turn) 
   return ReadHandler({state_, turn}).find_cached(read);
 }
 
-void Vnode::step(KeyList list, Turn& turn) { ReadHandler({state_, turn}).begin_listing(std::move(list)); }
+void Vnode::step(KeyList list, Turn& turn) {
+  ReadHandler({state_, turn}).begin_listing(std::move(list));
+}
 
 void Vnode::step(KeyPush push, Turn& turn) {
   run_step(turn,
@@ -76,9 +79,10 @@ void Vnode::receive(const pb::PeerMessage& message, const Component& component) 
   if (from.node != message.from_node()) return;
   if (has_unissued_dots(state_.self, state_.clock.highest_of(state_.self), message)) {
     turn.env.telemetry.record_violation("PeerMessage: dots that the receiver has not issued");
-    turn.env.telemetry.log(LogLevel::kWarning,
-                           "rejected a peer message with mutation IDs that this vnode has not issued; "
-                           "the sender's state is corrupt");
+    turn.env.telemetry.log(
+        LogLevel::kWarning,
+        "rejected a peer message with mutation IDs that this vnode has not issued; "
+        "the sender's state is corrupt");
     return;
   }
   if (!StabilityTracker(component).admit_sender(from)) return;
@@ -91,7 +95,8 @@ void Vnode::receive(const pb::PeerMessage& message, const Component& component) 
   } else if (message.has_scrub_response()) {
     Scrubber(component).receive(message.scrub_response(), from.node);
   } else if (!state_.status.has_fence ||
-             !(state_.roles.is_serving() || (is_fetching_snapshot() && message.has_snapshot_part())) ||
+             !(state_.roles.is_serving() ||
+               (is_fetching_snapshot() && message.has_snapshot_part())) ||
              turn.env.disk.free_space() == FreeSpace::kCritical) {
     // An empty vnode accepts no data before it has the fence (D8), and a draining one accepts only
     // the snapshot that it needs for its handoff. Gossip resends dropped data where needed.
@@ -99,13 +104,13 @@ void Vnode::receive(const pb::PeerMessage& message, const Component& component) 
     // stall, and no owner could delete data to free space.
     return;
   } else if (message.has_delta()) {
-    UpdateMerger(component).receive(message.delta(), from, message.pv());
+    UpdateMerger(component).receive(message.delta(), from, message.partition_version());
   } else if (message.has_push()) {
-    UpdateMerger(component).receive(message.push(), from, message.pv());
+    UpdateMerger(component).receive(message.push(), from, message.partition_version());
   } else if (message.has_gossip()) {
     const pb::Updates& updates = message.gossip();
     CatchUp(component).record_batch(from.node, updates);
-    UpdateMerger(component).receive(updates, from, message.pv(), true);
+    UpdateMerger(component).receive(updates, from, message.partition_version(), true);
     if (!updates.unlogged()) return;
     TaskRunner(component)
         .run_queued_tasks();  // merge first, so that these dots do not trigger a snapshot
@@ -130,7 +135,8 @@ ReceiverState Vnode::state_for(const pb::PeerMessage& message,
   if (!state_.status.has_fence) return ReceiverState::kUnfenced;
   if (!roles().is_serving())
     return roles().is_draining ? ReceiverState::kDraining : ReceiverState::kFormerOwner;
-  if (!roles().is_owner) return is_caught_up() ? ReceiverState::kCaughtUp : ReceiverState::kReceiving;
+  if (!roles().is_owner)
+    return is_caught_up() ? ReceiverState::kCaughtUp : ReceiverState::kReceiving;
   return state_.status.is_complete ? ReceiverState::kOwner : ReceiverState::kIncomplete;
 }
 
@@ -158,7 +164,7 @@ void Vnode::on_configuration_change(Turn& turn) {
 }
 
 void Vnode::tick(Turn& turn) {
-  if (state_.is_erased() || turn.env.buggify(VnodeSite::kSkipTick)) return;
+  if (state_.is_erased() || turn.env.buggify(VnodeFaultPoint::kSkipTick)) return;
   run_step(turn, [&](const Component& component) {
     GarbageCollector(component).continue_scans();
     if (state_.is_sole_owner() || state_.is_erased()) return;
@@ -177,15 +183,16 @@ void Vnode::scrub(Turn& turn) {
 void Vnode::announce_to_all(Turn& turn) { AnnouncementHandler({state_, turn}).announce_to_all(); }
 
 std::optional<IdleDigest> Vnode::idle_digest(Turn& turn) const {
-  if (state_.announcement_schedule.is_first_broadcast_pending() || state_.is_erased() || !state_.durable.has_batch)
+  if (state_.announcement_schedule.is_first_broadcast_pending() || state_.is_erased() ||
+      !state_.durable.has_batch)
     return std::nullopt;
   if (state_.has_pending_results()) return std::nullopt;
   IdleDigest digest;
   digest.content_hash = state_.own_view(turn.configuration).content_hash;
   if (!state_.announcement_schedule.is_last_broadcast(digest.content_hash)) return std::nullopt;
-  digest.hlc =
-      state_.time.max_announceable(state_.uncommitted.lowest_hlc(),
-                               state_.hlc_upper_bound(turn.hlc_upper_bound), turn.env.clock.now());
+  digest.hlc = state_.time.max_announceable(state_.uncommitted.lowest_hlc(),
+                                            state_.hlc_upper_bound(turn.hlc_upper_bound),
+                                            turn.env.clock.now());
   digest.stable_time = state_.stable_time.local;
   digest.requested_stable_time = state_.stable_time.pending_request();
   return digest;
@@ -198,7 +205,7 @@ void Vnode::on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t e
 }
 
 void Vnode::sweep(Turn& turn) {
-  if (state_.is_erased() || turn.env.buggify(VnodeSite::kDelaySweep)) return;
+  if (state_.is_erased() || turn.env.buggify(VnodeFaultPoint::kDelaySweep)) return;
   run_step(turn, [&](const Component& component) {
     StabilityTracker(component).update_stable_time();
     GarbageCollector(component).begin_scan(ScanTask::Kind::kDue);
@@ -226,13 +233,15 @@ void Vnode::resume_backlog(Turn& turn) {
 bool Vnode::needs_poll() const {
   const bool announces =
       state_.announcement_schedule.is_urgent() && !state_.is_erased() && !state_.is_sole_owner();
-  return announces || !state_.unstripped_entries.empty() || state_.incoming_snapshot.queued_source() != 0 ||
-         is_fetching_snapshot() || !state_.snapshot_sessions.empty() || has_backlog();
+  return announces || !state_.unstripped_entries.empty() ||
+         state_.incoming_snapshot.queued_source() != 0 || is_fetching_snapshot() ||
+         !state_.snapshot_sessions.empty() || has_backlog();
 }
 
 uint64_t Vnode::dot_log_records() const {
   if (state_.is_sole_owner()) return 0;
-  return state_.durable.clock_without_voids().count_missing(crdt::VnodeClock(state_.log.trimmed_through()));
+  return state_.durable.clock_without_voids().count_missing(
+      crdt::VnodeClock(state_.log.trimmed_through()));
 }
 
 void Vnode::flush(Turn& turn) { GroupCommitter({state_, turn}).flush(); }

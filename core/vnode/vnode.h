@@ -107,8 +107,8 @@ class Vnode {
   bool is_dropped() const { return state_.lifecycle.is_dropped(); }
   // Whether the vnode has neither data nor a role in the configuration.
   bool is_unused() const {
-    return !roles().is_serving() && !roles().is_draining && !has_data() && !is_dropped() && is_idle() &&
-           !state_.durable.has_batch;
+    return !roles().is_serving() && !roles().is_draining && !has_data() && !is_dropped() &&
+           is_idle() && !state_.durable.has_batch;
   }
   bool has_data() const { return !state_.durable.clock.empty(); }
   const crdt::VnodeClock& durable_clock() const { return state_.durable.clock; }

@@ -25,14 +25,14 @@ ClientError bad_request(std::string message) {
 }
 
 // Fast path for the two most common responses, `ok` and `value`. Returns false for other kinds, or
-// if the response might exceed `bytes_max`; the caller then builds a pb::Response.
+// if the response might exceed `max_bytes`; the caller then builds a pb::Response.
 bool encode_small(uint32_t request_id, std::string_view key, const ClientReply& reply,
-                  size_t bytes_max, std::string* out) {
+                  size_t max_bytes, std::string* out) {
   const bool is_value = reply.kind == ClientReply::Kind::kValue;
   if (!is_value && reply.kind != ClientReply::Kind::kOk) return false;
   constexpr size_t kFieldsBytes = 64;  // upper bound for everything except the strings
   const size_t size_bound = kFieldsBytes + key.size() + reply.value.size() + reply.context.size();
-  if (size_bound > bytes_max) return false;
+  if (size_bound > max_bytes) return false;
   MessageWriter message(size_bound);
   if (is_value) {
     message.write_message(pb::Response::kValueFieldNumber, [&] {
@@ -125,9 +125,9 @@ void ClientCodec::encode(uint32_t request_id, std::string_view key, ClientReply&
     message->set_request_id(request_id);
     to_pb(key,
           ClientReply::from_error({.code = ErrorCode::kTooLarge,
-                               .outcome = Outcome::kRejected,
-                               .message = "the response exceeds the maximum frame size",
-                               .hint = "set limit to read it in pages"}),
+                                   .outcome = Outcome::kRejected,
+                                   .message = "the response exceeds the maximum frame size",
+                                   .hint = "set limit to read it in pages"}),
           message);
     bytes = message->ByteSizeLong();
   }

@@ -310,10 +310,10 @@ TEST_CASE("client codec: encodes every kind of response") {
 
 TEST_CASE("client codec: errors carry a code, an outcome and a hint") {
   const pb::Response response = encode(ClientReply::from_error({.code = ErrorCode::kTypeMismatch,
-                                                            .outcome = Outcome::kRejected,
-                                                            .message = "wrong type",
-                                                            .hint = "use add",
-                                                            .expected_type = "orswot"}));
+                                                                .outcome = Outcome::kRejected,
+                                                                .message = "wrong type",
+                                                                .hint = "use add",
+                                                                .expected_type = "orswot"}));
   CHECK(response.error().code() == "BAD_REQUEST");
   CHECK(response.error().message() == "wrong type (the bucket's type is orswot)");
   CHECK(response.error().outcome() == pb::REJECTED);

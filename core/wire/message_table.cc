@@ -34,8 +34,8 @@ constexpr MessageRow with_cells(MessageRow row, const Cells& cells) {
 constexpr MessageRow with_dispatch_checks(MessageRow row) {
   return with_cells(row, {{},
                           {},
-                          {S::kStarting, S::kNoCluster, S::kWrongCluster, S::kWrongMember, S::kNonMember,
-                           S::kUnacceptedSender}});
+                          {S::kStarting, S::kNoCluster, S::kWrongCluster, S::kWrongMember,
+                           S::kNonMember, S::kUnacceptedSender}});
 }
 
 // A request from a coordinator to a vnode. kFromSelf is possible because, after a node rejoins, its

@@ -33,7 +33,9 @@ struct MessageRow {
   ActorKind to = ActorKind::kVnode;
   std::array<Handling, kReceiverStates> handling_by_state{};
 
-  constexpr Handling handling(ReceiverState state) const { return handling_by_state[size_t(state)]; }
+  constexpr Handling handling(ReceiverState state) const {
+    return handling_by_state[size_t(state)];
+  }
   constexpr bool is_possible(ReceiverState state) const {
     return handling(state) != Handling::kImpossible;
   }

@@ -115,7 +115,8 @@ TEST_CASE("message table: a row lists only states of its receiving actor") {
 TEST_CASE("message table: only requests can be rejected") {
   for (const MessageRow& row : vordb::message_table()) {
     bool rejected = false;
-    for (const Handling effect : row.handling_by_state) rejected = rejected || effect == Handling::kRejected;
+    for (const Handling effect : row.handling_by_state)
+      rejected = rejected || effect == Handling::kRejected;
     const pb::PeerMessage message = with_body(row);
     const pb::ClusterMessage& inner = message.cluster_message();
     const bool is_request = row.from == ActorKind::kCoordinator || message.has_scrub_request() ||
@@ -136,7 +137,8 @@ TEST_CASE("message table: a non-member can send only join, bootstrap and discove
       message.set_from_node(harness.shard().node() + 1);
       const ReceiverState state =
           harness.shard().receiver_state({harness.shard().node(), 0}, message);
-      const bool dropped = state < ReceiverState::kAbsent && row.handling(state) == Handling::kIgnored;
+      const bool dropped =
+          state < ReceiverState::kAbsent && row.handling(state) == Handling::kIgnored;
       if (!dropped) names.insert(row.name());
     }
     return names;

@@ -14,7 +14,8 @@ namespace vordb {
 namespace {
 
 const ConstraintChecker& constraints() {
-  static const ConstraintChecker instance({pb::PeerMessage::descriptor()}, ConstraintChecker::UnknownFieldPolicy::kReject);
+  static const ConstraintChecker instance({pb::PeerMessage::descriptor()},
+                                          ConstraintChecker::UnknownFieldPolicy::kReject);
   return instance;
 }
 

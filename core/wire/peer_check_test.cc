@@ -104,11 +104,11 @@ TEST_CASE("peer check: ranges in the schema match the constants in the code") {
   CHECK(max_of(pb::PeerError::descriptor(), "code") == int64_t(ErrorCode::kUndecodable));
   CHECK(max_of(pb::PeerError::descriptor(), "outcome") == int64_t(Outcome::kUnknown));
   CHECK(max_of(pb::MemberRecord::descriptor(), "status") == int64_t(MemberStatus::kRemoved));
-  CHECK(max_of(pb::MemberRecord::descriptor(), "node") == kNodesMax);
-  CHECK(max_of(pb::Configuration::descriptor(), "last_node") == kNodesMax);
-  CHECK(max_of(pb::PeerMessage::descriptor(), "replication_n") == kReplicationMax);
-  CHECK(max_of(pb::AnnouncementDigest::descriptor(), "replication_n") == kReplicationMax);
-  CHECK(max_of(pb::CausalToken::descriptor(), "replication_n") == kReplicationMax);
+  CHECK(max_of(pb::MemberRecord::descriptor(), "node") == kMaxNodes);
+  CHECK(max_of(pb::Configuration::descriptor(), "last_node") == kMaxNodes);
+  CHECK(max_of(pb::PeerMessage::descriptor(), "replication_n") == kMaxReplication);
+  CHECK(max_of(pb::AnnouncementDigest::descriptor(), "replication_n") == kMaxReplication);
+  CHECK(max_of(pb::CausalToken::descriptor(), "replication_n") == kMaxReplication);
 }
 
 TEST_CASE("peer check: a timestamp of 2^47 milliseconds or more is rejected with its field name") {
@@ -162,7 +162,7 @@ TEST_CASE("peer check: missing, duplicate and unsorted values are rejected with 
   CHECK(error_of(message) == "KeyEntry.subkey: must be a valid subkey");
   message = sample_delta();
   message.mutable_delta()->mutable_keys(0)->mutable_dots(0)->mutable_dot()->set_counter(
-      crdt::kDotCounterMax + 1);
+      crdt::kMaxDotCounter + 1);
   CHECK(error_of(message) == "Dot.counter: must be at most 4611686018427387904");
   message = sample_delta();
   message.mutable_delta()->mutable_base(0)->add_above(0);

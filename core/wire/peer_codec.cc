@@ -89,7 +89,7 @@ absl::Status decode_entries(const google::protobuf::RepeatedPtrField<pb::KeyEntr
 }
 
 void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
-  out->set_pv(from.pv);
+  out->set_partition_version(from.partition_version);
   pb::MutateRequest* to = out->mutable_mutate();
   encode_origin(from, to->mutable_origin());
   to->set_bucket_id(from.bucket);
@@ -116,7 +116,7 @@ void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
 }
 
 void encode_body(const KeyRead& from, pb::PeerMessage* out) {
-  out->set_pv(from.pv);
+  out->set_partition_version(from.partition_version);
   pb::ReadRequest* to = out->mutable_read();
   encode_origin(from, to->mutable_origin());
   to->set_bucket_id(from.bucket);
@@ -166,7 +166,7 @@ void encode_body(const KeyListReply& from, pb::PeerMessage* out) {
 }
 
 void encode_body(const KeyPush& from, pb::PeerMessage* out) {
-  out->set_pv(from.pv);
+  out->set_partition_version(from.partition_version);
   pb::PushRequest* to = out->mutable_push_request();
   encode_origin(from, to->mutable_origin());
   to->set_bucket_id(from.bucket);
@@ -190,7 +190,7 @@ PlacementId placement_of(const pb::PeerMessage& message) {
 absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   const pb::MutateRequest& from = message.mutate();
   if (absl::Status origin = decode_origin(from.origin(), message, to); !origin.ok()) return origin;
-  to->pv = message.pv();
+  to->partition_version = message.partition_version();
   to->placement = placement_of(message);
   to->bucket = from.bucket_id();
   to->key_hash = cluster::ring_hash(from.bucket_id(), from.key());
@@ -225,7 +225,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
 absl::Status decode_body(const pb::PeerMessage& message, KeyRead* to) {
   const pb::ReadRequest& from = message.read();
   if (absl::Status origin = decode_origin(from.origin(), message, to); !origin.ok()) return origin;
-  to->pv = message.pv();
+  to->partition_version = message.partition_version();
   to->placement = placement_of(message);
   to->bucket = from.bucket_id();
   to->key_hash = cluster::ring_hash(from.bucket_id(), from.key());
@@ -275,7 +275,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyListReply* to) {
 absl::Status decode_body(const pb::PeerMessage& message, KeyPush* to) {
   const pb::PushRequest& from = message.push_request();
   if (absl::Status origin = decode_origin(from.origin(), message, to); !origin.ok()) return origin;
-  to->pv = message.pv();
+  to->partition_version = message.partition_version();
   to->placement = placement_of(message);
   to->bucket = from.bucket_id();
   to->key = from.key();

@@ -36,7 +36,7 @@ KeyMutation sample_mutation() {
   KeyMutation m;
   m.op = 1ull << 60;
   m.shard = 4;
-  m.pv = 19;
+  m.partition_version = 19;
   m.placement = kPlacement;
   m.bucket = 31;
   m.operation = Operation::kSetAdd;
@@ -56,7 +56,7 @@ KeyRead sample_read() {
   r.op = 9;
   r.from = kSender;
   r.shard = 1;
-  r.pv = 20;
+  r.partition_version = 20;
   r.placement = kPlacement;
   r.bucket = 1;
   r.key = "key";
@@ -115,7 +115,7 @@ std::vector<std::pair<Message, ActorId>> all_messages() {
   listed.more = true;
   KeyPush push;
   push.op = 4;
-  push.pv = 21;
+  push.partition_version = 21;
   push.placement = kPlacement;
   push.bucket = 40;
   push.key = "k";
@@ -203,7 +203,7 @@ TEST_CASE("peer codec: a mutation and its reply round-trip") {
   CHECK(envelope.node == 0);
   CHECK(decoded.op == m.op);
   CHECK(decoded.shard == m.shard);
-  CHECK(decoded.pv == m.pv);
+  CHECK(decoded.partition_version == m.partition_version);
   CHECK(decoded.placement == m.placement);
   CHECK(decoded.bucket == m.bucket);
   CHECK(decoded.key_hash == m.key_hash);

@@ -10,7 +10,7 @@ namespace {
 
 // Only this many replica IDs can be referenced, which keeps the linear search cheap. Further IDs
 // are always written in full.
-constexpr size_t kBackRefsMax = 64;
+constexpr size_t kMaxBackRefs = 64;
 
 // ---- traversal: visits every replica ID in a message. The order is part of the wire format.
 
@@ -120,11 +120,11 @@ void walk(pb::PeerMessage* message, F& visit) {
 
 // The replica IDs that have been written in full so far.
 struct ReplicaTable {
-  std::array<pb::ReplicaId*, kBackRefsMax> replicas;
+  std::array<pb::ReplicaId*, kMaxBackRefs> replicas;
   size_t count = 0;
 
   void add(pb::ReplicaId* replica) {
-    if (count < kBackRefsMax) replicas[count++] = replica;
+    if (count < kMaxBackRefs) replicas[count++] = replica;
   }
 };
 

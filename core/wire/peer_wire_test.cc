@@ -30,7 +30,7 @@ pb::PeerMessage replicated_write() {
   to_pb(kReplicas[0], message.mutable_from_replica());
   message.set_cluster(0x1234567890abcdef);
   message.set_epoch(19);
-  message.set_pv(19);
+  message.set_partition_version(19);
   pb::Updates* updates = message.mutable_delta();
   for (const crdt::ReplicaId& replica : kReplicas) {
     pb::ReplicaClock* clock = updates->add_base();

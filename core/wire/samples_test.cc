@@ -51,7 +51,7 @@ struct Sample {
 
 // ---- filling every field of a message with a valid value
 
-constexpr int kDepthMax = 9;
+constexpr int kMaxDepth = 9;
 void fill(AnyMessage* message, int depth, uint32_t round);
 
 std::string sample_text(const FieldDescriptor* field, uint32_t round) {
@@ -207,7 +207,7 @@ void check_record(const std::string& name, const std::string& key, const AnyMess
 template <typename M>
 M filled() {
   M message;
-  fill(&message, kDepthMax, 0);
+  fill(&message, kMaxDepth, 0);
   return message;
 }
 
@@ -231,7 +231,7 @@ Configuration sample_configuration() {
   config.ttl_seconds = 60;
   Configuration next = *create_bucket(result, config);
   next.members[2].status = MemberStatus::kLeaving;
-  next.partitions[0].move_epoch = next.partitions[0].pv = next.epoch;
+  next.partitions[0].move_epoch = next.partitions[0].partition_version = next.epoch;
   next.partitions[0].next_owners = {1, 2};
   next.partitions[1].draining_owners = {3};
   next.removed_epoch = 16;
@@ -287,7 +287,7 @@ pb::PeerMessage peer_message(const MessageRow& row) {
   AnyMessage* parent = &message;
   if (row.is_cluster) parent = message.mutable_cluster_message();
   const FieldDescriptor* body = parent->GetDescriptor()->FindFieldByNumber(row.body);
-  fill(parent->GetReflection()->MutableMessage(parent, body), kDepthMax, 0);
+  fill(parent->GetReflection()->MutableMessage(parent, body), kMaxDepth, 0);
   message.mutable_from_replica()->set_node(message.from_node());
   message.clear_has_back_refs();
   set_valid_configurations(&message);
@@ -358,8 +358,8 @@ TEST_CASE("samples: every client request and response") {
     for (int i = 0; i < bodies->field_count(); ++i) {
       std::unique_ptr<AnyMessage> message(
           google::protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New());
-      fill(message.get(), kDepthMax, 0);
-      fill(message->GetReflection()->MutableMessage(message.get(), bodies->field(i)), kDepthMax, 0);
+      fill(message.get(), kMaxDepth, 0);
+      fill(message->GetReflection()->MutableMessage(message.get(), bodies->field(i)), kMaxDepth, 0);
       check_wire("client/" + type->name() + "." + bodies->field(i)->name(), *message);
     }
   }

@@ -38,9 +38,10 @@ bool Authenticator::set_configuration(std::shared_ptr<const Configuration> confi
   const User* const anonymous_user = configuration_->user(kAnonymousName);
   anonymous_user_ = anonymous_user ? anonymous_user->id : kNoUser;
   anonymous_has_data_access_ =
-      anonymous_user &&
-      std::any_of(anonymous_user->grants.begin(), anonymous_user->grants.end(),
-                  [](const Grant& grant) { return grant.rights != bit_of(Right::kMonitor); });
+      anonymous_user && std::any_of(anonymous_user->grants.begin(), anonymous_user->grants.end(),
+                                    [](const Grant& grant) {
+                                      return grant.permissions != bit_of(Permission::kMonitor);
+                                    });
   return changed;
 }
 
@@ -73,7 +74,8 @@ std::optional<ClientError> Login::log_in(const Credentials& credentials) {
 }
 
 bool Login::invalidate_if_revoked() {
-  if (!user_ || user_ == kNoUser || user_ == authenticator_.find_user(name_, secret_hash_)) return false;
+  if (!user_ || user_ == kNoUser || user_ == authenticator_.find_user(name_, secret_hash_))
+    return false;
   audit_.record_rejection({name_, address_, "login", "", "secret revoked"});
   user_ = kNoUser;
   return true;
@@ -84,10 +86,10 @@ ClientError Login::reject_unauthenticated(const std::string& action) {
   return reject(kNoUser, action, "", unauthenticated("authentication required"));
 }
 
-std::optional<ClientError> Login::authorize(Right right, const std::string& action) {
-  if (has_permission(authenticator_.configuration(), user(), right)) return std::nullopt;
+std::optional<ClientError> Login::authorize(Permission permission, const std::string& action) {
+  if (has_permission(authenticator_.configuration(), user(), permission)) return std::nullopt;
   return user() == kNoUser ? reject_unauthenticated(action)
-                           : reject(user(), action, "", forbidden_error(right));
+                           : reject(user(), action, "", forbidden_error(permission));
 }
 
 void Login::audit_reply_impl(UserId user, Operation operation, const std::string& bucket,

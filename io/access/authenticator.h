@@ -15,7 +15,7 @@
 namespace vordb::io {
 
 // The maximum request size before authentication. Large enough for any credentials.
-inline constexpr uint32_t kUnauthenticatedBytesMax = 8192;
+inline constexpr uint32_t kMaxUnauthenticatedBytes = 8192;
 
 // Looks up users by their credentials, in one shard's copy of the cluster configuration.
 class Authenticator {
@@ -55,8 +55,10 @@ class Login {
   // Whether the connection is subject to the memory limits and eviction of UnauthenticatedPool. One
   // successful login lifts them permanently, since a proxy may mix requests with and without
   // credentials on one connection.
-  bool is_restricted() const { return !has_logged_in_ && !authenticator_.anonymous_has_data_access(); }
-  // Whether a request may exceed kUnauthenticatedBytesMax.
+  bool is_restricted() const {
+    return !has_logged_in_ && !authenticator_.anonymous_has_data_access();
+  }
+  // Whether a request may exceed kMaxUnauthenticatedBytes.
   bool allows_large_requests() const { return user() != kNoUser && !is_restricted(); }
 
   // Returns kUnauthenticated for invalid credentials, or kNotReady if the user is unknown and the
@@ -66,7 +68,7 @@ class Login {
   // Reverts to the anonymous user.
   void log_out() { user_.reset(); }
   // Whether the connection should be closed because of failed logins.
-  bool has_failed_too_often() const { return failed_logins_ >= kFailuresMax; }
+  bool has_failed_too_often() const { return failed_logins_ >= kMaxFailures; }
   // Call after users or secrets change. Returns true if the credentials used to log in are no
   // longer valid; the connection then has no user.
   bool invalidate_if_revoked();
@@ -76,7 +78,7 @@ class Login {
   ClientError reject_unauthenticated(const std::string& action);
   // Returns an error if the user lacks `permission`. Only for admin requests; the request
   // coordinator authorizes all others.
-  std::optional<ClientError> authorize(Right right, const std::string& action);
+  std::optional<ClientError> authorize(Permission permission, const std::string& action);
   // Call for each coordinator reply to a request by `user`. Audits permission errors and bucket
   // changes. For the anonymous user, replaces kForbidden with kUnauthenticated.
   void audit_reply(UserId user, Operation operation, const std::string& bucket,
@@ -89,7 +91,7 @@ class Login {
   AuditEntry audit_entry(UserId user, std::string action, std::string object) const;
 
  private:
-  static constexpr uint32_t kFailuresMax = 3;
+  static constexpr uint32_t kMaxFailures = 3;
 
   void audit_reply_impl(UserId user, Operation operation, const std::string& bucket,
                         ClientReply* reply);

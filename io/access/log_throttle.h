@@ -18,11 +18,11 @@ class LogThrottle {
       window_end_us_ = now_us + 1'000'000;
       logged_addresses_.clear();
     }
-    return logged_addresses_.size() < kAddressesMax && logged_addresses_.insert(address).second;
+    return logged_addresses_.size() < kMaxAddresses && logged_addresses_.insert(address).second;
   }
 
  private:
-  static constexpr size_t kAddressesMax = 64;
+  static constexpr size_t kMaxAddresses = 64;
 
   std::mutex mutex_;
   uint64_t window_end_us_ = 0;

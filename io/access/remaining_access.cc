@@ -8,15 +8,16 @@ namespace vordb::io {
 namespace {
 
 bool grants_overlap(const Grant& held, const Grant& revoked) {
-  if (held.allows(Right::kAdmin)) return true;
-  return (held.rights & revoked.rights) != 0 &&
+  if (held.allows(Permission::kAdmin)) return true;
+  return (held.permissions & revoked.permissions) != 0 &&
          (held.covers(revoked.pattern) || revoked.covers(held.pattern));
 }
 
 }  // namespace
 
-std::vector<std::string> remaining_access_warnings(const UserChange& change, const std::vector<User>& users,
-                                          bool authentication_enabled) {
+std::vector<std::string> remaining_access_warnings(const UserChange& change,
+                                                   const std::vector<User>& users,
+                                                   bool authentication_enabled) {
   const bool deleted = change.kind == UserChange::Kind::kDelete;
   if (!deleted && change.kind != UserChange::Kind::kRevoke) return {};
   if (!authentication_enabled)

@@ -19,10 +19,10 @@
 namespace vordb::io {
 namespace {
 
-constexpr size_t kSmallFileBytesMax = 1u << 20;
-constexpr size_t kSecretsMax = 4;
-constexpr size_t kSecretCharactersMin = 32;
-constexpr size_t kSecretCharactersMax = 1024;
+constexpr size_t kMaxSmallFileBytes = 1u << 20;
+constexpr size_t kMaxSecrets = 4;
+constexpr size_t kMinSecretCharacters = 32;
+constexpr size_t kMaxSecretCharacters = 1024;
 
 absl::Status unreadable_file(const std::string& path, int error) {
   return absl::NotFoundError(
@@ -37,7 +37,7 @@ absl::StatusOr<std::string> read_with_mode(const std::string& path, mode_t* mode
   struct stat status {};
   ssize_t bytes_read = ::fstat(fd, &status) == 0 && ::fcntl(fd, F_SETFL, 0) == 0 ? 1 : -1;
   std::string bytes;
-  while (bytes_read > 0 && bytes.size() <= kSmallFileBytesMax) {
+  while (bytes_read > 0 && bytes.size() <= kMaxSmallFileBytes) {
     char chunk[4096];
     bytes_read = ::read(fd, chunk, sizeof chunk);
     if (bytes_read > 0) bytes.append(chunk, size_t(bytes_read));
@@ -98,17 +98,17 @@ absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path) {
           path, ": line ", line_number,
           " contains white space, which is not allowed in a secret; comments must begin with #"));
     }
-    if (secret.size() < kSecretCharactersMin || secret.size() > kSecretCharactersMax) {
+    if (secret.size() < kMinSecretCharacters || secret.size() > kMaxSecretCharacters) {
       return absl::InvalidArgumentError(
           absl::StrCat(path, ": line ", line_number, " has ", secret.size(),
-                       " characters; a secret must have ", kSecretCharactersMin, " to ",
-                       kSecretCharactersMax, "; generate one with `vordb-cli secret`"));
+                       " characters; a secret must have ", kMinSecretCharacters, " to ",
+                       kMaxSecretCharacters, "; generate one with `vordb-cli secret`"));
     }
     secrets.emplace_back(secret);
   }
-  if (secrets.empty() || secrets.size() > kSecretsMax) {
+  if (secrets.empty() || secrets.size() > kMaxSecrets) {
     return absl::InvalidArgumentError(absl::StrCat(path, " contains ", secrets.size(),
-                                                   " secrets; expected 1 to ", kSecretsMax,
+                                                   " secrets; expected 1 to ", kMaxSecrets,
                                                    ", one per line"));
   }
   return secrets;

@@ -11,7 +11,7 @@ struct TlsAcceptor::Client {
 
   Socket socket;
   boost::asio::steady_timer deadline;
-  DoneCallback done;            // empty after it has been called
+  DoneCallback done;    // empty after it has been called
   std::string address;  // empty until the first byte, so that port probes are not logged
   std::chrono::steady_clock::time_point started_at;  // start of the handshake
   UnauthenticatedPool* pool = nullptr;
@@ -65,8 +65,8 @@ void TlsAcceptor::begin_handshakes() {
 }
 
 TlsAcceptor::ClientPointer TlsAcceptor::dequeue_next() {
-  const auto next =
-      std::min_element(queued_clients_.rbegin(), queued_clients_.rend(), [](const auto& a, const auto& b) {
+  const auto next = std::min_element(
+      queued_clients_.rbegin(), queued_clients_.rend(), [](const auto& a, const auto& b) {
         return a->pool->connections_from(a->address) < b->pool->connections_from(b->address);
       });
   ClientPointer client = std::move(*next);
@@ -77,7 +77,7 @@ TlsAcceptor::ClientPointer TlsAcceptor::dequeue_next() {
 // Returns true if another handshake can start, aborting a slow one if necessary. Otherwise
 // schedules a retry of begin_handshakes().
 bool TlsAcceptor::free_handshake_slot() {
-  if (handshaking_clients_.size() < options_.handshakes_max) return true;
+  if (handshaking_clients_.size() < options_.max_handshakes) return true;
   const auto slow_at = handshaking_clients_.front()->started_at + options_.slow_threshold;
   if (slow_at <= std::chrono::steady_clock::now()) {
     drop(handshaking_clients_.front(), "slow TLS handshake aborted in favor of a queued client");

@@ -23,7 +23,7 @@ namespace vordb::io {
 
 struct TlsAcceptorOptions {
   bool accept_plaintext = false;
-  size_t handshakes_max = 64;
+  size_t max_handshakes = 64;
   std::chrono::milliseconds first_byte_timeout{10000};  // from accept to the first byte
   std::chrono::milliseconds handshake_timeout{10000};   // from the first byte to completion
   std::chrono::milliseconds slow_threshold{2000};       // older handshakes yield to queued clients

@@ -21,7 +21,7 @@ class UnauthenticatedPool {
   static constexpr size_t kAllowanceBytes = 6u << 10;
   static constexpr size_t kBudgetBytes = 4u << 20;
   // A connection's requests are paused while it has more unsent response bytes than this.
-  static constexpr size_t kUnsentBytesMax = 512;
+  static constexpr size_t kMaxUnsentBytes = 512;
 
   // `close` is called on eviction, after the connection has been removed from the pool.
   Id add(const std::string& address, std::function<void()> close);

@@ -28,7 +28,7 @@ void ServerConnection::update_pool_entry() {
     return pool.remove(std::exchange(pool_id_, 0));
   }
   if (pool_id_ == 0) {
-    socket_.limit_unsent_bytes(UnauthenticatedPool::kUnsentBytesMax);
+    socket_.limit_unsent_bytes(UnauthenticatedPool::kMaxUnsentBytes);
     pool_id_ = pool.add(login_.address(), [this] {
       shared_->metrics.on_connection_rejected(shared_->protocol);
       login_.record_rejection(kNoUser, "connect", "", "evicted before login");
@@ -55,7 +55,8 @@ void ServerConnection::make_progress() {
   update_pool_entry();
   // A request that is incomplete at the end of the input gets no response.
   const bool ended = close_when_done_ || no_more_input_;
-  if (!ended || is_closed_ || has_in_flight() || is_writing_ || !out_.empty() || is_reading_) return;
+  if (!ended || is_closed_ || has_in_flight() || is_writing_ || !out_.empty() || is_reading_)
+    return;
   if (!no_more_input_) shared_->closer.close(socket_.release());
   close();
 }
@@ -71,7 +72,9 @@ void ServerConnection::reserve_input(size_t request_bytes) {
 }
 
 void ServerConnection::read() {
-  if (is_reading_ || is_closed_ || no_more_input_ || close_when_done_ || is_paused() || !prepare_read()) return;
+  if (is_reading_ || is_closed_ || no_more_input_ || close_when_done_ || is_paused() ||
+      !prepare_read())
+    return;
   is_reading_ = true;
   socket_.async_read_some(boost::asio::buffer(in_.write_ptr(), in_.writable_bytes()),
                           [self = shared_from_this()](error_code error, size_t bytes) {
@@ -116,7 +119,8 @@ void ServerConnection::flush() {
 void ServerConnection::on_written(error_code error) {
   const size_t bytes = write_buffer_.size();
   write_buffer_.clear();
-  if (login_.is_restricted() || write_buffer_.capacity() > shared_->limits.max_retained_buffer_bytes)
+  if (login_.is_restricted() ||
+      write_buffer_.capacity() > shared_->limits.max_retained_buffer_bytes)
     std::string().swap(write_buffer_);
   if (is_closed_ || shared_->is_stopped) return release_if_unused();
   on_sent(bytes);

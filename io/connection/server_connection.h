@@ -27,8 +27,8 @@ struct ConnectionLimits {
   uint32_t max_connections = 0;
   uint32_t max_frame_bytes = 16u << 20;  // passed to ClientCodec
   uint64_t idle_timeout_ms = 0;          // 0 disables the timeout
-  uint64_t request_timeout_ms = 0;  // see check_request_timeout(); 0 disables it
-  size_t max_retained_buffer_bytes = 0;          // larger output buffers are freed after use
+  uint64_t request_timeout_ms = 0;       // see check_request_timeout(); 0 disables it
+  size_t max_retained_buffer_bytes = 0;  // larger output buffers are freed after use
   // A connection stops reading at any of these limits.
   uint32_t max_in_flight = 0;       // requests in flight
   uint64_t max_request_bytes = 0;   // their total size
@@ -38,9 +38,15 @@ struct ConnectionLimits {
 
 // State shared by a server and its connections, which can outlive the server.
 struct SharedServerState {
-  SharedServerState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics, ClientAccess& client_access,
-               Protocol server_protocol, const ConnectionLimits& connection_limits)
-      : loop(io), backend(node_backend), metrics(shard_metrics), access(client_access), protocol(server_protocol), limits(connection_limits) {
+  SharedServerState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
+                    ClientAccess& client_access, Protocol server_protocol,
+                    const ConnectionLimits& connection_limits)
+      : loop(io),
+        backend(node_backend),
+        metrics(shard_metrics),
+        access(client_access),
+        protocol(server_protocol),
+        limits(connection_limits) {
     codec.set_observer(
         [this](std::string_view constraint) { backend.on_schema_violation(constraint); });
   }
@@ -52,7 +58,7 @@ struct SharedServerState {
   const Protocol protocol;
   const ConnectionLimits limits;
   ClientCodec codec{limits.max_frame_bytes};
-  LingeringCloser closer{lingering_max(limits.max_connections)};
+  LingeringCloser closer{max_lingering(limits.max_connections)};
   UnauthenticatedPool unauthenticated_pool;
   ConnectionTable<ServerConnection> table;
   ResumeQueue<ServerConnection> resume_queue{loop};
@@ -78,7 +84,8 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void check_timeouts(uint64_t now_us);
 
  protected:
-  ServerConnection(Socket socket, std::shared_ptr<SharedServerState> shared, ConnectionSlotId slot_id);
+  ServerConnection(Socket socket, std::shared_ptr<SharedServerState> shared,
+                   ConnectionSlotId slot_id);
 
   // Parses and submits requests from in_ until it needs more input or is_paused() is true.
   virtual void handle_input() = 0;
@@ -120,10 +127,10 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   const std::shared_ptr<SharedServerState> shared_;
   Login login_{shared_->access.authenticator, shared_->access.audit, socket_.remote_address()};
   FrameBuffer in_;
-  std::string out_;              // responses to write
+  std::string out_;               // responses to write
   uint64_t in_flight_bytes_ = 0;  // of requests in flight
   uint64_t last_active_us_;
-  bool no_more_input_ = false;  // the receiving side has ended; buffered input is still handled
+  bool no_more_input_ = false;    // the receiving side has ended; buffered input is still handled
   bool close_when_done_ = false;  // no more requests; lingering close unless no_more_input_
   bool is_closed_ = false;
 
@@ -137,7 +144,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   const ConnectionSlotId slot_id_;
   const bool is_plaintext_ = !socket_.is_encrypted();
   UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the pool
-  std::string write_buffer_;                  // responses being written
+  std::string write_buffer_;             // responses being written
   bool is_reading_ = false;
   bool is_writing_ = false;
   bool is_handling_input_ = false;  // inside handle_input(); responses are written when it returns
@@ -153,7 +160,7 @@ class PipelinedConnection : public ServerConnection {
 
   bool is_paused() const final {
     if (login_.is_restricted())
-      return !ring_.empty() || unsent_bytes() > UnauthenticatedPool::kUnsentBytesMax;
+      return !ring_.empty() || unsent_bytes() > UnauthenticatedPool::kMaxUnsentBytes;
     if (!ring_.empty() && shared_->backend.is_saturated()) return true;
     const ConnectionLimits& limits = shared_->limits;
     const uint64_t window =

@@ -14,13 +14,13 @@ namespace {
 
 namespace http = boost::beast::http;
 
-constexpr uint64_t kBodyBytesMax = 128ull << 20;
+constexpr uint64_t kMaxBodyBytes = 128ull << 20;
 
 absl::StatusOr<HttpClientResponse> exchange_http(ClientStream& stream, const std::string& request) {
   std::string in;
   if (absl::Status status = stream.send(request, &in); !status.ok() && in.empty()) return status;
   http::response_parser<http::string_body> parser;
-  parser.body_limit(kBodyBytesMax);
+  parser.body_limit(kMaxBodyBytes);
   while (!parser.is_done()) {
     boost::beast::error_code error = http::error::need_more;
     if (!in.empty()) in.erase(0, parser.put(boost::asio::buffer(in), error));

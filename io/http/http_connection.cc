@@ -186,7 +186,7 @@ bool HttpConnection::authenticate() {
     if (login_error_) shared_->metrics.on_login_failed(Protocol::kHttp);
   }
   const bool is_large = parser_->request.chunked() ||
-                        parser_->request.content_length().value_or(0) > kUnauthenticatedBytesMax;
+                        parser_->request.content_length().value_or(0) > kMaxUnauthenticatedBytes;
   if (login_.allows_large_requests() || !is_large) return true;
   reject_and_close(
       to_http(login_error_ ? *login_error_ : login_.reject_unauthenticated("request")));
@@ -247,8 +247,8 @@ void HttpConnection::handle_request() {
     routed.response = to_http(login_.reject_unauthenticated(to_string(pending.echo.operation)));
   if (routed.response) {
     if (pending.count_in_metrics) {
-      shared_->metrics.record_request(pending.echo.operation, Protocol::kHttp, RequestStatus::kError,
-                             steady_us() - start_us_);
+      shared_->metrics.record_request(pending.echo.operation, Protocol::kHttp,
+                                      RequestStatus::kError, steady_us() - start_us_);
     }
     return respond(number, *routed.response);
   }
@@ -266,8 +266,9 @@ bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
   login_.audit_reply(pending.user, pending.echo.operation, pending.echo.bucket, &reply);
   if (pending.count_in_metrics) {
     const HttpEcho& echo = pending.echo;
-    shared_->metrics.record_request(operation_for_metrics(echo.operation, echo.by_bucket_type, reply),
-                           Protocol::kHttp, status_of(reply), steady_us() - pending.start_us);
+    shared_->metrics.record_request(
+        operation_for_metrics(echo.operation, echo.by_bucket_type, reply), Protocol::kHttp,
+        status_of(reply), steady_us() - pending.start_us);
   }
   last_active_us_ = steady_us();
   respond(number, is_closed_ ? HttpResponse{} : to_http(pending.echo, std::move(reply)));
@@ -333,9 +334,10 @@ std::string changed_object(const ClusterChange& change) {
   if (change.kind != ClusterChange::Kind::kUser)
     return change.node + (change.accept_loss ? " accept_loss" : "");
   std::map<std::string, uint32_t> merged;
-  for (const Grant& grant : change.user.grants) merged[grant.pattern] |= grant.rights;
+  for (const Grant& grant : change.user.grants) merged[grant.pattern] |= grant.permissions;
   std::string text = change.user.name;
-  for (const auto& [pattern, rights] : merged) text += " " + to_string(Grant{rights, pattern});
+  for (const auto& [pattern, permissions] : merged)
+    text += " " + to_string(Grant{permissions, pattern});
   return text;
 }
 
@@ -392,7 +394,7 @@ AdminCallback<AdminOutcome> HttpConnection::audited_callback(const char* action)
 void HttpConnection::start_admin_call() {
   admin_call_started_ = true;
   HttpRoute& routed = *admin_route_;
-  if (const auto error = login_.authorize(required_right(*routed.admin), routed.action))
+  if (const auto error = login_.authorize(required_permission(*routed.admin), routed.action))
     return on_admin_response(to_http(*error));
   NodeAdmin& admin = http_.admin;
   const auto as_http = [](const auto& result) { return to_http(result); };

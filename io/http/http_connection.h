@@ -19,10 +19,10 @@ namespace vordb::io {
 
 struct SharedHttpState : SharedServerState {
   SharedHttpState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
-             ClientAccess& client_access, const ConnectionLimits& connection_limits,
-             NodeAdmin& node_admin, const HttpServerOptions& server_options)
+                  ClientAccess& client_access, const ConnectionLimits& connection_limits,
+                  NodeAdmin& node_admin, const HttpServerOptions& server_options)
       : SharedServerState(io, node_backend, shard_metrics, client_access, Protocol::kHttp,
-                     connection_limits),
+                          connection_limits),
         admin(node_admin),
         options(server_options) {}
 
@@ -55,7 +55,8 @@ struct PendingHttpRequest : PendingRequest {
 
 class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
  public:
-  HttpConnection(Socket socket, const std::shared_ptr<SharedHttpState>& shared, ConnectionSlotId slot_id);
+  HttpConnection(Socket socket, const std::shared_ptr<SharedHttpState>& shared,
+                 ConnectionSlotId slot_id);
   ~HttpConnection() override;
 
   bool complete(uint32_t number, ClientReply&& reply) override;
@@ -84,7 +85,7 @@ class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
   std::function<void(T)> response_callback(std::function<HttpResponse(const T&)> make_response);
   AdminCallback<AdminOutcome> audited_callback(const char* action);
 
-  const SharedHttpState& http_;  // *shared_, as its derived type
+  const SharedHttpState& http_;     // *shared_, as its derived type
   std::string authorization_;       // the last Authorization header that login_ accepted
   const bool is_loopback_;          // the client connected to a loopback address
   std::unique_ptr<Parser> parser_;  // null between requests

@@ -80,7 +80,7 @@ std::optional<HeadError> check_framing(const HttpHead& head) {
 }
 
 std::optional<HeadError> read_single_header(const HttpHead& head, const char* name,
-                                              std::optional<std::string>* value) {
+                                            std::optional<std::string>* value) {
   const auto count = head.count(name);
   if (count > 1) return HeadError{400, "duplicate " + std::string(name) + " header"};
   if (count == 1) *value = std::string(head[name]);

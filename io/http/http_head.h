@@ -33,7 +33,7 @@ std::optional<HeadError> check_supported(const HttpHead& head);
 // Stores the value of header `name`, if present, in `value`. Returns an error if the header is
 // repeated.
 std::optional<HeadError> read_single_header(const HttpHead& head, const char* name,
-                                              std::optional<std::string>* value);
+                                            std::optional<std::string>* value);
 
 // Parses a Basic Authorization header (RFC 7617). Returns empty credentials, which match no user,
 // if it is malformed.

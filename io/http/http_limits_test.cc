@@ -208,7 +208,8 @@ TEST_CASE("http limits: connections over the limit get a 503") {
 
 TEST_CASE("http limits: a saturated node accepts one pipelined request at a time") {
   HttpFixture fixture;
-  fixture.thread.run([&] { fixture.backend.hold_requests = fixture.backend.simulate_saturation = true; });
+  fixture.thread.run(
+      [&] { fixture.backend.hold_requests = fixture.backend.simulate_saturation = true; });
   RawClient client(fixture.port);
   client.send(request("GET", "/kv/a") + request("GET", "/kv/b"));
   for (size_t completed = 0; completed < 2; ++completed) {

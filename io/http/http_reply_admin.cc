@@ -41,7 +41,8 @@ HttpResponse to_http(const NodeStatus& status) {
 }
 
 HttpResponse readiness_response(const NodeStatus& status) {
-  OrderedJson body = {{"ready", status.is_serving}, {"status", status.state}, {"alone", status.is_isolated}};
+  OrderedJson body = {
+      {"ready", status.is_serving}, {"status", status.state}, {"alone", status.is_isolated}};
   if (!status.is_serving) body["reason"] = status.reason;
   return json_response(status.is_serving ? 200 : 503, body);
 }
@@ -72,7 +73,8 @@ HttpResponse to_http(const RingInfo& ring) {
     const RingInfo::Partition& partition = ring.partitions[p];
     owners.push_back(partition.owners);
     versions.push_back(partition.version);
-    if (!partition.pending_owners.empty()) moves.push_back({{"partition", p}, {"next", partition.pending_owners}});
+    if (!partition.pending_owners.empty())
+      moves.push_back({{"partition", p}, {"next", partition.pending_owners}});
   }
   return json_response(200, {{"version", ring.version},
                              {"ring_size", ring.partitions.size()},
@@ -91,9 +93,12 @@ HttpResponse to_http(const HandoffInfo& handoff) {
                      {"from", move.old_owners},
                      {"to", move.new_owners}});
   }
-  OrderedJson json = {{"version", handoff.version},   {"moving", handoff.moves.size()},
-                      {"draining", handoff.draining_partitions}, {"draining_here", handoff.local_draining_partitions},
-                      {"joining", handoff.joining_nodes},   {"waits_for", handoff.unresponsive_members}};
+  OrderedJson json = {{"version", handoff.version},
+                      {"moving", handoff.moves.size()},
+                      {"draining", handoff.draining_partitions},
+                      {"draining_here", handoff.local_draining_partitions},
+                      {"joining", handoff.joining_nodes},
+                      {"waits_for", handoff.unresponsive_members}};
   append_stats(json, handoff.stats);
   json["moves"] = std::move(moves);
   return json_response(200, json);
@@ -109,7 +114,9 @@ HttpResponse to_http(const PlanInfo& plan) {
   if (plan.error) return to_http(*plan.error);
   OrderedJson loads = OrderedJson::array();
   for (const PlanInfo::Load& load : plan.loads) {
-    loads.push_back({{"node_id", load.node_id}, {"before", load.partitions_before}, {"after", load.partitions_after}});
+    loads.push_back({{"node_id", load.node_id},
+                     {"before", load.partitions_before},
+                     {"after", load.partitions_after}});
   }
   return json_response(200, {{"change", plan.change},
                              {"node_id", plan.node_id},

@@ -97,7 +97,8 @@ HttpRoute route_buckets(HttpRequest& request, ClientCodec& codec) {
     return route_data(std::move(target), request, codec);
   }
   if (path.size() != 2 || path[1].empty()) return route_not_found();
-  if (request.method != "GET" && request.method != "DELETE") return method_not_allowed("GET, DELETE");
+  if (request.method != "GET" && request.method != "DELETE")
+    return method_not_allowed("GET, DELETE");
   target.operation = request.method == "GET" ? Operation::kGetBucket : Operation::kDeleteBucket;
   target.bucket = path[1];
   return route_data(std::move(target), request, codec);

@@ -28,7 +28,7 @@ enum class AdminCall : uint8_t {
 };
 
 // Returns the permission required for `call`.
-Right required_right(AdminCall call);
+Permission required_permission(AdminCall call);
 
 struct HttpRoute {
   // Exactly one of the three is set.
@@ -36,10 +36,10 @@ struct HttpRoute {
   std::optional<ClientRequest> data;  // the caller sets the client and user
   std::optional<AdminCall> admin;
 
-  std::string action;    // for admin calls: the path, for the audit log
-  ClusterChange change;  // for kChangeCluster
-  PlanRequest plan;  // for kPlanChange
-  HttpEcho echo;         // for data requests
+  std::string action;             // for admin calls: the path, for the audit log
+  ClusterChange change;           // for kChangeCluster
+  PlanRequest plan;               // for kPlanChange
+  HttpEcho echo;                  // for data requests
   bool count_in_metrics = false;  // under echo.operation, even if the request was rejected
 };
 

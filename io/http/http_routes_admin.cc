@@ -163,12 +163,12 @@ constexpr AdminPath kAdminPaths[] = {{"status", nullptr, "GET", AdminCall::kStat
 
 }  // namespace
 
-// The switch has no default, so the compiler flags a new call that has no right assigned.
-Right required_right(AdminCall call) {
+// The switch has no default, so the compiler flags a new call that has no permission assigned.
+Permission required_permission(AdminCall call) {
   switch (call) {
     case AdminCall::kReadiness:
     case AdminCall::kHealthProbe:
-      return Right::kNone;
+      return Permission::kNone;
     case AdminCall::kStatus:
     case AdminCall::kMetrics:
     case AdminCall::kListMembers:
@@ -176,13 +176,13 @@ Right required_right(AdminCall call) {
     case AdminCall::kHandoffStatus:
     case AdminCall::kRepairStatus:
     case AdminCall::kPlanChange:
-      return Right::kMonitor;
+      return Permission::kMonitor;
     case AdminCall::kListUsers:
     case AdminCall::kStartScrub:
     case AdminCall::kChangeCluster:
       break;
   }
-  return Right::kAdmin;
+  return Permission::kAdmin;
 }
 
 HttpRoute route_not_found() {
@@ -206,7 +206,8 @@ HttpRoute route_admin(HttpRequest& request) {
   for (const AdminPath& each : kAdminPaths) {
     if (path.size() != (each.second == nullptr ? 1u : 2u) || path[0] != each.first) continue;
     if (each.second != nullptr && path[1] != each.second) continue;
-    return request.method == each.method ? make_admin_route(each.call) : method_not_allowed(each.method);
+    return request.method == each.method ? make_admin_route(each.call)
+                                         : method_not_allowed(each.method);
   }
   if (path.size() == 3 && path[0] == "admin" && path[1] == "users") return route_users(request);
   if (path.size() != 2 || path[0] != "admin") return route_not_found();

@@ -162,7 +162,8 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
     // The cursor for listing keys is binary, so it is base64-encoded.
     if (parameters.after && !kHasKey &&
         !absl::WebSafeBase64Unescape(*parameters.after, body->mutable_after()))
-      return "invalid query parameter 'after'; pass the 'next' field of the previous page unchanged";
+      return "invalid query parameter 'after'; pass the 'next' field of the previous page "
+             "unchanged";
   }
   if constexpr (requires { body->set_value(""); }) {
     return read_value(request, body);
@@ -220,8 +221,8 @@ Problem set_text(JsonFieldParser& fields, const char* name, Setter set) {
 }
 
 Problem read_bucket(const HttpRequest& request, pb::BucketConfig* config) {
-  JsonFieldParser fields({"name", "type", "ttl_seconds", "replication_n", "consistency", "write_quorum",
-                     "read_quorum"});
+  JsonFieldParser fields({"name", "type", "ttl_seconds", "replication_n", "consistency",
+                          "write_quorum", "read_quorum"});
   if (auto problem = fields.parse_strict(request.body)) return *problem;
   if (fields.find("name") == nullptr) return "name is required";
   Problem problem =
@@ -285,10 +286,11 @@ HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec
   if (target.bucket.size() > kMaxBucketNameBytes) {
     // No bucket can have such a name.
     HttpRoute routed = immediate_response(to_http(
-        echo, ClientReply::from_error({.code = ErrorCode::kBucketNotFound,
-                                   .outcome = Outcome::kRejected,
-                                   .message = "bucket not found: the name is longer than 64 bytes",
-                                   .hint = {}})));
+        echo,
+        ClientReply::from_error({.code = ErrorCode::kBucketNotFound,
+                                 .outcome = Outcome::kRejected,
+                                 .message = "bucket not found: the name is longer than 64 bytes",
+                                 .hint = {}})));
     routed.count_in_metrics = true;
     routed.echo = std::move(echo);
     return routed;

@@ -12,7 +12,7 @@ namespace vordb::io {
 struct DataTarget {
   Operation operation = Operation::kPing;
   bool by_bucket_type = false;  // the bucket's data type selects the read operation
-  std::string bucket;  // empty: the default bucket of the operation's type
+  std::string bucket;           // empty: the default bucket of the operation's type
   std::string key;
 };
 

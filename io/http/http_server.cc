@@ -25,12 +25,12 @@ HttpServer::HttpServer(boost::asio::io_context& loop, Backend& backend, NodeAdmi
                        const HttpServerOptions& options, ShardMetrics& metrics,
                        ClientAccess& access)
     : ProtocolServer(std::make_shared<SharedHttpState>(loop, backend, metrics, access,
-                                                  http_limits(options), admin, options)) {}
+                                                       http_limits(options), admin, options)) {}
 
 std::shared_ptr<ServerConnection> HttpServer::make_connection(Socket socket,
                                                               ConnectionSlotId slot_id) {
-  return std::make_shared<HttpConnection>(std::move(socket),
-                                          std::static_pointer_cast<SharedHttpState>(shared_), slot_id);
+  return std::make_shared<HttpConnection>(
+      std::move(socket), std::static_pointer_cast<SharedHttpState>(shared_), slot_id);
 }
 
 std::string HttpServer::encode_rejection(Rejection reason) {

@@ -33,7 +33,8 @@ class HttpServer final : public ProtocolServer {
              const HttpServerOptions& options, ShardMetrics& metrics, ClientAccess& access);
 
  private:
-  std::shared_ptr<ServerConnection> make_connection(Socket socket, ConnectionSlotId slot_id) override;
+  std::shared_ptr<ServerConnection> make_connection(Socket socket,
+                                                    ConnectionSlotId slot_id) override;
   std::string encode_rejection(Rejection reason) override;
 };
 

@@ -127,8 +127,8 @@ TEST_CASE("http: trailers are ignored") {
       kGet);
   CHECK(!read_http_response(client).has_header("Connection: close"));
   CHECK(read_http_response(client).status == 200);
-  CHECK(fixture.thread.evaluate<std::string>([&] { return fixture.backend.requests[0].request_token; }) ==
-        "");
+  CHECK(fixture.thread.evaluate<std::string>(
+            [&] { return fixture.backend.requests[0].request_token; }) == "");
 }
 
 TEST_CASE("http: connection close and HTTP/1.0") {

@@ -132,7 +132,7 @@ namespace {
 // the library does not. Truncation changes neither whether a number is valid nor whether it is a
 // 64-bit integer.
 std::string with_short_numbers(std::string_view text) {
-  constexpr size_t kDigitsMax = 30, kExponentDigitsMax = 2;
+  constexpr size_t kMaxDigits = 30, kMaxExponentDigits = 2;
   std::string out;
   out.reserve(text.size());
   bool in_string = false, in_exponent = false;
@@ -140,7 +140,7 @@ std::string with_short_numbers(std::string_view text) {
   for (size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
     const bool is_digit = '0' <= c && c <= '9';
-    if (!in_string && is_digit && ++digits > (in_exponent ? kExponentDigitsMax : kDigitsMax))
+    if (!in_string && is_digit && ++digits > (in_exponent ? kMaxExponentDigits : kMaxDigits))
       continue;
     out += c;
     if (in_string && c == '\\' && i + 1 < text.size()) {
@@ -182,7 +182,7 @@ std::optional<std::string> JsonFieldParser::parse_strict(std::string_view text) 
 }
 
 std::string unsupported_name_error(const char* kind, std::string_view name,
-                             const std::vector<std::string_view>& accepted_names) {
+                                   const std::vector<std::string_view>& accepted_names) {
   return fmt::format("unsupported {} '{}'; this request accepts {}{}", kind, name.substr(0, 64),
                      accepted_names.empty() ? "none" : "", fmt::join(accepted_names, ", "));
 }

@@ -49,7 +49,7 @@ class JsonFieldParser {
 // Returns the error message for a name that is not among `accepted_names`. `kind` is "field" or
 // "query parameter".
 std::string unsupported_name_error(const char* kind, std::string_view name,
-                             const std::vector<std::string_view>& accepted_names);
+                                   const std::vector<std::string_view>& accepted_names);
 // Returns the error message for a repeated field or query parameter.
 std::string repeated_name_error(const char* kind, std::string_view name);
 

@@ -45,12 +45,12 @@ string_view without_default_port(string_view host, string_view scheme) {
 
 // Whether the request is same-origin, comes from an allowed host, or does not come from a web page.
 bool is_trusted_origin(const HttpHead& head, const HostNames& names) {
-  const string_view site = head["Sec-Fetch-Site"];
+  const string_view site = head["Sec-Fetch-FaultPoint"];
   if (site == "same-origin" || site == "none") return true;
   const string_view origin = head[http::field::origin];
   const size_t scheme_end = origin.find("://");
-  // Without Origin, the request is not from a page unless Sec-Fetch-Site is set. The origin "null"
-  // is opaque and not trusted.
+  // Without Origin, the request is not from a page unless Sec-Fetch-FaultPoint is set. The origin
+  // "null" is opaque and not trusted.
   if (scheme_end == string_view::npos) return site.empty() && origin.empty();
   const string_view scheme = origin.substr(0, scheme_end);
   const string_view host = without_default_port(origin.substr(scheme_end + 3), scheme);
@@ -61,13 +61,13 @@ bool is_trusted_origin(const HttpHead& head, const HostNames& names) {
 }  // namespace
 
 std::optional<HeadError> check_browser_request(const HttpHead& head, bool is_loopback,
-                                          const HostNames& names) {
+                                               const HostNames& names) {
   if (head.count(http::field::host) > 1)
     return HeadError{400, "duplicate Host header", "bad_request"};
   if (!is_navigation(head) && !is_trusted_origin(head, names)) {
     const std::string origin(head[http::field::origin]);
     return HeadError{403, "cross-site request rejected" + (origin.empty() ? "" : ": " + origin),
-                       "cross_site"};
+                     "cross_site"};
   }
   const string_view host = head[http::field::host];
   const string_view name = without_port(host);
@@ -75,9 +75,9 @@ std::optional<HeadError> check_browser_request(const HttpHead& head, bool is_loo
       is_one_of(names.allowed_hosts, name) || is_one_of(names.allowed_hosts, host))
     return std::nullopt;
   return HeadError{403,
-                     "unrecognized host name " + std::string(name) +
-                         "; if it refers to this node, add it to the allowed_hosts setting",
-                     "wrong_host"};
+                   "unrecognized host name " + std::string(name) +
+                       "; if it refers to this node, add it to the allowed_hosts setting",
+                   "wrong_host"};
 }
 
 }  // namespace vordb::io

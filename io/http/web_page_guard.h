@@ -2,7 +2,7 @@
 // browser send requests to any address, including localhost. A page could thus send commands to a
 // developer's node and, by resolving its own host name to 127.0.0.1, read its data.
 //
-// Browsers identify the requesting page in Origin (RFC 6454) and Sec-Fetch-Site (W3C Fetch
+// Browsers identify the requesting page in Origin (RFC 6454) and Sec-Fetch-FaultPoint (W3C Fetch
 // Metadata). Other clients send neither header and pass the cross-site check.
 #pragma once
 
@@ -25,6 +25,7 @@ struct HostNames {
 // Returns 403 `cross_site` or `wrong_host` if the request must be rejected, and 400 for a repeated
 // Host header. The host name is checked only if the request arrived on a loopback address
 // (`is_loopback`), which is the target of DNS rebinding.
-std::optional<HeadError> check_browser_request(const HttpHead& head, bool is_loopback, const HostNames& names);
+std::optional<HeadError> check_browser_request(const HttpHead& head, bool is_loopback,
+                                               const HostNames& names);
 
 }  // namespace vordb::io

@@ -30,8 +30,12 @@ class LogTelemetry final : public Telemetry {
  public:
   LogTelemetry(uint16_t shard, std::shared_ptr<spdlog::logger> logger);
 
-  void record_received(ActorKind actor, uint8_t tag) override { count(counts_.events_received, actor, tag); }
-  void record_sent(ActorKind actor, uint8_t tag) override { count(counts_.messages_sent, actor, tag); }
+  void record_received(ActorKind actor, uint8_t tag) override {
+    count(counts_.events_received, actor, tag);
+  }
+  void record_sent(ActorKind actor, uint8_t tag) override {
+    count(counts_.messages_sent, actor, tag);
+  }
   // State transitions are recorded only in tests.
   void record_transition(ActorKind, uint8_t) override {}
   void record_violation(std::string_view constraint) override;

@@ -12,7 +12,8 @@ RequestStatus status_of(const ClientReply& reply) {
   return reply.kind == ClientReply::Kind::kError ? RequestStatus::kError : RequestStatus::kOk;
 }
 
-Operation operation_for_metrics(Operation requested_operation, bool by_bucket_type, const ClientReply& reply) {
+Operation operation_for_metrics(Operation requested_operation, bool by_bucket_type,
+                                const ClientReply& reply) {
   if (!by_bucket_type) return requested_operation;
   const bool is_read =
       reply.operation == Operation::kSetMembers || reply.operation == Operation::kCounterValue;
@@ -22,7 +23,7 @@ Operation operation_for_metrics(Operation requested_operation, bool by_bucket_ty
 }
 
 void ShardMetrics::record_request(Operation operation, Protocol protocol, RequestStatus status,
-                         uint64_t duration_us) {
+                                  uint64_t duration_us) {
   ++requests_[int(operation)][int(protocol)][int(status)];
   LatencyHistogram& durations = durations_[int(operation)][int(protocol)];
   size_t bucket = 0;

@@ -28,7 +28,8 @@ RequestStatus status_of(const ClientReply& reply);
 
 // Returns the operation label for a request's metrics. If the bucket's data type selects the read
 // operation (`by_bucket_type`), it is the selected operation.
-Operation operation_for_metrics(Operation requested_operation, bool by_bucket_type, const ClientReply& reply);
+Operation operation_for_metrics(Operation requested_operation, bool by_bucket_type,
+                                const ClientReply& reply);
 
 // The client request and connection counters of one shard. Only the shard's thread updates them,
 // and a scrape copies them on that thread.
@@ -53,7 +54,8 @@ class ShardMetrics {
   };
 
   // Records a completed request. `operation` should be the result of operation_for_metrics().
-  void record_request(Operation operation, Protocol protocol, RequestStatus status, uint64_t duration_us);
+  void record_request(Operation operation, Protocol protocol, RequestStatus status,
+                      uint64_t duration_us);
 
   void on_connection_opened(Protocol protocol, bool is_plaintext);
   void on_connection_closed(Protocol protocol, bool is_plaintext);
@@ -66,7 +68,9 @@ class ShardMetrics {
   const LatencyHistogram& durations(Operation operation, Protocol protocol) const {
     return durations_[int(operation)][int(protocol)];
   }
-  const ConnectionCounts& connections(Protocol protocol) const { return connections_[int(protocol)]; }
+  const ConnectionCounts& connections(Protocol protocol) const {
+    return connections_[int(protocol)];
+  }
 
   // Adds another shard's counts.
   void add(const ShardMetrics& other);
@@ -93,7 +97,7 @@ struct NodeStats {
   std::vector<PeerSample> other_members;
   uint64_t moving_partitions = 0;
   uint64_t draining_partitions = 0;  // still being handed off by former owners
-  bool is_insecure = false;  // exposed to the network without full security
+  bool is_insecure = false;          // exposed to the network without full security
   std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null if there is no peer transport
   StoreStats store;

@@ -27,27 +27,37 @@ constexpr StatMetric kStatMetrics[] = {
      MetricType::Counter},
     {&ShardStats::cache_misses, "vordb_cache_miss_total", "Reads that missed the key cache.",
      MetricType::Counter},
-    {&ShardStats::cache_bytes, "vordb_cache_bytes", "Bytes in the in-memory key caches of all shards.", MetricType::Gauge},
-    {&ShardStats::keys_purged, "vordb_keys_purged_total", "Expired keys, register tombstones and reset counter entries that were removed.",
+    {&ShardStats::cache_bytes, "vordb_cache_bytes",
+     "Bytes in the in-memory key caches of all shards.", MetricType::Gauge},
+    {&ShardStats::keys_purged, "vordb_keys_purged_total",
+     "Expired keys, register tombstones and reset counter entries that were removed.",
      MetricType::Counter},
     {&ShardStats::omitted_contexts, "vordb_contexts_withheld_total",
      "Responses that omitted the causal context because it exceeded 4 KiB.", MetricType::Counter},
     {&ShardStats::commits, "vordb_commits_total", "Write batches committed to disk.",
      MetricType::Counter},
     {&ShardStats::corrupt_vnodes, "vordb_corrupt_vnodes",
-     "Partition replicas (vnodes) on this node that are out of service because their data is corrupt.", MetricType::Gauge},
-    {&ShardStats::waiting_operations, "vordb_waiting_operations", "Client requests in progress on this node, including queued ones.",
+     "Partition replicas (vnodes) on this node that are out of service because their data is "
+     "corrupt.",
      MetricType::Gauge},
-    {&ShardStats::queued_requests, "vordb_queued_requests", "Client requests queued because the limit on concurrent requests is reached.",
+    {&ShardStats::waiting_operations, "vordb_waiting_operations",
+     "Client requests in progress on this node, including queued ones.", MetricType::Gauge},
+    {&ShardStats::queued_requests, "vordb_queued_requests",
+     "Client requests queued because the limit on concurrent requests is reached.",
      MetricType::Gauge},
     {&ShardStats::shed_requests, "vordb_shed_requests_total",
      "Requests rejected because the node was overloaded.", MetricType::Counter},
     {&ShardStats::deferred_retries, "vordb_deferred_retries_total",
-     "Retries of requests to replicas that were postponed because the retry budget was exhausted.", MetricType::Counter},
+     "Retries of requests to replicas that were postponed because the retry budget was exhausted.",
+     MetricType::Counter},
     {&ShardStats::dot_log_records, "vordb_dot_log_records",
-     "Upper bound on the number of records in the replication logs (dot logs), which retain each write until all replicas have it.", MetricType::Gauge},
+     "Upper bound on the number of records in the replication logs (dot logs), which retain each "
+     "write until all replicas have it.",
+     MetricType::Gauge},
     {&ShardStats::catching_up_vnodes, "vordb_catching_up_vnodes",
-     "Partition replicas (vnodes) on this node that are fetching missed writes or waiting to do so.", MetricType::Gauge},
+     "Partition replicas (vnodes) on this node that are fetching missed writes or waiting to do "
+     "so.",
+     MetricType::Gauge},
     {&ShardStats::delta_messages, "vordb_gossip_delta_sent_total",
      "Messages (deltas) sent to replicate new writes to the other replicas.", MetricType::Counter},
     {&ShardStats::delta_keys, "vordb_gossip_delta_keys_total",
@@ -62,40 +72,56 @@ constexpr StatMetric kStatMetrics[] = {
      "Read repairs: reads that found a stale replica and triggered its update.",
      MetricType::Counter},
     {&ShardStats::uncollected_entries, "vordb_due_entries",
-     "Tombstones, counter resets and expiry records that are due for garbage collection but cannot be deleted yet, as of the last scan.",
+     "Tombstones, counter resets and expiry records that are due for garbage collection but cannot "
+     "be deleted yet, as of the last scan.",
      MetricType::Gauge},
     {&ShardStats::scrubbing_vnodes, "vordb_scrubbing_vnodes",
-     "Partition replicas (vnodes) on this node that are being scrubbed (compared with another replica).", MetricType::Gauge},
+     "Partition replicas (vnodes) on this node that are being scrubbed (compared with another "
+     "replica).",
+     MetricType::Gauge},
     {&ShardStats::scrub_ranges, "vordb_scrub_ranges_total",
-     "Key ranges that a scrub (a full comparison of replicas) found identical.", MetricType::Counter},
+     "Key ranges that a scrub (a full comparison of replicas) found identical.",
+     MetricType::Counter},
     {&ShardStats::scrub_entries, "vordb_scrub_entries_total",
-     "Entries in the key ranges that a scrub (a full comparison of replicas) found identical.", MetricType::Counter},
+     "Entries in the key ranges that a scrub (a full comparison of replicas) found identical.",
+     MetricType::Counter},
     {&ShardStats::scrub_differences, "vordb_scrub_differences_total",
      "Key ranges that differ between replicas that have applied the same writes; should always be "
      "0.",
      MetricType::Counter},
     {&ShardStats::scrubs_abandoned, "vordb_scrubs_given_up_total",
-     "Scrubs (full comparisons of replicas) abandoned because the other replica did not respond or was never quiescent.",
+     "Scrubs (full comparisons of replicas) abandoned because the other replica did not respond or "
+     "was never quiescent.",
      MetricType::Counter},
     {&ShardStats::unacknowledged_dots, "vordb_unacknowledged_dots",
-     "Replication backlog: writes (dots) not yet acknowledged by the replica that is furthest behind, summed over this node's partition replicas.", MetricType::Gauge},
+     "Replication backlog: writes (dots) not yet acknowledged by the replica that is furthest "
+     "behind, summed over this node's partition replicas.",
+     MetricType::Gauge},
     {&ShardStats::stable_lag_ms, "vordb_convergence_lag_seconds",
-     "Replication lag in seconds: the current time minus the time up to which all replicas have all writes, for the partition that is furthest behind; 0 if all have converged.",
+     "Replication lag in seconds: the current time minus the time up to which all replicas have "
+     "all writes, for the partition that is furthest behind; 0 if all have converged.",
      MetricType::Gauge, true, 1000},
     {&ShardStats::moving_vnodes, "vordb_moving_vnodes",
-     "Partition replicas (vnodes) on this node whose partition is moving to new owners.", MetricType::Gauge},
+     "Partition replicas (vnodes) on this node whose partition is moving to new owners.",
+     MetricType::Gauge},
     {&ShardStats::receiving_vnodes, "vordb_receiving_vnodes",
      "Partition replicas (vnodes) that are moving to this node.", MetricType::Gauge},
     {&ShardStats::caught_up_vnodes, "vordb_counting_vnodes",
-     "Partition replicas (vnodes) that are moving to this node and have received enough data to count towards the quorum that completes the move.", MetricType::Gauge},
+     "Partition replicas (vnodes) that are moving to this node and have received enough data to "
+     "count towards the quorum that completes the move.",
+     MetricType::Gauge},
     {&ShardStats::draining_vnodes, "vordb_draining_vnodes",
-     "Partition replicas (vnodes) that this node no longer owns and is still handing off to the new owners.", MetricType::Gauge},
-    {&ShardStats::fetching_vnodes, "vordb_fetching_vnodes", "Partition replicas (vnodes) on this node that are receiving a full copy (snapshot) from another replica.",
+     "Partition replicas (vnodes) that this node no longer owns and is still handing off to the "
+     "new owners.",
+     MetricType::Gauge},
+    {&ShardStats::fetching_vnodes, "vordb_fetching_vnodes",
+     "Partition replicas (vnodes) on this node that are receiving a full copy (snapshot) from "
+     "another replica.",
      MetricType::Gauge},
     {&ShardStats::handoff_received_bytes, "vordb_handoff_received_bytes_total",
      "Bytes received in snapshots (full copies) of partition replicas.", MetricType::Counter},
-    {&ShardStats::handoff_sent_bytes, "vordb_handoff_sent_bytes_total", "Bytes sent in snapshots (full copies) of partition replicas.",
-     MetricType::Counter},
+    {&ShardStats::handoff_sent_bytes, "vordb_handoff_sent_bytes_total",
+     "Bytes sent in snapshots (full copies) of partition replicas.", MetricType::Counter},
     {&ShardStats::handoff_received_entries, "vordb_handoff_received_entries_total",
      "Entries received in snapshots (full copies) of partition replicas.", MetricType::Counter},
 };
@@ -153,14 +179,18 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
          peers.connections_lost);
   append("vordb_peer_connections_refused_total",
          "Peer connections rejected by this node or by the peer.", peers.connections_rejected);
-  append("vordb_peer_garbage_total", "Connections to or from other nodes that were closed because malformed data was received.",
+  append("vordb_peer_garbage_total",
+         "Connections to or from other nodes that were closed because malformed data was received.",
          peers.protocol_errors);
   families->push_back(single_value_family(
       "vordb_plain_links", "Open connections to and from other nodes that are not encrypted.",
       MetricType::Gauge, double(peers.plaintext_connections)));
   MetricFamily dropped =
       family("vordb_peer_messages_dropped_total",
-             "Messages between nodes that were dropped, by reason: unreachable (no connection), queue_full (send queue full) or not_taken (received, but unroutable or over the load limit). They are retransmitted as needed.", kCounter);
+             "Messages between nodes that were dropped, by reason: unreachable (no connection), "
+             "queue_full (send queue full) or not_taken (received, but unroutable or over the load "
+             "limit). They are retransmitted as needed.",
+             kCounter);
   add(dropped, {{"reason", "unreachable"}}, double(peers.dropped_unreachable));
   add(dropped, {{"reason", "queue_full"}}, double(peers.dropped_queue_full));
   add(dropped, {{"reason", "not_taken"}}, double(peers.dropped_inbound));
@@ -172,10 +202,13 @@ void append_other_members(const ShardStats& stats, const std::vector<PeerSample>
   MetricFamily up = family("vordb_peer_up", "1 if this node is connected to the peer, otherwise 0.",
                            MetricType::Gauge);
   MetricFamily dots =
-      family("vordb_peer_unacknowledged_dots", "Writes (dots) stored on this node that the peer has not yet acknowledged.",
+      family("vordb_peer_unacknowledged_dots",
+             "Writes (dots) stored on this node that the peer has not yet acknowledged.",
              MetricType::Gauge);
-  MetricFamily ahead = family("vordb_peer_clock_ahead_seconds",
-                              "Local wall clock minus the peer's, in seconds; positive if this node is ahead.", MetricType::Gauge);
+  MetricFamily ahead =
+      family("vordb_peer_clock_ahead_seconds",
+             "Local wall clock minus the peer's, in seconds; positive if this node is ahead.",
+             MetricType::Gauge);
   MetricFamily queued =
       family("vordb_peer_queue_bytes", "Bytes in the send queue for the peer.", MetricType::Gauge);
   MetricFamily shed =
@@ -197,7 +230,8 @@ void append_other_members(const ShardStats& stats, const std::vector<PeerSample>
 
 MetricFamily convergence_lags(const LagHistogram& lags) {
   MetricFamily result = family("vordb_convergence_seconds",
-                               "Time from a local commit until all replicas have acknowledged the write, in seconds (sampled).",
+                               "Time from a local commit until all replicas have acknowledged the "
+                               "write, in seconds (sampled).",
                                MetricType::Histogram);
   result.metric.emplace_back();
   result.metric.back().histogram =
@@ -286,26 +320,29 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
          "1 if the cluster has other members and this node suspects all of them to be down.",
          !samples.empty() && samples.front().stats.is_isolated);
   const DiskBacklog disk = samples.empty() ? DiskBacklog{} : samples.front().stats.disk;
-  families->push_back(
-      single_value_family("vordb_disk_pending_seconds",
-                          "Age of the oldest incomplete disk operation, in seconds; at 5 or more the disk is considered stalled.",
-                          kGauge, double(disk.age_us) / 1e6));
+  families->push_back(single_value_family("vordb_disk_pending_seconds",
+                                          "Age of the oldest incomplete disk operation, in "
+                                          "seconds; at 5 or more the disk is considered stalled.",
+                                          kGauge, double(disk.age_us) / 1e6));
   append("vordb_disk_pending_bytes", "Bytes in commits that are waiting for the disk.", disk.bytes);
   families->push_back(
       single_value_family("vordb_store_write_stall_seconds_total",
                           "Time during which RocksDB delayed or stopped writes, in seconds.",
                           MetricType::Counter, double(node.store.write_stall_us) / 1e6));
-  append("vordb_store_compaction_debt_bytes", "RocksDB's estimate of the bytes that pending compactions must rewrite.",
+  append("vordb_store_compaction_debt_bytes",
+         "RocksDB's estimate of the bytes that pending compactions must rewrite.",
          node.store.compaction_debt_bytes);
   families->push_back(single_value_family(
       "vordb_store_compactions_aborted_total", "Compactions aborted for lack of free space.",
       MetricType::Counter, double(node.store.aborted_compactions)));
   append("vordb_moving_partitions", "Partitions that are moving to new owners.",
          node.moving_partitions);
-  append("vordb_draining_partitions", "Partitions whose former owners are still handing off data to the new owners.",
+  append("vordb_draining_partitions",
+         "Partitions whose former owners are still handing off data to the new owners.",
          node.draining_partitions);
   append("vordb_insecure",
-         "1 if this node is reachable from other machines and lacks encryption or authentication, otherwise 0; /status lists the missing protections.",
+         "1 if this node is reachable from other machines and lacks encryption or authentication, "
+         "otherwise 0; /status lists the missing protections.",
          node.is_insecure);
   if (node.certificate_seconds_left) {
     families->push_back(single_value_family(
@@ -314,24 +351,28 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
         double(*node.certificate_seconds_left)));
   }
   append_other_members(stats, node.other_members, families);
-  MetricFamily rejected =
-      family("vordb_peer_messages_turned_away_total",
-             "Messages from other nodes that were rejected before processing, by reason, such as a sender that is not a member.", MetricType::Counter);
+  MetricFamily rejected = family("vordb_peer_messages_turned_away_total",
+                                 "Messages from other nodes that were rejected before processing, "
+                                 "by reason, such as a sender that is not a member.",
+                                 MetricType::Counter);
   for (const auto& [reason, count] : stats.rejected_messages)
     add(rejected, {{"reason", to_string(reason)}}, double(count));
   families->push_back(std::move(rejected));
   families->push_back(convergence_lags(stats.convergence));
   if (node.peers) append_peer_families(*node.peers, families);
-  families->push_back(event_counts("vordb_events_received_total",
-                                   "Events delivered to this node's internal state machines (actors), by actor and event kind.", samples,
-                                   &TelemetryCounts::events_received));
+  families->push_back(event_counts(
+      "vordb_events_received_total",
+      "Events delivered to this node's internal state machines (actors), by actor and event kind.",
+      samples, &TelemetryCounts::events_received));
   families->push_back(event_counts("vordb_events_sent_total",
-                                   "Messages sent to the state machines (actors) of other shards and nodes, by actor and message kind.", samples,
-                                   &TelemetryCounts::messages_sent));
+                                   "Messages sent to the state machines (actors) of other shards "
+                                   "and nodes, by actor and message kind.",
+                                   samples, &TelemetryCounts::messages_sent));
   uint64_t violated = 0;
   for (const ShardSample& sample : samples) violated += sample.telemetry.constraint_violations;
   families->push_back(single_value_family("vordb_constraints_violated_total",
-                                          "Client requests and peer messages rejected for violating a constraint of the protocol schema.",
+                                          "Client requests and peer messages rejected for "
+                                          "violating a constraint of the protocol schema.",
                                           MetricType::Counter, double(violated)));
 }
 

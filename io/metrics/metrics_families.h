@@ -25,9 +25,9 @@ prometheus::ClientMetric::Histogram histogram(const std::array<uint64_t, kBounds
   prometheus::ClientMetric::Histogram result;
   for (size_t i = 0; i < counts.size(); ++i) {
     result.sample_count += counts[i];
-    result.bucket.push_back({result.sample_count, i == kBounds
-                                                      ? std::numeric_limits<double>::infinity()
-                                                      : double(bounds[i]) / double(units_per_second)});
+    result.bucket.push_back(
+        {result.sample_count, i == kBounds ? std::numeric_limits<double>::infinity()
+                                           : double(bounds[i]) / double(units_per_second)});
   }
   result.sample_sum = double(sum) / double(units_per_second);
   return result;

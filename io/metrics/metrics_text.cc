@@ -64,7 +64,8 @@ MetricFamily request_durations(const ShardMetrics& sum) {
 }
 
 MetricFamily per_protocol(const char* name, const char* help, MetricType type,
-                          const ShardMetrics& sum, uint64_t ShardMetrics::ConnectionCounts::*count) {
+                          const ShardMetrics& sum,
+                          uint64_t ShardMetrics::ConnectionCounts::*count) {
   MetricFamily result = family(name, help, type);
   for (int protocol = 0; protocol < kProtocols; ++protocol) {
     const double value = double(sum.connections(Protocol(protocol)).*count);
@@ -86,9 +87,13 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeSt
   constexpr MetricType kGauge = MetricType::Gauge;
   using Connections = ShardMetrics::ConnectionCounts;
   std::vector<MetricFamily> families = {
-      request_counts("vordb_request_count_total", "Completed single-key reads and writes, by operation, protocol and status.", true, sum),
+      request_counts("vordb_request_count_total",
+                     "Completed single-key reads and writes, by operation, protocol and status.",
+                     true, sum),
       request_counts("vordb_other_request_count_total",
-                     "Completed requests other than single-key reads and writes, by operation, protocol and status.", false, sum),
+                     "Completed requests other than single-key reads and writes, by operation, "
+                     "protocol and status.",
+                     false, sum),
       request_durations(sum),
       per_protocol("vordb_connections", "Open client connections.", kGauge, sum,
                    &Connections::open),
@@ -99,9 +104,10 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeSt
                    &Connections::plaintext_total),
       per_protocol("vordb_auth_failures_total", "Failed authentication attempts.", kCounter, sum,
                    &Connections::failed_logins),
-      per_protocol("vordb_connections_refused_total",
-                   "Client connections rejected at the connection limit, or evicted before authentication.", kCounter, sum,
-                   &Connections::rejected)};
+      per_protocol(
+          "vordb_connections_refused_total",
+          "Client connections rejected at the connection limit, or evicted before authentication.",
+          kCounter, sum, &Connections::rejected)};
   append_node_families(samples, node, &families);
   append_process_families(&families);
   std::ostringstream text;

@@ -125,8 +125,8 @@ struct Extension {
 
 // Creates a key and its certificate, which is self-signed if `authority` is null.
 absl::StatusOr<CertificateAndKey> create_certificate(const char* title, int days,
-                                                std::vector<Extension> extensions,
-                                                const ParsedPair* authority) {
+                                                     std::vector<Extension> extensions,
+                                                     const ParsedPair* authority) {
   const KeyPointer key(EVP_EC_gen("P-256"), EVP_PKEY_free);
   const X509Pointer certificate(X509_new(), X509_free);
   X509* const raw = certificate.get();
@@ -161,7 +161,7 @@ absl::StatusOr<CertificateAndKey> create_certificate(const char* title, int days
     PEM_write_bio_PrivateKey(out, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
   };
   return CertificateAndKey{bio_output([&](BIO* out) { PEM_write_bio_X509(out, raw); }),
-                      bio_output(write_key)};
+                           bio_output(write_key)};
 }
 
 }  // namespace
@@ -185,7 +185,8 @@ CertificateAndKey new_certificate_authority() {
 }
 
 absl::StatusOr<CertificateAndKey> issue_certificate(const CertificateAndKey& authority,
-                                               const std::vector<std::string>& names, int days) {
+                                                    const std::vector<std::string>& names,
+                                                    int days) {
   std::vector<std::string> entries;
   for (const std::string& name : names) {
     if (!is_host(name.starts_with("*.") ? name.substr(2) : name) || is_wildcard_address(name)) {

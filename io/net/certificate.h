@@ -37,7 +37,8 @@ CertificateAndKey new_certificate_authority();
 // or with the authority if that is earlier. Returns InvalidArgument for an invalid name or
 // authority, and Internal if OpenSSL fails.
 absl::StatusOr<CertificateAndKey> issue_certificate(const CertificateAndKey& authority,
-                                               const std::vector<std::string>& names, int days);
+                                                    const std::vector<std::string>& names,
+                                                    int days);
 
 // Describes the first certificate in `text`. Returns InvalidArgument if it cannot be parsed.
 absl::StatusOr<CertificateInfo> parse_certificate(const std::string& text);

@@ -105,10 +105,9 @@ absl::StatusOr<TlsContext> client_context(const TrustOptions& trust) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(const std::string& host,
-                                                                    uint16_t port, int timeout_ms,
-                                                                    const std::optional<TrustOptions>& tls,
-                                                                    AllowedDestination destination) {
+absl::StatusOr<std::unique_ptr<ClientStream>> ClientStream::connect(
+    const std::string& host, uint16_t port, int timeout_ms, const std::optional<TrustOptions>& tls,
+    AllowedDestination destination) {
   const std::string name(without_brackets(host));
   const auto found = HostLookup(name).wait_for(std::chrono::milliseconds(timeout_ms));
   if (!found) {

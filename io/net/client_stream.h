@@ -25,7 +25,7 @@ struct TrustOptions {
 enum class AllowedDestination : uint8_t { kAny, kThisMachine, kLoopback };
 
 struct ClientOptions {
-  std::optional<TrustOptions> tls;                // nullopt: plaintext
+  std::optional<TrustOptions> tls;         // nullopt: plaintext
   std::optional<Credentials> credentials;  // nullopt: anonymous
   AllowedDestination destination = AllowedDestination::kAny;
 };
@@ -39,7 +39,8 @@ class ClientStream {
   // - FailedPrecondition: the server does not support TLS or is not trusted.
   // - PermissionDenied: the host has an address outside `destination`; nothing was sent.
   static absl::StatusOr<std::unique_ptr<ClientStream>> connect(
-      const std::string& host, uint16_t port, int timeout_ms, const std::optional<TrustOptions>& tls,
+      const std::string& host, uint16_t port, int timeout_ms,
+      const std::optional<TrustOptions>& tls,
       AllowedDestination destination = AllowedDestination::kAny);
 
   // Returns the server's certificate without verifying it.

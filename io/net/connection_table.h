@@ -58,7 +58,8 @@ class ConnectionTable {
   template <typename Visitor>
   void for_each(Visitor&& visit) {
     for (size_t slot = 0; slot < slots_.size(); ++slot) {
-      if (const std::shared_ptr<Connection> connection = slots_[slot].connection) visit(*connection);
+      if (const std::shared_ptr<Connection> connection = slots_[slot].connection)
+        visit(*connection);
     }
   }
 

@@ -8,12 +8,12 @@ namespace vordb::io {
 namespace {
 
 // The store gets more than kStoreFilesShare only from descriptors that no connection can use.
-constexpr uint64_t kStoreFilesMax = 65536;
+constexpr uint64_t kMaxStoreFiles = 65536;
 constexpr uint64_t kStoreFilesShare = 512;
-constexpr uint64_t kStoreFilesMin = 48;
-constexpr uint64_t kPeersMax = 256;
+constexpr uint64_t kMinStoreFiles = 48;
+constexpr uint64_t kMaxPeers = 256;
 // The minimum number of connections for a usable node.
-constexpr uint64_t kConnectionsMin = 32;
+constexpr uint64_t kMinConnections = 32;
 
 // Descriptors set aside for the standard streams, listeners, the lock file, logs, manifests, flush
 // and compaction files, outbound peer connections, and accepted sockets not yet passed to a shard.
@@ -27,10 +27,10 @@ uint64_t with_lingering(uint64_t connections) { return connections + (connection
 
 absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& request) {
   const uint64_t reserved = reserved_descriptors(request.shards);
-  const uint64_t min_limit = reserved + kStoreFilesMin + with_lingering(kConnectionsMin);
+  const uint64_t min_limit = reserved + kMinStoreFiles + with_lingering(kMinConnections);
   const uint64_t clients = uint64_t{request.tcp_connections} + request.http_connections;
   DescriptorShares shares;
-  shares.recommended_limit = reserved + kStoreFilesShare + with_lingering(kPeersMax + clients);
+  shares.recommended_limit = reserved + kStoreFilesShare + with_lingering(kMaxPeers + clients);
   if (request.limit < min_limit) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the open file limit is ", request.limit, ", but a node with ", request.shards,
@@ -38,9 +38,9 @@ absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& r
         " for all configured connections; raise it with ulimit -n or systemd's LimitNOFILE="));
   }
   const uint64_t available = request.limit - reserved;
-  const uint64_t store = std::clamp(available / 3, kStoreFilesMin, kStoreFilesShare);
+  const uint64_t store = std::clamp(available / 3, kMinStoreFiles, kStoreFilesShare);
   const uint64_t connections = (available - store) * 8 / 9;
-  const uint64_t peers = std::min(connections / 4, kPeersMax);
+  const uint64_t peers = std::min(connections / 4, kMaxPeers);
   // Each protocol gets its requested number, up to half plus whatever the other leaves unused.
   const uint64_t half = (connections - peers) / 2;
   const uint64_t tcp_guaranteed = std::min<uint64_t>(request.tcp_connections, half);
@@ -48,7 +48,7 @@ absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& r
       std::min<uint64_t>(request.http_connections, connections - peers - tcp_guaranteed);
   const uint64_t tcp = std::min<uint64_t>(request.tcp_connections, connections - peers - http);
   const uint64_t surplus = request.limit - std::min(request.limit, shares.recommended_limit);
-  shares.store_files = uint32_t(std::min(store + surplus, kStoreFilesMax));
+  shares.store_files = uint32_t(std::min(store + surplus, kMaxStoreFiles));
   shares.peer_connections = uint32_t(peers);
   shares.tcp_connections = uint32_t(tcp);
   shares.http_connections = uint32_t(http);

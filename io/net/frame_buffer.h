@@ -36,7 +36,8 @@ class FrameBuffer {
       return resize(kSmallBytes);
     const size_t needed_bytes = frame_bytes > unread_bytes ? frame_bytes : unread_bytes + 1;
     if (needed_bytes > capacity_ && unread_bytes >= capacity_ / 2) {
-      return resize(frame_bytes > capacity_ && frame_bytes < capacity_ * 2 ? frame_bytes : capacity_ * 2);
+      return resize(frame_bytes > capacity_ && frame_bytes < capacity_ * 2 ? frame_bytes
+                                                                           : capacity_ * 2);
     }
     if (begin_ > 0 && capacity_ - begin_ < capacity_ / 2 + unread_bytes) compact();
   }

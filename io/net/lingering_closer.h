@@ -15,7 +15,7 @@ namespace vordb::io {
 
 // The number of lingering sockets allowed for a server with this connection limit
 // (io/net/descriptor_shares.h).
-inline size_t lingering_max(uint32_t connections) {
+inline size_t max_lingering(uint32_t connections) {
   return std::clamp<size_t>(connections / 8, 2, 256);
 }
 

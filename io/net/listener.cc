@@ -22,7 +22,7 @@ constexpr int kBacklog = 4096;
 
 // The maximum number of connections being handed off to other shards. Further connections stay in
 // the kernel's backlog, where they use no descriptor.
-constexpr int kPendingHandoffsMax = 8;
+constexpr int kMaxPendingHandoffs = 8;
 
 }  // namespace
 
@@ -67,13 +67,13 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
                           target.adopt(std::move(moved));
                           boost::asio::post(self->loop, [self] { self->on_handoff_done(); });
                         });
-      if (++pending_handoffs >= kPendingHandoffsMax) return;
+      if (++pending_handoffs >= kMaxPendingHandoffs) return;
     }
     accept();
   }
 
   void on_handoff_done() {
-    const bool was_full = pending_handoffs-- >= kPendingHandoffsMax;
+    const bool was_full = pending_handoffs-- >= kMaxPendingHandoffs;
     if (was_full && acceptor.is_open()) accept();
   }
 

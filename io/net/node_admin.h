@@ -26,9 +26,9 @@ struct NodeStatus {
   // "quarantined" (its clock is too far ahead), "disk_stalled" or "copy" (the disk is a stale
   // clone).
   std::string state = "running";
-  bool is_serving = true;  // data requests are served; reported by /readyz
-  std::string reason;  // why requests are not served
-  bool is_isolated = false;   // serving, but no other member is reachable
+  bool is_serving = true;    // data requests are served; reported by /readyz
+  std::string reason;        // why requests are not served
+  bool is_isolated = false;  // serving, but no other member is reachable
   std::string node_id;
   uint32_t num_vnodes = 0;
   uint64_t ring_version = 0;
@@ -39,12 +39,12 @@ struct MemberInfo {
   std::string node_id;
   std::string address;  // host:port of its cluster port
   std::string zone;
-  std::string status;  // "joining", "up", "leaving", "down"
-  uint32_t node = 0;  // member number
+  std::string status;        // "joining", "up", "leaving", "down"
+  uint32_t node = 0;         // member number
   uint64_t incarnation = 0;  // identifies the member's disk
   uint32_t partitions_owned = 0;
-  bool is_connected = false;             // this node is connected to it, or is that member
-  bool is_encrypted = false;             // that connection uses TLS
+  bool is_connected = false;          // this node is connected to it, or is that member
+  bool is_encrypted = false;          // that connection uses TLS
   std::vector<std::string> features;  // features that its binary supports
 };
 
@@ -58,7 +58,7 @@ struct MembersInfo {
 struct RingInfo {
   struct Partition {
     uint64_t version = 0;
-    std::vector<std::string> owners;  // node ids in ring order
+    std::vector<std::string> owners;          // node ids in ring order
     std::vector<std::string> pending_owners;  // empty unless the partition is moving
   };
   uint64_t version = 0;
@@ -81,7 +81,7 @@ struct HandoffInfo {
   // former owner.
   uint32_t draining_partitions = 0;
   uint32_t local_draining_partitions = 0;
-  std::vector<std::string> joining_nodes;  // their partitions are not assigned yet
+  std::vector<std::string> joining_nodes;         // their partitions are not assigned yet
   std::vector<std::string> unresponsive_members;  // may block moves
   // This node's handoff stats, as name and value.
   std::vector<std::pair<std::string, uint64_t>> stats;

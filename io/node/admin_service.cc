@@ -130,8 +130,8 @@ NodeStatus AdminService::status_of(const Configuration& configuration) const {
 
 // Explains to the operator why the node is not serving requests.
 std::string AdminService::not_serving_reason(const std::string& state,
-                                         const Configuration& configuration,
-                                         const ShardStats& stats) const {
+                                             const Configuration& configuration,
+                                             const ShardStats& stats) const {
   if (state == "disk_stalled") {
     return "a disk operation has been pending for " + std::to_string(stats.disk.age_us / 1000) +
            " ms; check the device of data_dir";
@@ -146,7 +146,8 @@ std::string AdminService::not_serving_reason(const std::string& state,
     return "this node's logical clock (HLC) is too far ahead of the other members; see its log for "
            "the remedy";
   if (state == "copy")
-    return "the data directory is a clone or an outdated copy, such as a restored backup; see the node's log";
+    return "the data directory is a clone or an outdated copy, such as a restored backup; see the "
+           "node's log";
   if (state == "left") {
     return cluster::member_by_id(configuration, options_.node_id)
                ? "this node was replaced by another with the same node_id; its data is kept"
@@ -154,8 +155,9 @@ std::string AdminService::not_serving_reason(const std::string& state,
   }
   if (!stats.joining_reason.empty()) return stats.joining_reason;
   if (configuration.epoch != 0) return "waiting to be admitted to the cluster";
-  return options_.seed_nodes.empty() ? "this node is not in a cluster"
-                                     : "this node has not yet been admitted by any of the seed_nodes";
+  return options_.seed_nodes.empty()
+             ? "this node is not in a cluster"
+             : "this node has not yet been admitted by any of the seed_nodes";
 }
 
 void AdminService::status(AdminCallback<NodeStatus> done) {
@@ -222,7 +224,8 @@ void AdminService::ring(AdminCallback<RingInfo> done) {
     const Member* own = local_member(configuration);
     if (own) ring.partitions_owned = partitions_of(configuration, own->node);
     for (const Partition& partition : configuration.partitions) {
-      ring.partitions.push_back({partition.pv, names_of(configuration, partition.owners),
+      ring.partitions.push_back({partition.partition_version,
+                                 names_of(configuration, partition.owners),
                                  names_of(configuration, partition.next_owners)});
     }
     done(std::move(ring));
@@ -236,9 +239,11 @@ HandoffInfo AdminService::handoff_of(const Configuration& configuration) const {
   for (size_t p = 0; p < configuration.partitions.size(); ++p) {
     const Partition& partition = configuration.partitions[p];
     info.draining_partitions += partition.draining_owners.empty() ? 0 : 1;
-    info.local_draining_partitions += own && contains_node(partition.draining_owners, own->node) ? 1 : 0;
+    info.local_draining_partitions +=
+        own && contains_node(partition.draining_owners, own->node) ? 1 : 0;
     if (partition.move_epoch == 0) continue;
-    info.moves.push_back({uint32_t(p), partition.move_epoch, names_of(configuration, partition.owners),
+    info.moves.push_back({uint32_t(p), partition.move_epoch,
+                          names_of(configuration, partition.owners),
                           names_of(configuration, partition.next_owners)});
   }
   return info;
@@ -249,12 +254,14 @@ void AdminService::handoff_status(AdminCallback<HandoffInfo> done) {
     const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
     HandoffInfo info = handoff_of(*configuration);
     info.unresponsive_members = names_of(
-        *configuration, cluster::blocking_members(*configuration, samples.front().stats.suspected_members));
+        *configuration,
+        cluster::blocking_members(*configuration, samples.front().stats.suspected_members));
     for (const Member& member : configuration->members) {
       if (member.status == MemberStatus::kJoining) info.joining_nodes.push_back(member.node_id);
     }
     const ServiceLevel service = samples.front().stats.service;
-    if (configuration->epoch == 0 || service == ServiceLevel::kReadOnly || service == ServiceLevel::kNoData)
+    if (configuration->epoch == 0 || service == ServiceLevel::kReadOnly ||
+        service == ServiceLevel::kNoData)
       info.joining_nodes.push_back(options_.node_id);
     info.stats = handoff_stats(sum_stats(samples));
     done(std::move(info));
@@ -298,7 +305,7 @@ void AdminService::change_cluster(ClusterChange change, AdminCallback<AdminOutco
 }
 
 void AdminService::await_members(uint64_t epoch, uint64_t deadline_us,
-                             const AdminCallback<AdminOutcome>& done) {
+                                 const AdminCallback<AdminOutcome>& done) {
   ShardLoop& first = *shards_.front();
   std::map<NodeNumber, PeerStats> peers = first.stats().peers;
   std::vector<std::string> unconfirmed;
@@ -306,7 +313,8 @@ void AdminService::await_members(uint64_t epoch, uint64_t deadline_us,
     if (member.node == first.node() || member.status == MemberStatus::kRemoved) continue;
     if (peers[member.node].epoch < epoch) unconfirmed.push_back(member.node_id);
   }
-  if (unconfirmed.empty() || steady_us() >= deadline_us) return done({.unconfirmed_members = unconfirmed});
+  if (unconfirmed.empty() || steady_us() >= deadline_us)
+    return done({.unconfirmed_members = unconfirmed});
   const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kConfirmationPoll);
   pause->async_wait([this, pause, epoch, deadline_us, done](boost::system::error_code) {
     await_members(epoch, deadline_us, done);
@@ -340,9 +348,10 @@ void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcom
   if (change.kind != ClusterChange::Kind::kLeave) {
     pending.timeout_timer = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
     pending.timeout_timer->expires_after(kChangeTimeout);
-    pending.timeout_timer->async_wait([this, request = change.request](boost::system::error_code error) {
-      if (!error) complete_command({request, change_timeout_error()});
-    });
+    pending.timeout_timer->async_wait(
+        [this, request = change.request](boost::system::error_code error) {
+          if (!error) complete_command({request, change_timeout_error()});
+        });
   }
   pending_commands_.emplace(change.request, std::move(pending));
   shards_.front()->change_cluster(change);

@@ -23,8 +23,11 @@ class ShardLoop;
 
 class AdminService final : public NodeAdmin {
  public:
-  AdminService(NodeOptions options, std::vector<std::string> missing_protections, PeerLinkPool& peers)
-      : options_(std::move(options)), missing_protections_(std::move(missing_protections)), peers_(peers) {}
+  AdminService(NodeOptions options, std::vector<std::string> missing_protections,
+               PeerLinkPool& peers)
+      : options_(std::move(options)),
+        missing_protections_(std::move(missing_protections)),
+        peers_(peers) {}
 
   // Must be called before any request. The shards and the store must outlive all requests.
   void attach(std::vector<ShardLoop*> shards, const RocksStore& store);

@@ -1,5 +1,5 @@
-// Tests access control in the HTTP and binary protocols: authentication, the right that each route
-// requires, limits, and the audit log.
+// Tests access control in the HTTP and binary protocols: authentication, the permission that each
+// route requires, limits, and the audit log.
 #include <doctest/doctest.h>
 
 #include <deque>
@@ -28,7 +28,8 @@ void set_users(Fixture& f, std::vector<User> users, uint64_t epoch = 30) {
   configuration->users = std::move(users);
   f.thread.run([&] {
     f.access.authenticator.set_admin_secrets({"secret of admin"});
-    if (f.access.authenticator.set_configuration(configuration)) f.server->finish_revoked_connections();
+    if (f.access.authenticator.set_configuration(configuration))
+      f.server->finish_revoked_connections();
   });
 }
 
@@ -56,7 +57,7 @@ std::string error_code(RawClient& client, const std::string& frame) {
 
 }  // namespace
 
-TEST_CASE("access: every node route requires exactly its own right") {
+TEST_CASE("access: every node route requires exactly its own permission") {
   HttpFixture f;
   set_users(f, {kShop, kWatcher});
   RawClient client(f.port);
@@ -113,7 +114,7 @@ TEST_CASE("access: each HTTP request has its own user, as behind a proxy") {
   CHECK(users == std::vector<UserId>{kAdminUser, kAdminUser, kShop.id, kShop.id});
 }
 
-TEST_CASE("access: the anonymous user is prompted for credentials if it lacks a right") {
+TEST_CASE("access: the anonymous user is prompted for credentials if it lacks a permission") {
   HttpFixture f;
   set_users(f, {{22, "anonymous", {}, kWatcher.grants}});
   RawClient client(f.port);
@@ -124,7 +125,8 @@ TEST_CASE("access: the anonymous user is prompted for credentials if it lacks a 
   client.send(request("GET", "/kv/k"));
   f.wait_for_requests(1);
   f.thread.run([&] {
-    f.backend.deliver(f.backend.requests[0].client, ClientReply::from_error(forbidden_error(Right::kRead)));
+    f.backend.deliver(f.backend.requests[0].client,
+                      ClientReply::from_error(forbidden_error(Permission::kRead)));
   });
   CHECK(read_http_response(client).status == 401);
   set_users(f, {});

@@ -139,8 +139,9 @@ void Runtime::Impl::make_shards() {
   std::vector<ShardLoop*> loops;
   std::vector<boost::asio::io_context*> contexts;
   for (uint16_t index = 0; index < options.node.shards; ++index) {
-    shards.push_back(std::make_unique<ShardLoop>(loop_options(options, index), *store, admin_service, peers,
-                                                 peer_shared, routes, logger, audit));
+    shards.push_back(std::make_unique<ShardLoop>(loop_options(options, index), *store,
+                                                 admin_service, peers, peer_shared, routes, logger,
+                                                 audit));
     shards.back()->set_secrets(files.secrets());
     loops.push_back(shards.back().get());
     contexts.push_back(&shards.back()->loop());

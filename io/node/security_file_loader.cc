@@ -42,7 +42,8 @@ std::vector<std::string> SecurityFileLoader::load_all() {
   check("cluster_secret_file", read_secret_list(paths_.cluster_secret, &secrets_.cluster));
   check("admin_secret_file", read_secret_list(paths_.admin_secret, &secrets_.admin));
   check("tls_cert_file, tls_key_file", read_certificate());
-  const absl::Status usable = secrets_.tls ? check_usable(certificate_and_key_.certificate) : absl::OkStatus();
+  const absl::Status usable =
+      secrets_.tls ? check_usable(certificate_and_key_.certificate) : absl::OkStatus();
   if (!usable.ok() && !has_logged_unusable_certificate_) {
     log_.error("the certificate in {} {}: clients will reject this node until it is replaced",
                paths_.tls_cert, std::string(usable.message()));
@@ -52,7 +53,7 @@ std::vector<std::string> SecurityFileLoader::load_all() {
 }
 
 absl::Status SecurityFileLoader::read_secret_list(const std::string& path,
-                                             std::vector<std::string>* current_secrets) {
+                                                  std::vector<std::string>* current_secrets) {
   if (path.empty()) return absl::OkStatus();
   absl::StatusOr<std::vector<std::string>> secrets = read_secrets(path);
   if (!secrets.ok() || *secrets == *current_secrets) return secrets.status();

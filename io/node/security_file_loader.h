@@ -55,7 +55,7 @@ class SecurityFileLoader {
   spdlog::logger& log_;
   AuditLog& audit_;
   NodeSecrets secrets_;
-  CertificateAndKey certificate_and_key_;                 // the source of secrets_.tls
+  CertificateAndKey certificate_and_key_;   // the source of secrets_.tls
   std::vector<std::string> changed_paths_;  // not yet reported by log_changes()
   bool has_logged_unusable_certificate_ = false;
 };

@@ -11,7 +11,8 @@ namespace vordb::io::security_file_loader_test {
 namespace {
 
 // Returns the certificate with another validity period, in days from now.
-std::string with_validity(const std::string& pem, const CertificateAndKey& signer, int from, int to) {
+std::string with_validity(const std::string& pem, const CertificateAndKey& signer, int from,
+                          int to) {
   const std::unique_ptr<BIO, decltype(&BIO_free)> bio(BIO_new(BIO_s_mem()), BIO_free);
   BIO_puts(bio.get(), (pem + signer.key).c_str());
   X509* const certificate = PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr);

@@ -8,7 +8,7 @@ namespace {
 // If a shard's initial writes take longer than this, the disk is considered unresponsive.
 constexpr std::chrono::seconds kShardStartTimeout{60};
 // The limit on peer messages queued for this shard's thread.
-constexpr uint64_t kPeerMessagesWaitingMax = 100000;
+constexpr uint64_t kMaxPeerMessagesWaiting = 100000;
 
 }  // namespace
 
@@ -33,7 +33,8 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
       peer_outboxes_(options_.node.shards),
       peer_shared_(std::move(peer_shared)) {
   frame_server_ = std::make_unique<FrameServer>(loop_, *this, options_.frames, metrics_, access_);
-  http_server_ = std::make_unique<HttpServer>(loop_, *this, admin, options_.http, metrics_, access_);
+  http_server_ =
+      std::make_unique<HttpServer>(loop_, *this, admin, options_.http, metrics_, access_);
   receiver_ = std::make_unique<PeerReceiver>(
       loop_, peer_shared_,
       PeerReceiver::Routes{
@@ -80,7 +81,7 @@ void ShardLoop::deliver(std::vector<Envelope> messages) {
 
 void ShardLoop::deliver_peer_messages(std::vector<ReceivedMessage> messages) {
   // Shed load if the shard has fallen behind. Peers retransmit.
-  if (peer_messages_waiting_ > kPeerMessagesWaitingMax) {
+  if (peer_messages_waiting_ > kMaxPeerMessagesWaiting) {
     peer_shared_->counters.dropped_inbound += messages.size();
     return;
   }
@@ -189,7 +190,8 @@ void ShardLoop::schedule_tick() {
 }
 
 bool ShardLoop::is_drained() const {
-  return shard_.is_idle() && frame_server_->connection_count() == 0 && http_server_->connection_count() == 0;
+  return shard_.is_idle() && frame_server_->connection_count() == 0 &&
+         http_server_->connection_count() == 0;
 }
 
 }  // namespace vordb::io

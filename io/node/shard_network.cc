@@ -12,7 +12,7 @@ namespace {
 // A peer's buffer is flushed before the end of the turn once it reaches this size.
 constexpr size_t kPeerFlushBytes = 256u << 10;
 // The limit on cached non-member addresses.
-constexpr size_t kNonMembersMax = 64;
+constexpr size_t kMaxNonMembers = 64;
 
 }  // namespace
 
@@ -37,7 +37,7 @@ void ShardNetwork::send_to(std::string_view address, const pb::PeerMessage& mess
   if (!routes_.peers) return;
   auto found = non_members_.find(address);
   if (found == non_members_.end()) {
-    if (non_members_.size() >= kNonMembersMax) {
+    if (non_members_.size() >= kMaxNonMembers) {
       flush();
       non_members_.clear();
     }
@@ -57,7 +57,8 @@ void ShardNetwork::encode(const pb::PeerMessage& message) {
 void ShardNetwork::append_encoded(Peer& peer) {
   if (!peer.link) peer.link = routes_.peers->link(peer.address);
   if (!peer.link) return;
-  if (encoded_message_.empty() || !peer.link->has_capacity(peer.payload.size() + encoded_message_.size())) {
+  if (encoded_message_.empty() ||
+      !peer.link->has_capacity(peer.payload.size() + encoded_message_.size())) {
     ++routes_.peers->shared().counters.dropped_queue_full;
     peer.link->record_queue_full_drop();
     return;

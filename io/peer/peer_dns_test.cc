@@ -67,11 +67,11 @@ struct Fixture {
   const std::string address = "peer:" + std::to_string(port);
   std::unique_ptr<TestSender> sender =
       std::make_unique<TestSender>(PeerOptions{.connect_timeout_ms = 1000,
-                                                .slow_lookup_ms = 5,
-                                                .lookup_timeout_ms = 20,
-                                                .ping_interval_ms = 20,
-                                                .retry_ms = 5,
-                                                .retry_ms_max = 20});
+                                               .slow_lookup_ms = 5,
+                                               .lookup_timeout_ms = 20,
+                                               .ping_interval_ms = 20,
+                                               .retry_ms = 5,
+                                               .max_retry_ms = 20});
 };
 
 }  // namespace

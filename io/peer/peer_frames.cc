@@ -12,7 +12,7 @@ namespace vordb::io {
 namespace {
 
 constexpr uint32_t kMagic = 0x56444250;  // "VDBP"
-constexpr size_t kVarintBytesMax = 5;
+constexpr size_t kMaxVarintBytes = 5;
 
 std::string header(NodeNumber to, uint32_t bytes, uint64_t hash) {
   std::string out;
@@ -27,10 +27,10 @@ std::string header(NodeNumber to, uint32_t bytes, uint64_t hash) {
 }  // namespace
 
 bool append_message(const google::protobuf::MessageLite& message, std::string* payload,
-                    size_t bytes_max) {
+                    size_t max_bytes) {
   using google::protobuf::io::CodedOutputStream;
   const size_t bytes = message.ByteSizeLong();
-  if (bytes > bytes_max) return false;
+  if (bytes > max_bytes) return false;
   const size_t before = payload->size();
   payload->resize(before + CodedOutputStream::VarintSize32(uint32_t(bytes)) + bytes);
   auto* at = reinterpret_cast<uint8_t*>(payload->data() + before);
@@ -62,7 +62,7 @@ std::string single_batch(NodeNumber to, const google::protobuf::MessageLite& mes
 std::string empty_batch() { return header(0, 0, XXH3_64bits_withSeed(nullptr, 0, 0)); }
 
 BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
-                     size_t* batch_bytes, const char** error) {
+                            size_t* batch_bytes, const char** error) {
   *batch_bytes = 0;
   // Check the magic number byte by byte, to reject other protocols as early as possible.
   for (size_t i = 0; i < bytes.size() && i < sizeof kMagic; ++i) {
@@ -88,7 +88,7 @@ BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, Pe
 
 bool next_message(std::string_view* payload, std::string_view* message) {
   uint64_t length = 0;
-  for (size_t i = 0; i < kVarintBytesMax && i < payload->size(); ++i) {
+  for (size_t i = 0; i < kMaxVarintBytes && i < payload->size(); ++i) {
     length |= uint64_t(uint8_t((*payload)[i]) & 0x7f) << (7 * i);
     if (uint8_t((*payload)[i]) & 0x80) continue;
     payload->remove_prefix(i + 1);

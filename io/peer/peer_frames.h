@@ -23,13 +23,13 @@ namespace vordb::io {
 inline constexpr size_t kPeerHeaderBytes = 20;
 
 // The range of protocol versions that this binary supports.
-inline constexpr uint32_t kPeerVersionMin = 1;
-inline constexpr uint32_t kPeerVersionMax = 1;
+inline constexpr uint32_t kMinPeerVersion = 1;
+inline constexpr uint32_t kMaxPeerVersion = 1;
 
 // Appends a length-prefixed message. Returns false and appends nothing if the message is longer
-// than `bytes_max`.
+// than `max_bytes`.
 bool append_message(const google::protobuf::MessageLite& message, std::string* payload,
-                    size_t bytes_max = SIZE_MAX);
+                    size_t max_bytes = SIZE_MAX);
 
 // Returns the header of the batch whose payload is the concatenation of `chunks`.
 std::string batch_header(NodeNumber to, const std::vector<std::string>& chunks);
@@ -49,7 +49,7 @@ enum class BatchParseResult : uint8_t { kIncomplete, kBatch, kInvalid };
 // known). Returns kIncomplete if more input is needed. Returns kInvalid and sets *error if the
 // magic number or checksum is wrong, or if the payload is longer than `max_payload_bytes`.
 BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
-                     size_t* batch_bytes, const char** error);
+                            size_t* batch_bytes, const char** error);
 
 // Removes the next message from the front of `payload`. Returns false if the payload is empty or
 // malformed.

@@ -28,7 +28,8 @@ BatchParseResult parse(std::string_view bytes, PeerBatch* batch, size_t max = 1u
   size_t batch_bytes = 0;
   const char* problem = nullptr;
   const BatchParseResult parsed = read_batch(bytes, max, batch, &batch_bytes, &problem);
-  if (parsed == BatchParseResult::kBatch) CHECK(batch_bytes == kPeerHeaderBytes + batch->payload.size());
+  if (parsed == BatchParseResult::kBatch)
+    CHECK(batch_bytes == kPeerHeaderBytes + batch->payload.size());
   if (parsed == BatchParseResult::kInvalid) CHECK(problem != nullptr);
   return parsed;
 }
@@ -69,7 +70,8 @@ TEST_CASE("peer frames: every prefix of a batch is incomplete, not invalid") {
   const std::string bytes = single_batch(3, message(1, 300));
   PeerBatch batch;
   for (size_t length = 0; length < bytes.size(); ++length)
-    REQUIRE(parse(std::string_view(bytes).substr(0, length), &batch) == BatchParseResult::kIncomplete);
+    REQUIRE(parse(std::string_view(bytes).substr(0, length), &batch) ==
+            BatchParseResult::kIncomplete);
   CHECK(parse(bytes, &batch) == BatchParseResult::kBatch);
   CHECK(parse(empty_batch(), &batch) == BatchParseResult::kBatch);
   CHECK(batch.payload.empty());

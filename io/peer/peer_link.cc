@@ -21,7 +21,7 @@ namespace {
 constexpr size_t kWriteBytes = 1u << 20;
 constexpr size_t kWriteChunks = 64;
 // A peer responds only with handshakes and pings, which are small.
-constexpr size_t kPeerResponseBytesMax = 64u << 10;
+constexpr size_t kMaxPeerResponseBytes = 64u << 10;
 
 // Returns a random value in [ms / 2, ms], so that nodes that lost the same peer do not retry in
 // lockstep.
@@ -46,7 +46,8 @@ PeerLink::~PeerLink() = default;
 
 bool PeerLink::has_capacity(size_t bytes) const {
   const PeerOptions& options = shared_->options;
-  const uint64_t limit = is_connected() ? options.max_queue_bytes : options.max_unconnected_queue_bytes;
+  const uint64_t limit =
+      is_connected() ? options.max_queue_bytes : options.max_unconnected_queue_bytes;
   return queued_bytes_.load(std::memory_order_relaxed) + bytes <= limit;
 }
 
@@ -236,7 +237,7 @@ void PeerLink::on_read(size_t bytes) {
     size_t batch_bytes = 0;
     const char* problem = "";
     const BatchParseResult parsed =
-        read_batch(in_.unread(), kPeerResponseBytesMax, &batch, &batch_bytes, &problem);
+        read_batch(in_.unread(), kMaxPeerResponseBytes, &batch, &batch_bytes, &problem);
     if (parsed == BatchParseResult::kIncomplete) break;
     if (parsed == BatchParseResult::kInvalid || !handle_batch(batch.payload)) {
       ++shared_->counters.protocol_errors;
@@ -259,11 +260,11 @@ bool PeerLink::handle_batch(std::string_view payload) {
     return false;
   if (welcome.version() == 0) {
     ++shared_->counters.connections_rejected;
-    retry_ms_ = shared_->options.retry_ms_max;
+    retry_ms_ = shared_->options.max_retry_ms;
     fail("the peer rejected the connection: " + welcome.reject_reason().substr(0, 200));
     return true;
   }
-  if (welcome.version() < kPeerVersionMin || welcome.version() > kPeerVersionMax) return false;
+  if (welcome.version() < kMinPeerVersion || welcome.version() > kMaxPeerVersion) return false;
   const pb::PeerHello& responder = welcome.responder();
   if (shared_->security.is_enabled() && responder.accepts_tls() && !socket_.is_encrypted()) {
     fail("not connecting in plaintext, because the peer has a cluster secret");
@@ -309,8 +310,9 @@ void PeerLink::write() {
   writing_bytes_ = writing_messages_ = 0;
   if (!queue_.empty()) {
     const NodeNumber to = queue_.front().to;
-    while (!queue_.empty() && queue_.front().to == to && write_buffers_.size() < kWriteChunks &&
-           (write_buffers_.empty() || writing_bytes_ + queue_.front().payload.size() <= kWriteBytes)) {
+    while (
+        !queue_.empty() && queue_.front().to == to && write_buffers_.size() < kWriteChunks &&
+        (write_buffers_.empty() || writing_bytes_ + queue_.front().payload.size() <= kWriteBytes)) {
       writing_bytes_ += queue_.front().payload.size();
       writing_messages_ += queue_.front().message_count;
       write_buffers_.push_back(std::move(queue_.front().payload));
@@ -385,7 +387,7 @@ void PeerLink::fail(const std::string& reason) {
   drop_queue();
   state_ = State::kBackoff;
   const uint64_t backoff_ms = jittered(retry_ms_);
-  retry_ms_ = std::min(retry_ms_ * 2, shared_->options.retry_ms_max);
+  retry_ms_ = std::min(retry_ms_ * 2, shared_->options.max_retry_ms);
   timer_.expires_after(std::chrono::milliseconds(backoff_ms));
   timer_.async_wait([self = shared_from_this(), attempt = attempt_](Error error) {
     if (error || attempt != self->attempt_) return;

@@ -29,7 +29,8 @@ namespace vordb::io {
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
   // `address` is host:port. `loop` must outlive the link.
-  PeerLink(boost::asio::io_context& loop, std::string address, std::shared_ptr<SharedPeerState> shared);
+  PeerLink(boost::asio::io_context& loop, std::string address,
+           std::shared_ptr<SharedPeerState> shared);
   ~PeerLink();
 
   // The methods below are thread-safe, except for stop().

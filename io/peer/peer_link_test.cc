@@ -19,7 +19,7 @@ namespace {
 PeerOptions fast_options() {
   PeerOptions options;
   options.retry_ms = 5;
-  options.retry_ms_max = 20;
+  options.max_retry_ms = 20;
   options.connect_timeout_ms = 300;
   options.ping_interval_ms = 20;
   options.receive_timeout_ms = 400;
@@ -139,8 +139,7 @@ TEST_CASE("peer link: a hung peer fills a bounded queue without blocking, then i
   }
   CHECK(TestReceiver::wait_until([&] { return !link->is_connected(); }));
   CHECK(sending.shared->counters.connections_lost == 1);
-  CHECK(
-      TestReceiver::wait_until([&] { return sending.shared->counters.dropped_unreachable > 0; }));
+  CHECK(TestReceiver::wait_until([&] { return sending.shared->counters.dropped_unreachable > 0; }));
   CHECK(TestReceiver::wait_until([&] { return link->has_capacity(900000); }));
 }
 

@@ -25,7 +25,7 @@ using boost::system::error_code;
 
 namespace {
 
-constexpr size_t kHelloBytesMax = 4000;
+constexpr size_t kMaxHelloBytes = 4000;
 // Charged for an unfinished TLS handshake, which allows 64 of them per shard.
 constexpr size_t kPeerHandshakeBytes = UnauthenticatedPool::kBudgetBytes / 64;
 // A batch may exceed the maximum message size by this much.
@@ -52,7 +52,8 @@ std::optional<uint16_t> shard_of(const pb::PeerMessage& message, uint16_t shards
 struct PeerReceiver::Impl {
   class Connection;
 
-  Impl(boost::asio::io_context& io, std::shared_ptr<SharedPeerState> shared_state, Routes shard_routes)
+  Impl(boost::asio::io_context& io, std::shared_ptr<SharedPeerState> shared_state,
+       Routes shard_routes)
       : loop(io), shared(std::move(shared_state)), routes(std::move(shard_routes)), sweep(io) {}
 
   void schedule_sweep(std::shared_ptr<Impl> self);
@@ -173,7 +174,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       PeerBatch batch;
       const char* problem = "";
       const size_t limit =
-          handshake_done_ ? options.max_message_bytes + kBatchSlackBytes : kHelloBytesMax;
+          handshake_done_ ? options.max_message_bytes + kBatchSlackBytes : kMaxHelloBytes;
       size_t bytes = 0;
       const BatchParseResult parsed = read_batch(in_.unread(), limit, &batch, &bytes, &problem);
       batch_bytes_ = bytes;
@@ -216,10 +217,10 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     welcome.set_version(common_version(hello));
     handshake_done_ = true;
     if (welcome.version() == 0) {
-      welcome.set_reject_reason(absl::StrCat("supported protocol versions are ", kPeerVersionMin,
-                                             " to ", kPeerVersionMax));
+      welcome.set_reject_reason(absl::StrCat("supported protocol versions are ", kMinPeerVersion,
+                                             " to ", kMaxPeerVersion));
       return reject(welcome, absl::StrCat(peer_name(hello), " requires protocol versions ",
-                                          hello.version_min(), " to ", hello.version_max(), "; ",
+                                          hello.min_version(), " to ", hello.max_version(), "; ",
                                           welcome.reject_reason()));
     }
     // Its handshake may have begun before the secrets changed.

@@ -34,7 +34,8 @@ class PeerReceiver {
 
   // `loop` must outlive the receiver. Destroy the receiver on the loop's thread, or after the loop
   // has stopped.
-  PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<SharedPeerState> shared, Routes routes);
+  PeerReceiver(boost::asio::io_context& loop, std::shared_ptr<SharedPeerState> shared,
+               Routes routes);
   ~PeerReceiver();
   PeerReceiver(const PeerReceiver&) = delete;
   PeerReceiver& operator=(const PeerReceiver&) = delete;

@@ -41,7 +41,8 @@ TEST_CASE("peer receiver: a handshake and messages are accepted byte by byte") {
   for (const char byte : batch(2, delta_message(5, 100))) client.send(std::string(1, byte));
   REQUIRE(side.wait_for(1));
   side.thread.run([&] {
-    CHECK(side.recorded_messages[0].message.SerializeAsString() == delta_message(5, 100).SerializeAsString());
+    CHECK(side.recorded_messages[0].message.SerializeAsString() ==
+          delta_message(5, 100).SerializeAsString());
   });
   client.send(empty_batch());
   CHECK(client.read(kPeerHeaderBytes) == empty_batch());

@@ -134,8 +134,9 @@ bool PeerSecurity::is_revoked(const Socket& socket) const {
   const auto current = context();
   if (!current || !socket.is_encrypted() || socket.tls().psk_identity().empty()) return false;
   const KeyList& keys = keys_of(current.get());
-  return std::none_of(keys.begin(), keys.end(),
-                      [&](const ClusterKey& key) { return key.name == socket.tls().psk_identity(); });
+  return std::none_of(keys.begin(), keys.end(), [&](const ClusterKey& key) {
+    return key.name == socket.tls().psk_identity();
+  });
 }
 
 }  // namespace vordb::io

@@ -16,7 +16,7 @@ namespace {
 PeerOptions fast_options(bool accept_plaintext = false) {
   PeerOptions options;
   options.retry_ms = 5;
-  options.retry_ms_max = 20;
+  options.max_retry_ms = 20;
   options.accept_plaintext = accept_plaintext;
   return options;
 }
@@ -49,7 +49,8 @@ TEST_CASE("peer security: with a shared secret, messages of any size arrive in o
     sending.send(receiving.address(), 2, delta_message(i, i % 100 == 0 ? 100000 + i : i % 300));
   REQUIRE(receiving.wait_for(kMessages));
   receiving.thread.run([&] {
-    for (uint32_t i = 0; i < kMessages; ++i) REQUIRE(receiving.recorded_messages[i].message.partition() == i);
+    for (uint32_t i = 0; i < kMessages; ++i)
+      REQUIRE(receiving.recorded_messages[i].message.partition() == i);
   });
   CHECK(is_encrypted(sending, receiving));
 }
@@ -97,7 +98,8 @@ TEST_CASE("peer security: during a migration, a link is encrypted once the peer 
   }));
   TestSender plain(fast_options());
   plain.send(after.address(), 2, delta_message(7));
-  CHECK(TestReceiver::wait_until([&] { return after.shared->counters.plaintext_connections == 1; }));
+  CHECK(
+      TestReceiver::wait_until([&] { return after.shared->counters.plaintext_connections == 1; }));
 }
 
 TEST_CASE("peer security: revoking a secret on either side closes the connections that use it") {
@@ -111,11 +113,13 @@ TEST_CASE("peer security: revoking a secret on either side closes the connection
   // Adding a second secret does not affect open connections.
   receiving.shared->security.set_secrets({kOld, kNew});
   receiving.thread.run([&] { receiving.receiver->close_revoked(); });
-  CHECK(receiving.thread.evaluate<size_t>([&] { return receiving.receiver->connection_count(); }) == 1);
+  CHECK(receiving.thread.evaluate<size_t>([&] { return receiving.receiver->connection_count(); }) ==
+        1);
 
   receiving.shared->security.set_secrets({kNew});
   receiving.thread.run([&] { receiving.receiver->close_revoked(); });
-  CHECK(receiving.thread.evaluate<size_t>([&] { return receiving.receiver->connection_count(); }) == 0);
+  CHECK(receiving.thread.evaluate<size_t>([&] { return receiving.receiver->connection_count(); }) ==
+        0);
   REQUIRE(TestReceiver::wait_until([&] { return !is_encrypted(sending, receiving); }));
   CHECK(connect_to(sending, receiving.address()).find(cluster_key(kOld).name) != std::string::npos);
 

@@ -9,14 +9,14 @@
 namespace vordb::io {
 namespace {
 
-constexpr size_t kNameBytesMax = 64;
+constexpr size_t kMaxNameBytes = 64;
 
 }  // namespace
 
 void SharedPeerState::fill_hello(pb::PeerHello* hello) const {
   const PeerIdentity self = identity();
-  hello->set_version_min(kPeerVersionMin);
-  hello->set_version_max(kPeerVersionMax);
+  hello->set_min_version(kMinPeerVersion);
+  hello->set_max_version(kMaxPeerVersion);
   hello->set_cluster(self.cluster);
   hello->set_epoch(self.epoch);
   hello->set_node(self.node);
@@ -28,7 +28,7 @@ void SharedPeerState::fill_hello(pb::PeerHello* hello) const {
 }
 
 std::string peer_name(const pb::PeerHello& hello) {
-  std::string name = hello.node_id().substr(0, kNameBytesMax);
+  std::string name = hello.node_id().substr(0, kMaxNameBytes);
   for (char& c : name) {
     if (uint8_t(c) < 0x20 || uint8_t(c) > 0x7e) c = '?';
   }
@@ -36,8 +36,8 @@ std::string peer_name(const pb::PeerHello& hello) {
 }
 
 uint32_t common_version(const pb::PeerHello& hello) {
-  const uint32_t highest = std::min(kPeerVersionMax, hello.version_max());
-  const uint32_t lowest = std::max(kPeerVersionMin, hello.version_min());
+  const uint32_t highest = std::min(kMaxPeerVersion, hello.max_version());
+  const uint32_t lowest = std::max(kMinPeerVersion, hello.min_version());
   return highest >= lowest ? highest : 0;
 }
 

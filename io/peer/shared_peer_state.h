@@ -25,19 +25,19 @@ class PeerHello;
 namespace vordb::io {
 
 struct PeerOptions {
-  uint64_t max_queue_bytes = 64ull << 20;  // per connected peer
+  uint64_t max_queue_bytes = 64ull << 20;             // per connected peer
   uint64_t max_unconnected_queue_bytes = 1ull << 20;  // while not connected
-  uint32_t max_connections = 256;            // inbound connections per shard
-  uint64_t max_message_bytes = 64ull << 20;  // larger messages are not sent or accepted
-  uint64_t connect_timeout_ms = 3000;        // includes the handshake, but not DNS
-  uint64_t slow_lookup_ms = 500;             // after this, the last known addresses are used
+  uint32_t max_connections = 256;                     // inbound connections per shard
+  uint64_t max_message_bytes = 64ull << 20;           // larger messages are not sent or accepted
+  uint64_t connect_timeout_ms = 3000;                 // includes the handshake, but not DNS
+  uint64_t slow_lookup_ms = 500;  // after this, the last known addresses are used
   // Applies if no address is known; a late result is still used.
   uint64_t lookup_timeout_ms = 15000;
   uint64_t ping_interval_ms = 2000;
   uint64_t receive_timeout_ms = 10000;  // a connection that receives nothing is closed
-  uint64_t idle_timeout_ms = 300000;  // a link is closed after sending no message for this long
-  uint64_t retry_ms = 50;             // initial backoff, doubled after each failure
-  uint64_t retry_ms_max = 2000;
+  uint64_t idle_timeout_ms = 300000;    // a link is closed after sending no message for this long
+  uint64_t retry_ms = 50;               // initial backoff, doubled after each failure
+  uint64_t max_retry_ms = 2000;
   Features features = {};  // supported by this binary
   // Also allows plaintext connections with peers that have no secret, so that a running cluster can
   // migrate to encryption.
@@ -47,10 +47,10 @@ struct PeerOptions {
 // The identity that this node presents in handshakes.
 struct PeerIdentity {
   uint64_t cluster = 0;  // hash of the cluster ID; 0 if not in a cluster
-  uint64_t epoch = 0;  // version of the cluster configuration
+  uint64_t epoch = 0;    // version of the cluster configuration
   NodeNumber node = 0;
   uint64_t incarnation = 0;  // identifies the node's disk
-  uint64_t start_id = 0;  // changes with every process start
+  uint64_t start_id = 0;     // changes with every process start
   std::string node_id;
 };
 
@@ -66,14 +66,15 @@ struct PeerCounters {
   std::atomic<uint64_t> dropped_inbound{0};  // received, but unroutable or over the load limit
   std::atomic<uint64_t> connections_opened{0};
   std::atomic<uint64_t> connections_lost{0};
-  std::atomic<uint64_t> connections_rejected{0};  // by either side
-  std::atomic<uint64_t> protocol_errors{0};       // connections closed for invalid input
-  std::atomic<uint64_t> plaintext_connections{0};           // currently open, in either direction
+  std::atomic<uint64_t> connections_rejected{0};   // by either side
+  std::atomic<uint64_t> protocol_errors{0};        // connections closed for invalid input
+  std::atomic<uint64_t> plaintext_connections{0};  // currently open, in either direction
 };
 
 class SharedPeerState {
  public:
-  SharedPeerState(PeerOptions peer_options, std::string node_id, std::shared_ptr<spdlog::logger> log)
+  SharedPeerState(PeerOptions peer_options, std::string node_id,
+                  std::shared_ptr<spdlog::logger> log)
       : options(std::move(peer_options)), logger(std::move(log)) {
     identity_.node_id = std::move(node_id);
   }

@@ -26,7 +26,7 @@ struct FamilyUsage {
   // range that contains them all.
   std::string span_begin;
   std::string span_end;
-  uint64_t span_bytes = 0;  // approximate table bytes in the span
+  uint64_t span_bytes = 0;           // approximate table bytes in the span
   uint64_t deleted_range_bytes = 0;  // the same in the deleted ranges only
 
   // A blob counts as live until a compaction has dropped the record that refers to it.

@@ -174,7 +174,8 @@ void GroupCommit::write(const std::vector<Commit>& group) {
   if (!erased.whole.empty())
     exit_on_error(families_.recreate(erased.whole), "recreate a column family");
   for (const Family family : erased.partial) reclaimer_.record_range_deletion(family);
-  if (write_batch_->GetDataSize() > kKeptBufferBytes) write_batch_ = std::make_unique<rocksdb::WriteBatch>();
+  if (write_batch_->GetDataSize() > kKeptBufferBytes)
+    write_batch_ = std::make_unique<rocksdb::WriteBatch>();
 
   // Deliver once per shard. A node has few shards, so a linear search is enough.
   std::vector<std::pair<DiskChannel*, std::vector<DiskEvent>>> events;
@@ -217,7 +218,8 @@ void GroupCommit::update_mark() {
 // rest to crash recovery.
 void GroupCommit::exit_on_error(const rocksdb::Status& status, std::string_view action) {
   if (status.ok()) return;
-  if (on_fatal_error_) on_fatal_error_("the disk failed to " + std::string(action) + ": " + status.ToString());
+  if (on_fatal_error_)
+    on_fatal_error_("the disk failed to " + std::string(action) + ": " + status.ToString());
   std::_Exit(RocksStore::kExitCode);
 }
 

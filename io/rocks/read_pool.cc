@@ -48,8 +48,8 @@ void ReadPool::run() {
     wake_.wait(lock, [&] { return stop_ || has_work(); });
     // Any background reads that remain are left to the threads that are running one.
     if (!has_work()) return;
-    const bool background =
-        can_start_background() && (client_queue_.empty() || ++background_bypass_count_ > kMaxOvertakes);
+    const bool background = can_start_background() &&
+                            (client_queue_.empty() || ++background_bypass_count_ > kMaxOvertakes);
     if (background) background_bypass_count_ = 0;
     std::deque<Read>& queue = background ? background_queue_ : client_queue_;
     Read read = std::move(queue.front());

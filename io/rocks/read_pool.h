@@ -37,7 +37,8 @@ class ReadPool {
   std::deque<Read> client_queue_;
   std::deque<Read> background_queue_;
   size_t running_background_reads_ = 0;
-  size_t background_bypass_count_ = 0;  // by client reads, while a background read could have started
+  size_t background_bypass_count_ =
+      0;  // by client reads, while a background read could have started
   bool stop_ = false;
   std::vector<std::thread> threads_;
 };

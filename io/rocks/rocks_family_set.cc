@@ -43,8 +43,8 @@ rocksdb::WriteOptions synced() {
 }  // namespace
 
 RocksFamilySet::RocksFamilySet(rocksdb::DB& db, const std::vector<Handle*>& handles,
-                             uint16_t data_families, const rocksdb::ColumnFamilyOptions& options,
-                             std::shared_ptr<CorruptionListener> listener)
+                               uint16_t data_families, const rocksdb::ColumnFamilyOptions& options,
+                               std::shared_ptr<CorruptionListener> listener)
     : db_(db),
       listener_(std::move(listener)),
       options_(std::make_unique<const rocksdb::ColumnFamilyOptions>(options)) {

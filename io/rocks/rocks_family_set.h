@@ -34,8 +34,8 @@ class RocksFamilySet {
   // Takes ownership of the handles that `db` was opened with. The store is expected to have at
   // least `data_families` data families.
   RocksFamilySet(rocksdb::DB& db, const std::vector<Handle*>& handles, uint16_t data_families,
-                const rocksdb::ColumnFamilyOptions& options,
-                std::shared_ptr<CorruptionListener> listener);
+                 const rocksdb::ColumnFamilyOptions& options,
+                 std::shared_ptr<CorruptionListener> listener);
   // Must run before the database is closed.
   ~RocksFamilySet();
   RocksFamilySet(const RocksFamilySet&) = delete;

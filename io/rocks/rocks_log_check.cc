@@ -105,8 +105,9 @@ absl::Status check_log_file(uint64_t number, const std::filesystem::path& path,
   };
   scan_log(log, number, visitor);
   if (mark && mark->log_number == number && log.size() < mark->synced_bytes)
-    checker.corruption(number, log.size(),
-                       absl::StrCat("the file is truncated: ", mark->synced_bytes, " bytes were synced"));
+    checker.corruption(
+        number, log.size(),
+        absl::StrCat("the file is truncated: ", mark->synced_bytes, " bytes were synced"));
   return absl::OkStatus();
 }
 
@@ -176,8 +177,9 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
   const std::string location =
       absl::StrCat(logs.at(corruption.log).string(), ": the record at byte ", corruption.offset,
                    " is corrupt (", corruption.reason, ")");
-  const bool was_synced = mark && (corruption.log < mark->log_number || (corruption.log == mark->log_number &&
-                                                                  corruption.offset < mark->synced_bytes));
+  const bool was_synced =
+      mark && (corruption.log < mark->log_number ||
+               (corruption.log == mark->log_number && corruption.offset < mark->synced_bytes));
   if (was_synced) {
     return absl::DataLossError(
         absl::StrCat(location, ": lost ", bytes, " bytes with ",

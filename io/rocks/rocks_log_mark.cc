@@ -30,9 +30,10 @@ constexpr char kName[] = "/SYNCED";
 constexpr char kNewName[] = "/SYNCED.new";
 
 std::string to_text(const LogMark& mark) {
-  const std::string text = absl::StrCat(
-      "synced 1\nlog ", mark.log_number, "\nbytes ", mark.synced_bytes, "\nsequence ", mark.sequence,
-      "\ndurability ", mark.buffered ? "buffered" : "fsync", "\nboot ", mark.boot_id, "\n");
+  const std::string text =
+      absl::StrCat("synced 1\nlog ", mark.log_number, "\nbytes ", mark.synced_bytes, "\nsequence ",
+                   mark.sequence, "\ndurability ", mark.buffered ? "buffered" : "fsync", "\nboot ",
+                   mark.boot_id, "\n");
   return absl::StrCat(text, "crc32c ", absl::StrFormat("%08x", crc32c(text)), "\n");
 }
 
@@ -41,8 +42,10 @@ std::optional<LogMark> from_text(const std::string& text) {
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
     const std::pair<absl::string_view, absl::string_view> field =
         absl::StrSplit(line, absl::MaxSplits(' ', 1));
-    if (field.first == "log" && !absl::SimpleAtoi(field.second, &mark.log_number)) return std::nullopt;
-    if (field.first == "bytes" && !absl::SimpleAtoi(field.second, &mark.synced_bytes)) return std::nullopt;
+    if (field.first == "log" && !absl::SimpleAtoi(field.second, &mark.log_number))
+      return std::nullopt;
+    if (field.first == "bytes" && !absl::SimpleAtoi(field.second, &mark.synced_bytes))
+      return std::nullopt;
     if (field.first == "sequence" && !absl::SimpleAtoi(field.second, &mark.sequence))
       return std::nullopt;
     if (field.first == "durability") mark.buffered = field.second == "buffered";
@@ -93,8 +96,8 @@ absl::Status write_log_mark(const std::string& directory, const LogMark& mark) {
   return sync_path(directory, O_RDONLY | O_DIRECTORY);
 }
 
-LogMarkWriter::LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered,
-                     LogCallback log)
+LogMarkWriter::LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory,
+                             bool buffered, LogCallback log)
     : db_(db),
       watchdog_(watchdog),
       directory_(std::move(directory)),
@@ -144,7 +147,8 @@ void LogMarkWriter::run() {
   constexpr std::chrono::seconds kProbeInterval{3};
   std::unique_lock lock(mutex_);
   while (true) {
-    if (!wake_.wait_for(lock, kProbeInterval, [this] { return stop_ || pending_mark_; })) pending_mark_ = last_mark_;
+    if (!wake_.wait_for(lock, kProbeInterval, [this] { return stop_ || pending_mark_; }))
+      pending_mark_ = last_mark_;
     if (!pending_mark_ && stop_) return;
     if (!pending_mark_) continue;
     const LogMark mark = *std::exchange(pending_mark_, std::nullopt);

@@ -25,11 +25,11 @@ class DB;
 namespace vordb::io {
 
 struct LogMark {
-  uint64_t log_number = 0;  // the active WAL file
+  uint64_t log_number = 0;    // the active WAL file
   uint64_t synced_bytes = 0;  // of that file; older files are fully synced
-  uint64_t sequence = 0;  // sequence number of the last synced write
-  bool buffered = false;  // records may be written before earlier ones are synced
-  std::string boot_id;    // kernel boot ID; empty if unknown
+  uint64_t sequence = 0;      // sequence number of the last synced write
+  bool buffered = false;      // records may be written before earlier ones are synced
+  std::string boot_id;        // kernel boot ID; empty if unknown
 
   bool operator==(const LogMark&) const = default;
 };
@@ -49,7 +49,8 @@ class LogMarkWriter {
   // Writes the first mark before it returns. A failure to write a mark is only logged: the previous
   // mark is still a valid lower bound, and the node must keep running on a full disk. `db` and
   // `watchdog` must outlive the marker. `log` may be null.
-  LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered, LogCallback log);
+  LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered,
+                LogCallback log);
   // Writes the pending mark, if any.
   ~LogMarkWriter();
   LogMarkWriter(const LogMarkWriter&) = delete;
@@ -70,13 +71,13 @@ class LogMarkWriter {
   const bool buffered_;
   const LogCallback log_;
   const std::string boot_id_ = kernel_boot_id();
-  bool last_write_failed_ = false;          // marker thread only
+  bool last_write_failed_ = false;    // marker thread only
   std::optional<LogMark> last_mark_;  // marker thread only
 
   std::mutex mutex_;
   std::condition_variable wake_;
   std::optional<LogMark> pending_mark_;  // guarded by mutex_
-  bool stop_ = false;            // guarded by mutex_
+  bool stop_ = false;                    // guarded by mutex_
   std::thread thread_;
 };
 

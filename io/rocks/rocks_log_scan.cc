@@ -13,12 +13,12 @@ constexpr size_t kHeaderBytes = 7;
 constexpr size_t kRecyclableHeaderBytes = 11;
 constexpr size_t kBatchHeaderBytes = 12;
 // RocksDB reserves the high byte of a sequence number for the type of the write.
-constexpr uint64_t kSequenceMax = (1ull << 56) - 1;
+constexpr uint64_t kMaxSequence = (1ull << 56) - 1;
 
 enum Type : uint8_t { kNone = 0, kFull, kFirst, kMiddle, kLast };
 // Adding this to a type gives its recyclable variant, whose header includes the log number.
 constexpr uint8_t kRecyclable = 4;
-constexpr uint8_t kTypeMax = 8;
+constexpr uint8_t kMaxType = 8;
 
 template <typename T>
 T little_endian(std::string_view bytes) {
@@ -69,7 +69,7 @@ class Scanner {
     const uint32_t masked = little_endian<uint32_t>(log_.substr(at));
     const size_t length = little_endian<uint16_t>(log_.substr(at + 4));
     const uint8_t type = uint8_t(log_[at + 6]);
-    if (type == kNone || type > kTypeMax) return "invalid record type";
+    if (type == kNone || type > kMaxType) return "invalid record type";
     const bool recyclable = type > kRecyclable;
     const size_t begin = at + (recyclable ? kRecyclableHeaderBytes : kHeaderBytes);
     if (begin + length > block_end(at)) return "invalid length";
@@ -117,7 +117,7 @@ class Scanner {
       if (fragment.type != kFull && fragment.type != kFirst) continue;
       if (fragment.bytes.size() < kBatchHeaderBytes) continue;
       const uint64_t sequence = little_endian<uint64_t>(fragment.bytes);
-      if (sequence > sequence_ && sequence <= kSequenceMax) return next;
+      if (sequence > sequence_ && sequence <= kMaxSequence) return next;
     }
     return block_end(at);
   }

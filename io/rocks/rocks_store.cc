@@ -41,7 +41,8 @@ constexpr uint32_t kFormat = 1;
 // sync or flush in another thread would hit an assertion in RocksDB and abort without a message.
 class WalFailureListener : public rocksdb::EventListener {
  public:
-  WalFailureListener(const std::atomic<bool>& armed, const RocksStore::FatalErrorHandler& on_fatal_error)
+  WalFailureListener(const std::atomic<bool>& armed,
+                     const RocksStore::FatalErrorHandler& on_fatal_error)
       : armed_(armed), on_fatal_error_(on_fatal_error) {}
 
   bool ShouldBeNotifiedOnFileIO() override { return true; }
@@ -51,7 +52,7 @@ class WalFailureListener : public rocksdb::EventListener {
                         error.operation == rocksdb::FileOperationType::kFlush;
     if (on_fatal_error_)
       on_fatal_error_(absl::StrCat("the disk failed to ",
-                          writes ? "write: " : "sync: ", error.io_status.ToString()));
+                                   writes ? "write: " : "sync: ", error.io_status.ToString()));
     std::_Exit(RocksStore::kExitCode);
   }
 
@@ -89,8 +90,8 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
       *store->db_, *store->families_, *store->space_guard_,
       SpaceReclaimer::Options{options.reclaim_interval_ms, options.min_free_mb << 20});
   store->read_pool_ = std::make_unique<ReadPool>(read_thread_count(options));
-  store->log_marker_ = std::make_unique<LogMarkWriter>(*store->db_, store->watchdog_, options.directory,
-                                                   options.buffered, options.log);
+  store->log_marker_ = std::make_unique<LogMarkWriter>(
+      *store->db_, store->watchdog_, options.directory, options.buffered, options.log);
   store->group_commit_ = std::make_unique<GroupCommit>(
       *store->db_, *store->families_, *store->reclaimer_,
       GroupCommit::Options{options.buffered, options.sync_interval_ms}, *store->log_marker_,
@@ -146,9 +147,9 @@ absl::Status RocksStore::open_database() {
   // Protects a store that was created or restored with wider permissions.
   std::filesystem::permissions(options_.directory, std::filesystem::perms::owner_all, error);
   if (error && options_.log) {
-    options_.log(absl::StrCat("cannot set the mode of ", options_.directory,
-                              " to 0700: ", error.message(),
-                              "; other users may be able to read it. Change its owner to the user that runs vordb"));
+    options_.log(absl::StrCat(
+        "cannot set the mode of ", options_.directory, " to 0700: ", error.message(),
+        "; other users may be able to read it. Change its owner to the user that runs vordb"));
   }
   const rocksdb::Status current =
       rocksdb::Env::Default()->FileExists(options_.directory + "/CURRENT");
@@ -206,7 +207,8 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   rocksdb::DBOptions database = database_options(options_);
   database.env = env_.get();
   database.listeners = {listener, watchdog_.new_progress_listener(), space_guard_->new_listener(),
-                        monitor_, std::make_shared<WalFailureListener>(has_committed_, on_fatal_error_)};
+                        monitor_,
+                        std::make_shared<WalFailureListener>(has_committed_, on_fatal_error_)};
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
   if (!opened.ok()) return open_error(opened);

@@ -35,7 +35,8 @@ class SpaceGuard::Listener : public rocksdb::EventListener {
 
 class SpaceGuard::CompactionOutputFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  CompactionOutputFile(std::unique_ptr<FSWritableFile> file, const SpaceGuard& guard, uint64_t floor_bytes)
+  CompactionOutputFile(std::unique_ptr<FSWritableFile> file, const SpaceGuard& guard,
+                       uint64_t floor_bytes)
       : FSWritableFileOwnerWrapper(std::move(file)), guard_(guard), floor_bytes_(floor_bytes) {}
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
@@ -78,7 +79,8 @@ rocksdb::IOStatus SpaceGuard::NewWritableFile(const std::string& path,
                                               rocksdb::IODebugContext* debug) {
   rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
   if (status.ok() && compaction_floor_bytes)
-    *file = std::make_unique<CompactionOutputFile>(std::move(*file), *this, *compaction_floor_bytes);
+    *file =
+        std::make_unique<CompactionOutputFile>(std::move(*file), *this, *compaction_floor_bytes);
   return status;
 }
 

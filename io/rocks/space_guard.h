@@ -30,7 +30,9 @@ class SpaceGuard : public rocksdb::FileSystemWrapper {
 
   // The free space on the device, or UINT64_MAX if unknown. Thread-safe.
   uint64_t free_bytes() const;
-  uint64_t aborted_compactions() const { return aborted_compactions_.load(std::memory_order_relaxed); }
+  uint64_t aborted_compactions() const {
+    return aborted_compactions_.load(std::memory_order_relaxed);
+  }
 
   const char* Name() const override { return "SpaceGuard"; }
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,

@@ -75,7 +75,9 @@ SpaceReclaimer::~SpaceReclaimer() {
   if (thread_.joinable()) thread_.join();
 }
 
-void SpaceReclaimer::record_range_deletion(Family family) { states_[family].has_range_deletion = true; }
+void SpaceReclaimer::record_range_deletion(Family family) {
+  states_[family].has_range_deletion = true;
+}
 
 void SpaceReclaimer::record_skipped_tombstones(Family family, uint64_t count) {
   if (count == 0) return;
@@ -144,7 +146,8 @@ bool SpaceReclaimer::is_due(Family family, uint64_t now_us) {
          now_us >= std::min(state.next_check_us, state.last_change_us + interval_us);
 }
 
-SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only, bool has_recent_writes) {
+SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only,
+                                                bool has_recent_writes) {
   FamilyState& state = states_[family];
   rocksdb::ColumnFamilyHandle* const handle = families_.at(family);
   const uint64_t free_bytes = guard_.free_bytes();

@@ -11,7 +11,7 @@
 namespace vordb::io {
 namespace {
 
-constexpr uint32_t kFrameBytesMax = 128u << 20;
+constexpr uint32_t kMaxFrameBytes = 128u << 20;
 
 }  // namespace
 
@@ -48,7 +48,7 @@ absl::Status FrameClient::receive(pb::Response* response) {
     if (available >= sizeof size) {
       std::memcpy(&size, in_.data() + consumed_, sizeof size);
       size = ntohl(size);
-      if (size > kFrameBytesMax)
+      if (size > kMaxFrameBytes)
         return absl::DataLossError(
             "invalid frame length in the response; check that this is the node's TCP client port");
     }

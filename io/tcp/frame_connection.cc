@@ -12,7 +12,7 @@ namespace vordb::io {
 namespace {
 
 // The response bytes that one connection may buffer. Beyond this, large read results are rejected.
-constexpr uint64_t kHeldResponseBytesMax = 32u << 20;
+constexpr uint64_t kMaxHeldResponseBytes = 32u << 20;
 // Under memory pressure, only requests and responses above this size are rejected.
 constexpr uint64_t kLargeBytes = 64u << 10;
 
@@ -42,29 +42,30 @@ bool FrameConnection::prepare_read() {
   const uint64_t excess_bytes = in_.capacity() - std::min(in_.capacity(), FrameBuffer::kSmallBytes);
   adjust_held_bytes(int64_t(excess_bytes) - int64_t(buffer_held_bytes_));
   buffer_held_bytes_ = excess_bytes;
-  if (buffer_held_bytes_ == 0 || server_state_.held_bytes <= server_state_.options.max_held_bytes) return true;
+  if (buffer_held_bytes_ == 0 || server_state_.held_bytes <= server_state_.options.max_held_bytes)
+    return true;
   reject_and_close(ErrorCode::kUnavailable, "the memory limit for incomplete frames is exceeded",
                    "try again later");
   return false;
 }
 
-uint32_t FrameConnection::frame_bytes_max() const {
+uint32_t FrameConnection::max_frame_bytes() const {
   return login_.allows_large_requests() ? server_state_.options.max_frame_bytes
-                                        : kUnauthenticatedBytesMax;
+                                        : kMaxUnauthenticatedBytes;
 }
 
 bool FrameConnection::has_frame() const {
   const std::string_view bytes = in_.unread();
   if (bytes.size() < kFrameHeaderBytes) return false;
   const uint32_t length = read_big_endian<uint32_t>(bytes);
-  return length > frame_bytes_max() || bytes.size() - kFrameHeaderBytes >= length;
+  return length > max_frame_bytes() || bytes.size() - kFrameHeaderBytes >= length;
 }
 
 void FrameConnection::handle_input() {
   while (!is_closed_ && !close_when_done_ && !is_paused() && has_frame()) {
     const std::string_view bytes = in_.unread();
     const uint32_t length = read_big_endian<uint32_t>(bytes);
-    if (length > frame_bytes_max()) {
+    if (length > max_frame_bytes()) {
       reject_oversized_frame();
       break;
     }
@@ -78,8 +79,9 @@ void FrameConnection::reject_oversized_frame() {
     const ClientError error = login_.reject_unauthenticated("request");
     return reject_and_close(error.code, error.message, error.hint);
   }
-  reject_and_close(ErrorCode::kTooLarge, "the frame is too large",
-                   "the limit is " + std::to_string(server_state_.options.max_frame_bytes) + " bytes");
+  reject_and_close(
+      ErrorCode::kTooLarge, "the frame is too large",
+      "the limit is " + std::to_string(server_state_.options.max_frame_bytes) + " bytes");
 }
 
 // Returns false if the login was rejected.
@@ -105,11 +107,12 @@ void FrameConnection::handle_frame(std::string_view frame) {
                   is_known_operation);
   }
   request.user = login_.user();
-  if (request.user == kNoUser && row_of(request.operation).right != Right::kNone) {
+  if (request.user == kNoUser && row_of(request.operation).permission != Permission::kNone) {
     return reject(request_id, login_.reject_unauthenticated(to_string(request.operation)),
                   uint32_t(frame.size()), request.operation, true);
   }
-  if (frame.size() > kLargeBytes && server_state_.held_bytes > server_state_.options.max_held_bytes) {
+  if (frame.size() > kLargeBytes &&
+      server_state_.held_bytes > server_state_.options.max_held_bytes) {
     return reject(
         request_id,
         memory_limit_error("the memory limit for large requests is exceeded", "try again later"),
@@ -163,7 +166,8 @@ void FrameConnection::reject_and_close(ErrorCode code, std::string message, std:
 
 bool FrameConnection::exceeds_memory_budget(const ClientReply& reply) const {
   const uint64_t held = unsent_bytes() + ring_.held_bytes();
-  if (held < kHeldResponseBytesMax && server_state_.held_bytes < server_state_.options.max_held_bytes)
+  if (held < kMaxHeldResponseBytes &&
+      server_state_.held_bytes < server_state_.options.max_held_bytes)
     return false;
   return bytes_of(reply) > kLargeBytes;
 }
@@ -172,8 +176,9 @@ void FrameConnection::write_response(const FrameRequest& pending, ClientReply&& 
                                      std::string* out) {
   login_.audit_reply(pending.user, pending.operation, pending.bucket, &reply);
   if (pending.count_in_metrics) {
-    shared_->metrics.record_request(operation_for_metrics(pending.operation, pending.by_bucket_type, reply),
-                           Protocol::kTcp, status_of(reply), steady_us() - pending.start_us);
+    shared_->metrics.record_request(
+        operation_for_metrics(pending.operation, pending.by_bucket_type, reply), Protocol::kTcp,
+        status_of(reply), steady_us() - pending.start_us);
   }
   in_flight_bytes_ -= pending.bytes;
   adjust_held_bytes(-int64_t(pending.bytes));

@@ -15,10 +15,10 @@ namespace vordb::io {
 
 struct SharedFrameState : SharedServerState {
   SharedFrameState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
-              ClientAccess& client_access, const ConnectionLimits& connection_limits,
-              FrameServerOptions server_options)
+                   ClientAccess& client_access, const ConnectionLimits& connection_limits,
+                   FrameServerOptions server_options)
       : SharedServerState(io, node_backend, shard_metrics, client_access, Protocol::kTcp,
-                     connection_limits),
+                          connection_limits),
         options(server_options) {}
 
   const FrameServerOptions options;
@@ -31,7 +31,7 @@ struct FrameRequest : PendingRequest {
   bool by_bucket_type = false;  // the bucket's data type selects the read operation
   UserId user = kNoUser;
   bool count_in_metrics = true;
-  uint32_t bytes = 0;   // request size
+  uint32_t bytes = 0;  // request size
   uint64_t start_us = 0;
   std::string key;     // echoed in the response
   std::string bucket;  // for the audit log
@@ -46,7 +46,8 @@ struct FrameRequest : PendingRequest {
 
 class FrameConnection final : public PipelinedConnection<FrameRequest> {
  public:
-  FrameConnection(Socket socket, const std::shared_ptr<SharedFrameState>& shared, ConnectionSlotId slot_id)
+  FrameConnection(Socket socket, const std::shared_ptr<SharedFrameState>& shared,
+                  ConnectionSlotId slot_id)
       : PipelinedConnection(std::move(socket), shared, slot_id), server_state_(*shared) {}
 
   bool complete(uint32_t number, ClientReply&& reply) override;
@@ -59,7 +60,7 @@ class FrameConnection final : public PipelinedConnection<FrameRequest> {
   void on_closed() override;
 
   bool has_frame() const;
-  uint32_t frame_bytes_max() const;
+  uint32_t max_frame_bytes() const;
   void reject_oversized_frame();
   bool log_in(uint32_t request_id, const Credentials& credentials);
   void handle_frame(std::string_view frame);
@@ -72,7 +73,7 @@ class FrameConnection final : public PipelinedConnection<FrameRequest> {
 
   SharedFrameState& server_state_;  // *shared_, as its derived type
   uint64_t held_bytes_ = 0;
-  uint64_t charged_bytes_ = 0;  // the part of held_bytes_ included in the server's total
+  uint64_t charged_bytes_ = 0;      // the part of held_bytes_ included in the server's total
   uint64_t buffer_held_bytes_ = 0;  // the input buffer's part of held_bytes_
 };
 

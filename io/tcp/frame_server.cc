@@ -24,12 +24,12 @@ ConnectionLimits frame_limits(const FrameServerOptions& options) {
 FrameServer::FrameServer(boost::asio::io_context& loop, Backend& backend,
                          FrameServerOptions options, ShardMetrics& metrics, ClientAccess& access)
     : ProtocolServer(std::make_shared<SharedFrameState>(loop, backend, metrics, access,
-                                                   frame_limits(options), options)) {}
+                                                        frame_limits(options), options)) {}
 
 std::shared_ptr<ServerConnection> FrameServer::make_connection(Socket socket,
                                                                ConnectionSlotId slot_id) {
-  return std::make_shared<FrameConnection>(std::move(socket),
-                                           std::static_pointer_cast<SharedFrameState>(shared_), slot_id);
+  return std::make_shared<FrameConnection>(
+      std::move(socket), std::static_pointer_cast<SharedFrameState>(shared_), slot_id);
 }
 
 std::string FrameServer::encode_rejection(Rejection reason) {

@@ -31,7 +31,8 @@ class FrameServer final : public ProtocolServer {
               ShardMetrics& metrics, ClientAccess& access);
 
  private:
-  std::shared_ptr<ServerConnection> make_connection(Socket socket, ConnectionSlotId slot_id) override;
+  std::shared_ptr<ServerConnection> make_connection(Socket socket,
+                                                    ConnectionSlotId slot_id) override;
   std::string encode_rejection(Rejection reason) override;
 };
 

@@ -15,7 +15,8 @@ const std::string kStartOfHello("\x16\x03\x01\x02\x00\x01", 6);
 struct TlsFixture : FrameFixture {
   explicit TlsFixture(TlsAcceptorOptions tls = {}, FrameServerOptions options = {})
       : FrameFixture(options, tls) {
-    const CertificateAndKey pair = issue_certificate(new_certificate_authority(), {"node1"}, 1).value();
+    const CertificateAndKey pair =
+        issue_certificate(new_certificate_authority(), {"node1"}, 1).value();
     trust.fingerprint = parse_certificate(pair.certificate)->fingerprint;
     thread.run([&] { access.tls.set_context(server_context(pair).value()); });
   }
@@ -92,7 +93,7 @@ TEST_CASE("tls: a client that sends nothing or stalls in its handshake is discon
 TEST_CASE("tls: a client waits for a handshake slot and preempts a stalled handshake") {
   for (const bool preempts : {false, true}) {
     TlsFixture f(
-        {.handshakes_max = 1, .handshake_timeout = 1h, .slow_threshold = preempts ? 50ms : 1h});
+        {.max_handshakes = 1, .handshake_timeout = 1h, .slow_threshold = preempts ? 50ms : 1h});
     RawClient stalled(f.port);
     stalled.send(kStartOfHello);
     CHECK(f.connect(preempts ? 20000 : 200).ok() == preempts);
@@ -114,7 +115,7 @@ TEST_CASE("tls: at the connection limit, a client without a completed handshake 
 }
 
 TEST_CASE("tls: the next handshake goes to the address with the fewest connections") {
-  TlsFixture f({.handshakes_max = 1, .handshake_timeout = 1h, .slow_threshold = 1h});
+  TlsFixture f({.max_handshakes = 1, .handshake_timeout = 1h, .slow_threshold = 1h});
   const auto send_and_sync = [&](RawClient& client, const std::string& bytes) {
     client.send(bytes);
     RawClient plain(f.port);

@@ -18,7 +18,7 @@ inline constexpr char kDiskFaultStateVariable[] = "DISK_FAULT_STATE";
 inline constexpr char kDiskFaultStoreVariable[] = "DISK_FAULT_STORE";
 
 struct DiskFaultRule {
-  std::atomic<uint32_t> one_in;  // affects a random 1 in N calls; 0 disables the rule
+  std::atomic<uint32_t> one_in;          // affects a random 1 in N calls; 0 disables the rule
   std::atomic<uint64_t> injected_count;  // so far
 };
 

@@ -33,7 +33,9 @@ class FakeBackend : public Backend {
   std::vector<std::string> violated_constraints;
 
   // Responds to the held request `requests[index]`.
-  bool respond_to_held(size_t index) { return deliver(requests[index].client, execute(requests[index])); }
+  bool respond_to_held(size_t index) {
+    return deliver(requests[index].client, execute(requests[index]));
+  }
 
   ClientReply execute(const ClientRequest& request) {
     ClientReply reply;

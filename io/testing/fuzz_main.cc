@@ -72,7 +72,8 @@ void send_input(Server& server, const std::vector<std::string>& parts) {
   }
   shutdown(pair.client, SHUT_WR);
   drain();
-  VORDB_ASSERT(server.connection_count() == 0, "a connection must close when its client disconnects");
+  VORDB_ASSERT(server.connection_count() == 0,
+               "a connection must close when its client disconnects");
 }
 
 struct ClientPorts {
@@ -104,7 +105,8 @@ struct ClientPorts {
     backend.violated_constraints.clear();
   }
 
-  const TlsContext certificate = *server_context(*issue_certificate(new_certificate_authority(), {"n"}, 1));
+  const TlsContext certificate =
+      *server_context(*issue_certificate(new_certificate_authority(), {"n"}, 1));
   AuditLog audit{*kSilentLog};
   ClientAccess access{loop, {}, audit};
   testing::FakeBackend backend;
@@ -123,7 +125,8 @@ struct PeerPort {
                  "a secured node must not accept messages from a non-member");
   }
 
-  std::shared_ptr<SharedPeerState> shared = std::make_shared<SharedPeerState>(PeerOptions{}, "n", kSilentLog);
+  std::shared_ptr<SharedPeerState> shared =
+      std::make_shared<SharedPeerState>(PeerOptions{}, "n", kSilentLog);
   PeerReceiver receiver{
       loop, shared, {1, [this](uint16_t, ReceivedMessage&) { on_message(); }, [] {}}};
 };

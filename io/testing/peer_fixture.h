@@ -22,7 +22,7 @@
 namespace vordb::io::testing {
 
 inline std::shared_ptr<SharedPeerState> make_peer_state(const std::string& node_id, NodeNumber node,
-                                               const PeerOptions& options = {}) {
+                                                        const PeerOptions& options = {}) {
   auto logger =
       std::make_shared<spdlog::logger>(node_id, std::make_shared<spdlog::sinks::null_sink_mt>());
   auto shared = std::make_shared<SharedPeerState>(options, node_id, std::move(logger));
@@ -45,16 +45,16 @@ class TestReceiver {
   };
 
   explicit TestReceiver(const PeerOptions& options = {}, uint16_t listen_port = 0,
-                         const char* host = "127.0.0.1")
+                        const char* host = "127.0.0.1")
       : shared(make_peer_state("node2", 2, options)) {
     receiver = std::make_unique<PeerReceiver>(
         thread.loop, shared,
-        PeerReceiver::Routes{
-            3,
-            [this](uint16_t shard, ReceivedMessage& received) {
-              recorded_messages.push_back({shard, received.addressing.to, std::move(*received.message)});
-            },
-            [this] { ++batches; }});
+        PeerReceiver::Routes{3,
+                             [this](uint16_t shard, ReceivedMessage& received) {
+                               recorded_messages.push_back(
+                                   {shard, received.addressing.to, std::move(*received.message)});
+                             },
+                             [this] { ++batches; }});
     thread.run([&] {
       listener = std::make_unique<Listener>(
           thread.loop,
@@ -101,7 +101,8 @@ class TestReceiver {
 // A sending node with member number 1.
 class TestSender {
  public:
-  explicit TestSender(const PeerOptions& options = {}) : shared(make_peer_state("node1", 1, options)) {
+  explicit TestSender(const PeerOptions& options = {})
+      : shared(make_peer_state("node1", 1, options)) {
     links = std::make_unique<PeerLinkPool>(shared);
     links->attach({&thread.loop});
   }
@@ -139,10 +140,10 @@ inline pb::PeerMessage heartbeat(uint64_t wall_ms) {
   return message;
 }
 
-inline std::string hello_batch(uint32_t version_min = 1, uint32_t version_max = 1) {
+inline std::string hello_batch(uint32_t min_version = 1, uint32_t max_version = 1) {
   pb::PeerHello hello;
-  hello.set_version_min(version_min);
-  hello.set_version_max(version_max);
+  hello.set_min_version(min_version);
+  hello.set_max_version(max_version);
   hello.set_node_id("by hand");
   hello.set_cluster(77);
   return single_batch(0, hello);

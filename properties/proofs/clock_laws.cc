@@ -44,7 +44,7 @@ bool tick_exceeds_earlier_timestamps() {
   const Hlc tick = clock.tick(later_than(then));
   show("observed", seen.word);
   show("tick", tick.word);
-  return (last < tick && seen < tick) || tick.word == Hlc::kWordMax;
+  return (last < tick && seen < tick) || tick.word == Hlc::kMaxWord;
 }
 
 bool tick_is_not_behind_wall_clock() {
@@ -59,7 +59,7 @@ bool tick_is_not_behind_wall_clock() {
 // While the wall clock and the monotonic clock advance at the same rate, the HLC's lead over the
 // wall clock does not grow, apart from a tick's increment and rounding to milliseconds.
 bool lead_does_not_grow() {
-  const Instant then{SymbolicDraw::up_to(Hlc::kMsMax), Number(any_number(60))};
+  const Instant then{SymbolicDraw::up_to(Hlc::kMaxMs), Number(any_number(60))};
   const HlcClock clock = any_clock(then);
   const Number elapsed_ms(any_number(40));  // less than 35 years
   const Instant now{then.wall_ms + elapsed_ms, then.monotonic_us + elapsed_ms * 1000};
@@ -81,7 +81,7 @@ bool time_is_monotonic() {
 // The HLC advances at 7/8 of the monotonic clock's rate or more, apart from rounding.
 bool time_always_advances() {
   const Instant then = any_instant();
-  HlcClock clock{Hlc{SymbolicDraw::up_to(Hlc::kWordMax)}};
+  HlcClock clock{Hlc{SymbolicDraw::up_to(Hlc::kMaxWord)}};
   clock.observe({}, then);
   const Number elapsed_ms(any_number(40));
   const Hlc start = clock.last();
@@ -89,7 +89,7 @@ bool time_always_advances() {
   show("start", start.word);
   show("elapsed, ms", elapsed_ms);
   show("time", time.word);
-  return time.word == Hlc::kWordMax || time.ms() + 1 >= start.ms() + elapsed_ms / 8 * 7;
+  return time.word == Hlc::kMaxWord || time.ms() + 1 >= start.ms() + elapsed_ms / 8 * 7;
 }
 
 // Merging two concurrent register values keeps the same winner in either order, and the winner
@@ -99,7 +99,8 @@ bool values_are_ordered() {
   for (crdt::Entry& value : values) {
     LiveDot live;
     live.payload.hlc.word = any_symbolic();
-    live.dot = {{NodeNumber(&value - values) + 1, any_symbolic(), any_symbolic()}, SymbolicDraw::above(0)};
+    live.dot = {{NodeNumber(&value - values) + 1, any_symbolic(), any_symbolic()},
+                SymbolicDraw::above(0)};
     value.live.push_back(live);
   }
   const auto beats = [](const crdt::Entry& a, const crdt::Entry& b) {
@@ -113,13 +114,13 @@ constexpr crdt::ReplicaId kReplica{1, 16, 1};
 
 Number any_counter() {
   const Number counter = SymbolicDraw::above(0);
-  assume_at_most(counter.term(), crdt::kDotCounterMax.term());
+  assume_at_most(counter.term(), crdt::kMaxDotCounter.term());
   return counter;
 }
 
 // A vnode clock for one replica, with its model: a base and `count` arbitrary dots.
 struct ModeledClock {
-  Number base = SymbolicDraw::up_to(crdt::kDotCounterMax);
+  Number base = SymbolicDraw::up_to(crdt::kMaxDotCounter);
   std::vector<Number> dots;
   VnodeClock clock;
 
@@ -157,25 +158,28 @@ bool clock_join_is_union() {
 }  // namespace
 
 std::vector<Law> clock_laws() {
-  const std::string observed = "a clock with any initial value that has received one remote timestamp";
+  const std::string observed =
+      "a clock with any initial value that has received one remote timestamp";
   return {
       {"clock-tick-increases", "timestamps_monotonic",
        "a new HLC timestamp is greater than every timestamp issued or received before", observed,
        tick_exceeds_earlier_timestamps},
-      {"clock-not-behind", "timestamps_bounded", "a new HLC timestamp is never behind the wall clock", observed,
+      {"clock-not-behind", "timestamps_bounded",
+       "a new HLC timestamp is never behind the wall clock", observed,
        tick_is_not_behind_wall_clock},
       {"clock-lead-does-not-grow", "timestamps_bounded",
-       "the HLC's lead over the wall clock does not grow as time passes", observed, lead_does_not_grow},
+       "the HLC's lead over the wall clock does not grow as time passes", observed,
+       lead_does_not_grow},
       {"clock-monotonic", "timestamps_monotonic", "the HLC never decreases", observed,
        time_is_monotonic},
       {"clock-always-advances", "timestamps_bounded",
        "without a wall clock, the HLC advances at 7/8 of the monotonic clock's rate",
        "a clock with any initial value", time_always_advances},
-      {"register-order-total", "converged", "the last-writer-wins order of register values is total",
-       "3 values", values_are_ordered},
+      {"register-order-total", "converged",
+       "the last-writer-wins order of register values is total", "3 values", values_are_ordered},
       {"vnode-clock-contains-added", "converged",
-       "a vnode clock contains exactly the dots (mutation IDs) that were added", "a contiguous prefix and 2 more dots",
-       clock_contains_added_dots},
+       "a vnode clock contains exactly the dots (mutation IDs) that were added",
+       "a contiguous prefix and 2 more dots", clock_contains_added_dots},
       {"vnode-clock-join-is-union", "converged",
        "the join of two vnode clocks contains exactly the dots (mutation IDs) of either",
        "2 clocks: contiguous prefixes, plus 2 dots and 1 dot", clock_join_is_union},

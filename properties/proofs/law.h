@@ -51,7 +51,7 @@ struct SymbolicDraw {
     return number;
   }
   static crdt::CounterTotal at_least(const crdt::CounterTotal& low) {
-    const crdt::CounterTotal total(any_number(96));  // up to kCounterTotalMax
+    const crdt::CounterTotal total(any_number(96));  // up to kMaxCounterTotal
     assume_at_most(low.term(), total.term());
     return total;
   }

@@ -101,7 +101,9 @@ std::vector<Law> merge_laws() {
     const char* const associative = "merge(merge(a, b), c) == merge(a, merge(b, c))";
     add("commutative", commutative, spec.commutative, is_commutative);
     add("associative", associative, spec.associative, is_associative);
-    add("split", "merge does not depend on how the causal context is split between the vnode clock and the entry",
+    add("split",
+        "merge does not depend on how the causal context is split between the vnode clock and the "
+        "entry",
         spec.kind == EntryKind::kCounter ? spec.commutative : Size{1, 1}, is_split_invariant);
     add("idempotent", "merge(a, a) == a", spec.large_commutative, is_idempotent);
     add("commutative-more", commutative, spec.large_commutative, is_commutative, true);

@@ -95,7 +95,8 @@ int run(int argc, char** argv) {
   std::vector<Law> chosen;
   for (const Law& law : laws) {
     const bool named = std::find(names.begin(), names.end(), law.name) != names.end();
-    if (named || (names.empty() && (include_slow || list_only || !law.is_slow))) chosen.push_back(law);
+    if (named || (names.empty() && (include_slow || list_only || !law.is_slow)))
+      chosen.push_back(law);
   }
   if (list_only) {
     list(chosen);

@@ -30,7 +30,7 @@ struct Term {
 struct Verdict {
   bool holds = false;
   std::string counterexample;  // the law's report() output on the failing path
-  uint64_t paths = 0;           // paths on which the law held
+  uint64_t paths = 0;          // paths on which the law held
   uint64_t solver_queries = 0;
 };
 Verdict prove(const std::function<bool()>& law);

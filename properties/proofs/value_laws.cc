@@ -102,7 +102,8 @@ bool removal_deletes_observed_dots() {
   for (const crdt::LiveDot& live : before.live) {
     if (SymbolicDraw::boolean()) read.add(live.dot);
   }
-  const Entry after = merge_entries(EntryKind::kElement, before, crdt::element_remove_observed(before, read));
+  const Entry after =
+      merge_entries(EntryKind::kElement, before, crdt::element_remove_observed(before, read));
   show("before", before);
   show("after", after);
   for (const crdt::LiveDot& live : before.live) {
@@ -154,8 +155,8 @@ bool reset_clears_observed_increments() {
   const StateGenerator generator(EntryKind::kCounter, 1, 2);
   const Entry before = generator.entry_of(0);
   const Increment increment(generator, before);
-  const Entry reset =
-      merge_entries(EntryKind::kCounter, before, crdt::counter_reset(before, Hlc{SymbolicDraw::above(0)}));
+  const Entry reset = merge_entries(EntryKind::kCounter, before,
+                                    crdt::counter_reset(before, Hlc{SymbolicDraw::above(0)}));
   show("after the reset", reset);
   const Entry both = merge_entries(EntryKind::kCounter, increment.after, reset);
   show("merged", both);
@@ -180,7 +181,8 @@ bool set_update_is_inflationary() {
   const Entry before = generator.entry_of(0);
   if (SymbolicDraw::boolean()) {
     return includes(EntryKind::kElement,
-                    merge_entries(EntryKind::kElement, before, crdt::element_remove(before)), before);
+                    merge_entries(EntryKind::kElement, before, crdt::element_remove(before)),
+                    before);
   }
   const Dot dot = generator.next_dot(0);
   return includes(EntryKind::kElement,
@@ -206,25 +208,25 @@ std::vector<Law> value_laws() {
       {"register-later-write-wins", "register_linearizable",
        "a read returns the result of the later of two puts or deletions", one_each + "2 writes",
        later_write_wins},
-      {"register-expired-hidden", "register_expired_hidden",
+      {"register-expiry", "register_expiry",
        "a value is readable until it expires and not afterwards", "1 mutation and a put",
        expired_value_is_hidden},
-      {"set-unseen-addition-survives", "set_add_not_lost",
+      {"set-add-wins", "set_no_lost_adds",
        "an element survives a removal that did not observe its addition",
        one_each + "an addition and a removal", unseen_addition_survives},
-      {"set-seen-addition-removed", "set_removed_stays",
+      {"set-no-resurrection", "set_no_resurrection",
        "an element does not reappear after a removal that observed it", one_each + "a removal",
        seen_addition_is_removed},
-      {"set-removal-deletes-observed", "set_context_removes",
+      {"set-removal-deletes-observed", "set_observed_remove",
        "a client's removal deletes exactly the additions that it has read",
        "1 replica with 2 mutations, and a removal", removal_deletes_observed_dots},
-      {"set-deadline-never-shortened", "set_add_not_lost",
+      {"set-expiry-monotonic", "set_no_lost_adds",
        "renewing a set's TTL keeps the later of the two expiry times", one_each + "a renewal",
        deadline_is_never_shortened},
       {"counter-increment-counted", "counter_sum_valid",
        "a counter includes each increment exactly once", "2 mutations and an increment",
        increment_is_counted_once},
-      {"counter-reset-clears-observed", "counter_reset_stays",
+      {"counter-reset-clears-observed", "counter_no_resurrection",
        "only increments that a reset did not observe survive it",
        "2 mutations, an increment and a reset", reset_clears_observed_increments},
       {"register-inflationary", "converged", "merging an older state of a register has no effect",

@@ -8,9 +8,9 @@
 #include <string>
 
 #include "io/testing/files.h"
-#include "properties/source_file_test.h"
 #include "properties/command_output.h"
 #include "properties/request_cost/request_cost.h"
+#include "properties/source_file_test.h"
 
 namespace vordb::properties::request_cost_test {
 namespace {

@@ -9,7 +9,7 @@
 namespace vordb::server {
 namespace {
 
-constexpr size_t kOutputBytesMax = 256 * 1024;
+constexpr size_t kMaxOutputBytes = 256 * 1024;
 
 }  // namespace
 
@@ -48,14 +48,15 @@ bool OperationSource::append_next(RequestWriter& writer, std::string& out, bool*
 
 bool OperationSource::next_sequential(BenchRequest& request) {
   const bool sets = spec_.type == BucketType::kOrswot;
-  const uint64_t steps_per_key = sets ? (spec_.elements + spec_.batch_size - 1) / spec_.batch_size : 1;
+  const uint64_t steps_per_key =
+      sets ? (spec_.elements + spec_.batch_size - 1) / spec_.batch_size : 1;
   const uint64_t key = step_ / steps_per_key;
   if (key >= spec_.keys) return false;
   const uint64_t first = (step_ % steps_per_key) * spec_.batch_size;
   request.operation = row_of(spec_.type).write;
   request.first_element = spec_.first_element + first;
-  request.elements =
-      uint32_t(std::min<uint64_t>(spec_.batch_size, spec_.elements - std::min(first, spec_.elements)));
+  request.elements = uint32_t(
+      std::min<uint64_t>(spec_.batch_size, spec_.elements - std::min(first, spec_.elements)));
   key_ = bench_key(spec_.first_key + key);
   step_ += spec_.threads;
   return true;
@@ -89,7 +90,7 @@ absl::Status BenchClient::connect(const BenchNode& node) {
 }
 
 bool BenchClient::can_enqueue() const {
-  return pending_.size() < spec_.depth && out_.size() < kOutputBytesMax;
+  return pending_.size() < spec_.depth && out_.size() < kMaxOutputBytes;
 }
 
 bool BenchClient::enqueue(OperationSource& source, uint64_t due_ns) {
@@ -146,7 +147,8 @@ absl::Status BenchClient::process_replies() {
 }
 
 void BenchClient::abandon(uint64_t end_ns) {
-  for (const InFlightRequest& pending : pending_) result_.latency_ns.record(end_ns - pending.due_ns);
+  for (const InFlightRequest& pending : pending_)
+    result_.latency_ns.record(end_ns - pending.due_ns);
   result_.unknown += pending_.size();
   if (!pending_.empty() && result_.first_error.empty()) result_.first_error = "no response";
   pending_.clear();

@@ -213,8 +213,9 @@ class ClusterBench {
     if (!written.ok()) return written;
     if (!backlog.ok()) return backlog.status();
     if (*backlog == 0)
-      return absl::FailedPreconditionError(fmt::format(
-          "the last node missed no writes; check that process {} is that node", options_.pause_pid));
+      return absl::FailedPreconditionError(
+          fmt::format("the last node missed no writes; check that process {} is that node",
+                      options_.pause_pid));
     if (absl::Status status = await_replication(running); !status.ok()) return status;
     const double seconds = seconds_since(resumed_ns);
     const absl::StatusOr<double> after = fetch_metric_sum(last, "vordb_peer_bytes_received_total");

@@ -25,7 +25,7 @@ const char* to_string(Protocol protocol);
 struct BenchRequest {
   Operation operation = Operation::kGet;
   std::string_view key;
-  std::string_view value;  // for a put; printable characters except " and \.
+  std::string_view value;      // for a put; printable characters except " and \.
   uint64_t first_element = 0;  // set_add: the number of the first element
   uint32_t elements = 1;
 };

@@ -18,7 +18,7 @@ namespace {
 constexpr uint64_t kSecondNs = 1'000'000'000;
 // How long to wait for responses after the load has ended.
 constexpr uint64_t kDrainNs = 30 * kSecondNs;
-constexpr int kEventsMax = 256;
+constexpr int kMaxEvents = 256;
 
 // One thread's share of a load: its connections and their event loop.
 class LoadThread {
@@ -141,8 +141,8 @@ class LoadThread {
   }
 
   absl::Status poll_events(int timeout_ms, bool refills) {
-    epoll_event events[kEventsMax];
-    const int ready = epoll_wait(epoll_, events, kEventsMax, timeout_ms);
+    epoll_event events[kMaxEvents];
+    const int ready = epoll_wait(epoll_, events, kMaxEvents, timeout_ms);
     for (int i = 0; i < ready; ++i) {
       Connection& connection = *static_cast<Connection*>(events[i].data.ptr);
       absl::Status status = connection.receive();

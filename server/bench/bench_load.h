@@ -18,7 +18,7 @@ namespace vordb::server {
 
 inline constexpr int kBenchTimeoutMs = 60'000;
 // The maximum pipeline depth, which is also the default for an open loop.
-inline constexpr uint32_t kBenchDepthMax = 1000;
+inline constexpr uint32_t kMaxBenchDepth = 1000;
 
 // The address of a node, and how to connect to it.
 struct BenchNode {
@@ -47,11 +47,11 @@ struct LoadSpec {
   uint32_t read_percent = 80;
   uint64_t first_key = 0;
   uint64_t keys = 100000;
-  bool is_zipfian = false;        // the key distribution; otherwise uniform
+  bool is_zipfian = false;     // the key distribution; otherwise uniform
   uint64_t rate = 0;           // requests per second of an open loop; 0 = closed loop
   uint32_t value_bytes = 100;  // registers
   uint64_t elements = 100;     // sets: number of distinct elements to add
-  uint32_t batch_size = 1;          // sets: elements per add
+  uint32_t batch_size = 1;     // sets: elements per add
   // Writes every key (or every element of every set) once, in order, and then ends.
   bool is_sequential = false;
   uint64_t first_element = 0;  // sequential loads only
@@ -69,7 +69,7 @@ struct LoadResult {
   uint64_t not_found = 0;
   uint64_t rejected = 0;
   uint64_t unknown = 0;  // possibly applied; includes open-loop requests without a response
-  uint64_t unsent = 0;  // open loop: never sent because all pipelines were full
+  uint64_t unsent = 0;   // open loop: never sent because all pipelines were full
   double goodput = 0;    // successful responses per second while load was offered
   std::string first_error;
   double seconds = 0;      // from the first request to the last response

@@ -71,7 +71,7 @@ absl::Status run_crdt(const BenchOptions& options, const BenchReporter& report) 
 // Measures the cost of adding an element to a set of 10 to 1,000,000 elements.
 absl::Status run_sets(const BenchOptions& options, const BenchReporter& report) {
   uint64_t key = kSetKeys;
-  for (uint64_t size = 10; size <= options.elements_max; size *= 10) {
+  for (uint64_t size = 10; size <= options.max_elements; size *= 10) {
     for (const Protocol protocol : options.protocols) {
       LoadSpec spec = with_protocol(options, protocol);
       spec.type = BucketType::kOrswot;

@@ -18,7 +18,7 @@ struct BenchOptions {
   LoadSpec spec;  // the run `load` uses all fields; the others override some
   std::vector<Protocol> protocols = {Protocol::kTcp};
   bool skip_preload = false;
-  uint64_t elements_max = 1000000;  // the largest set of the run `sets`
+  uint64_t max_elements = 1000000;  // the largest set of the run `sets`
   uint32_t ring_size = 0;           // for the run `balance`; 0 = query the node
   // For the runs `cluster` and `join`. Defaults to the nodes of `make cluster`.
   std::vector<BenchNode> nodes = {
@@ -26,9 +26,9 @@ struct BenchOptions {
   int pause_pid = 0;  // process of the last node, paused to measure catch-up; 0 = none
   uint64_t writes_during_pause = 100'000;
   std::optional<BenchNode> joining_node;  // for the run `join`
-  bool join_without_load = false;          // no client load during the join
-  std::string server_path;               // the path of vordb, for runs that start nodes
-  uint64_t cache_mb = 8;            // for the run `soak`: block plus key cache per node
+  bool join_without_load = false;         // no client load during the join
+  std::string server_path;                // the path of vordb, for runs that start nodes
+  uint64_t cache_mb = 8;                  // for the run `soak`: block plus key cache per node
 };
 
 struct BenchRow {
@@ -68,7 +68,7 @@ struct BenchRun {
   const char* description;
   absl::Status (*run)(const BenchOptions& options, const BenchReporter& report);
   bool is_in_default_suite = true;  // part of `vordb-bench all`
-  double seconds = 5;  // the default of --seconds
+  double seconds = 5;               // the default of --seconds
   bool starts_nodes = false;
 };
 

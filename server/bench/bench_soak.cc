@@ -28,13 +28,13 @@ constexpr size_t kSoakDepth = 8;
 // Longer than the server's quorum timeouts and shorter than a pause of a full run, so that clients
 // also abandon requests that a paused node executes later.
 constexpr int kSoakTimeoutMs = 8000;
-constexpr double kPreloadSecondsMax = 600;
+constexpr double kMaxPreloadSeconds = 600;
 constexpr double kFaultIntervalSeconds = 120;
 
 constexpr uint64_t kSoakColumnFamilies = 16;  // with write buffers of 1 MiB
 constexpr uint64_t kBaseMemoryMb = 43;        // docs/internals/performance.md
-constexpr double kMemoryFactorMax = 1.25;
-constexpr double kThroughputShareMin = 0.8;
+constexpr double kMaxMemoryFactor = 1.25;
+constexpr double kMinThroughputShare = 0.8;
 
 // Sends a batch of requests to one node, and reconnects when necessary.
 class SoakConnection {
@@ -156,7 +156,7 @@ class Soak {
 
   void preload_client(const std::stop_token&, SoakConnection& connection, BenchRandom&) {
     const uint64_t start_ns = now_ns();
-    while (seconds_since(start_ns) < kPreloadSecondsMax) {
+    while (seconds_since(start_ns) < kMaxPreloadSeconds) {
       std::vector<Step> steps;
       for (const std::lock_guard lock(mutex_); steps.size() < kSoakDepth && !preload_.empty();
            preload_.pop_back())
@@ -292,23 +292,23 @@ class Soak {
   bool check_memory() const {
     const uint64_t buffers_mb = 2 * kSoakColumnFamilies;  // as in docs/reference/configuration.md
     const double limit_mb =
-        kMemoryFactorMax * double(options_.cache_mb + buffers_mb + kBaseMemoryMb);
+        kMaxMemoryFactor * double(options_.cache_mb + buffers_mb + kBaseMemoryMb);
     const double peak_mb = *std::max_element(peak_mb_.begin(), peak_mb_.end());
     return verdict(
         "memory", peak_mb <= limit_mb,
         fmt::format(
             "peak RSS {:.0f} MiB, limit {:.0f} = {} x (caches {} + write buffers {} + base {})",
-            peak_mb, limit_mb, kMemoryFactorMax, options_.cache_mb, buffers_mb, kBaseMemoryMb));
+            peak_mb, limit_mb, kMaxMemoryFactor, options_.cache_mb, buffers_mb, kBaseMemoryMb));
   }
 
   bool check_throughput() const {
     const double first = (goodput_[0] + goodput_[1]) / 2;
     const double last = (goodput_.end()[-2] + goodput_.back()) / 2;
     return verdict(
-        "throughput", first > 0 && last >= kThroughputShareMin * first,
+        "throughput", first > 0 && last >= kMinThroughputShare * first,
         fmt::format(
             "{:.0f} requests/s in the last two intervals, {:.0f} in the first two, minimum {:.0f}",
-            last, first, kThroughputShareMin * first));
+            last, first, kMinThroughputShare * first));
   }
 
   const BenchOptions& options_;

@@ -74,7 +74,7 @@ absl::Status report_overload(LoadSpec spec, const BenchReporter& report) {
       "depth {}, is {:.0f} requests/s.\n\n",
       spec.depth, saturated->goodput));
   report.text(markdown_header(open_loop_titles()));
-  spec.depth = kBenchDepthMax;
+  spec.depth = kMaxBenchDepth;
   std::vector<uint64_t> offered, goodput;
   for (const double factor : kLoadFactors) {
     spec.rate = std::max<uint64_t>(1, uint64_t(factor * saturated->goodput));

@@ -40,7 +40,8 @@ class Histogram {
     uint64_t cumulative_count = 0;
     for (size_t i = 0; i < bins_.size(); ++i) {
       cumulative_count += bins_[i];
-      if (cumulative_count != 0 && double(cumulative_count) >= rank) return std::clamp(bin_max(i), min_, max_);
+      if (cumulative_count != 0 && double(cumulative_count) >= rank)
+        return std::clamp(max_bin(i), min_, max_);
     }
     return max_;
   }
@@ -57,7 +58,7 @@ class Histogram {
   }
 
   // Returns the largest value in a bin.
-  static uint64_t bin_max(size_t bin) {
+  static uint64_t max_bin(size_t bin) {
     if (bin < kBins) return bin;
     const int shift = int(bin >> kBinBits) - 1;
     const uint64_t top = (bin & (kBins - 1)) + kBins;

@@ -11,7 +11,7 @@ namespace vordb::server {
 namespace {
 
 // Checking a counter enumerates the subsets of its unknown writes.
-constexpr size_t kUndecidedMax = 16;
+constexpr size_t kMaxUndecided = 16;
 
 std::string soak_element(uint64_t id) { return fmt::format("{:016x}", id); }
 int64_t soak_amount(uint64_t id) { return int64_t(id >> 32) + 1; }
@@ -53,9 +53,10 @@ std::optional<SoakWrite> SoakModel::begin_write(SoakKey key) {
   if (key.type == BucketType::kLww) {
     addressed(write.request.mutable_put())->set_value(soak_value(write.id));
   } else if (key.type == BucketType::kPnCounter) {
-    if (state.unknown_ids.size() + state.writes_in_flight >= kUndecidedMax) return std::nullopt;
+    if (state.unknown_ids.size() + state.writes_in_flight >= kMaxUndecided) return std::nullopt;
     addressed(write.request.mutable_counter_increment())->set_amount(soak_amount(write.id));
-  } else if (state.acked_writes.empty() || state.acked_writes.size() + state.writes_in_flight < kSetSize) {
+  } else if (state.acked_writes.empty() ||
+             state.acked_writes.size() + state.writes_in_flight < kSetSize) {
     addressed(write.request.mutable_set_add())->set_element(soak_element(write.id));
   } else {
     write.id = state.acked_writes.front().id;

@@ -62,8 +62,8 @@ class SoakModel {
     // Register: the writes with the highest timestamp. Set: the elements, oldest first.
     std::vector<AckedWrite> acked_writes;
     std::vector<uint64_t> unknown_ids;
-    int64_t timestamp_ms = 0;  // register
-    int64_t sum = 0;           // counter
+    int64_t timestamp_ms = 0;     // register
+    int64_t sum = 0;              // counter
     size_t writes_in_flight = 0;  // all writes except removals
   };
 

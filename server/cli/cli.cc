@@ -43,7 +43,8 @@ int report_connect_error(Cli& cli, const absl::Status& status) {
     return kCliRejected;
   }
   const std::string hint = fmt::format(
-      "Check that a node is running at --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT); its log should contain \"vordb started\".",
+      "Check that a node is running at --host {} and --tcp-port {} (VORDB_HOST, VORDB_TCP_PORT); "
+      "its log should contain \"vordb started\".",
       cli.host, cli.tcp_port);
   print_error(cli, "UNREACHABLE", std::string(status.message()), hint, "rejected");
   return kCliUnreachable;
@@ -185,7 +186,8 @@ void declare_connection_options(CLI::App& app, Cli& cli) {
       ->check(reject_empty);
   app.add_flag("--tls", cli.tls, "Use TLS and trust the system's CA certificates")
       ->envname("VORDB_TLS");
-  app.add_option("--user", cli.user, "Authenticate as this user; defaults to admin if a secret is given")
+  app.add_option("--user", cli.user,
+                 "Authenticate as this user; defaults to admin if a secret is given")
       ->envname("VORDB_USER")
       ->check(reject_empty);
   app.add_option("--secret-file", cli.secret_file, "Read the user's secret from this file")
@@ -215,7 +217,8 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
       ->check(CLI::Range(1, 3600000))
       ->capture_default_str();
   app.add_flag("--json", cli.json, "Print results and errors as JSON");
-  app.add_flag("--raw", cli.raw, "Print the value returned by `get` without escaping or a trailing newline");
+  app.add_flag("--raw", cli.raw,
+               "Print the value returned by `get` without escaping or a trailing newline");
   declare_commands(app, cli);
   require_decimal(app);
   strip_no_split_markers(app);
@@ -229,7 +232,8 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
     cli.json = has_json_flag(arguments);
     return report_parse_error(cli, app, error);
   }
-  cli.explicitly_set = {app.count("--host") > 0, app.count("--tcp-port") > 0, app.count("--http-port") > 0};
+  cli.explicitly_set = {app.count("--host") > 0, app.count("--tcp-port") > 0,
+                        app.count("--http-port") > 0};
   try {
     return cli.action();
   } catch (const std::exception& error) {

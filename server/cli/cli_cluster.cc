@@ -380,14 +380,17 @@ int cli_http_call(Cli& cli, const std::string& method, const std::string& target
   if (const int status = prepare_connection(cli); status != kCliOk) return status;
   const absl::StatusOr<io::HttpClientResponse> response =
       io::http_call(cli.host, cli.http_port, method, target, body, timeout_ms, *cli.client);
-  if (absl::IsFailedPrecondition(response.status())) return report_tls_error(cli, response.status());
-  if (absl::IsPermissionDenied(response.status())) return report_secret_not_sent(cli, response.status());
+  if (absl::IsFailedPrecondition(response.status()))
+    return report_tls_error(cli, response.status());
+  if (absl::IsPermissionDenied(response.status()))
+    return report_secret_not_sent(cli, response.status());
   if (!response.ok()) {
     const bool sent =
         absl::IsDeadlineExceeded(response.status()) || absl::IsAborted(response.status());
     const bool unknown = sent && method != "GET";
     const std::string hint = fmt::format(
-        "Check that a node is running at --host {} and --http-port {} (VORDB_HOST, VORDB_HTTP_PORT).",
+        "Check that a node is running at --host {} and --http-port {} (VORDB_HOST, "
+        "VORDB_HTTP_PORT).",
         cli.host, cli.http_port);
     print_error(cli, unknown ? "NO_ANSWER" : "UNREACHABLE",
                 std::string(response.status().message()), hint, unknown ? "unknown" : "rejected");

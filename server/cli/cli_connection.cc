@@ -15,7 +15,8 @@ std::optional<Settings> local_node_settings(const Cli& cli) {
   Environment environment = process_environment();
   environment.erase("VORDB_HOST");  // here it names the target node, which may be remote
   const Config config = load_config({}, environment);
-  if (!config.untrusted_file_error.empty()) cli.err << "warning: " << config.untrusted_file_error << '\n';
+  if (!config.untrusted_file_error.empty())
+    cli.err << "warning: " << config.untrusted_file_error << '\n';
   const Settings& settings = config.settings;
   if (settings.admin_secret_file.empty() && settings.tls_cert_file.empty()) return std::nullopt;
   const std::string_view host = without_brackets(cli.host);
@@ -68,7 +69,8 @@ int report_secret_not_sent(Cli& cli, const absl::Status& status) {
 
 absl::Status resolve_connection(Cli& cli) {
   const std::optional<Settings> local = local_node_settings(cli);
-  if (local && !cli.explicitly_set.host && !is_wildcard_address(local->host)) cli.host = local->host;
+  if (local && !cli.explicitly_set.host && !is_wildcard_address(local->host))
+    cli.host = local->host;
   if (local && !cli.explicitly_set.tcp_port) cli.tcp_port = uint16_t(local->tcp_port);
   if (local && !cli.explicitly_set.http_port) cli.http_port = uint16_t(local->http_port);
   const Settings files = local.value_or(Settings{});

@@ -121,7 +121,7 @@ int show_certificate(Cli& cli, const std::string& location) {
   const auto info = text.ok() ? io::parse_certificate(*text) : text.status();
   if (!info.ok())
     return report_usage_error(cli, info.status(),
-                     "Pass a certificate file, such as node.crt, or HOST:PORT.");
+                              "Pass a certificate file, such as node.crt, or HOST:PORT.");
   return print_certificate(cli, *info);
 }
 

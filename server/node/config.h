@@ -30,7 +30,7 @@ struct Config {
   // These discard data, so they are accepted only as flags, for a single start.
   bool accept_log_loss = false;
   bool fresh_start = false;
-  std::string untrusted_file_error;  // also in `errors`; see load_config()
+  std::string untrusted_file_error;   // also in `errors`; see load_config()
   std::vector<std::string> errors;    // if any: print them and exit with status 2
   std::vector<std::string> warnings;  // to be logged; they do not prevent startup
 };

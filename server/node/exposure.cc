@@ -61,7 +61,8 @@ ExposureCheck check_exposure(const Settings& settings, AddressScope scope, bool 
   exposure.message = fmt::format(
       "host = \"{}\" {} this node to other machines without full security: {}{}; see "
       "docs/operations/security.md",
-      settings.host, exposure.blocks_startup ? "would expose" : "exposes", fmt::join(remedies, ", "),
+      settings.host, exposure.blocks_startup ? "would expose" : "exposes",
+      fmt::join(remedies, ", "),
       exposure.blocks_startup ? "; or set insecure = true to allow this" : "");
   return exposure;
 }

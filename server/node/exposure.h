@@ -25,7 +25,7 @@ AddressScope scope_of(const io::IpAddresses& addresses);
 struct ExposureCheck {
   // The missing protections, as /status lists them: "cluster_secret", "tls", "users", "plaintext".
   std::vector<std::string> missing_protections;
-  std::string message;    // one log line with the remedies; empty if nothing is missing
+  std::string message;  // one log line with the remedies; empty if nothing is missing
   bool blocks_startup = false;
 };
 

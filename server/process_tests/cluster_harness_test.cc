@@ -192,7 +192,9 @@ void LoadGenerator::send_write(size_t number, uint64_t op) {
   const bool done = responded && response.has_ok();
   const bool rejected =
       responded && response.has_error() && response.error().outcome() == pb::REJECTED;
-  ++(done ? ledger_.acknowledged_writes : rejected ? ledger_.rejected_writes : ledger_.unknown_writes);
+  ++(done       ? ledger_.acknowledged_writes
+     : rejected ? ledger_.rejected_writes
+                : ledger_.unknown_writes);
   if (done) ++acknowledged_writes_;
   if (rejected) return;
   if (op % 3 == 0) {

@@ -42,7 +42,8 @@ void ModelClient::verify_all() {
     if (!poll_until(60'000, [&] { return read(key, true); }))
       return record_violation(fmt::format("{} is unreadable: {}", key.name, last_error_));
   }
-  if (nodes_.size() == 1 && !list_registers()) record_violation("the listing failed: " + last_error_);
+  if (nodes_.size() == 1 && !list_registers())
+    record_violation("the listing failed: " + last_error_);
 }
 
 // Returns connection failures as error responses.
@@ -143,9 +144,9 @@ bool ModelClient::read(Key& key, bool from_all_replicas) {
     context = response.counter_value().context();
   }
   if (found != key.state && found != key.alternative) {
-    record_violation(fmt::format("{} is {}, expected {}{}", key.name, abbreviate_state(found),
-                       abbreviate_state(key.state),
-                       key.alternative ? " or " + abbreviate_state(*key.alternative) : ""));
+    record_violation(fmt::format(
+        "{} is {}, expected {}{}", key.name, abbreviate_state(found), abbreviate_state(key.state),
+        key.alternative ? " or " + abbreviate_state(*key.alternative) : ""));
   }
   if (from_all_replicas) {
     key.state = std::move(found);
@@ -170,9 +171,11 @@ bool ModelClient::list_registers() {
     if (key.type != Type::kRegister) continue;
     const bool absent = listed.erase(key.name) == 0;
     if (absent != key.state.empty() && !(key.alternative && absent == key.alternative->empty()))
-      record_violation(fmt::format("the listing {} {}", absent ? "omits" : "includes deleted", key.name));
+      record_violation(
+          fmt::format("the listing {} {}", absent ? "omits" : "includes deleted", key.name));
   }
-  if (!listed.empty()) record_violation("the listing includes unknown keys " + abbreviate_state(listed));
+  if (!listed.empty())
+    record_violation("the listing includes unknown keys " + abbreviate_state(listed));
   return true;
 }
 

@@ -58,7 +58,8 @@ int count_lost_keys(NodeProcess& node) {
 
 // Compacts first, so that no later compaction finds the corruption before a scan does.
 void corrupt_start_of_second_table(const std::string& data_dir) {
-  const auto store = io::open_store(io::small_store_options(io::DataDir::store_path_in(data_dir), 1));
+  const auto store =
+      io::open_store(io::small_store_options(io::DataDir::store_path_in(data_dir), 1));
   rocksdb::CompactRangeOptions options;
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
   REQUIRE(store->db().CompactRange(options, store->family(1), nullptr, nullptr).ok());

@@ -110,7 +110,8 @@ TEST_CASE("tls: a node starts with an expired certificate and reports the expiry
   std::ofstream(t.dir + "/node.crt") << expired.certificate;
   std::ofstream(t.dir + "/node.key") << expired.key;
   t.node.set_client_options(
-      {.tls = io::TrustOptions{.fingerprint = io::parse_certificate(expired.certificate)->fingerprint}});
+      {.tls = io::TrustOptions{.fingerprint =
+                                   io::parse_certificate(expired.certificate)->fingerprint}});
   t.node.start(t.flags);
   CHECK(has_substring(t.node.log(), "node.crt expired at "));
   CHECK(has_substring(t.node.http("GET", "/metrics").body,

@@ -61,50 +61,51 @@ bool gets_closed(io::FrameClient& client) {
   return absl::IsUnavailable(client.receive(&response));
 }
 
-struct CommandRight {
-  std::string right;  // empty if no right is required
+struct CommandPermission {
+  std::string permission;  // empty if no permission is required
   std::string arguments;
 };
 
 // A `cluster` command that has a hidden top-level alias is listed, and run, under that alias.
-const std::map<std::string, CommandRight> kCommands = {{"get", {"read", " k"}},
-                                                       {"members", {"read", " k"}},
-                                                       {"contains", {"read", " k e"}},
-                                                       {"value", {"read", " k"}},
-                                                       {"keys", {"read", " b"}},
-                                                       {"put", {"write", " k v"}},
-                                                       {"delete", {"write", " k"}},
-                                                       {"add", {"write", " k e"}},
-                                                       {"remove", {"write", " k e"}},
-                                                       {"incr", {"write", " k"}},
-                                                       {"decr", {"write", " k"}},
-                                                       {"bucket create", {"buckets", " b"}},
-                                                       {"bucket delete", {"buckets", " b"}},
-                                                       {"bucket show", {"any", " b"}},
-                                                       {"bucket list", {"", ""}},
-                                                       {"status", {"monitor", ""}},
-                                                       {"ring", {"monitor", ""}},
-                                                       {"handoff", {"monitor", ""}},
-                                                       {"repair", {"monitor", ""}},
-                                                       {"plan", {"monitor", " join n"}},
-                                                       {"cluster members", {"monitor", ""}},
-                                                       {"join", {"admin", " 127.0.0.1:1"}},
-                                                       {"leave", {"admin", ""}},
-                                                       {"down", {"admin", " n"}},
-                                                       {"replace", {"admin", " n"}},
-                                                       {"cluster remove", {"admin", " n"}},
-                                                       {"force", {"admin", " --yes"}},
-                                                       {"full-sync", {"admin", ""}},
-                                                       {"user list", {"admin", ""}},
-                                                       {"user create", {"admin", " u"}},
-                                                       {"user grant", {"admin", " u monitor"}},
-                                                       {"user revoke", {"admin", " u monitor"}},
-                                                       {"user rotate", {"admin", " u"}},
-                                                       {"user delete", {"admin", " u"}},
-                                                       {"ping", {"", ""}},
-                                                       {"secret", {"", ""}},
-                                                       {"cert create", {"", " --help"}},
-                                                       {"cert show", {"", " --help"}}};
+const std::map<std::string, CommandPermission> kCommands = {
+    {"get", {"read", " k"}},
+    {"members", {"read", " k"}},
+    {"contains", {"read", " k e"}},
+    {"value", {"read", " k"}},
+    {"keys", {"read", " b"}},
+    {"put", {"write", " k v"}},
+    {"delete", {"write", " k"}},
+    {"add", {"write", " k e"}},
+    {"remove", {"write", " k e"}},
+    {"incr", {"write", " k"}},
+    {"decr", {"write", " k"}},
+    {"bucket create", {"buckets", " b"}},
+    {"bucket delete", {"buckets", " b"}},
+    {"bucket show", {"any", " b"}},
+    {"bucket list", {"", ""}},
+    {"status", {"monitor", ""}},
+    {"ring", {"monitor", ""}},
+    {"handoff", {"monitor", ""}},
+    {"repair", {"monitor", ""}},
+    {"plan", {"monitor", " join n"}},
+    {"cluster members", {"monitor", ""}},
+    {"join", {"admin", " 127.0.0.1:1"}},
+    {"leave", {"admin", ""}},
+    {"down", {"admin", " n"}},
+    {"replace", {"admin", " n"}},
+    {"cluster remove", {"admin", " n"}},
+    {"force", {"admin", " --yes"}},
+    {"full-sync", {"admin", ""}},
+    {"user list", {"admin", ""}},
+    {"user create", {"admin", " u"}},
+    {"user grant", {"admin", " u monitor"}},
+    {"user revoke", {"admin", " u monitor"}},
+    {"user rotate", {"admin", " u"}},
+    {"user delete", {"admin", " u"}},
+    {"ping", {"", ""}},
+    {"secret", {"", ""}},
+    {"cert create", {"", " --help"}},
+    {"cert show", {"", " --help"}}};
 
 void check_listed(const CLI::App& command, const std::string& prefix) {
   const std::string name = prefix + command.get_name();
@@ -118,7 +119,7 @@ void check_listed(const CLI::App& command, const std::string& prefix) {
 
 }  // namespace
 
-TEST_CASE("users: each vordb-cli command requires exactly its listed right" *
+TEST_CASE("users: each vordb-cli command requires exactly its listed permission" *
           doctest::test_suite("long")) {
   CLI::App app;
   Cli cli{std::cin, std::cout, std::cerr};
@@ -127,12 +128,13 @@ TEST_CASE("users: each vordb-cli command requires exactly its listed right" *
 
   AuthCluster auth(1);
   for (const std::string grant : {"", "read:*", "write:*", "buckets:*", "monitor", "admin"}) {
-    const std::string right = grant.substr(0, grant.find(':'));
-    auth.create("may-" + right, grant.empty() ? "" : " --grant " + grant);
+    const std::string permission = grant.substr(0, grant.find(':'));
+    auth.create("may-" + permission, grant.empty() ? "" : " --grant " + grant);
     for (const auto& [command, required] : kCommands) {
-      const ProgramResult result = auth.run("may-" + right, command + required.arguments);
-      const bool allowed = required.right.empty() || required.right == right || right == "admin" ||
-                           (required.right == "any" && !right.empty());
+      const ProgramResult result = auth.run("may-" + permission, command + required.arguments);
+      const bool allowed = required.permission.empty() || required.permission == permission ||
+                           permission == "admin" ||
+                           (required.permission == "any" && !permission.empty());
       const std::string description = fmt::format("{} with {}: {}", command, grant, result.err);
       CHECK_MESSAGE(has_substring(result.err, "lacks the permission") == !allowed, description);
       CHECK_MESSAGE(result.exit_status != kCliUsage, description);

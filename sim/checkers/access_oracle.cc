@@ -18,16 +18,16 @@ const User* user_in(const Configuration& configuration, UserId id) {
   return nullptr;
 }
 
-// Returns the bit mask of the user's rights on `bucket`, including cluster-wide rights.
-uint32_t rights_on(const User& user, const std::string& bucket) {
+// Returns the bit mask of the user's permissions on `bucket`, including cluster-wide permissions.
+uint32_t permissions_on(const User& user, const std::string& bucket) {
   std::set<std::string> patterns = {"", bucket};
   for (size_t size = 0; size <= bucket.size(); ++size)
     patterns.insert(bucket.substr(0, size) + "*");
-  uint32_t rights = 0;
+  uint32_t permissions = 0;
   for (const Grant& grant : user.grants) {
-    if (patterns.contains(grant.pattern)) rights |= grant.rights;
+    if (patterns.contains(grant.pattern)) permissions |= grant.permissions;
   }
-  return rights;
+  return permissions;
 }
 
 }  // namespace
@@ -51,12 +51,12 @@ bool AccessOracle::allows(const Configuration& configuration) const {
   const User* user = user_in(configuration, user_);
   if (!user) return false;
   if (operation_ == Operation::kListBuckets) return true;
-  const uint32_t rights = rights_on(*user, bucket_);
-  if (operation_ == Operation::kGetBucket) return rights != 0;
-  const Right needed = changes_bucket_table(operation_) ? Right::kBuckets
-                       : mutates(operation_)            ? Right::kWrite
-                                                        : Right::kRead;
-  return (rights & (bit_of(needed) | bit_of(Right::kAdmin))) != 0;
+  const uint32_t permissions = permissions_on(*user, bucket_);
+  if (operation_ == Operation::kGetBucket) return permissions != 0;
+  const Permission needed = changes_bucket_table(operation_) ? Permission::kBuckets
+                            : mutates(operation_)            ? Permission::kWrite
+                                                             : Permission::kRead;
+  return (permissions & (bit_of(needed) | bit_of(Permission::kAdmin))) != 0;
 }
 
 // Whether the reply lists exactly the buckets on which the user has a permission.
@@ -65,7 +65,8 @@ bool AccessOracle::listing_matches(const Configuration& configuration,
   const User* user = user_in(configuration, user_);
   std::vector<BucketConfig> visible;
   for (const auto& [name, id] : configuration.bucket_names) {
-    if (user && rights_on(*user, name) != 0) visible.push_back(configuration.bucket(id)->config);
+    if (user && permissions_on(*user, name) != 0)
+      visible.push_back(configuration.bucket(id)->config);
   }
   return visible == reply.buckets;
 }
@@ -81,8 +82,9 @@ void AccessOracle::on_response(const ClientReply& reply, Findings& findings) con
                         reply.error.outcome == Outcome::kRejected;
   const auto report = [&](Property property, const char* problem) {
     findings.record_violation(
-        property, absl::StrCat(to_string(operation_), " of user ", user_, " on ", bucket_, " ",
-                               problem, ", at epochs ", first.epoch, " to ", configurations_.back()->epoch));
+        property,
+        absl::StrCat(to_string(operation_), " of user ", user_, " on ", bucket_, " ", problem,
+                     ", at epochs ", first.epoch, " to ", configurations_.back()->epoch));
   };
   const Property denial_property =
       deleted ? Property::kDeletedUserRejected : Property::kNoUnauthorizedAccess;

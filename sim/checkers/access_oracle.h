@@ -17,7 +17,8 @@ namespace vordb::sim {
 // One instance checks one request.
 class AccessOracle {
  public:
-  AccessOracle(const ClientRequest& request, std::shared_ptr<const Configuration> initial_configuration);
+  AccessOracle(const ClientRequest& request,
+               std::shared_ptr<const Configuration> initial_configuration);
 
   // Records that the request's shard has switched to `configuration`.
   void on_configuration(std::shared_ptr<const Configuration> configuration);

@@ -34,10 +34,10 @@ std::string verdict(Operation operation, const std::vector<std::string>& grants,
 
 TEST_CASE("access oracle: a response must be consistent with one of the configurations used") {
   CHECK(verdict(Operation::kGet, {"read:ca*"}, kServed) == "");
-  CHECK(verdict(Operation::kGet, {"read:ca"}, kServed) == "only_allowed_served");
-  CHECK(verdict(Operation::kPut, {"read:*"}, kServed) == "only_allowed_served");
+  CHECK(verdict(Operation::kGet, {"read:ca"}, kServed) == "no_unauthorized_access");
+  CHECK(verdict(Operation::kPut, {"read:*"}, kServed) == "no_unauthorized_access");
   CHECK(verdict(Operation::kGet, {""}, kServed) == "deleted_user_rejected");
-  CHECK(verdict(Operation::kGet, {"admin"}, kForbidden) == "allowed_not_rejected");
+  CHECK(verdict(Operation::kGet, {"admin"}, kForbidden) == "no_false_denials");
   CHECK(verdict(Operation::kGet, {"read:cart", ""}, kServed) == "");
   CHECK(verdict(Operation::kGet, {"read:cart", ""}, kForbidden) == "");
 }
@@ -45,12 +45,12 @@ TEST_CASE("access oracle: a response must be consistent with one of the configur
 TEST_CASE("access oracle: neither an error nor a listing reveals another user's bucket") {
   const ClientReply absent =
       ClientReply::from_error({ErrorCode::kBucketNotFound, Outcome::kRejected, "", ""});
-  CHECK(verdict(Operation::kGet, {"read:other"}, absent) == "only_allowed_served");
+  CHECK(verdict(Operation::kGet, {"read:other"}, absent) == "no_unauthorized_access");
   ClientReply list;
   list.kind = ClientReply::Kind::kBuckets;
   list.buckets.push_back({.name = "cart"});
   CHECK(verdict(Operation::kListBuckets, {"monitor"}, list) == "");
-  CHECK(verdict(Operation::kListBuckets, {"read:other"}, list) == "only_allowed_served");
+  CHECK(verdict(Operation::kListBuckets, {"read:other"}, list) == "no_unauthorized_access");
 }
 
 }  // namespace

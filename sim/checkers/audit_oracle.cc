@@ -18,13 +18,15 @@ void AuditOracle::on_response(const Call& call, const ClientReply& reply) {
   }
   // A key may expire between two reads.
   const bool expires = context_->ttl_ms(call) > 0 && first->key_exists != current.key_exists;
-  context_->findings->record_check(Property::kFinalReadAgreement,
-                                   first->node != current.node && (first->key_exists || current.key_exists));
+  context_->findings->record_check(
+      Property::kFinalReadAgreement,
+      first->node != current.node && (first->key_exists || current.key_exists));
   if (expires || (first->key_exists == current.key_exists && first->text == current.text)) return;
   context_->findings->record_violation(
       Property::kFinalReadAgreement,
-      name_of(call) + " returned " + (current.key_exists ? current.text : "nothing") + ", but node " +
-          std::to_string(first->node) + " returned " + (first->key_exists ? first->text : "nothing"));
+      name_of(call) + " returned " + (current.key_exists ? current.text : "nothing") +
+          ", but node " + std::to_string(first->node) + " returned " +
+          (first->key_exists ? first->text : "nothing"));
 }
 
 }  // namespace vordb::sim

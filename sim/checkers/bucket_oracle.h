@@ -51,7 +51,7 @@ class BucketOracle {
 
   BoundRef<OracleContext> context_;
   std::vector<PresenceModel> buckets_;
-  std::vector<bool> was_dropped_;  // per bucket: deleted at least once
+  std::vector<bool> was_dropped_;     // per bucket: deleted at least once
   std::deque<Tick> quiescent_ticks_;  // ticks of the current fault-free period
 };
 

@@ -33,7 +33,8 @@ TEST_CASE("oracles: a bucket that caused a create to be rejected is visible to a
   HistoryBuilder h(kSingleNode);
   h.start(h.make_call(Operation::kCreateBucket, kRecreatedLww, 0));
   put(h, false);
-  h.reject(h.start(h.make_call(Operation::kCreateBucket, kRecreatedLww, 0)), ErrorCode::kBucketExists);
+  h.reject(h.start(h.make_call(Operation::kCreateBucket, kRecreatedLww, 0)),
+           ErrorCode::kBucketExists);
   put(h, true);
   CHECK(h.has_no_violations());
   put(h, false);
@@ -86,7 +87,8 @@ TEST_CASE("oracles: a key may be listed twice only while a recreated bucket is p
     const Call list = h.start(h.make_call(Operation::kListKeys, kRecreatedLww, 0));
     recreate(Recreation::kDuring);
     h.oracles_.on_listing(list, {WorkloadKeyspace::key_name(0), WorkloadKeyspace::key_name(0)});
-    CHECK((again == Recreation::kLongBefore ? h.violates(Property::kKeyListingAccurate) : h.has_no_violations()));
+    CHECK((again == Recreation::kLongBefore ? h.violates(Property::kKeyListingAccurate)
+                                            : h.has_no_violations()));
   }
 }
 

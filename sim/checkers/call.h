@@ -37,20 +37,20 @@ struct Call {
   uint64_t id = 0;  // 1, 2, ...: never reused in a run
   uint32_t client = 0;
   UserId user = kAdminUser;
-  uint32_t node = 0;      // target of the latest attempt
-  bool is_pinned = false;    // must be sent to `node` only
-  bool is_audit = false;  // a read of the final audit, after all writes have propagated
+  uint32_t node = 0;       // target of the latest attempt
+  bool is_pinned = false;  // must be sent to `node` only
+  bool is_audit = false;   // a read of the final audit, after all writes have propagated
   Operation operation = Operation::kPing;
-  uint32_t bucket = 0;  // index in the WorkloadKeyspace
-  uint32_t key = 0;                // index in the bucket
-  std::vector<uint32_t> elements;  // indices in the set
-  uint64_t amount = 1;  // of a counter update
-  uint32_t limit = 0;  // page size
+  uint32_t bucket = 0;               // index in the WorkloadKeyspace
+  uint32_t key = 0;                  // index in the bucket
+  std::vector<uint32_t> elements;    // indices in the set
+  uint64_t amount = 1;               // of a counter update
+  uint32_t limit = 0;                // page size
   std::optional<std::string> after;  // pagination cursor
-  std::string context;  // causal context sent with the call, or empty
+  std::string context;               // causal context sent with the call, or empty
   bool is_context_tampered = false;  // the client has altered `context`
-  Span context_origin;                // span of the call that returned `context`
-  bool context_covers_key = false;  // that call read the whole key
+  Span context_origin;               // span of the call that returned `context`
+  bool context_covers_key = false;   // that call read the whole key
   // The elements that this earlier call returned, in ascending order. Null unless it read a whole
   // set.
   std::shared_ptr<const std::vector<uint32_t>> context_elements;
@@ -60,7 +60,7 @@ struct Call {
   uint32_t r = 0;
   uint32_t attempts = 0;
   bool spans_crash = false;  // a node crashed between two attempts
-  bool is_drained = false;        // got no response, but is no longer queued anywhere
+  bool is_drained = false;   // got no response, but is no longer queued anywhere
   Span span;
   ClockBounds clock_bounds;  // `low_ms` at the start of the call, `high_ms` at its end
 

@@ -33,7 +33,9 @@ struct Oracle {
   ConfigurationOracle oracle{findings};
 
   bool clean() const { return findings.has_no_violations(); }
-  uint64_t relevant() const { return findings.count(Property::kConfigurationAgreement).relevant_checks; }
+  uint64_t relevant() const {
+    return findings.count(Property::kConfigurationAgreement).relevant_checks;
+  }
 };
 
 }  // namespace

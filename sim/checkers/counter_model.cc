@@ -108,7 +108,8 @@ bool CounterModel::can_reach(const IncrementSums& sums, __int128 target, bool ne
   for (const int64_t amount : sums.optional_amounts) (amount < 0 ? low : high) += amount;
   if (target < low || target > high) return false;
   const bool has_increment = !needs_increment || sums.has_required;
-  if (sums.optional_amounts.size() > kSubsetMax) return has_increment || !sums.optional_amounts.empty();
+  if (sums.optional_amounts.size() > kMaxSubset)
+    return has_increment || !sums.optional_amounts.empty();
   __int128 sum = sums.required_sum;
   if (sum == target && has_increment) return true;
   // Gray code: each step flips one member of the subset.
@@ -116,8 +117,8 @@ bool CounterModel::can_reach(const IncrementSums& sums, __int128 target, bool ne
   for (uint32_t i = 1; i < (1u << sums.optional_amounts.size()); ++i) {
     const int flip = __builtin_ctz(i);
     chosen ^= 1u << flip;
-    sum +=
-        (chosen >> flip & 1) ? sums.optional_amounts[size_t(flip)] : -__int128{sums.optional_amounts[size_t(flip)]};
+    sum += (chosen >> flip & 1) ? sums.optional_amounts[size_t(flip)]
+                                : -__int128{sums.optional_amounts[size_t(flip)]};
     if (sum == target && (has_increment || chosen != 0)) return true;
   }
   return false;
@@ -135,7 +136,8 @@ bool CounterModel::fits_partial_reset(int64_t value, Span span) const {
     if (base.value != 0) return true;
     IncrementSums sums;
     for (const Add& add : adds_) {
-      if (add.begin < span.end && add.end >= base.begin) sums.optional_amounts.push_back(add.amount);
+      if (add.begin < span.end && add.end >= base.begin)
+        sums.optional_amounts.push_back(add.amount);
     }
     return can_reach(sums, value, !base.exists);
   });
@@ -162,7 +164,7 @@ void CounterModel::confirm_increments(int64_t value, Span span) {
   for (const Base& base : bases_) {
     if (!is_usable(base, span)) continue;
     const IncrementSums sums = sums_after(base, span);
-    if (sums.optional_amounts.size() > kSubsetMax) return;
+    if (sums.optional_amounts.size() > kMaxSubset) return;
     const __int128 target = __int128{value} - base.value;
     __int128 sum = sums.required_sum;
     uint32_t chosen = 0, always = UINT32_MAX;
@@ -171,7 +173,8 @@ void CounterModel::confirm_increments(int64_t value, Span span) {
       if (i > 0) {
         const size_t flip = size_t(__builtin_ctz(i));
         chosen ^= 1u << flip;
-        sum += (chosen >> flip & 1) ? sums.optional_amounts[flip] : -__int128{sums.optional_amounts[flip]};
+        sum += (chosen >> flip & 1) ? sums.optional_amounts[flip]
+                                    : -__int128{sums.optional_amounts[flip]};
       }
       if (sum != target || (chosen == 0 && !base.exists && !sums.has_required)) continue;
       always &= chosen;

@@ -11,7 +11,7 @@
 // must include it too, even if it was never acknowledged.
 //
 // The check is sound: it never rejects a valid history. It is exact for a read that overlaps no
-// mutation, because such a read fixes all earlier outcomes. With more than kSubsetMax uncertain
+// mutation, because such a read fixes all earlier outcomes. With more than kMaxSubset uncertain
 // increments, only the range of their sums is checked.
 #pragma once
 
@@ -24,7 +24,7 @@ namespace vordb::sim {
 
 class CounterModel {
  public:
-  static constexpr size_t kSubsetMax = 14;
+  static constexpr size_t kMaxSubset = 14;
 
   void on_add_begin(uint64_t call, int64_t amount, Step begin);
   void on_reset_begin(uint64_t call, Step begin);
@@ -81,7 +81,7 @@ class CounterModel {
     bool is_certain;
     bool has_ended;
     bool may_appear_late = false;  // its scope is fixed, but it may become visible later
-    bool is_purge = false;  // the implicit purge of an expired counter before an increment
+    bool is_purge = false;         // the implicit purge of an expired counter before an increment
   };
   struct IncrementSums {
     __int128 required_sum = 0;

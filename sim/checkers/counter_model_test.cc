@@ -247,7 +247,8 @@ bool run_history(uint64_t seed, bool faulty, size_t& largest) {
       } else {
         if (op.kind == 2) {
           const Span span{op.begin, step};
-          if (!(op.exists ? model.check_read(op.seen, span) : model.check_absent(span))) return false;
+          if (!(op.exists ? model.check_read(op.seen, span) : model.check_absent(span)))
+            return false;
         } else if (chooser.chance(200'000)) {
           model.on_indeterminate(op.call, step);
         } else {

@@ -40,7 +40,8 @@ void CounterOracle::acknowledge(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   const uint64_t ttl = ttl_ms(call);
   key.model.prune_before(context_->horizon);
-  if (!key.expiry.may_have_found_expired(call.id, call.clock_bounds)) key.model.cancel_purge(call.id);
+  if (!key.expiry.may_have_found_expired(call.id, call.clock_bounds))
+    key.model.cancel_purge(call.id);
   if (const auto gone = key.expiry.on_mutation_end(call.id)) key.model.on_cleared(*gone, true);
   key.model.on_acknowledged(call.id, call.span);
   // It is unspecified whether deleting an absent counter renews the deadline.
@@ -61,20 +62,18 @@ void CounterOracle::read(const Call& call, const ClientReply& reply) {
   const bool after_crash = context_->last_crash > 0 && key.last_write < context_->last_crash;
   const bool known_absent = key.model.is_known_absent();
   findings.record_check(Property::kCounterSumValid, key.last_write > 0);
-  findings.record_check(Property::kCounterDurability,
-                        after_crash && key.model.is_known_present());
+  findings.record_check(Property::kCounterDurability, after_crash && key.model.is_known_present());
   findings.record_check(Property::kCounterNoResurrection, known_absent);
   const bool via_other_node =
       !context_->is_single_node() && key.last_write > 0 && key.last_node != call.node;
   findings.record_check(Property::kQuorumReadYourWrites, via_other_node);
   const std::string name = "counter: " + name_of(call);
   if (ttl_ms(call) > 0) {
-    const bool expired =
-        key.expiry.is_certainly_expired(call.clock_bounds) && key.expiry.last_renewal_step() < call.span.begin;
+    const bool expired = key.expiry.is_certainly_expired(call.clock_bounds) &&
+                         key.expiry.last_renewal_step() < call.span.begin;
     findings.record_check(Property::kCounterExpiry, expired);
     if (expired && found) {
-      findings.record_violation(Property::kCounterExpiry,
-                                name + " was returned after it expired");
+      findings.record_violation(Property::kCounterExpiry, name + " was returned after it expired");
       return;
     }
     if (!found && key.expiry.may_have_expired(call.clock_bounds)) {
@@ -82,9 +81,9 @@ void CounterOracle::read(const Call& call, const ClientReply& reply) {
       if (!key.model.may_be_absent(call.span)) key.model.on_cleared(call.span, false);
     }
   }
-  const bool explained = found
-                             ? key.model.check_read(reply.counter, call.span, !context_->is_single_node())
-                             : key.model.check_absent(call.span);
+  const bool explained =
+      found ? key.model.check_read(reply.counter, call.span, !context_->is_single_node())
+            : key.model.check_absent(call.span);
   if (explained) return;
   const bool dropped = found && context_->dropped_since(call, key.last_write);
   const Property property = via_other_node ? Property::kQuorumReadYourWrites
@@ -113,7 +112,8 @@ void CounterOracle::on_rejected(const Call& call) {
 void CounterOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  if (!call.is_drained) key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
+  if (!call.is_drained)
+    key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
   key.model.on_indeterminate(call.id, end);
 }
 

@@ -52,7 +52,8 @@ void ErrorOracle::on_response(const Call& call, const ClientError& error,
   context_->findings->record_violation(
       Property::kErrorsHaveCause,
       std::string("call ") + std::to_string(call.id) + " (" + to_string(call.operation) +
-          ") failed although no fault explains the error: " + http_error_code(error.code) + ", " + error.message);
+          ") failed although no fault explains the error: " + http_error_code(error.code) + ", " +
+          error.message);
 }
 
 }  // namespace vordb::sim

@@ -9,18 +9,17 @@ namespace vordb::sim {
 // The conditions that can justify an error. A flag is set if its condition held at some time since
 // the request was sent, or recently enough before that to still have an effect.
 struct ErrorCauses {
-  bool node_starting = false;       // the target node was not serving yet
-  bool disk_full = false;       // a disk was full
-  bool corruption = false;      // data was corrupted, or a device returned an error
-  bool stall = false;  // a process or disk stalled beyond the request timeout
-  bool clock_step = false;  // a wall clock was stepped
+  bool node_starting = false;  // the target node was not serving yet
+  bool disk_full = false;      // a disk was full
+  bool corruption = false;     // data was corrupted, or a device returned an error
+  bool stall = false;          // a process or disk stalled beyond the request timeout
+  bool clock_step = false;     // a wall clock was stepped
   // A node was or seemed down, slow or partitioned, or messages were lost.
   bool node_unreachable = false;
-  bool membership_changing =
-      false;  // a membership change or partition move was in progress
-  bool non_member = false;  // the target node was not a member
-  bool forwarding = false;   // nodes may have used other owners instead of their local replica
-  bool overload = false;  // a fixed-rate load may have exceeded the capacity
+  bool membership_changing = false;  // a membership change or partition move was in progress
+  bool non_member = false;           // the target node was not a member
+  bool forwarding = false;  // nodes may have used other owners instead of their local replica
+  bool overload = false;    // a fixed-rate load may have exceeded the capacity
 };
 
 class ErrorOracle {

@@ -16,23 +16,23 @@ namespace vordb::sim {
 // See property_description.cc for the meaning of each property. The comments cite the invariant (I)
 // or protocol rule (C) that it checks.
 enum class Property : uint8_t {
-  kRegisterNoPhantomValues,    // I3 I9
-  kRegisterLinearizable,    // I4
-  kRegisterDurability,   // I1
-  kRegisterAtMostOnce,  // I4
-  kRegisterNoResurrection,    // I6
-  kRegisterExpiry,   // I6
-  kSetNoPhantomElements,          // I3 I9
-  kSetNoLostAdds,           // I1 I3
-  kSetNoResurrection,         // I6
-  kSetDurability,        // I1
-  kSetObservedRemove,       // I3
-  kSetExpiry,        // I6
+  kRegisterNoPhantomValues,  // I3 I9
+  kRegisterLinearizable,     // I4
+  kRegisterDurability,       // I1
+  kRegisterAtMostOnce,       // I4
+  kRegisterNoResurrection,   // I6
+  kRegisterExpiry,           // I6
+  kSetNoPhantomElements,     // I3 I9
+  kSetNoLostAdds,            // I1 I3
+  kSetNoResurrection,        // I6
+  kSetDurability,            // I1
+  kSetObservedRemove,        // I3
+  kSetExpiry,                // I6
   kSetPagesOrdered,
-  kCounterSumValid,       // I3
-  kCounterDurability,  // I1
-  kCounterNoResurrection,     // I6
-  kCounterExpiry,  // I6
+  kCounterSumValid,        // I3
+  kCounterDurability,      // I1
+  kCounterNoResurrection,  // I6
+  kCounterExpiry,          // I6
   kRetryIdempotent,
   kTimestampsMonotonic,  // I7
   kBucketPresence,
@@ -44,37 +44,37 @@ enum class Property : uint8_t {
   kRestarts,
   kDotsUnique,           // I7
   kVnodeClockMonotonic,  // I7
-  kWriteDurability,         // I1
+  kWriteDurability,      // I1
   kRecordsIntact,        // I9
   kConfigurationAgreement,
   kClusterConvergence,
   kConverged,  // I2
   kScrubNoMismatch,
   kAdminResponseValid,
-  kQuorumReadYourWrites,  // I4
-  kWeakNoPhantomValues,   // I3
-  kWeakExpiry,  // I6
-  kSessionReadYourWrites,    // I5
+  kQuorumReadYourWrites,   // I4
+  kWeakNoPhantomValues,    // I3
+  kWeakExpiry,             // I6
+  kSessionReadYourWrites,  // I5
   kNodeReadYourWrites,
-  kFinalReadAgreement,        // I2
+  kFinalReadAgreement,   // I2
   kFinalNoLostWrites,    // I1 I3
   kFinalNoResurrection,  // I6
-  kTimestampsBounded,  // I7
+  kTimestampsBounded,    // I7
   kProtocolConformance,
   kAssertionsHold,
   kMembersConnected,
   kCloneRejected,
-  kNoUnauthorizedAccess,      // C31
-  kDeletedUserRejected,    // C31
-  kNoFalseDenials,     // C31
-  kUserChangesConsistent,        // C30
+  kNoUnauthorizedAccess,     // C31
+  kDeletedUserRejected,      // C31
+  kNoFalseDenials,           // C31
+  kUserChangesConsistent,    // C30
   kTamperedContextRejected,  // C32
-  kQuorumAvailable,        // I10
-  kQueuesBounded,          // I10
-  kGoodputRecovery,        // I8
-  kLoadShedding,           // I8
-  kLogBounded,             // I8
-  kCpuCostBounded,            // I8
+  kQuorumAvailable,          // I10
+  kQueuesBounded,            // I10
+  kGoodputRecovery,          // I8
+  kLoadShedding,             // I8
+  kLogBounded,               // I8
+  kCpuCostBounded,           // I8
   kCanary,
 };
 inline constexpr int kPropertyCount = int(Property::kCanary) + 1;

@@ -26,9 +26,9 @@ inline WorkloadKeyspace make_keyspace() {
     WorkloadBucket& plan = plans[i];
     plan.config.name = "b" + std::to_string(i);
     plan.config.type = i == kRecreatedSet || i == kStrictTtlSet ? BucketType::kOrswot
-                       : i >= kRecreatedLww || i % 3 == 0            ? BucketType::kLww
-                       : i % 3 == 1                           ? BucketType::kOrswot
-                                                              : BucketType::kPnCounter;
+                       : i >= kRecreatedLww || i % 3 == 0       ? BucketType::kLww
+                       : i % 3 == 1                             ? BucketType::kOrswot
+                                                                : BucketType::kPnCounter;
     const bool strict = (i >= kStrictLww && i <= kStrictCounter) || i == kStrictTtlSet;
     plan.config.write_quorum = plan.config.read_quorum = strict ? 2 : 1;
     const bool has_ttl = (i >= kTtlLww && i <= kTtlCounter) || i == kStrictTtlSet;
@@ -87,25 +87,29 @@ class HistoryBuilder {
     return finish(start(with_context(make_call(Operation::kGet, bucket, node), after)), reply);
   }
 
-  Call read_missing(Operation operation, uint32_t bucket, uint32_t node, const Call* after = nullptr) {
+  Call read_missing(Operation operation, uint32_t bucket, uint32_t node,
+                    const Call* after = nullptr) {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kNotFound;
     return finish(start(with_context(make_call(operation, bucket, node), after)), reply);
   }
 
   Call read_set(uint32_t bucket, uint32_t node, const std::vector<uint32_t>& elements,
-               const Call* after = nullptr) {
+                const Call* after = nullptr) {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kMembers;
-    for (const uint32_t element : elements) reply.items.push_back(WorkloadKeyspace::element_name(element));
-    return finish(start(with_context(make_call(Operation::kSetMembers, bucket, node), after)), reply);
+    for (const uint32_t element : elements)
+      reply.items.push_back(WorkloadKeyspace::element_name(element));
+    return finish(start(with_context(make_call(Operation::kSetMembers, bucket, node), after)),
+                  reply);
   }
 
   Call read_counter(uint32_t bucket, uint32_t node, int64_t counter, const Call* after = nullptr) {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kCounter;
     reply.counter = counter;
-    return finish(start(with_context(make_call(Operation::kCounterValue, bucket, node), after)), reply);
+    return finish(start(with_context(make_call(Operation::kCounterValue, bucket, node), after)),
+                  reply);
   }
 
   void reject(Call call, ErrorCode code, Outcome outcome = Outcome::kRejected) {

@@ -48,7 +48,8 @@ class KeyExpiry {
 
   // Whether every possible expiry time has passed and no mutation is in flight.
   bool is_certainly_expired(ClockBounds now) const {
-    return last_renewal_step_ > 0 && in_flight_.empty() && last_renewal_step_ != kNever && possible_high_ms_ < now.low_ms;
+    return last_renewal_step_ > 0 && in_flight_.empty() && last_renewal_step_ != kNever &&
+           possible_high_ms_ < now.low_ms;
   }
   // Whether the key may have existed, if only through a mutation in flight, and may have expired.
   bool may_have_expired(ClockBounds now) const {
@@ -58,12 +59,15 @@ class KeyExpiry {
   // the call began, because they may be ordered after it.
   bool may_have_found_expired(uint64_t call, ClockBounds now) const {
     const auto at = find(call);
-    return (last_renewal_step_ > 0 || in_flight_.size() > 1) && at != in_flight_.end() && at->low_ms <= now.high_ms;
+    return (last_renewal_step_ > 0 || in_flight_.size() > 1) && at != in_flight_.end() &&
+           at->low_ms <= now.high_ms;
   }
 
   // Whether a renewal is concurrent with `read`. A quorum may then find the key expired although
   // another owner has just renewed it, and the key reappears for later reads.
-  bool has_concurrent_renewal(Span read) const { return !in_flight_.empty() || last_renewal_step_ >= read.begin; }
+  bool has_concurrent_renewal(Span read) const {
+    return !in_flight_.empty() || last_renewal_step_ >= read.begin;
+  }
 
   // The last step at which a mutation may have renewed the key.
   Step last_renewal_step() const { return last_renewal_step_; }
@@ -71,7 +75,7 @@ class KeyExpiry {
  private:
   struct InFlightMutation {
     uint64_t call;
-    uint64_t low_ms;           // `low_ms_` when the call began
+    uint64_t low_ms;                 // `low_ms_` when the call began
     std::optional<Span> clear_span;  // when the expired contents were cleared
   };
 

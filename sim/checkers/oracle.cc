@@ -15,21 +15,24 @@
 
 namespace vordb::sim {
 
-OracleContext::OracleContext(const WorkloadKeyspace& workload, Findings& results, ClusterShape cluster)
+OracleContext::OracleContext(const WorkloadKeyspace& workload, Findings& results,
+                             ClusterShape cluster)
     : keyspace(workload), findings(results), shape(cluster), losses(workload.buckets().size()) {}
 
 bool OracleContext::is_strict(uint32_t bucket) const {
   if (is_single_node()) return true;
   const WorkloadBucket& plan = keyspace.bucket(bucket);
   const BucketConfig& config = plan.config;
-  return !plan.recreate_during_run && config.write_quorum + config.read_quorum > config.replication_n;
+  return !plan.recreate_during_run &&
+         config.write_quorum + config.read_quorum > config.replication_n;
 }
 
 uint32_t OracleContext::executing_node(const Call& call) const {
   const WorkloadBucket& plan = keyspace.bucket(call.bucket);
   // Only the first owner executes a request with an idempotency key, and any sufficiently current
   // owner serves one with a causal token. A node's bucket table may also be stale.
-  const bool anywhere = !call.request_token.empty() || !call.context.empty() || plan.recreate_during_run;
+  const bool anywhere =
+      !call.request_token.empty() || !call.context.empty() || plan.recreate_during_run;
   const bool own = shape.is_stable && plan.config.replication_n >= shape.nodes;
   // A mutation of an expired set or counter that is still being purged may be forwarded too.
   const bool purges =
@@ -80,7 +83,8 @@ struct OracleDispatcher::Impl {
 
   void record_table_change(const Call& call, Step step) {
     if (!changes_bucket_table(call.operation)) return;
-    context.losses[call.bucket].last_table_change = std::max(context.losses[call.bucket].last_table_change, step);
+    context.losses[call.bucket].last_table_change =
+        std::max(context.losses[call.bucket].last_table_change, step);
   }
 
   void on_drop_begin(const Call& call) {
@@ -109,9 +113,11 @@ struct OracleDispatcher::Impl {
   ErrorOracle errors;
 };
 
-OracleDispatcher::OracleDispatcher(const WorkloadKeyspace& keyspace, Findings& findings, ClusterShape shape)
+OracleDispatcher::OracleDispatcher(const WorkloadKeyspace& keyspace, Findings& findings,
+                                   ClusterShape shape)
     : impl_(std::make_unique<Impl>(keyspace, findings, shape)) {}
-OracleDispatcher::OracleDispatcher(const OracleDispatcher& other) : impl_(std::make_unique<Impl>(*other.impl_)) {}
+OracleDispatcher::OracleDispatcher(const OracleDispatcher& other)
+    : impl_(std::make_unique<Impl>(*other.impl_)) {}
 OracleDispatcher::OracleDispatcher(OracleDispatcher&&) noexcept = default;
 void OracleDispatcher::attach(Findings& findings) { impl_->attach(findings); }
 
@@ -124,7 +130,8 @@ void OracleDispatcher::on_begin(const Call& call) {
   if (call.operation == Operation::kDeleteBucket) impl_->on_drop_begin(call);
 }
 
-void OracleDispatcher::on_response(const Call& call, const ClientReply& reply, const ErrorCauses& causes) {
+void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
+                                   const ErrorCauses& causes) {
   impl_->record_table_change(call, call.span.end);
   impl_->context.may_be_forwarded =
       causes.node_starting || causes.disk_full || causes.corruption || causes.forwarding;
@@ -153,7 +160,7 @@ void OracleDispatcher::on_response(const Call& call, const ClientReply& reply, c
 }
 
 void OracleDispatcher::on_attempt_failed(const Call& call, const ClientError& error,
-                                const ErrorCauses& causes) {
+                                         const ErrorCauses& causes) {
   impl_->errors.on_response(call, error, causes);
 }
 
@@ -172,7 +179,7 @@ void OracleDispatcher::on_drained(const Call& call, Step end) {
 }
 
 std::shared_ptr<const SessionGuarantee> OracleDispatcher::guarantee_of(const Call& call,
-                                                              const ClientReply& reply) {
+                                                                       const ClientReply& reply) {
   return impl_->oracle_for(call.bucket).guarantee_of(call, reply);
 }
 
@@ -184,13 +191,15 @@ void OracleDispatcher::on_disks_lost(Step step, uint32_t disks) {
   }
 }
 
-void OracleDispatcher::on_duplicate(const Call& call, const ClientReply& first, const ClientReply& second) {
+void OracleDispatcher::on_duplicate(const Call& call, const ClientReply& first,
+                                    const ClientReply& second) {
   Findings& findings = impl_->context.findings;
   findings.record_check(Property::kRetryIdempotent, true);
   if (second.kind == ClientReply::Kind::kOk && second.timestamp_ms == first.timestamp_ms) return;
   findings.record_violation(
       Property::kRetryIdempotent,
-      "call " + std::to_string(call.id) + " was resent with the same idempotency key and returned " +
+      "call " + std::to_string(call.id) +
+          " was resent with the same idempotency key and returned " +
           (second.kind == ClientReply::Kind::kError ? second.error.message
                                                     : std::to_string(second.timestamp_ms)) +
           " instead of the original timestamp " + std::to_string(first.timestamp_ms));

@@ -17,8 +17,8 @@
 #include <memory>
 
 #include "sim/checkers/call.h"
-#include "sim/checkers/workload_keyspace.h"
 #include "sim/checkers/findings.h"
+#include "sim/checkers/workload_keyspace.h"
 #include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
@@ -52,9 +52,10 @@ struct OracleContext {
   struct BucketLossState {  // events that may have removed data from one bucket
     uint32_t drops_in_flight = 0;
     Step last_drop_end = 0;
-    Step drop_propagation_step = 0;  // step since which all drops have reached every node, or kNever
+    Step drop_propagation_step =
+        0;                       // step since which all drops have reached every node, or kNever
     Step last_disk_loss = 0;     // step of the last loss of disks
-    Step last_table_change = 0;        // step of the last creation or drop
+    Step last_table_change = 0;  // step of the last creation or drop
   };
   std::vector<BucketLossState> losses;
 

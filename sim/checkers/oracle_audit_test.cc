@@ -221,7 +221,8 @@ TEST_CASE("cluster oracles: an error requires a matching fault in the cluster") 
     HistoryBuilder young;
     young.acknowledge(Operation::kCreateBucket, kCustomLww, 0);
     young.advance_quiescent_s(seconds);
-    young.reject(young.start(young.make_call(Operation::kPut, kCustomLww, 1)), ErrorCode::kUnavailable);
+    young.reject(young.start(young.make_call(Operation::kPut, kCustomLww, 1)),
+                 ErrorCode::kUnavailable);
     CHECK((seconds == 1 ? young.has_no_violations() : young.violates(Property::kErrorsHaveCause)));
   }
   HistoryBuilder corrupt;

@@ -56,7 +56,8 @@ TEST_CASE("cluster oracles: quorum reads are monotonic, even for unacknowledged 
     CHECK(counter.has_no_violations() != regress);
   }
   HistoryBuilder rejected;
-  const Call add = rejected.start(rejected.make_call(Operation::kCounterIncrement, kStrictCounter, 0));
+  const Call add =
+      rejected.start(rejected.make_call(Operation::kCounterIncrement, kStrictCounter, 0));
   rejected.read_counter(kStrictCounter, 1, 1);
   rejected.causes_.disk_full = true;
   rejected.reject(add, ErrorCode::kDiskFull);

@@ -27,7 +27,7 @@ WorkloadKeyspace make_catalogue() {
       plan.elements = 6;
     }
   }
-  plans[kLww].value_bytes_max = 50;
+  plans[kLww].max_value_bytes = 50;
   return WorkloadKeyspace(plans);
 }
 

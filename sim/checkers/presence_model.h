@@ -63,7 +63,7 @@ class PresenceModel {
   struct Candidate {
     uint64_t call;
     Step begin;
-    Step end;    // the latest step at which it can take effect
+    Step end;        // the latest step at which it can take effect
     Step scope_end;  // writes that began after this survive it
     bool has_ended;
   };

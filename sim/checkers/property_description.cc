@@ -32,7 +32,8 @@ const char* description_of(Property property) {
     case Property::kSetPagesOrdered:
       return "Pages of a set are in byte order, free of duplicates, and within their bounds.";
     case Property::kCounterSumValid:
-      return "A counter equals the sum of the increments since its last reset: all that were acknowledged, and some with an unknown outcome.";
+      return "A counter equals the sum of the increments since its last reset: all that were "
+             "acknowledged, and some with an unknown outcome.";
     case Property::kCounterDurability:
       return "An acknowledged increment is not lost in a crash.";
     case Property::kCounterNoResurrection:
@@ -61,11 +62,13 @@ const char* description_of(Property property) {
     case Property::kDotsUnique:
       return "A dot (replica ID and sequence number) identifies exactly one mutation.";
     case Property::kVnodeClockMonotonic:
-      return "The set of mutations that a replica has recorded on disk (its vnode clock) never shrinks.";
+      return "The set of mutations that a replica has recorded on disk (its vnode clock) never "
+             "shrinks.";
     case Property::kWriteDurability:
       return "An acknowledged write is on the disks of at least W replicas.";
     case Property::kRecordsIntact:
-      return "Every record on disk is complete and has a valid checksum, except after injected corruption.";
+      return "Every record on disk is complete and has a valid checksum, except after injected "
+             "corruption.";
     case Property::kConfigurationAgreement:
       return "All nodes use the same configuration for a given epoch.";
     case Property::kClusterConvergence:
@@ -90,29 +93,34 @@ const char* description_of(Property property) {
     case Property::kFinalReadAgreement:
       return "After the replicas have converged, every node returns the same result for a key.";
     case Property::kFinalNoLostWrites:
-      return "After the replicas have converged, buckets with W+R <= N reflect every acknowledged write.";
+      return "After the replicas have converged, buckets with W+R <= N reflect every acknowledged "
+             "write.";
     case Property::kFinalNoResurrection:
       return "After the replicas have converged, no removed or deleted data is returned.";
     case Property::kTimestampsBounded:
       return "A write's timestamp is within the range of the nodes' clocks during the request.";
     case Property::kProtocolConformance:
-      return "A node receives a peer message only in a state in which the protocol allows that message.";
+      return "A node receives a peer message only in a state in which the protocol allows that "
+             "message.";
     case Property::kAssertionsHold:
       return "No assertion fails in the code under test.";
     case Property::kMembersConnected:
       return "After the faults end, every member can reach every other, even if addresses have "
              "changed.";
     case Property::kCloneRejected:
-      return "A node started from a copy of a member's disk never replaces the running member and never serves requests.";
+      return "A node started from a copy of a member's disk never replaces the running member and "
+             "never serves requests.";
     case Property::kNoUnauthorizedAccess:
       return "A user's read or write succeeds only if a configuration that its node used during "
              "the request allows it.";
     case Property::kDeletedUserRejected:
       return "A node rejects a deleted user once it has applied the epoch of the deletion.";
     case Property::kNoFalseDenials:
-      return "A user that holds the required permission throughout a request is not rejected as forbidden.";
+      return "A user that holds the required permission throughout a request is not rejected as "
+             "forbidden.";
     case Property::kUserChangesConsistent:
-      return "User accounts change only as administrators requested, and a node applies a change before it acknowledges it.";
+      return "User accounts change only as administrators requested, and a node applies a change "
+             "before it acknowledges it.";
     case Property::kTamperedContextRejected:
       return "A request with a modified causal context is rejected.";
     case Property::kQuorumAvailable:
@@ -121,11 +129,14 @@ const char* description_of(Property property) {
     case Property::kQueuesBounded:
       return "Under permanent faults and under overload, the queues of every node stay bounded.";
     case Property::kGoodputRecovery:
-      return "Within recovery_ms after a disturbance, at least 90% of a fixed-rate load succeeds again.";
+      return "Within recovery_ms after a disturbance, at least 90% of a fixed-rate load succeeds "
+             "again.";
     case Property::kLoadShedding:
-      return "During a load spike, successful throughput stays at or above the normal rate, and no request has an unknown outcome.";
+      return "During a load spike, successful throughput stays at or above the normal rate, and no "
+             "request has an unknown outcome.";
     case Property::kLogBounded:
-      return "While all replicas are up, the replication log (dot log) holds at most four sync intervals of writes.";
+      return "While all replicas are up, the replication log (dot log) holds at most four sync "
+             "intervals of writes.";
     case Property::kCpuCostBounded:
       return "After recovery, a write costs at most twice the CPU time that it did before.";
     case Property::kCanary:

@@ -93,9 +93,9 @@ RegisterModel::Verdict RegisterModel::check_read(uint64_t put, Span span, ClockB
   cluster->first_end = std::min({cluster->first_end, span.end, cluster->latest_effect});
   cluster->last_begin = std::max(cluster->last_begin, span.begin);
   if (const Cluster* other = find_conflict(*cluster, false))
-    return cluster->is_indeterminate || other->is_indeterminate ? Verdict::kStaleIndeterminate : Verdict::kStale;
-  const bool expired =
-      cluster->expiry.high_ms != kNever && cluster->expiry.high_ms < now.low_ms;
+    return cluster->is_indeterminate || other->is_indeterminate ? Verdict::kStaleIndeterminate
+                                                                : Verdict::kStale;
+  const bool expired = cluster->expiry.high_ms != kNever && cluster->expiry.high_ms < now.low_ms;
   return expired ? Verdict::kExpired : Verdict::kOk;
 }
 
@@ -192,7 +192,8 @@ void RegisterModel::compact() {
   };
   Step after = 0;
   for (const Cluster& cluster : clusters_) {
-    if (cluster.has_value && cluster.first_end < horizon_) after = std::max(after, cluster.last_begin);
+    if (cluster.has_value && cluster.first_end < horizon_)
+      after = std::max(after, cluster.last_begin);
   }
   std::erase_if(absences_, [&](const Absence& absence) { return absence.end < after; });
   std::vector<Cluster> kept;

@@ -27,9 +27,9 @@ class RegisterModel {
 
   enum class Verdict : uint8_t {
     kOk,
-    kNeverWritten,  // also if rejected, or overwritten and already pruned
-    kStale,         // a later value or an absence certainly intervened
-    kStaleIndeterminate,     // like kStale, but one of the two writes is indeterminate
+    kNeverWritten,        // also if rejected, or overwritten and already pruned
+    kStale,               // a later value or an absence certainly intervened
+    kStaleIndeterminate,  // like kStale, but one of the two writes is indeterminate
     kExpired,
     kMissing,  // not found, although an acknowledged value must exist
   };
@@ -68,13 +68,13 @@ class RegisterModel {
 
  private:
   struct Cluster {
-    uint64_t call;    // 0: an absence that was read or caused by a drop
-    bool has_value;       // false: a delete or a read that found nothing
-    bool is_indeterminate;     // its write is indeterminate
-    bool is_in_flight;        // its write is in flight
-    Step first_end;  // s, as defined above
-    Step last_begin;  // f, as defined above
-    Step latest_effect;       // its write took effect no later than this
+    uint64_t call;          // 0: an absence that was read or caused by a drop
+    bool has_value;         // false: a delete or a read that found nothing
+    bool is_indeterminate;  // its write is indeterminate
+    bool is_in_flight;      // its write is in flight
+    Step first_end;         // s, as defined above
+    Step last_begin;        // f, as defined above
+    Step latest_effect;     // its write took effect no later than this
     ExpiryBounds expiry;
   };
   struct Absence {  // a possible cause of a read that finds nothing

@@ -13,7 +13,8 @@ namespace {
 using Verdict = RegisterModel::Verdict;
 constexpr ClockBounds kNow{1'000, 1'000};
 
-void put(RegisterModel& model, uint64_t call, Span span, RegisterModel::ExpiryBounds deadline = {}) {
+void put(RegisterModel& model, uint64_t call, Span span,
+         RegisterModel::ExpiryBounds deadline = {}) {
   model.on_put_begin(call, span.begin, deadline);
   model.on_acknowledged(call, span, deadline);
 }

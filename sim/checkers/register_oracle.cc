@@ -10,7 +10,7 @@ RegisterOracle::RegisterOracle(OracleContext& context) : context_(context) {
 }
 
 RegisterModel::ExpiryBounds RegisterOracle::expiry_of(const Call& call,
-                                                    const ClientReply* reply) const {
+                                                      const ClientReply* reply) const {
   const uint64_t ttl_ms = context_->keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
   if (ttl_ms == 0) return {};
   if (reply != nullptr) return {reply->timestamp_ms + ttl_ms, reply->timestamp_ms + ttl_ms + 1};
@@ -44,7 +44,8 @@ void RegisterOracle::on_response(const Call& call, const ClientReply& reply) {
   }
 }
 
-Property RegisterOracle::violated_property(const Call& call, const Key& key, Property fallback) const {
+Property RegisterOracle::violated_property(const Call& call, const Key& key,
+                                           Property fallback) const {
   const bool via_other_node = key.last_write > 0 && key.last_node != call.node;
   return via_other_node && !context_->is_single_node() ? Property::kQuorumReadYourWrites : fallback;
 }
@@ -82,8 +83,9 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
   const std::string prefix = name_of(call) + " read the value of call " + std::to_string(*writer);
   switch (key.model.check_read(*writer, call.span, call.clock_bounds)) {
     case RegisterModel::Verdict::kNeverWritten:
-      findings.record_violation(Property::kRegisterLinearizable,
-                                prefix + ", which was rejected, or overwritten before the retained history");
+      findings.record_violation(
+          Property::kRegisterLinearizable,
+          prefix + ", which was rejected, or overwritten before the retained history");
       break;
     case RegisterModel::Verdict::kStale:
       findings.record_violation(
@@ -113,10 +115,10 @@ void RegisterOracle::read_absent(const Call& call) {
   const bool after_crash = context_->last_crash > 0 && key.last_write < context_->last_crash;
   context_->findings->record_violation(
       violated_property(
-          call, key,
-          after_crash ? Property::kRegisterDurability : Property::kRegisterLinearizable),
+          call, key, after_crash ? Property::kRegisterDurability : Property::kRegisterLinearizable),
       name_of(call) + " found nothing, but an acknowledged value must exist at time " +
-          std::to_string(call.clock_bounds.low_ms) + ".." + std::to_string(call.clock_bounds.high_ms));
+          std::to_string(call.clock_bounds.low_ms) + ".." +
+          std::to_string(call.clock_bounds.high_ms));
 }
 
 void RegisterOracle::on_rejected(const Call& call) {

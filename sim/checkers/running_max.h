@@ -17,7 +17,7 @@ class RunningMax {
   void record(Step step, Value value) { samples_.push_back({step, std::move(value)}); }
 
   Value max_before(Step begin) const {
-    Value greatest = pruned_max_;
+    Value greatest = max_pruned_;
     for (const Sample& sample : samples_) {
       if (sample.step < begin && greatest < sample.value) greatest = sample.value;
     }
@@ -27,12 +27,12 @@ class RunningMax {
   // Later queries must not be for a step before `horizon`.
   void prune_before(Step horizon) {
     if (samples_.empty()) return;
-    pruned_max_ = max_before(horizon);
+    max_pruned_ = max_before(horizon);
     std::erase_if(samples_, [&](const Sample& sample) { return sample.step < horizon; });
   }
 
   void clear() {
-    pruned_max_ = Value{};
+    max_pruned_ = Value{};
     samples_.clear();
   }
 
@@ -41,7 +41,7 @@ class RunningMax {
     Step step;
     Value value;
   };
-  Value pruned_max_{};
+  Value max_pruned_{};
   std::vector<Sample> samples_;
 };
 

@@ -121,14 +121,14 @@ void SetOracle::observe(const Call& call, Key& key, uint32_t element_index, bool
   findings.record_check(Property::kSetNoResurrection, known_removed);
   findings.record_check(Property::kQuorumReadYourWrites, is_via_other_node(call, key));
   findings.record_check(Property::kSetDurability, known_present && context_->last_crash > 0 &&
-                                                         key.last_write < context_->last_crash);
+                                                      key.last_write < context_->last_crash);
   if (ttl_ms(call) > 0) {
-    const bool expired =
-        key.expiry.is_certainly_expired(call.clock_bounds) && key.expiry.last_renewal_step() < call.span.begin;
+    const bool expired = key.expiry.is_certainly_expired(call.clock_bounds) &&
+                         key.expiry.last_renewal_step() < call.span.begin;
     findings.record_check(Property::kSetExpiry, expired && element.was_ever_added);
     if (expired && present) {
       findings.record_violation(Property::kSetExpiry, name_of_element(call, element_index) +
-                                                                 " was returned after it expired");
+                                                          " was returned after it expired");
       return;
     }
     if (!present && key.expiry.may_have_expired(call.clock_bounds)) {
@@ -161,9 +161,9 @@ void SetOracle::report(const Call& call, const Key& key, uint32_t element_index,
     findings.record_violation(Property::kBucketNoResurrection,
                               name + " was returned, but its bucket was dropped");
   } else if (present) {
-    findings.record_violation(
-        element.was_removed_by_context ? Property::kSetObservedRemove : Property::kSetNoResurrection,
-        name + " was returned, but it was removed");
+    findings.record_violation(element.was_removed_by_context ? Property::kSetObservedRemove
+                                                             : Property::kSetNoResurrection,
+                              name + " was returned, but it was removed");
   } else if (context_->last_crash > 0 && key.last_write < context_->last_crash) {
     findings.record_violation(Property::kSetDurability,
                               name + " is missing, but its add was acknowledged before the crash");
@@ -179,7 +179,7 @@ void SetOracle::on_rejected(const Call& call) {
   Key& key = key_of(call);
   key.expiry.on_mutation_end(call.id);
   for_each_affected(call, key.elements,
-                 [&](Element& element) { element.presence.on_rejected(call.id); });
+                    [&](Element& element) { element.presence.on_rejected(call.id); });
   // The call may have started to purge an expired set.
   for_each_cleared(call, key, [&](PresenceModel& presence) {
     presence.on_indeterminate(call.id, call.span.end);
@@ -189,7 +189,8 @@ void SetOracle::on_rejected(const Call& call) {
 void SetOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  if (!call.is_drained) key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
+  if (!call.is_drained)
+    key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
   for_each_affected(call, key.elements, [&](Element& element) {
     element.presence.on_indeterminate(call.id, end);
     element.was_ever_added |= call.operation == Operation::kSetAdd;
@@ -203,7 +204,7 @@ void SetOracle::on_drained(const Call& call, Step end) {
   Key& key = key_of(call);
   key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
   for_each_affected(call, key.elements,
-                 [&](Element& element) { element.presence.on_drained(call.id, end); });
+                    [&](Element& element) { element.presence.on_drained(call.id, end); });
   for_each_cleared(call, key, [&](PresenceModel& presence) { presence.on_drained(call.id, end); });
 }
 

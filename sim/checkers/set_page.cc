@@ -13,7 +13,8 @@ std::vector<ElementObservation> observations_of(OracleContext& context, const Ca
                                                 const ClientReply& reply) {
   Findings& findings = context.findings;
   const uint32_t elements = context.keyspace.bucket(call.bucket).elements;
-  const auto begin = call.after ? WorkloadKeyspace::element_index(*call.after) : std::optional<uint32_t>();
+  const auto begin =
+      call.after ? WorkloadKeyspace::element_index(*call.after) : std::optional<uint32_t>();
   uint32_t next = begin.has_value() ? *begin + 1 : 0;  // the first element not yet accounted for
   findings.record_check(Property::kSetPagesOrdered, call.after || reply.next);
   if (call.limit > 0 && reply.items.size() > call.limit)

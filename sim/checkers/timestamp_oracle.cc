@@ -10,7 +10,8 @@ TimestampOracle::TimestampOracle(OracleContext& context) : context_(context) {
 
 void TimestampOracle::on_response(const Call& call, const ClientReply& reply) {
   context_->findings->record_check(Property::kTimestampsBounded, call.clock_bounds.low_ms > 0);
-  if (reply.timestamp_ms < call.clock_bounds.low_ms || reply.timestamp_ms > call.clock_bounds.high_ms)
+  if (reply.timestamp_ms < call.clock_bounds.low_ms ||
+      reply.timestamp_ms > call.clock_bounds.high_ms)
     context_->findings->record_violation(
         Property::kTimestampsBounded,
         name_of(call) + " got timestamp " + std::to_string(reply.timestamp_ms) +

@@ -25,7 +25,8 @@ class TimestampOracle {
     Step last_end = 0;
   };
 
-  void check_monotonic(const Call& call, const ClientReply& reply, RunningMax<uint64_t>& timestamps);
+  void check_monotonic(const Call& call, const ClientReply& reply,
+                       RunningMax<uint64_t>& timestamps);
 
   BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;

@@ -6,14 +6,14 @@ namespace vordb::sim {
 
 namespace {
 
-std::set<std::pair<std::string, uint32_t>> single_rights(const std::vector<Grant>& grants) {
-  std::set<std::pair<std::string, uint32_t>> rights;
+std::set<std::pair<std::string, uint32_t>> single_permissions(const std::vector<Grant>& grants) {
+  std::set<std::pair<std::string, uint32_t>> permissions;
   for (const Grant& grant : grants) {
-    for (uint32_t bit = 1; bit <= bit_of(Right::kAdmin); bit <<= 1) {
-      if ((grant.rights & bit) != 0) rights.emplace(grant.pattern, bit);
+    for (uint32_t bit = 1; bit <= bit_of(Permission::kAdmin); bit <<= 1) {
+      if ((grant.permissions & bit) != 0) permissions.emplace(grant.pattern, bit);
     }
   }
-  return rights;
+  return permissions;
 }
 
 }  // namespace
@@ -33,13 +33,14 @@ bool UserOracle::is_applied_at(const PendingChange& pending, uint64_t epoch) con
   Account& account = accounts[change.name];
   switch (change.kind) {
     case Kind::kCreate:
-      account = {epoch, {change.secret_hash}, single_rights(change.grants)};
+      account = {epoch, {change.secret_hash}, single_permissions(change.grants)};
       break;
     case Kind::kGrant:
-      account.rights.merge(single_rights(change.grants));
+      account.permissions.merge(single_permissions(change.grants));
       break;
     case Kind::kRevoke:
-      for (const auto& right : single_rights(change.grants)) account.rights.erase(right);
+      for (const auto& permission : single_permissions(change.grants))
+        account.permissions.erase(permission);
       break;
     case Kind::kRotate:
       account.secret_hashes.push_back(change.secret_hash);
@@ -59,7 +60,7 @@ void UserOracle::on_configuration(const Configuration& configuration, Findings& 
   const auto [entry, is_new] = log_.try_emplace({cluster, configuration.epoch});
   if (!is_new) return;
   for (const User& user : configuration.users)
-    entry->second[user.name] = {user.id, user.secret_hashes, single_rights(user.grants)};
+    entry->second[user.name] = {user.id, user.secret_hashes, single_permissions(user.grants)};
   const auto before = log_.find({cluster, configuration.epoch - 1});
   if (before == log_.end() || before->second == entry->second) return;
   findings.record_check(Property::kUserChangesConsistent, true);
@@ -71,7 +72,8 @@ void UserOracle::on_configuration(const Configuration& configuration, Findings& 
       absl::StrCat("epoch ", configuration.epoch, " changes the users without a matching request"));
 }
 
-void UserOracle::on_response(const ClusterChangeReply& reply, uint64_t applied_epoch, Findings& findings) {
+void UserOracle::on_response(const ClusterChangeReply& reply, uint64_t applied_epoch,
+                             Findings& findings) {
   const auto found = pending_changes_.find(reply.request);
   if (found == pending_changes_.end())
     return findings.record_violation(Property::kAdminResponseValid,

@@ -29,7 +29,7 @@ class UserOracle {
   struct Account {
     UserId id = 0;
     std::vector<std::string> secret_hashes;
-    std::set<std::pair<std::string, uint32_t>> rights;  // bucket pattern, permission bit
+    std::set<std::pair<std::string, uint32_t>> permissions;  // bucket pattern, permission bit
     bool operator==(const Account&) const = default;
   };
   using Accounts = std::map<std::string, Account>;

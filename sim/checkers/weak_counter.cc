@@ -72,8 +72,9 @@ WeakCounter::Sum WeakCounter::added_before(Step begin) const {
 }
 
 WeakCounter::Sum WeakCounter::added_before(Step begin, uint32_t node) const {
-  return resets_in_flight_.empty() && node < nodes_.size() ? nodes_[node].acked_sums.max_before(begin)
-                                                      : Sum{};
+  return resets_in_flight_.empty() && node < nodes_.size()
+             ? nodes_[node].acked_sums.max_before(begin)
+             : Sum{};
 }
 
 bool WeakCounter::may_return(int64_t value, const Sum& floor, bool has_converged) const {

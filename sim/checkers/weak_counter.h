@@ -20,7 +20,7 @@ class WeakCounter {
   struct Sum {
     uint64_t calls = 0;
     int64_t positive = 0;
-    int64_t negative = 0;                // at most 0
+    int64_t negative = 0;             // at most 0
     uint64_t oldest_ms = UINT64_MAX;  // lowest timestamp of the increments
 
     void add(int64_t amount, uint64_t timestamp_ms) {
@@ -50,7 +50,9 @@ class WeakCounter {
   Sum added_before(Step begin) const;
   Sum added_before(Step begin, uint32_t node) const;
   // Whether no reset can have cleared an acknowledged increment that began at `begin`.
-  bool survives_resets(Step begin) const { return resets_in_flight_.empty() && begin > last_reset_end_; }
+  bool survives_resets(Step begin) const {
+    return resets_in_flight_.empty() && begin > last_reset_end_;
+  }
 
   // Whether a read that must include all of `floor` may return `value`, or find no counter.
   // `has_converged` means that all writes have propagated.
@@ -66,7 +68,7 @@ class WeakCounter {
   struct Node {
     RunningMax<Sum> acked_sums;  // running sums since the last reset
     Sum sum;
-    Sum total;    // since the start of the run
+    Sum total;        // since the start of the run
     Sum cleared_sum;  // the part of `total` that resets cleared
   };
   struct Reset {
@@ -79,7 +81,7 @@ class WeakCounter {
   bool is_in_flight(uint64_t call) const;
 
   Sum issued_sum_;  // all increments that were not rejected
-  Sum sum_;  // acknowledged since the last reset
+  Sum sum_;         // acknowledged since the last reset
   RunningMax<Sum> acked_sums_;
   std::vector<Node> nodes_;
   std::vector<Reset> resets_in_flight_;

@@ -79,10 +79,10 @@ void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
   key.model.prune_before(context_->horizon);
   if (reply.kind == ClientReply::Kind::kCounter && context_->ttl_ms(call) > 0) {
     findings.record_check(Property::kWeakExpiry, true);
-    if (key.expiry.is_certainly_expired(call.clock_bounds) && key.expiry.last_renewal_step() < call.span.begin)
+    if (key.expiry.is_certainly_expired(call.clock_bounds) &&
+        key.expiry.last_renewal_step() < call.span.begin)
       return findings.record_violation(
-          Property::kWeakExpiry,
-          "counter: " + name_of(call) + " was returned after it expired");
+          Property::kWeakExpiry, "counter: " + name_of(call) + " was returned after it expired");
   }
   check(call, reply, {}, Property::kWeakNoPhantomValues);
   const uint32_t node = context_->executing_node(call);
@@ -103,7 +103,8 @@ void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum fl
                               Property property) {
   const Key& key = key_of(call);
   const uint64_t ttl = context_->ttl_ms(call);
-  if (ttl > 0 && floor.calls > 0 && floor.oldest_ms + ttl <= call.clock_bounds.high_ms) floor = Sum{};
+  if (ttl > 0 && floor.calls > 0 && floor.oldest_ms + ttl <= call.clock_bounds.high_ms)
+    floor = Sum{};
   const bool found = reply.kind == ClientReply::Kind::kCounter;
   context_->findings->record_check(
       property, floor.calls > 0 || (found && property == Property::kWeakNoPhantomValues));
@@ -159,7 +160,8 @@ std::shared_ptr<const SessionGuarantee> WeakCounterOracle::guarantee_of(const Ca
 }
 
 void WeakCounterOracle::on_possible_loss(uint32_t bucket) {
-  for (Key& key : keys_[bucket]) key.model.on_possible_loss(context_->losses[bucket].last_disk_loss);
+  for (Key& key : keys_[bucket])
+    key.model.on_possible_loss(context_->losses[bucket].last_disk_loss);
 }
 
 void WeakCounterOracle::on_drop_begin(const Call& call) {
@@ -186,7 +188,8 @@ void WeakCounterOracle::on_drop_indeterminate(const Call& call, Step end) {
 }
 
 bool WeakCounterOracle::may_list(const Call& call, uint32_t key_index) const {
-  return key_index < keys_[call.bucket].size() && keys_[call.bucket][key_index].model.was_ever_added();
+  return key_index < keys_[call.bucket].size() &&
+         keys_[call.bucket][key_index].model.was_ever_added();
 }
 
 bool WeakCounterOracle::may_omit(const Call& call, uint32_t key_index) const {

@@ -23,8 +23,9 @@ bool WeakElement::end_remove(uint64_t call) {
   return true;
 }
 
-void WeakElement::on_acknowledged(uint64_t call, bool is_add, Span span, Step scope_end, uint32_t node,
-                                  uint32_t nodes, uint64_t timestamp_ms, bool is_retained) {
+void WeakElement::on_acknowledged(uint64_t call, bool is_add, Span span, Step scope_end,
+                                  uint32_t node, uint32_t nodes, uint64_t timestamp_ms,
+                                  bool is_retained) {
   const bool node_known = node < nodes;
   if (node_known && nodes_.empty()) nodes_.resize(nodes);
   if (!is_add) {
@@ -82,7 +83,8 @@ WeakElement::Add WeakElement::added_before(Step begin, uint32_t node) const {
 }
 
 bool WeakElement::may_be_missing(const Add& floor, uint64_t ttl_ms, ClockBounds now) const {
-  if (floor.begin == 0 || !removes_in_flight_.empty() || last_remove_end_ >= floor.begin) return true;
+  if (floor.begin == 0 || !removes_in_flight_.empty() || last_remove_end_ >= floor.begin)
+    return true;
   return ttl_ms > 0 && floor.timestamp_ms + ttl_ms <= now.high_ms;
 }
 

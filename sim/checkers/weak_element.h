@@ -53,7 +53,9 @@ class WeakElement {
     return node < nodes_.size() && nodes_[node].remove_steps.max_before(begin) > 0;
   }
   // Whether a bucket drop removed all adds.
-  bool is_certainly_dropped() const { return last_drop_step_ > 0 && last_add_end_ < last_drop_step_; }
+  bool is_certainly_dropped() const {
+    return last_drop_step_ > 0 && last_add_end_ < last_drop_step_;
+  }
 
   void prune_before(Step horizon);  // discards history that no call since `horizon` needs
 

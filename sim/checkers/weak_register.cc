@@ -67,7 +67,7 @@ WeakRegister::Verdict WeakRegister::check_read(uint64_t put, uint64_t floor_ms, 
 }
 
 WeakRegister::Verdict WeakRegister::check_absent(uint64_t floor_ms, uint64_t ttl_ms,
-                                                ClockBounds now) const {
+                                                 ClockBounds now) const {
   if (floor_ms == 0 || deletes_in_flight_ > 0 || last_delete_ms_ >= floor_ms) return Verdict::kOk;
   const bool expired = ttl_ms > 0 && floor_ms + ttl_ms <= now.high_ms;
   return expired ? Verdict::kOk : Verdict::kMissing;

@@ -18,7 +18,7 @@ class WeakRegister {
   enum class Verdict : uint8_t {
     kOk,
     kNeverWritten,  // also if the write was rejected
-    kStale,  // older than a write that the read must reflect
+    kStale,         // older than a write that the read must reflect
     kExpired,
     kMissing,  // not found, although a value must exist
     kDropped,  // written before its bucket was dropped
@@ -63,7 +63,7 @@ class WeakRegister {
   const Write* find(uint64_t call) const { return const_cast<WeakRegister*>(this)->find(call); }
   void end_write(Write& write, uint64_t low_ms, uint64_t high_ms);
 
-  std::vector<Write> writes_;  // sorted by call
+  std::vector<Write> writes_;    // sorted by call
   uint64_t last_delete_ms_ = 0;  // upper bound on the timestamps of completed deletes
   uint32_t deletes_in_flight_ = 0;
   uint32_t unrejected_writes_ = 0;

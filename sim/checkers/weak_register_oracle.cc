@@ -59,7 +59,8 @@ void WeakRegisterOracle::read(const Call& call, const ClientReply& reply) {
     check(call, writer, {call.guarantee->timestamp_ms, false}, Property::kSessionReadYourWrites);
   const uint32_t node = context_->executing_node(call);
   if (node < key.by_node.size())
-    check(call, writer, key.by_node[node].max_before(call.span.begin), Property::kNodeReadYourWrites);
+    check(call, writer, key.by_node[node].max_before(call.span.begin),
+          Property::kNodeReadYourWrites);
   if (!call.is_audit) return;
   const Floor newest = key.acked_writes.max_before(call.span.begin);
   check(call, writer, newest,
@@ -153,7 +154,7 @@ bool WeakRegisterOracle::may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   const Floor newest = key.acked_writes.max_before(call.span.begin);
   return newest.is_delete || key.model.check_absent(newest.timestamp_ms, context_->ttl_ms(call),
-                                                 call.clock_bounds) == Verdict::kOk;
+                                                    call.clock_bounds) == Verdict::kOk;
 }
 
 bool WeakRegisterOracle::is_certainly_present(uint32_t bucket, uint32_t key_index) const {

@@ -19,8 +19,9 @@ void WeakSetOracle::on_begin(const Call& call) {
   Key& key = key_of(call);
   key.expiry.on_mutation_begin(call.id);
   const bool adds = call.operation == Operation::kSetAdd;
-  for_each_affected(call, key.elements,
-                 [&](WeakElement& element) { element.on_begin(call.id, adds, call.span.begin); });
+  for_each_affected(call, key.elements, [&](WeakElement& element) {
+    element.on_begin(call.id, adds, call.span.begin);
+  });
 }
 
 void WeakSetOracle::on_response(const Call& call, const ClientReply& reply) {
@@ -55,7 +56,8 @@ void WeakSetOracle::observe(const Call& call, uint32_t element_index, bool prese
   if (present) return check_present(call, element_index);
   const uint32_t node = context_->executing_node(call);
   const Step begin = call.span.begin;
-  check_missing(call, element_index, element.added_before(begin, node), Property::kNodeReadYourWrites);
+  check_missing(call, element_index, element.added_before(begin, node),
+                Property::kNodeReadYourWrites);
   if (call.is_audit)
     check_missing(call, element_index, element.added_before(begin), Property::kFinalNoLostWrites);
   if (call.guarantee == nullptr) return;
@@ -77,12 +79,14 @@ void WeakSetOracle::check_present(const Call& call, uint32_t element_index) {
                                      name + " was returned, but it was never added");
   if (context_->ttl_ms(call) > 0) {
     findings.record_check(Property::kWeakExpiry, true);
-    if (key.expiry.is_certainly_expired(call.clock_bounds) && key.expiry.last_renewal_step() < call.span.begin)
+    if (key.expiry.is_certainly_expired(call.clock_bounds) &&
+        key.expiry.last_renewal_step() < call.span.begin)
       return findings.record_violation(Property::kWeakExpiry,
                                        name + " was returned after it expired");
   }
   const uint32_t node = context_->executing_node(call);
-  findings.record_check(Property::kNodeReadYourWrites, element.was_removed_before(call.span.begin, node));
+  findings.record_check(Property::kNodeReadYourWrites,
+                        element.was_removed_before(call.span.begin, node));
   if (!element.may_be_present(call.span.begin, node))
     return findings.record_violation(Property::kNodeReadYourWrites,
                                      name + " was returned, but this node has removed it");
@@ -112,7 +116,7 @@ void WeakSetOracle::on_rejected(const Call& call) {
   key.expiry.on_mutation_end(call.id);
   const bool adds = call.operation == Operation::kSetAdd;
   for_each_affected(call, key.elements,
-                 [&](WeakElement& element) { element.on_rejected(call.id, adds); });
+                    [&](WeakElement& element) { element.on_rejected(call.id, adds); });
 }
 
 void WeakSetOracle::on_indeterminate(const Call& call, Step end) {
@@ -122,7 +126,7 @@ void WeakSetOracle::on_indeterminate(const Call& call, Step end) {
     key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
   const bool adds = call.operation == Operation::kSetAdd;
   for_each_affected(call, key.elements,
-                 [&](WeakElement& element) { element.on_indeterminate(call.id, adds, end); });
+                    [&](WeakElement& element) { element.on_indeterminate(call.id, adds, end); });
 }
 
 void WeakSetOracle::on_drained(const Call& call, Step end) {
@@ -131,7 +135,7 @@ void WeakSetOracle::on_drained(const Call& call, Step end) {
   key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
   const bool adds = call.operation == Operation::kSetAdd;
   for_each_affected(call, key.elements,
-                 [&](WeakElement& element) { element.on_drained(call.id, adds, end); });
+                    [&](WeakElement& element) { element.on_drained(call.id, adds, end); });
 }
 
 // A session must see its own adds until it removes them.

@@ -35,7 +35,9 @@ std::string WorkloadKeyspace::key_name(uint32_t key) { return numbered('k', key)
 std::string WorkloadKeyspace::element_name(uint32_t element) {
   return element == 0 ? std::string() : numbered('e', element);
 }
-std::optional<uint32_t> WorkloadKeyspace::key_index(std::string_view name) { return index_of('k', name); }
+std::optional<uint32_t> WorkloadKeyspace::key_index(std::string_view name) {
+  return index_of('k', name);
+}
 std::optional<uint32_t> WorkloadKeyspace::element_index(std::string_view name) {
   if (name.empty()) return 0;
   return index_of('e', name);
@@ -44,7 +46,7 @@ std::optional<uint32_t> WorkloadKeyspace::element_index(std::string_view name) {
 std::string WorkloadKeyspace::value_of(uint32_t bucket, uint32_t key, uint64_t id) const {
   std::string value =
       std::to_string(id) + ":" + std::to_string(bucket) + ":" + std::to_string(key) + ":";
-  const uint64_t max_bytes = buckets_[bucket].value_bytes_max;
+  const uint64_t max_bytes = buckets_[bucket].max_value_bytes;
   uint64_t word = mix(id + 0x9e3779b97f4a7c15u);
   for (uint64_t left = max_bytes == 0 ? 0 : word % (max_bytes + 1); left > 0; --left) {
     if (left % 8 == 0) word = mix(word + left);
@@ -54,7 +56,7 @@ std::string WorkloadKeyspace::value_of(uint32_t bucket, uint32_t key, uint64_t i
 }
 
 std::optional<uint64_t> WorkloadKeyspace::writer_of(uint32_t bucket, uint32_t key,
-                                             std::string_view value) const {
+                                                    std::string_view value) const {
   uint64_t id = 0;
   for (const char digit : value) {
     if (digit == ':') break;

@@ -17,14 +17,14 @@ namespace vordb::sim {
 struct WorkloadBucket {
   BucketConfig config;
   uint32_t keys = 1;
-  uint32_t elements = 1;         // sets: number of distinct elements
-  uint32_t value_bytes_max = 0;  // registers: maximum size, excluding the writer's ID
-  bool is_default = false;       // one of the three built-in buckets
-  bool recreate_during_run = false;           // deleted and recreated during the run
-  bool large_set = false;             // a set that is read in pages
-  bool open_loop = false;  // used only by the fixed-rate load generator
-  VORDB_FIELDS(WorkloadBucket, config, keys, elements, value_bytes_max, is_default, recreate_during_run, large_set,
-               open_loop)
+  uint32_t elements = 1;             // sets: number of distinct elements
+  uint32_t max_value_bytes = 0;      // registers: maximum size, excluding the writer's ID
+  bool is_default = false;           // one of the three built-in buckets
+  bool recreate_during_run = false;  // deleted and recreated during the run
+  bool large_set = false;            // a set that is read in pages
+  bool open_loop = false;            // used only by the fixed-rate load generator
+  VORDB_FIELDS(WorkloadBucket, config, keys, elements, max_value_bytes, is_default,
+               recreate_during_run, large_set, open_loop)
 };
 
 class WorkloadKeyspace {

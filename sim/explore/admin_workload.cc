@@ -96,7 +96,8 @@ void AdminWorkload::poll_command(size_t command_index, SmallCluster& cluster, Pa
   ++successes_;
   report.log("admin command succeeded: " + text_of(command));
   if (!is_applied_anywhere(command_index, cluster))
-    report.fail(Property::kAdminResponseValid, "admin command reported success before it took effect: " + text_of(command));
+    report.fail(Property::kAdminResponseValid,
+                "admin command reported success before it took effect: " + text_of(command));
   // An operator may shut down a removed node immediately.
   if (command.kind == AdminCommand::Kind::kLeave || command.kind == AdminCommand::Kind::kRemove)
     cluster.destroy(command.node);
@@ -154,7 +155,8 @@ bool AdminWorkload::is_applied(size_t command_index, const Configuration& config
   const AdminCommand& command = (*commands_)[command_index];
   switch (command.kind) {
     case AdminCommand::Kind::kJoin:
-      return member_named(configuration, SmallCluster::name(issued_commands_[command_index].joining_node)) !=
+      return member_named(configuration,
+                          SmallCluster::name(issued_commands_[command_index].joining_node)) !=
              nullptr;
     case AdminCommand::Kind::kLeave:
     case AdminCommand::Kind::kRemove:
@@ -184,8 +186,9 @@ void AdminWorkload::check_final_state(SmallCluster& cluster, PathReport& report)
   const ClientReply* reply =
       cluster.await(cluster.submit(member, create_bucket_request("last")), kChangeTimeoutTicks);
   if (!reply || reply->kind == ClientReply::Kind::kError) {
-    report.fail(Property::kClusterConvergence, "remaining members cannot change the configuration: " +
-                                               (reply ? reply->error.message : "no response"));
+    report.fail(Property::kClusterConvergence,
+                "remaining members cannot change the configuration: " +
+                    (reply ? reply->error.message : "no response"));
   }
 }
 

@@ -18,8 +18,8 @@ namespace vordb::sim::explore {
 struct AdminCommand {
   enum class Kind : uint8_t { kJoin, kLeave, kRemove, kCreateBucket };
   Kind kind = Kind::kJoin;
-  size_t receiver = 0;   // the member that receives the command
-  size_t node = 0;  // the node that leaves or is removed
+  size_t receiver = 0;  // the member that receives the command
+  size_t node = 0;      // the node that leaves or is removed
   std::string bucket;
 };
 
@@ -68,7 +68,7 @@ class AdminWorkload {
   size_t successes_ = 0;
   size_t comparisons_ = 0;
   std::map<uint64_t, uint64_t> checksums_;  // configuration checksum by epoch
-  std::vector<uint64_t> checked_epoch_;  // per node: the last epoch checked
+  std::vector<uint64_t> checked_epoch_;     // per node: the last epoch checked
 };
 
 }  // namespace vordb::sim::explore

@@ -42,8 +42,8 @@ void ClientWorkload::read(size_t node, SmallCluster& cluster, PathReport& report
 }
 
 void ClientWorkload::final_read(size_t node, SmallCluster& cluster, PathReport& report) {
-  const PendingRequest last{cluster.submit(node, request_of(Operation::kSetMembers)), node, required_elements_,
-                            false};
+  const PendingRequest last{cluster.submit(node, request_of(Operation::kSetMembers)), node,
+                            required_elements_, false};
   const ClientReply* reply = cluster.await(last.client, kReplyTimeoutTicks);
   if (reply && reply->kind != ClientReply::Kind::kError)
     return check_read(last, reply->items, report);
@@ -63,14 +63,14 @@ void ClientWorkload::poll(SmallCluster& cluster, uint64_t latest_epoch, PathRepo
     pending_.erase(pending_.begin() + ptrdiff_t(i));
     check_reply(pending, *reply, report);
     const bool read_ok = !pending.is_write && reply->kind != ClientReply::Kind::kError;
-    stale_config_reads_ +=
-        read_ok && cluster.is_up(pending.node) && cluster.config_of(pending.node).epoch < latest_epoch;
+    stale_config_reads_ += read_ok && cluster.is_up(pending.node) &&
+                           cluster.config_of(pending.node).epoch < latest_epoch;
     cluster.forget_reply(pending.client);
   }
 }
 
 void ClientWorkload::check_reply(const PendingRequest& pending, const ClientReply& reply,
-                          PathReport& report) {
+                                 PathReport& report) {
   const bool failed = reply.kind == ClientReply::Kind::kError;
   if (!pending.is_write) {
     if (!failed) return check_read(pending, reply.items, report);
@@ -89,7 +89,7 @@ void ClientWorkload::check_reply(const PendingRequest& pending, const ClientRepl
 }
 
 void ClientWorkload::check_read(const PendingRequest& read, const std::vector<std::string>& items,
-                         PathReport& report) {
+                                PathReport& report) {
   ++completed_reads_;
   checked_reads_ += read.elements != 0;
   ElementMask returned = 0;

@@ -59,7 +59,8 @@ std::optional<Configuration> ConfigLog::next_with_handoffs(const SmallCluster& c
   operation.kind = cluster::ConfigOperation::Kind::kProgress;
   for (const auto& [node, report] : cluster.move_reports()) {
     if (report.drained().empty()) continue;
-    operation.completed_handoffs.push_back({SmallCluster::number(node), kPartition, report.epoch()});
+    operation.completed_handoffs.push_back(
+        {SmallCluster::number(node), kPartition, report.epoch()});
   }
   // Node 0 receives the move reports and sends none, so inspect it directly.
   if (cluster.config_of(0).epoch == newest().epoch && cluster.draining_vnodes(0) == 0) {

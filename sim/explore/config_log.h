@@ -17,10 +17,10 @@ namespace vordb::sim::explore {
 
 struct ConfigEntry {
   enum class Kind : uint8_t {
-    kMove,  // starts moving the partition to `owners`; aborts if they are the current owners
-    kCutOver,  // completes the move once enough new owners have the data
-    kLeave,    // removes `node` after it has handed off all its data
-    kRemoveLost,     // removes `node`, whose disk is lost
+    kMove,        // starts moving the partition to `owners`; aborts if they are the current owners
+    kCutOver,     // completes the move once enough new owners have the data
+    kLeave,       // removes `node` after it has handed off all its data
+    kRemoveLost,  // removes `node`, whose disk is lost
   };
   Kind kind = Kind::kMove;
   std::vector<size_t> owners;

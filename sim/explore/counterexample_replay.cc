@@ -92,7 +92,8 @@ std::optional<Step> CounterexampleReplay::next_step() {
   if (!on_default_schedule_) {
     const std::vector<Step> steps = state_.enabled_steps().steps;
     chooser_.set_event(trace_.event_count(), now_us_);
-    const uint64_t choice = chooser_.draw(kStepStream, Decision::kModelCheckerStep, steps.size() + 1);
+    const uint64_t choice =
+        chooser_.draw(kStepStream, Decision::kModelCheckerStep, steps.size() + 1);
     if (chooser_.divergence()) return std::nullopt;
     if (choice < steps.size()) return steps[choice];
     on_default_schedule_ = true;
@@ -138,7 +139,7 @@ void CounterexampleReplay::trace_step(const Step& step, const std::string& descr
   const bool is_delivery = step.kind == Step::Kind::kDeliver;
   const uint64_t cause = is_delivery ? send_events_[before.packets()[step.arg].message]
                          : step.kind == Step::Kind::kSendConfig ? last_config_event_
-                                                            : last_event_[step.node];
+                                                                : last_event_[step.node];
   begin_event(kind, step.node, cause);
   if (is_delivery) trace_delivery(before.packets()[step.arg], DeliveryResult::kArrived);
   if (kind == EventKind::kDisk)
@@ -187,7 +188,9 @@ void CounterexampleReplay::trace_report(const PathReport& report) {
   trace_.note(now_us_, {EventSource::Kind::kProperty, 0, to_string(report.property)}, violation_);
 }
 
-void CounterexampleReplay::choose_default_schedule() { choose(state_.enabled_steps().steps.size()); }
+void CounterexampleReplay::choose_default_schedule() {
+  choose(state_.enabled_steps().steps.size());
+}
 
 CounterexampleReplay::Verdict CounterexampleReplay::verdict(const Recording& recording) const {
   if (const auto& divergence = chooser_.divergence())
@@ -220,7 +223,8 @@ RecordedCounterexample record_counterexample(const Exploration& exploration,
   VORDB_ASSERT(replay.violation() == counterexample.violation,
                "replaying the counterexample did not reproduce its violation");
   const Trace& trace = replay.trace();
-  writer.finish({trace.event_count(), replay.decisions().draws(), trace.hash(), RunOutcome::kViolation});
+  writer.finish(
+      {trace.event_count(), replay.decisions().draws(), trace.hash(), RunOutcome::kViolation});
   return recorded;
 }
 
@@ -262,8 +266,8 @@ Timeline build_timeline(const Recording& recording, const Exploration& explorati
   if (!verdict.matches) timeline.divergence = verdict.text;
   if (replay.violation().empty()) return timeline;
   timeline.outcome = RunOutcome::kViolation;
-  timeline.violations.push_back(
-      {replay.violated_property(), replay.trace().event_count(), replay.now_us(), replay.violation()});
+  timeline.violations.push_back({replay.violated_property(), replay.trace().event_count(),
+                                 replay.now_us(), replay.violation()});
   return timeline;
 }
 

@@ -76,7 +76,7 @@ class CounterexampleReplay {
   Property violated_property_ = Property::kClusterConvergence;
   uint64_t now_us_ = 0;
   std::map<size_t, uint64_t> last_event_;  // per node: its last event
-  uint64_t last_config_event_ = 0;                // the event that last changed the configuration
+  uint64_t last_config_event_ = 0;         // the event that last changed the configuration
   // The event that sent each message. The key keeps the message alive so that its address is not
   // reused.
   std::map<std::shared_ptr<const pb::PeerMessage>, uint64_t> send_events_;

@@ -40,7 +40,8 @@ Exploration one_deviation(std::string_view name, std::string_view model,
 }
 
 Exploration grow() {
-  Exploration exploration = one_deviation("grow", "grow", "a partition grows from one owner to three");
+  Exploration exploration =
+      one_deviation("grow", "grow", "a partition grows from one owner to three");
   exploration.model.w = exploration.model.r = 1;  // the partition starts with a single owner
   return exploration;
 }
@@ -68,7 +69,8 @@ Exploration one_owner(std::string_view name, std::string_view description, size_
 // The new owner must obtain a write that the old owner acknowledged but did not replicate to it.
 Exploration lost_write() {
   Exploration exploration = one_owner(
-      "move-one-lost", "the only owner is replaced; a write through it, then a read through the new owner", 1, 1, 0);
+      "move-one-lost",
+      "the only owner is replaced; a write through it, then a read through the new owner", 1, 1, 0);
   exploration.deviations = 1;
   exploration.deviation_kinds = {Step::Kind::kLose, Step::Kind::kIsolate, Step::Kind::kWithhold};
   exploration.writers = {1};
@@ -131,7 +133,10 @@ Model canary() {
 
 std::vector<Exploration> replication_explorations() {
   return {
-      {.name = "write", .description = "one write is replicated to three owners", .model = three_owners(1, 0, 0), .writers = {0}},
+      {.name = "write",
+       .description = "one write is replicated to three owners",
+       .model = three_owners(1, 0, 0),
+       .writers = {0}},
       {.name = "write-lost",
        .description = "one write is replicated while up to two messages are lost",
        .model = three_owners(1, 0, 0),
@@ -147,7 +152,8 @@ std::vector<Exploration> replication_explorations() {
        .writers = {0},
        .readers = {2}},
       {.name = "write-read-crash",
-       .description = "a client writes through one node and reads through another while any node crashes",
+       .description =
+           "a client writes through one node and reads through another while any node crashes",
        .model = three_owners(1, 1, 1),
        .writers = {0},
        .readers = {2}},
@@ -171,7 +177,8 @@ std::vector<Exploration> replication_explorations() {
        .ticks = 2,
        .writers = {0}},
       {.name = "canary",
-       .description = "self-test of the model checker: it must report a stale read with W=1 and R=1",
+       .description =
+           "self-test of the model checker: it must report a stale read with W=1 and R=1",
        .model = canary(),
        .writers = {0},
        .readers = {2}},
@@ -180,32 +187,39 @@ std::vector<Exploration> replication_explorations() {
 
 std::vector<Exploration> move_explorations() {
   return {
-      one_deviation("move", "move-234", "one of three owners is replaced"),
+      one_deviation("move", "move-w2-r2", "one of three owners is replaced"),
       one_deviation("move-back", "aba", "an owner is replaced and then restored"),
       one_deviation("move-aborted", "abort", "a move is aborted and restarted"),
       one_deviation("move-twice", "twice", "two owners are replaced in sequence"),
-      one_deviation("shrink", "shrink", "a partition shrinks from three owners to two, then one of them fails"),
+      one_deviation("shrink", "shrink",
+                    "a partition shrinks from three owners to two, then one of them fails"),
       grow(),
       one_deviation("leave", "leave", "an owner is replaced and leaves the cluster"),
       one_deviation("replace-wiped", "wipe-one", "an owner loses its disk and is replaced"),
-      one_deviation("replace-dead", "replace-dead", "two owners fail permanently in sequence and are replaced"),
-      one_owner("move-one", "the only owner is replaced while a client writes and reads through either node", 1,
+      one_deviation("replace-dead", "replace-dead",
+                    "two owners fail permanently in sequence and are replaced"),
+      one_owner("move-one",
+                "the only owner is replaced while a client writes and reads through either node", 1,
                 1, 0),
       lost_write(),
-      one_owner("move-one-write", "the only owner is replaced during a write, with one fault", 1, 0, 1),
-      one_owner("move-one-read", "the only owner is replaced during a read, with one fault", 0, 1, 1),
-      one_of_two("move-two", "one of two owners is replaced while a client writes with W=1 and reads", 2,
-                 1),
-      one_of_two("move-two-write", "one of two owners is replaced while a client writes with W=1", 1, 0),
-      {.name = "move-calls",
-       .description = "an owner is replaced while a client writes and reads through the old and new owners",
-       .model = with_requests("move-234", 1, 1),
+      one_owner("move-one-write", "the only owner is replaced during a write, with one fault", 1, 0,
+                1),
+      one_owner("move-one-read", "the only owner is replaced during a read, with one fault", 0, 1,
+                1),
+      one_of_two("move-two",
+                 "one of two owners is replaced while a client writes with W=1 and reads", 2, 1),
+      one_of_two("move-two-write", "one of two owners is replaced while a client writes with W=1",
+                 1, 0),
+      {.name = "move-write-read",
+       .description =
+           "an owner is replaced while a client writes and reads through the old and new owners",
+       .model = with_requests("move-w2-r2", 1, 1),
        .exhaustive = false,
        .writers = {1, 4},
        .readers = {1, 4}},
       {.name = "move-write",
        .description = "an owner is replaced while a client writes through it, with one fault",
-       .model = with_requests("move-234", 1, 0),
+       .model = with_requests("move-w2-r2", 1, 0),
        .exhaustive = false,
        .deviations = 1,
        .writers = {1}},
@@ -218,7 +232,8 @@ std::vector<Exploration> consensus_explorations() {
       exhaustive_admin_exploration("create-crash", "paxos-create",
                                    "a bucket is created, and any node crashes", 1),
       admin_exploration("two-create", "paxos-two-create", "two members each create a bucket"),
-      admin_exploration("join-and-remove", "paxos-2prop", "a node joins while another is removed"),
+      admin_exploration("join-and-remove", "paxos-join-remove",
+                        "a node joins while another is removed"),
       admin_exploration("two-join", "paxos-grow", "two nodes join a single-node cluster"),
       admin_exploration("leave-and-create", "paxos-leave",
                         "one of two members leaves while a bucket is created"),

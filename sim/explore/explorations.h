@@ -24,15 +24,15 @@ namespace vordb::sim::explore {
 struct Exploration {
   std::string_view name;
   std::string_view description;
-  Model model;  // `model.restarts` bounds the crashes, of any node at any point
+  Model model;        // `model.restarts` bounds the crashes, of any node at any point
   size_t losses = 0;  // maximum number of lost messages
-  size_t ticks = 0;  // maximum number of timer ticks
+  size_t ticks = 0;   // maximum number of timer ticks
   bool reorder_within_link = false;
   bool exhaustive = true;
   size_t deviations = 0;
   std::vector<Step::Kind> deviation_kinds;  // allowed kinds; empty: all
-  std::vector<uint64_t> isolation_groups;             // node groups that may be isolated, as bit masks
-  std::vector<size_t> writers;  // nodes through which clients write or read
+  std::vector<uint64_t> isolation_groups;   // node groups that may be isolated, as bit masks
+  std::vector<size_t> writers;              // nodes through which clients write or read
   std::vector<size_t> readers;
 };
 

@@ -12,8 +12,8 @@
 
 #include "core/base/assert.h"
 #include "core/cluster/config/quorum.h"
-#include "sim/explore/config_log.h"
 #include "sim/explore/admin_workload.h"
+#include "sim/explore/config_log.h"
 
 namespace vordb::sim::explore {
 
@@ -26,7 +26,7 @@ struct Model {
   uint8_t r = 2;
   std::vector<ConfigEntry> entries;
   std::vector<AdminCommand> commands;  // if not empty, the members run Paxos instead of `entries`
-  size_t writes = 8;  // maximum numbers of writes, reads and restarts
+  size_t writes = 8;                   // maximum numbers of writes, reads and restarts
   size_t reads = 12;
   size_t restarts = 0;
   bool is_canary = false;  // self-test: require up-to-date reads even if W + R <= N

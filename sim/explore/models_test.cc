@@ -69,9 +69,9 @@ void walk_paxos(std::string_view name) {
 
 TEST_CASE("model read-two: two reads, a write and a crash") { walk("read-two"); }
 TEST_CASE("model wipe-one: an owner loses its disk and is replaced") { walk("wipe-one"); }
-TEST_CASE("model move-234: one of three owners is replaced") { walk("move-234"); }
-TEST_CASE("model move-31: an owner is replaced with W=3 and R=1") { walk("move-31"); }
-TEST_CASE("model move-13: an owner is replaced with W=1 and R=3") { walk("move-13"); }
+TEST_CASE("model move-w2-r2: one of three owners is replaced") { walk("move-w2-r2"); }
+TEST_CASE("model move-w3-r1: an owner is replaced with W=3 and R=1") { walk("move-w3-r1"); }
+TEST_CASE("model move-w1-r3: an owner is replaced with W=1 and R=3") { walk("move-w1-r3"); }
 TEST_CASE("model shrink: three owners shrink to two, then one is lost") { walk("shrink"); }
 TEST_CASE("model grow: one owner grows to three") { walk("grow"); }
 TEST_CASE("model aba: an owner is replaced and then restored") { walk("aba"); }
@@ -80,12 +80,12 @@ TEST_CASE("model leave: a W=1 write survives when its owner leaves") { walk("lea
 TEST_CASE("model replace-dead: two owners are lost in sequence") { walk("replace-dead"); }
 TEST_CASE("model twice: two consecutive moves") { walk("twice"); }
 
-TEST_CASE("model paxos-2prop: a node is admitted while another is removed") {
-  walk_paxos("paxos-2prop");
+TEST_CASE("model paxos-join-remove: a node is admitted while another is removed") {
+  walk_paxos("paxos-join-remove");
 }
 TEST_CASE("model paxos-grow: one member grows to three") { walk_paxos("paxos-grow"); }
-TEST_CASE("model paxos-2epochs: all members create buckets concurrently") {
-  walk_paxos("paxos-2epochs");
+TEST_CASE("model paxos-four-creates: all members create buckets concurrently") {
+  walk_paxos("paxos-four-creates");
 }
 TEST_CASE("model paxos-leave: the first of two members leaves") { walk_paxos("paxos-leave"); }
 TEST_CASE("model paxos-leave-two: two of four members leave concurrently") {

@@ -10,7 +10,7 @@
 namespace vordb::sim::explore {
 
 struct PathReport {
-  std::string violation;                          // empty if there is none
+  std::string violation;                              // empty if there is none
   Property property = Property::kClusterConvergence;  // the violated property
   std::vector<std::string> timeline;
 

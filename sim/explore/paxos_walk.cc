@@ -8,9 +8,9 @@ namespace {
 
 constexpr int kPaxosWalkSteps = 600;
 constexpr int kStepsPerLinkSpeed = 60;
-constexpr int kSettleTicksMin = 200;
-constexpr int kSettleTicksMax = 1200;
-constexpr size_t kNodesMax = 8;
+constexpr int kMinSettleTicks = 200;
+constexpr int kMaxSettleTicks = 1200;
+constexpr size_t kMaxNodes = 8;
 
 }  // namespace
 
@@ -25,7 +25,7 @@ void PaxosWalk::step() {
     if (cluster.packets().empty()) return;
     const size_t index = chooser_.below(cluster.packets().size());
     const SmallCluster::Packet& packet = cluster.packets()[index];
-    if (chooser_.below(100) < delivery_percent_[packet.from * kNodesMax + packet.to])
+    if (chooser_.below(100) < delivery_percent_[packet.from * kMaxNodes + packet.to])
       take(Step::Kind::kDeliver, packet.to, index);
   } else if (roll < 85) {
     take(Step::Kind::kMakeDurable, node);
@@ -40,9 +40,9 @@ void PaxosWalk::step() {
 
 void PaxosWalk::finish() {
   while (state_.admin_workload().has_commands()) take(Step::Kind::kAdmin);
-  for (int ticks = 0; ticks < kSettleTicksMax && result_.violation.empty(); ++ticks) {
+  for (int ticks = 0; ticks < kMaxSettleTicks && result_.violation.empty(); ++ticks) {
     state_.run_tick(result_);
-    if (ticks > kSettleTicksMin && state_.nonterminal_reason().empty()) break;
+    if (ticks > kMinSettleTicks && state_.nonterminal_reason().empty()) break;
   }
   if (const std::string why = state_.nonterminal_reason(); !why.empty())
     return result_.fail(Property::kClusterConvergence, why);
@@ -53,7 +53,7 @@ PaxosWalkResult PaxosWalk::run() {
   for (int i = 0; i < kPaxosWalkSteps && result_.violation.empty(); ++i) {
     if (i % kStepsPerLinkSpeed == 0) {
       delivery_percent_.clear();
-      for (size_t link = 0; link < kNodesMax * kNodesMax; ++link)
+      for (size_t link = 0; link < kMaxNodes * kMaxNodes; ++link)
         delivery_percent_.push_back(chooser_.below(4) == 0 ? 3 : 100);
     }
     step();

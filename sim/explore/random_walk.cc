@@ -128,7 +128,8 @@ void RandomWalk::step() {
 void RandomWalk::finish() {
   while (state_.has_remaining_entries() && result_.violation.empty()) {
     const size_t before = state_.committed_entries();
-    for (int ticks = 0; ticks < kMaxTicksToFinish && state_.committed_entries() == before; ++ticks) {
+    for (int ticks = 0; ticks < kMaxTicksToFinish && state_.committed_entries() == before;
+         ++ticks) {
       next_entry();
       if (chooser_.below(10) == 0) write();
       if (chooser_.below(10) == 0) read();

@@ -47,7 +47,7 @@ class RandomWalk {
   Chooser chooser_;
   RandomWalkResult result_;
   std::vector<size_t> group_;  // per node: its side of the network partition
-  bool is_one_way_ = false;       // only messages from group 0 are blocked
+  bool is_one_way_ = false;    // only messages from group 0 are blocked
   std::vector<bool> has_slow_disk_;
   std::vector<uint64_t> max_epoch_;  // per node: the last epoch that it may receive
 };

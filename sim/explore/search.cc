@@ -16,8 +16,10 @@ constexpr size_t kStopPollInterval = 256;
 void SearchStats::add(const SearchStats& other) {
   states += other.states;
   steps += other.steps;
-  for (size_t kind = 0; kind < step_counts.size(); ++kind) step_counts[kind] += other.step_counts[kind];
-  for (size_t p = 0; p < relevant_checks.size(); ++p) relevant_checks[p] += other.relevant_checks[p];
+  for (size_t kind = 0; kind < step_counts.size(); ++kind)
+    step_counts[kind] += other.step_counts[kind];
+  for (size_t p = 0; p < relevant_checks.size(); ++p)
+    relevant_checks[p] += other.relevant_checks[p];
 }
 
 std::vector<std::string> coverage_gaps(const Exploration& exploration, const SearchStats& stats,
@@ -81,7 +83,8 @@ bool Search::expand(const FrontierState& from, std::vector<FrontierState>& next)
     stats_.relevant_checks[size_t(CheckedProperty::kReadYourWrites)] +=
         state.system().clients().checked_reads() > from.state.system().clients().checked_reads();
     stats_.relevant_checks[size_t(CheckedProperty::kOneConfiguration)] +=
-        state.system().admin_workload().comparisons() > from.state.system().admin_workload().comparisons();
+        state.system().admin_workload().comparisons() >
+        from.state.system().admin_workload().comparisons();
     if (!report.violation.empty()) {
       record_violation(from, report);
       counterexample_.choices.push_back(choice);

@@ -19,7 +19,7 @@ namespace vordb::sim::explore {
 struct SearchStats {
   uint64_t states = 0;
   uint64_t steps = 0;
-  std::array<uint64_t, kStepKinds> step_counts = {};             // transitions per step kind
+  std::array<uint64_t, kStepKinds> step_counts = {};              // transitions per step kind
   std::array<uint64_t, kCheckedProperties> relevant_checks = {};  // non-vacuous checks per property
 
   void add(const SearchStats& other);

@@ -282,7 +282,7 @@ void SearchState::use_default_schedule() {
 uint64_t SearchState::key() const {
   Fingerprint all;
   using Order = SmallCluster::PacketOrder;
-  const Order order = on_default_schedule_                   ? Order::kTotal
+  const Order order = on_default_schedule_                ? Order::kTotal
                       : exploration_->reorder_within_link ? Order::kIgnored
                                                           : Order::kPerLink;
   const auto [high, low] = system_.cluster().fingerprint(order);

@@ -13,7 +13,7 @@ namespace vordb::sim::explore {
 namespace {
 
 // Far more rounds than any model needs. Exceeding it indicates a livelock.
-constexpr size_t kSettleRoundsMax = 100'000;
+constexpr size_t kMaxSettleRounds = 100'000;
 constexpr int kBootstrapTicks = 200;
 
 std::string address_of(size_t node) { return SmallCluster::name(node) + ":1"; }
@@ -35,9 +35,9 @@ const Knobs kKnobs = eager_knobs();
 
 // A node's environment, except for its disk, for the duration of one call.
 class SmallCluster::NodeEnvironment final : public Clock,
-                                       public Network,
-                                       public Random,
-                                       public Telemetry {
+                                            public Network,
+                                            public Random,
+                                            public Telemetry {
  public:
   NodeEnvironment(SmallCluster& cluster, size_t node) : cluster_(cluster), node_(node) {}
 
@@ -155,7 +155,7 @@ uint64_t SmallCluster::draining_vnodes(size_t node) const {
 }
 
 std::string SmallCluster::owner_difference(const Configuration& configuration) const {
-  for (uint8_t n = 1; n <= kReplicationMax; ++n) {
+  for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     const bool in_use = configuration.replication_since[n - 1] != 0;
     if (in_use && !are_owners_identical(configuration, {n, 0}))
       return "owners hold different entries";
@@ -274,7 +274,7 @@ std::pair<uint64_t, uint64_t> SmallCluster::digest_of(const Node& node) {
 
 void SmallCluster::settle() {
   for (size_t rounds = 0;; ++rounds) {
-    VORDB_ASSERT(rounds < kSettleRoundsMax, "livelock: the cluster does not quiesce");
+    VORDB_ASSERT(rounds < kMaxSettleRounds, "livelock: the cluster does not quiesce");
     bool progressed = false;
     for (size_t node = 0; node < nodes_.size(); ++node) {
       for (; pending_batches(node) > 0; progressed = true) make_durable(node);

@@ -40,7 +40,7 @@ void settle_among(SmallCluster& cluster, const std::set<size_t>& nodes) {
 TEST_CASE(
     "C14: a coordinator that still sees a move in progress does not read only from the old "
     "owners") {
-  const Model& model = find_by_name(models(), "move-234");
+  const Model& model = find_by_name(models(), "move-w2-r2");
   SystemState initial(model);
   SmallCluster& cluster = initial.cluster();
   ConfigLog config_log = initial.config_log();

@@ -233,7 +233,8 @@ bool SystemState::commit_next_entry(PathReport& report) {
 
 std::optional<Step> SystemState::config_step() const {
   if (runs_paxos()) return std::nullopt;
-  if (has_remaining_entries() && config_log_.next_with(model_->entries[committed_entries_], cluster_))
+  if (has_remaining_entries() &&
+      config_log_.next_with(model_->entries[committed_entries_], cluster_))
     return Step{Step::Kind::kCommitEntry};
   if (config_log_.next_with_handoffs(cluster_)) return Step{Step::Kind::kCommitHandoffs};
   const uint64_t newest = config_log_.newest().epoch;
@@ -295,9 +296,9 @@ void SystemState::add_first_element() {
   clients_.write(0, cluster_, report);
   cluster_.run(kPropagationTicks);
   clients_.poll(cluster_, config_log_.newest().epoch, report);
-  VORDB_ASSERT(
-      clients_.acknowledged_writes() == 1 && cluster_.owner_difference(config_log_.newest()).empty(),
-      "a fault-free write did not reach all owners");
+  VORDB_ASSERT(clients_.acknowledged_writes() == 1 &&
+                   cluster_.owner_difference(config_log_.newest()).empty(),
+               "a fault-free write did not reach all owners");
 }
 
 void SystemState::check_final_state(PathReport& report) {

@@ -8,10 +8,10 @@
 #include <string>
 #include <utility>
 
+#include "sim/explore/admin_workload.h"
 #include "sim/explore/client_workload.h"
 #include "sim/explore/config_log.h"
 #include "sim/explore/models.h"
-#include "sim/explore/admin_workload.h"
 #include "sim/explore/path_report.h"
 #include "sim/explore/small_cluster.h"
 
@@ -25,21 +25,21 @@ inline constexpr int kPropagationTicks = 40;
 
 struct Step {
   enum class Kind : uint8_t {
-    kDeliver,   // delivers a message
-    kLose,      // drops a message
-    kDelay,     // moves a message behind all other in-flight messages
-    kMakeDurable,   // makes the oldest pending batch of `node` durable
-    kCrash,     // crashes and restarts `node` (see Crash)
-    kTick,      // advances time by one tick
-    kSendConfig,    // sends the configuration of an epoch to `node`
+    kDeliver,         // delivers a message
+    kLose,            // drops a message
+    kDelay,           // moves a message behind all other in-flight messages
+    kMakeDurable,     // makes the oldest pending batch of `node` durable
+    kCrash,           // crashes and restarts `node` (see Crash)
+    kTick,            // advances time by one tick
+    kSendConfig,      // sends the configuration of an epoch to `node`
     kCommitEntry,     // commits the model's next configuration entry
     kCommitHandoffs,  // commits the data handoffs that former owners have completed
-    kWrite,     // a client adds an element through `node`
-    kRead,      // a client reads the set through `node`
-    kAdmin,  // sends the model's next admin command to `node`
-    kIsolate,   // isolates a group of nodes
-    kWithhold,  // withholds configuration updates from `node`
-    kHeal,      // ends kIsolate and kWithhold
+    kWrite,           // a client adds an element through `node`
+    kRead,            // a client reads the set through `node`
+    kAdmin,           // sends the model's next admin command to `node`
+    kIsolate,         // isolates a group of nodes
+    kWithhold,        // withholds configuration updates from `node`
+    kHeal,            // ends kIsolate and kWithhold
   };
 
   Kind kind = Kind::kTick;
@@ -54,8 +54,10 @@ struct Crash {
   size_t surviving_batches = 0;
   bool loses_packets = false;
 
-  explicit Crash(uint64_t encoded) : surviving_batches(encoded >> 1), loses_packets((encoded & 1) != 0) {}
-  Crash(size_t batches, bool drops_packets) : surviving_batches(batches), loses_packets(drops_packets) {}
+  explicit Crash(uint64_t encoded)
+      : surviving_batches(encoded >> 1), loses_packets((encoded & 1) != 0) {}
+  Crash(size_t batches, bool drops_packets)
+      : surviving_batches(batches), loses_packets(drops_packets) {}
   uint64_t encoded() const { return surviving_batches << 1 | uint64_t(loses_packets); }
 };
 

@@ -7,14 +7,14 @@ namespace vordb::sim::explore {
 namespace {
 
 // At a load factor of 0.5, almost every insertion needs fewer than ten probes.
-constexpr size_t kProbesMax = 4096;
+constexpr size_t kMaxProbes = 4096;
 
 }  // namespace
 
 std::optional<uint32_t> VisitedStates::add(uint64_t key, uint32_t parent, size_t choice) {
   key += key == 0;
   size_t at = key & (slots_.size() - 1);
-  for (size_t probes = 0; probes < kProbesMax; ++probes) {
+  for (size_t probes = 0; probes < kMaxProbes; ++probes) {
     Slot& slot = slots_[at];
     uint64_t found = __atomic_load_n(&slot.key, __ATOMIC_RELAXED);
     if (found == 0 && __atomic_compare_exchange_n(&slot.key, &found, key, false, __ATOMIC_RELAXED,

@@ -46,7 +46,8 @@ TEST_CASE("export: non-text bytes do not break any format") {
 
 TEST_CASE("export: an oversized diagram is rejected with a remedy") {
   Timeline timeline = sample_timeline();
-  const std::vector<TimelineMessage> lost(kMermaidArrowsMax - 4, timeline.events[5].lost_messages[0]);
+  const std::vector<TimelineMessage> lost(kMaxMermaidArrows - 4,
+                                          timeline.events[5].lost_messages[0]);
   timeline.events[5].lost_messages = lost;
   timeline.events[5].lost_messages.push_back(lost[0]);
   CHECK(to_mermaid(timeline).ok());

@@ -12,19 +12,19 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr size_t kTextMax = 120;
+constexpr size_t kMaxText = 120;
 
 // Truncates `text` and writes as an entity every character that Mermaid might interpret (statement
 // separators, entities, tags, directives and formulas).
 std::string escaped(std::string_view text) {
   std::string result;
-  for (const char c : to_single_line(text.substr(0, kTextMax))) {
+  for (const char c : to_single_line(text.substr(0, kMaxText))) {
     if (std::string_view(";#%<>&$\\{}`").find(c) == std::string_view::npos)
       result += c;
     else
       absl::StrAppend(&result, "#", int(c), ";");
   }
-  if (text.size() > kTextMax) result += " ...";
+  if (text.size() > kMaxText) result += " ...";
   return result;
 }
 
@@ -78,7 +78,8 @@ class Diagram {
       note_all("phase " + phase_);
     }
     if (event.kind == EventKind::kBoot) note(event.lane.name(), event, "boot");
-    while (arrow_ < arrows_.size() && arrows_[arrow_].end_event == &event) add_arrow(arrows_[arrow_++]);
+    while (arrow_ < arrows_.size() && arrows_[arrow_].end_event == &event)
+      add_arrow(arrows_[arrow_++]);
     for (const TimelineNote& entry : event.notes) {
       if (entry.source.kind == EventSource::Kind::kFault)
         note_all(absl::StrCat("[", event.number, "] ", format_seconds(event.time_us),
@@ -136,10 +137,10 @@ class Diagram {
 
 absl::StatusOr<std::string> to_mermaid(const Timeline& timeline) {
   Diagram diagram(timeline);
-  if (diagram.arrows() <= kMermaidArrowsMax) return diagram.text();
+  if (diagram.arrows() <= kMaxMermaidArrows) return diagram.text();
   return absl::InvalidArgumentError(absl::StrCat(
       "has ", diagram.arrows(), " messages, requests and responses, but the diagram limit is ",
-      kMermaidArrowsMax,
+      kMaxMermaidArrows,
       ": export a range with --from-event and --until, or shorten the run with `vordb-sim "
       "shrink`"));
 }

@@ -12,9 +12,9 @@ namespace vordb::sim {
 
 struct Timeline;
 
-inline constexpr size_t kMermaidArrowsMax = 400;
+inline constexpr size_t kMaxMermaidArrows = 400;
 
-// Returns InvalidArgument if the diagram would have more than kMermaidArrowsMax arrows.
+// Returns InvalidArgument if the diagram would have more than kMaxMermaidArrows arrows.
 absl::StatusOr<std::string> to_mermaid(const Timeline& timeline);
 
 }  // namespace vordb::sim

@@ -127,7 +127,8 @@ class Document {
   std::string text() {
     name_tracks();
     for (const TimelinePhase& phase : phases_of(timeline_))
-      add_slice({phase.first_event->time_us * kNsPerUs, (phase.end_us - phase.first_event->time_us) * kNsPerUs},
+      add_slice({phase.first_event->time_us * kNsPerUs,
+                 (phase.end_us - phase.first_event->time_us) * kNsPerUs},
                 kPhases, {{"cat", "phase"}, {"name", phase.name}});
     add_faults();
     const std::vector<Slice> slices = slices_of(timeline_);

@@ -37,7 +37,8 @@ inline Timeline sample_timeline() {
   boot.phase = "form";
   add(boot);
   TimelineEvent client_send = sample_event(timeline, EventKind::kThink, c0, 1000, 0);
-  client_send.notes = {{EventSource::client(0), "call 1 register_put 1/1 via node 0 sent, attempt 1"}};
+  client_send.notes = {
+      {EventSource::client(0), "call 1 register_put 1/1 via node 0 sent, attempt 1"}};
   add(client_send);
   TimelineEvent request = sample_event(timeline, EventKind::kRequest, n0, 1100, 2);
   request.start_id = 1;
@@ -57,7 +58,8 @@ inline Timeline sample_timeline() {
   arrival.start_id = 1;
   arrival.shard = 1;
   arrival.input = "replicate";
-  arrival.received_messages = {{0, 1, DeliveryResult::kArrived, "replicate", "key: \"k;1\" # 100%", 42}};
+  arrival.received_messages = {
+      {0, 1, DeliveryResult::kArrived, "replicate", "key: \"k;1\" # 100%", 42}};
   arrival.lost_messages = {{1, 0, DeliveryResult::kLinkCut, "replicated", "ok: true", 9}};
   add(arrival);
   // A second event with the same timestamp.
@@ -71,7 +73,7 @@ inline Timeline sample_timeline() {
   add(response);
   TimelineEvent check = sample_event(timeline, EventKind::kCheck, {}, 2000, 5);
   check.phase = "settle";
-  check.notes = {{{EventSource::Kind::kProperty, 0, "acked_durable"}, "k1 is not on the disk"}};
+  check.notes = {{{EventSource::Kind::kProperty, 0, "write_durability"}, "k1 is not on the disk"}};
   add(check);
   timeline.is_complete = true;
   timeline.outcome = RunOutcome::kViolation;

@@ -61,7 +61,9 @@ void write_run(SqliteStatement& run, const Timeline& timeline) {
   timeline.is_complete ? run.bind_text(to_string(timeline.outcome)) : run.bind_null();
   run.bind_number(timeline.nodes).bind_number(timeline.clients).bind_number(timeline.shards);
   if (timeline.events.empty()) return run.bind_null().bind_null().write();
-  run.bind_number(timeline.events.front().number).bind_number(timeline.events.back().number).write();
+  run.bind_number(timeline.events.front().number)
+      .bind_number(timeline.events.back().number)
+      .write();
 }
 
 void write_event(SqliteStatement& events, const TimelineEvent& event) {
@@ -82,7 +84,10 @@ void write_notes(SqliteStatement& rows, const std::vector<TimelineNote>& notes,
 
 void write_arrow(SqliteStatement& messages, const Arrow& arrow) {
   const bool arrived = arrow.result == DeliveryResult::kArrived;
-  messages.bind_null().bind_text(to_string(arrow.kind)).bind_text(arrow.from.name()).bind_text(arrow.to.name());
+  messages.bind_null()
+      .bind_text(to_string(arrow.kind))
+      .bind_text(arrow.from.name())
+      .bind_text(arrow.to.name());
   messages.bind_text(arrow.label);
   arrow.send_event ? messages.bind_number(arrow.send_event->number) : messages.bind_null();
   arrived ? messages.bind_number(arrow.end_event->number) : messages.bind_null();

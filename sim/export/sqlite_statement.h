@@ -28,12 +28,16 @@ class SqliteStatement {
   SqliteStatement& bind_number(uint64_t value) {
     return check_bind(sqlite3_bind_int64(statement_, ++parameter_index_, sqlite3_int64(value)));
   }
-  SqliteStatement& bind_number(std::optional<uint64_t> value) { return value ? bind_number(*value) : bind_null(); }
+  SqliteStatement& bind_number(std::optional<uint64_t> value) {
+    return value ? bind_number(*value) : bind_null();
+  }
   SqliteStatement& bind_text(std::string_view value) {
     return check_bind(sqlite3_bind_text64(statement_, ++parameter_index_, value.data(),
                                           value.size(), SQLITE_TRANSIENT, SQLITE_UTF8));
   }
-  SqliteStatement& bind_null() { return check_bind(sqlite3_bind_null(statement_, ++parameter_index_)); }
+  SqliteStatement& bind_null() {
+    return check_bind(sqlite3_bind_null(statement_, ++parameter_index_));
+  }
 
   // Executes the statement and resets it for new bindings.
   void write() {

@@ -62,10 +62,10 @@ TEST_CASE("export: the sample timeline in SQLite format") {
   CHECK(query("SELECT kind, description, event, begin_us, end_us FROM faults") ==
         Rows{"partition|n0 | n1 for 5000 us|5|1200|6200"});
   CHECK(query("SELECT property, text, event, time_us FROM violations") ==
-        Rows{"acked_durable|k1 is not on the disk|9|2000"});
+        Rows{"write_durability|k1 is not on the disk|9|2000"});
   CHECK(query("SELECT source, description FROM notes WHERE event IS NULL") == Rows{"phase|form"});
   CHECK(query("SELECT event, source FROM notes WHERE event > 7") ==
-        Rows{"8|client 0", "9|acked_durable"});
+        Rows{"8|client 0", "9|write_durability"});
   CHECK(query("PRAGMA foreign_key_check").empty());
 }
 

@@ -18,8 +18,8 @@ struct Arrow {
   Kind kind = Kind::kMessage;
   Lane from;
   Lane to;
-  const TimelineEvent* send_event = nullptr;   // null: sent before the timeline starts
-  const TimelineEvent* end_event = nullptr;  // the event of its arrival or loss; never null
+  const TimelineEvent* send_event = nullptr;  // null: sent before the timeline starts
+  const TimelineEvent* end_event = nullptr;   // the event of its arrival or loss; never null
   DeliveryResult result = DeliveryResult::kArrived;
   std::string label;
   const TimelineMessage* message = nullptr;  // null unless it is a peer message

@@ -13,14 +13,17 @@ namespace vordb::sim {
 namespace {
 
 // Far more deliveries than any test needs. Exceeding it indicates a livelock.
-constexpr size_t kSettleDeliveriesMax = 200'000;
+constexpr size_t kMaxSettleDeliveries = 200'000;
 
 std::string address_of_node(size_t index) { return "n" + std::to_string(index + 1) + ":7001"; }
 
 }  // namespace
 
 // The environment that the shards of one node share, except for the disk.
-class ClusterHarness::NodeEnvironment : public Clock, public Network, public Random, public Telemetry {
+class ClusterHarness::NodeEnvironment : public Clock,
+                                        public Network,
+                                        public Random,
+                                        public Telemetry {
  public:
   NodeEnvironment(ClusterHarness& harness, Node& node);
 
@@ -87,7 +90,8 @@ void ClusterHarness::NodeEnvironment::send(NodeNumber to, const pb::PeerMessage&
   if (at != addresses_.end()) harness_.send(node_.index, at->second, to, in_full_form(message));
 }
 
-void ClusterHarness::NodeEnvironment::send_to(std::string_view address, const pb::PeerMessage& message) {
+void ClusterHarness::NodeEnvironment::send_to(std::string_view address,
+                                              const pb::PeerMessage& message) {
   harness_.send(node_.index, std::string(address), 0, message);
 }
 
@@ -246,7 +250,7 @@ void ClusterHarness::settle() {
       pb::PeerMessage message;
       VORDB_ASSERT(message.ParseFromString(next.bytes), "an encoded peer message failed to decode");
       inject(next.to, next.member, message);
-      VORDB_ASSERT(++deliveries < kSettleDeliveriesMax, "livelock: the cluster does not quiesce");
+      VORDB_ASSERT(++deliveries < kMaxSettleDeliveries, "livelock: the cluster does not quiesce");
     }
   }
 }

@@ -231,7 +231,8 @@ class AbstractCluster {
     // The request may be rejected, since no view contains its effect yet.
     if (chooser_.chance(60'000)) {
       effect.rejected = true;
-      pending.reply = ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected, "no", ""});
+      pending.reply =
+          ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected, "no", ""});
     }
     pending.effect = effects_.size();
     pending.reply.timestamp_ms = effect.timestamp_ms;
@@ -393,10 +394,10 @@ TEST_CASE("cluster histories: 1,000 correct histories pass, and every property i
     for (int i = 0; i < kPropertyCount; ++i)
       relevant[size_t(i)] += history.findings().count(Property(i)).relevant_checks;
   }
-  for (const Property property :
-       {Property::kQuorumReadYourWrites, Property::kWeakNoPhantomValues, Property::kSessionReadYourWrites,
-        Property::kNodeReadYourWrites, Property::kFinalReadAgreement, Property::kFinalNoLostWrites,
-        Property::kFinalNoResurrection})
+  for (const Property property : {Property::kQuorumReadYourWrites, Property::kWeakNoPhantomValues,
+                                  Property::kSessionReadYourWrites, Property::kNodeReadYourWrites,
+                                  Property::kFinalReadAgreement, Property::kFinalNoLostWrites,
+                                  Property::kFinalNoResurrection})
     CHECK_MESSAGE(relevant[size_t(property)] > 1'000, std::string(to_string(property)));
 }
 

@@ -22,16 +22,17 @@ namespace vordb::sim {
 
 class FuzzTargetChecker {
  public:
-  FuzzTargetChecker(ClusterHarness& harness, size_t target_node) : harness_(harness), target_node_(target_node) {}
+  FuzzTargetChecker(ClusterHarness& harness, size_t target_node)
+      : harness_(harness), target_node_(target_node) {}
 
   // A vnode count above the limit would mean that a fuzzed message created a vnode.
-  void check(uint32_t vnodes_max) {
+  void check(uint32_t max_vnodes) {
     check_disk();
     uint32_t vnodes = 0;
     for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard) {
       vnodes += harness_.shard(target_node_, shard).stats(0).vnodes;
     }
-    CHECK(vnodes <= vnodes_max);
+    CHECK(vnodes <= max_vnodes);
     harness_.sent_messages.clear();
   }
 
@@ -66,14 +67,15 @@ class FuzzTargetChecker {
     pb::NodeRecord record;
     REQUIRE(decode_record(key, value, &record).ok());
     if (std::exchange(node_, record.node()) == record.node()) return;
-    for (const auto& [hlc_upper_bound, time] : upper_bounds_) resettable_bounds_.insert(hlc_upper_bound);
+    for (const auto& [hlc_upper_bound, time] : upper_bounds_)
+      resettable_bounds_.insert(hlc_upper_bound);
   }
 
   // HLC upper bounds stay in range and never decrease.
   void check_upper_bound(const std::string& key, const std::string& value) {
     Hlc now;
     REQUIRE(vnode::decode_hlc_upper_bounds({{key, value}}, &now).ok());
-    CHECK(now.word <= Hlc::kWordMax);
+    CHECK(now.word <= Hlc::kMaxWord);
     Hlc& before = upper_bounds_[key];
     CHECK((now >= before || resettable_bounds_.erase(key) == 1));
     before = now;

@@ -24,22 +24,22 @@
 #include "core/wire/sanitized_test.h"
 #include "proto/peer.pb.h"
 #include "sim/histories/cluster_harness.h"
-#include "sim/histories/peer_message_fuzzer.h"
 #include "sim/histories/fuzz_target_checker_test.h"
+#include "sim/histories/peer_message_fuzzer.h"
 #include "sim/replay/fresh_seed_test.h"
 
-namespace hostile_peer_test {
+namespace malicious_peer_test {
 
 using namespace vordb;
 using vordb::sim::ClusterHarness;
-using vordb::sim::PeerMessageFuzzer;
 using vordb::sim::FuzzTargetChecker;
+using vordb::sim::PeerMessageFuzzer;
 using Kind = ClientReply::Kind;
 
 namespace {
 
 constexpr size_t kVictim = 0;
-constexpr size_t kSamplesMax = 60;  // per message type
+constexpr size_t kMaxSamples = 60;  // per message type
 constexpr int kRounds = kSanitized ? 1 : 4;
 constexpr int kMutations = 2500;    // per round
 constexpr int kCheckInterval = 25;  // mutations between two checks of the victim
@@ -114,7 +114,7 @@ class Cluster {
 
   // One vnode per placement of every configuration that the victim has used. A forged configuration
   // may have fewer placements, but vnodes that lose their owners are not removed.
-  uint32_t expected_vnodes_max() {
+  uint32_t max_expected_vnodes() {
     const auto& since = configuration().replication_since;
     for (size_t i = 0; i < since.size(); ++i) {
       if (since[i] != 0) replications_.insert(i);
@@ -174,7 +174,8 @@ class Cluster {
 
   void collect_samples() {
     const NodeNumber own = harness.number(kVictim);
-    for (size_t i = harness.sent_messages.size(); i > 0; --i) {  // newest first: current configuration
+    for (size_t i = harness.sent_messages.size(); i > 0;
+         --i) {  // newest first: current configuration
       pb::PeerMessage message;
       REQUIRE(message.ParseFromString(harness.sent_messages[i - 1].bytes));
       if (message.from_node() == own) {
@@ -184,7 +185,7 @@ class Cluster {
         continue;
       }
       auto& kept = samples[body_name(message)];
-      if (kept.size() < kSamplesMax) kept.push_back(std::move(message));
+      if (kept.size() < kMaxSamples) kept.push_back(std::move(message));
     }
     harness.sent_messages.clear();
   }
@@ -279,7 +280,7 @@ void check_service(Cluster& cluster, Forgery forgery, int count, FuzzStats& stat
   const ClientReply* put = harness.execute(kVictim, request_of(Operation::kPut, "", key));
   const ClientReply* got = harness.execute(kVictim, request_of(Operation::kGet, "", key));
   const bool done = put && put->kind == Kind::kOk && got && got->kind == Kind::kValue &&
-                    got->value == "value of " + key && put->timestamp_ms <= Hlc::kMsMax;
+                    got->value == "value of " + key && put->timestamp_ms <= Hlc::kMaxMs;
   ++(done ? stats.served : stats.failed);
   if (forgery == Forgery::kDataOnly) {
     const std::string put_error = put ? put->error.message : "no response";
@@ -339,7 +340,7 @@ FuzzStats run_fuzzer(uint64_t seed, Forgery forgery, int mutations) {
     fuzzer.set_operations(std::move(operations));
     harness.run_for(kTickMs);
     check_service(cluster, forgery, i, stats);
-    checker.check(cluster.expected_vnodes_max());
+    checker.check(cluster.max_expected_vnodes());
   }
   harness.run_for(15'000);
   for (const ClientId client : waiting) CHECK(harness.reply(client) != nullptr);
@@ -347,7 +348,7 @@ FuzzStats run_fuzzer(uint64_t seed, Forgery forgery, int mutations) {
   CHECK_MESSAGE(restarted.ok(), restarted.message());
   if (restarted.ok()) {
     harness.run_for(1'000);
-    checker.check(cluster.expected_vnodes_max());
+    checker.check(cluster.max_expected_vnodes());
   }
   return stats;
 }
@@ -363,7 +364,7 @@ void check_coverage(const FuzzStats& stats, const std::string& label) {
 
 }  // namespace
 
-TEST_CASE("hostile peer: the samples cover every message type") {
+TEST_CASE("malicious peer: the samples cover every message type") {
   Cluster cluster;
   for (const std::string& body : all_bodies()) {
     CAPTURE(body);
@@ -372,26 +373,26 @@ TEST_CASE("hostile peer: the samples cover every message type") {
   CHECK(cluster.harness.rejected_messages(kVictim) == 0);
 }
 
-TEST_CASE("hostile peer: fuzzed data messages neither break a node nor stop its service") {
+TEST_CASE("malicious peer: fuzzed data messages neither break a node nor stop its service") {
   for (int round = 0; round < kRounds; ++round) {
     check_coverage(run_fuzzer(uint64_t(round) + 1, Forgery::kDataOnly, kMutations), "fixed seed");
   }
 }
 
-TEST_CASE("hostile peer: no fuzzed message of any type breaks a node") {
+TEST_CASE("malicious peer: no fuzzed message of any type breaks a node") {
   for (int round = 0; round < kRounds; ++round) {
     check_coverage(run_fuzzer(uint64_t(round) + 101, Forgery::kAny, kMutations), "fixed seed");
   }
 }
 
-TEST_CASE("hostile peer: fuzzing with fresh seeds breaks no node") {
+TEST_CASE("malicious peer: fuzzing with fresh seeds breaks no node") {
   const uint64_t first = sim::first_fresh_seed();
   check_coverage(run_fuzzer(first, Forgery::kDataOnly, kMutations), "fresh seed");
   check_coverage(run_fuzzer(first + 1, Forgery::kAny, kMutations), "fresh seed");
 }
 
 // VORDB_HOSTILE sets the number of rounds. VORDB_HOSTILE_SEED overrides the first seed.
-TEST_CASE("hostile peer: long run configured by the environment") {
+TEST_CASE("malicious peer: long run configured by the environment") {
   const uint64_t rounds = sim::number_from_environment("VORDB_HOSTILE", 0, 1);
   if (rounds == 0) return;
   const uint64_t begin =
@@ -402,4 +403,4 @@ TEST_CASE("hostile peer: long run configured by the environment") {
   }
 }
 
-}  // namespace hostile_peer_test
+}  // namespace malicious_peer_test

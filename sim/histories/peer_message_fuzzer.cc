@@ -16,7 +16,7 @@ using google::protobuf::Reflection;
 
 namespace {
 
-constexpr size_t kCorpusMax = 64;  // corpus entries per type
+constexpr size_t kMaxCorpus = 64;  // corpus entries per type
 constexpr size_t kHugeBytes = 70'000;
 
 constexpr uint64_t kExtremes[] = {0,
@@ -66,10 +66,10 @@ void PeerMessageFuzzer::add_to_corpus(const pb::PeerMessage& message) {
     auto& known = corpus_[part->GetDescriptor()->full_name()];
     std::unique_ptr<AnyMessage> kept(part->New());
     kept->CopyFrom(*part);
-    if (known.size() < kCorpusMax) {
+    if (known.size() < kMaxCorpus) {
       known.push_back(std::move(kept));
     } else {
-      known[chooser_.below(kCorpusMax)] = std::move(kept);
+      known[chooser_.below(kMaxCorpus)] = std::move(kept);
     }
   }
 }

@@ -94,7 +94,9 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
     disk.effects.emplace_back('p', digest_of(message.SerializeAsString()) + to);
   }
   void send_to(std::string_view, const pb::PeerMessage& message) override { send(0, message); }
-  void set_peers(const PeerDirectory& peers) override { disk.effects.emplace_back('c', peers.epoch); }
+  void set_peers(const PeerDirectory& peers) override {
+    disk.effects.emplace_back('c', peers.epoch);
+  }
   void send_local(Envelope&& envelope) override {
     disk.effects.emplace_back('l', digest_of(envelope.message));
   }
@@ -258,7 +260,8 @@ std::pair<std::vector<uint64_t>, std::vector<std::pair<uint64_t, uint64_t>>> clu
   }
   harness.run_for(20'000);
   std::vector<uint64_t> sent;
-  for (const ClusterHarness::SentMessage& message : harness.sent_messages) sent.push_back(digest_of(message.bytes));
+  for (const ClusterHarness::SentMessage& message : harness.sent_messages)
+    sent.push_back(digest_of(message.bytes));
   std::vector<std::pair<uint64_t, uint64_t>> fingerprints;
   for (size_t node = 0; node < harness.nodes(); ++node) {
     for (uint16_t index = 0; index < ClusterHarness::kShards; ++index) {

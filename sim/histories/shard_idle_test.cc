@@ -71,7 +71,8 @@ struct Idle {
 
   uint64_t bytes_sent() const {
     uint64_t bytes = 0;
-    for (const ClusterHarness::SentMessage& sent : harness.sent_messages) bytes += sent.bytes.size();
+    for (const ClusterHarness::SentMessage& sent : harness.sent_messages)
+      bytes += sent.bytes.size();
     return bytes;
   }
 

@@ -30,8 +30,9 @@ bool is_stable(ClusterHarness& harness) {
     if (harness.shard(node).configuration()->epoch != first.epoch) return false;
   }
   return first.members.size() == harness.nodes() &&
-         std::all_of(first.partitions.begin(), first.partitions.end(),
-                     [](const Partition& p) { return p.move_epoch == 0 && p.draining_owners.empty(); });
+         std::all_of(first.partitions.begin(), first.partitions.end(), [](const Partition& p) {
+           return p.move_epoch == 0 && p.draining_owners.empty();
+         });
 }
 
 void grow(ClusterHarness& harness, size_t nodes) {

@@ -54,7 +54,7 @@ struct SingleNode {
     message.set_from_node(node);
     message.set_cluster(configuration.cluster_hash());
     message.set_epoch(configuration.epoch);
-    message.set_pv(configuration.partitions[0].pv);
+    message.set_partition_version(configuration.partitions[0].partition_version);
     return message;
   }
 
@@ -95,7 +95,7 @@ struct ThreeNodes {
     message.set_from_node(harness.number(node));
     message.set_cluster(configuration.cluster_hash());
     message.set_epoch(configuration.epoch);
-    message.set_pv(configuration.partitions[0].pv);
+    message.set_partition_version(configuration.partitions[0].partition_version);
     return message;
   }
 

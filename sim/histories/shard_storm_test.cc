@@ -109,8 +109,9 @@ TEST_CASE("storm: a shard receives eight snapshots at a time") {
   CHECK(peak == 8);
   CHECK(received > 0);
   const Configuration& configuration = *storm.harness.shard(0).configuration();
-  CHECK(std::all_of(configuration.partitions.begin(), configuration.partitions.end(),
-                    [](const Partition& p) { return p.move_epoch == 0 && p.draining_owners.empty(); }));
+  CHECK(std::all_of(
+      configuration.partitions.begin(), configuration.partitions.end(),
+      [](const Partition& p) { return p.move_epoch == 0 && p.draining_owners.empty(); }));
 }
 
 }  // namespace shard_storm_test

@@ -14,15 +14,15 @@ namespace vordb::sim {
 namespace {
 
 constexpr uint32_t kQuietSteps = 100;
-constexpr size_t kPacketsMax = 80;  // the network drops any excess
-constexpr size_t kSavedMax = 40;
-constexpr size_t kDiskClonesMax = 3;
-constexpr size_t kBucketsMax = 4;
-constexpr uint32_t kRandomKnobsMax = 5;
+constexpr size_t kMaxPackets = 80;  // the network drops any excess
+constexpr size_t kMaxSaved = 40;
+constexpr size_t kMaxDiskClones = 3;
+constexpr size_t kMaxBuckets = 4;
+constexpr uint32_t kMaxRandomKnobs = 5;
 
 Knobs random_knobs(Chooser& chooser) {
   return chooser.below(2) == 0 ? Knobs{}
-                               : draw_knobs(chooser.stream(StreamKind::kKnobs), kRandomKnobsMax);
+                               : draw_knobs(chooser.stream(StreamKind::kKnobs), kMaxRandomKnobs);
 }
 
 }  // namespace
@@ -71,7 +71,7 @@ void VnodeHistory::step(bool allow_mutations) {
   } else {
     perform(action, at);
   }
-  while (harness_.packets.size() > kPacketsMax) {
+  while (harness_.packets.size() > kMaxPackets) {
     const size_t lost = chooser_.below(harness_.packets.size());
     harness_.packets.erase(harness_.packets.begin() + std::ptrdiff_t(lost));
     ++stats_.lost_packets;
@@ -135,7 +135,7 @@ void VnodeHistory::perform(HistoryAction action, NodeNumber at) {
     case HistoryAction::kWipeTwo:
       return wipe_others(at);
     case HistoryAction::kCloneDisk:
-      if (clones_.size() < kDiskClonesMax) clones_.push_back({at, harness_.disk(at).records()});
+      if (clones_.size() < kMaxDiskClones) clones_.push_back({at, harness_.disk(at).records()});
       return;
     case HistoryAction::kRestoreDisk:
       return restore_disk();
@@ -182,8 +182,8 @@ void VnodeHistory::restore_disk() {
 
 void VnodeHistory::save_message() {
   if (harness_.packets.empty()) return;
-  if (saved_packets_.size() == kSavedMax) {
-    saved_packets_.erase(saved_packets_.begin() + std::ptrdiff_t(chooser_.below(kSavedMax)));
+  if (saved_packets_.size() == kMaxSaved) {
+    saved_packets_.erase(saved_packets_.begin() + std::ptrdiff_t(chooser_.below(kMaxSaved)));
   }
   saved_packets_.push_back(harness_.packets[chooser_.below(harness_.packets.size())]);
 }
@@ -194,7 +194,7 @@ void VnodeHistory::network_step() {
   const uint64_t roll = chooser_.below(10);
   if (roll < 6) {
     harness_.deliver(index);
-  } else if (roll < 8 && harness_.packets.size() < kPacketsMax) {
+  } else if (roll < 8 && harness_.packets.size() < kMaxPackets) {
     harness_.deliver_copy(index);
   } else {
     ++stats_.lost_packets;
@@ -255,7 +255,7 @@ void VnodeHistory::wipe(NodeNumber node) {
   // Peers may receive only the last few messages that the node sent.
   if (chooser_.below(2) == 0) {
     harness_.drop_packets_from(node, chooser_.below(3));
-    for (size_t left = kDeliveriesMax; left > 0; --left) network_step();
+    for (size_t left = kMaxDeliveries; left > 0; --left) network_step();
   }
   std::vector<VnodeHarness::Packet> undelivered;
   if (stall_writes) {
@@ -269,12 +269,15 @@ void VnodeHistory::wipe(NodeNumber node) {
   harness_.wipe(node, !profile_.has(HistoryAction::kApplyConfig) || chooser_.below(2) == 0);
   // One owner's reads stall, so it processes the lost generation's messages only after the others
   // have finished with that generation.
-  if (stall_reads) run_sync({.slow_owner = other, .received_messages = ReceivedMessages::kAll, .stall_reads = true});
+  if (stall_reads)
+    run_sync(
+        {.slow_owner = other, .received_messages = ReceivedMessages::kAll, .stall_reads = true});
   if (is_only_source) rebuild_from(node, other);
   if (!stall_writes) return;
   // One owner restarts before it has persisted the disk loss, and only then receives the last
   // messages of the lost generation.
-  run_sync({.slow_owner = other, .received_messages = ReceivedMessages::kAll, .stall_writes = true});
+  run_sync(
+      {.slow_owner = other, .received_messages = ReceivedMessages::kAll, .stall_writes = true});
   harness_.restart(other);
   harness_.packets.insert(harness_.packets.begin(), undelivered.begin(), undelivered.end());
   for (size_t left = undelivered.size(); left > 0; --left) harness_.deliver(0);
@@ -319,7 +322,7 @@ void VnodeHistory::deliver_saved(bool should_fuzz) {
 }
 
 void VnodeHistory::create_bucket() {
-  if (buckets_.size() >= kBucketsMax) return;
+  if (buckets_.size() >= kMaxBuckets) return;
   buckets_.push_back(harness_.create_bucket(BucketType::kOrswot, 0));
 }
 
@@ -374,7 +377,8 @@ void VnodeHistory::sync_with_slow_owner(NodeNumber slow_owner) {
   if (round.stall_reads) harness_.disk(slow_owner).async_reads = true;
   run_sync(round);
   if (chooser_.below(4) == 0) {
-    if (chooser_.below(2) == 0) harness_.skew_wall_clock(slow_owner, -int64_t(chooser_.below(kHourMs)));
+    if (chooser_.below(2) == 0)
+      harness_.skew_wall_clock(slow_owner, -int64_t(chooser_.below(kHourMs)));
     restart(slow_owner);
     if (chooser_.below(2) == 0) mutate(slow_owner);
   }
@@ -383,9 +387,11 @@ void VnodeHistory::sync_with_slow_owner(NodeNumber slow_owner) {
 void VnodeHistory::run_sync(const SyncRound& round) {
   const NodeNumber slow_owner = round.slow_owner;
   const auto drain = [&](NodeNumber node) {
-    if (node != slow_owner || !(round.stall_writes || round.stall_reads)) return harness_.run_until_idle(node);
+    if (node != slow_owner || !(round.stall_writes || round.stall_reads))
+      return harness_.run_until_idle(node);
     harness_.flush(node);
-    while (!round.stall_writes && harness_.disk(node).pending_batches() > 0) harness_.make_one_durable(node);
+    while (!round.stall_writes && harness_.disk(node).pending_batches() > 0)
+      harness_.make_one_durable(node);
   };
   for (uint64_t rounds = 1 + chooser_.below(4); rounds > 0; --rounds) {
     harness_.advance_time(1000);
@@ -393,9 +399,11 @@ void VnodeHistory::run_sync(const SyncRound& round) {
       harness_.tick(node);
       drain(node);
     }
-    for (size_t left = kDeliveriesMax; left > 0; --left) {
-      if (round.received_messages == ReceivedMessages::kNothing) harness_.drop_packets_to(slow_owner);
-      if (round.received_messages == ReceivedMessages::kAnnouncements) harness_.drop_data_to(slow_owner);
+    for (size_t left = kMaxDeliveries; left > 0; --left) {
+      if (round.received_messages == ReceivedMessages::kNothing)
+        harness_.drop_packets_to(slow_owner);
+      if (round.received_messages == ReceivedMessages::kAnnouncements)
+        harness_.drop_data_to(slow_owner);
       if (harness_.packets.empty()) break;
       const NodeNumber to = harness_.packets[0].to;
       harness_.deliver(0);
@@ -475,8 +483,8 @@ void VnodeHistory::purge_alone(NodeNumber at) {
 
 namespace {
 
-constexpr size_t kSavedContextsMax = 6;
-constexpr uint32_t kBitsMax = 62;  // the counter total is signed
+constexpr size_t kMaxSavedContexts = 6;
+constexpr uint32_t kMaxBits = 62;  // the counter total is signed
 
 }  // namespace
 
@@ -508,7 +516,8 @@ void VnodeHistory::mutate(NodeNumber at) {
       break;
     case HistoryTarget::kCounter: {
       const int64_t by = int64_t(chooser_.below(9)) - 4;
-      if (by != 0) checker_.record_increment({kDefaultCounter, "c"}, by, harness_.increment(at, "c", by));
+      if (by != 0)
+        checker_.record_increment({kDefaultCounter, "c"}, by, harness_.increment(at, "c", by));
       break;
     }
     case HistoryTarget::kResetCounter: {
@@ -516,7 +525,7 @@ void VnodeHistory::mutate(NodeNumber at) {
       if (chooser_.below(3) == 0) {
         const int64_t observed = harness_.counter_value(at, "d");
         checker_.record_reset(key, harness_.erase(at, "d", kDefaultCounter), observed);
-      } else if (used_bits_ < kBitsMax) {
+      } else if (used_bits_ < kMaxBits) {
         const int64_t bit = int64_t{1} << used_bits_++;
         checker_.record_increment(key, bit, harness_.increment(at, "d", bit));
       }
@@ -550,7 +559,8 @@ void VnodeHistory::mutate(NodeNumber at) {
 
 void VnodeHistory::change_transient_bucket(NodeNumber at) {
   // Also write to dropped buckets, since an owner may have a stale configuration.
-  const auto& from = dropped_buckets_.empty() || chooser_.below(3) > 0 ? buckets_ : dropped_buckets_;
+  const auto& from =
+      dropped_buckets_.empty() || chooser_.below(3) > 0 ? buckets_ : dropped_buckets_;
   if (from.empty()) return;
   const BucketId bucket = from[chooser_.below(from.size())];
   if (chooser_.below(4) > 0) {
@@ -614,7 +624,7 @@ void VnodeHistory::change_contended_set(NodeNumber at, const std::string& key, B
 void VnodeHistory::save_context(NodeNumber at, const std::string& key, BucketId bucket) {
   VnodeHarness::TokenPtr seen = harness_.causal_token(at, key, bucket);
   if (!seen) return;
-  if (contexts_.size() == kSavedContextsMax) contexts_.erase(contexts_.begin());
+  if (contexts_.size() == kMaxSavedContexts) contexts_.erase(contexts_.begin());
   contexts_.push_back({key, bucket, std::move(seen), checker_.next_time()});
 }
 
@@ -784,7 +794,7 @@ std::string VnodeHistory::check_final_state() {
   for (const char* key : {"q", "r"}) {
     const std::optional<std::string> value = harness_.value(1, key);
     error = checker_.check_register({kDefaultLww, key}, value ? &*value : nullptr, no_disk_loss,
-                                   acknowledged);
+                                    acknowledged);
     if (!error.empty()) return error;
   }
   std::vector<HistoryChecker::Key> sets{{kDefaultSet, "s"}, {kDefaultSet, "w"}};
@@ -799,16 +809,18 @@ std::string VnodeHistory::check_final_state() {
       checker_.check_counter({kDefaultCounter, "c"}, harness_.counter_value(1, "c"), acknowledged);
   if (!error.empty()) return error;
   return checker_.check_bit_counter({kDefaultCounter, "d"}, harness_.counter_value(1, "d"),
-                                   acknowledged);
+                                    acknowledged);
 }
 
 // Describes state that should have been garbage-collected, or returns an empty string.
 std::string VnodeHistory::find_garbage() {
   for (NodeNumber node = 1; node <= kOwners; ++node) {
     const std::string prefix = "node " + std::to_string(node) + ": ";
-    if (!harness_.vnode(node).has_fence()) return prefix + "the table of current replica IDs (fence) is not established";
+    if (!harness_.vnode(node).has_fence())
+      return prefix + "the table of current replica IDs (fence) is not established";
     if (!harness_.vnode(node).is_synced()) return prefix + "the vnode is not synchronized";
-    if (harness_.vnode(node).unstripped_entries() != 0) return prefix + "some causal contexts were not compacted";
+    if (harness_.vnode(node).unstripped_entries() != 0)
+      return prefix + "some causal contexts were not compacted";
     if (harness_.logged_dot_count(node) != 0) return prefix + "the dot log is not empty";
     for (const BucketId bucket :
          {VnodeHarness::kTtlRegister, VnodeHarness::kTtlSet, VnodeHarness::kTtlCounter}) {
@@ -816,11 +828,13 @@ std::string VnodeHistory::find_garbage() {
         return prefix + "expired entries remain in bucket " + std::to_string(bucket);
     }
     for (const BucketId bucket : dropped_buckets_) {
-      if (harness_.bucket_entry_count(node, bucket) != 0) return prefix + "entries of a dropped bucket remain";
+      if (harness_.bucket_entry_count(node, bucket) != 0)
+        return prefix + "entries of a dropped bucket remain";
     }
     size_t values = 0;
     for (const char* key : {"q", "r"}) values += harness_.value(node, key).has_value();
-    if (harness_.bucket_entry_count(node, kDefaultLww) != values) return prefix + "tombstones remain";
+    if (harness_.bucket_entry_count(node, kDefaultLww) != values)
+      return prefix + "tombstones remain";
     size_t elements = 0;
     for (const char* key : {"s", "w"}) elements += harness_.members(node, key).size();
     if (harness_.bucket_entry_count(node, kDefaultSet) != elements)

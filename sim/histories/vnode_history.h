@@ -21,24 +21,24 @@ namespace vordb::sim {
 
 enum class HistoryAction : uint8_t {
   kMutate,
-  kSettle,  // completes one owner's disk operations
-  kFlush,           // submits a batch; may make one durable
-  kNetworkStep,         // delivers, duplicates or drops a message
-  kDropEntry,       // removes one entry from an in-flight message
-  kAdvance,         // advances time briefly and ticks one owner
-  kAdvancePastTtl,  // advances time past the TTL
-  kStepClock,       // steps one owner's clock by seconds
-  kStepClockFar,    // steps it by up to an hour
-  kRestart,         // may lose pending batches
-  kRepair,  // sends one key from one owner to another
-  kSync,             // all owners synchronize and collect garbage
+  kSettle,             // completes one owner's disk operations
+  kFlush,              // submits a batch; may make one durable
+  kNetworkStep,        // delivers, duplicates or drops a message
+  kDropEntry,          // removes one entry from an in-flight message
+  kAdvance,            // advances time briefly and ticks one owner
+  kAdvancePastTtl,     // advances time past the TTL
+  kStepClock,          // steps one owner's clock by seconds
+  kStepClockFar,       // steps it by up to an hour
+  kRestart,            // may lose pending batches
+  kRepair,             // sends one key from one owner to another
+  kSync,               // all owners synchronize and collect garbage
   kSyncWithSlowOwner,  // likewise, but one misses messages or has a slow disk
-  kSweep,  // one owner collects garbage
-  kPurge,  // one owner removes expired keys once its writes are durable
-  kPurgeAlone,  // likewise, repeatedly, while the others do not
+  kSweep,              // one owner collects garbage
+  kPurge,              // one owner removes expired keys once its writes are durable
+  kPurgeAlone,         // likewise, repeatedly, while the others do not
   kSlowReads,
   kFailReads,
-  kWipe,  // erases one disk, if both other owners are healthy
+  kWipe,     // erases one disk, if both other owners are healthy
   kWipeTwo,  // erases two disks, if the third owner is healthy
   kCloneDisk,
   kRestoreDisk,
@@ -51,11 +51,11 @@ enum class HistoryAction : uint8_t {
 };
 
 enum class HistoryTarget : uint8_t {
-  kRegister,        // never deleted
+  kRegister,         // never deleted
   kDeletedRegister,  // written and deleted
-  kSet,             // each element is added once and may be removed
-  kContendedSet,         // a few elements are added and removed repeatedly; the set may be deleted
-  kCounter,         // never reset
+  kSet,              // each element is added once and may be removed
+  kContendedSet,     // a few elements are added and removed repeatedly; the set may be deleted
+  kCounter,          // never reset
   kResetCounter,
   kTtlRegister,
   kTtlSet,
@@ -96,9 +96,9 @@ struct HistoryStats {
   uint64_t lost_disks = 0;
   uint64_t snapshots = 0;
   uint64_t dropped_buckets = 0;
-  uint64_t late_messages = 0;  // saved messages that were delivered
-  uint64_t fuzzed_messages = 0;    // of those, the fuzzed ones
-  uint64_t renewals = 0;  // writes to expired sets
+  uint64_t late_messages = 0;    // saved messages that were delivered
+  uint64_t fuzzed_messages = 0;  // of those, the fuzzed ones
+  uint64_t renewals = 0;         // writes to expired sets
 };
 
 class VnodeHistory {
@@ -115,7 +115,7 @@ class VnodeHistory {
 
  private:
   static constexpr NodeNumber kOwners = 3;
-  static constexpr size_t kDeliveriesMax = 500;  // per all-to-all round
+  static constexpr size_t kMaxDeliveries = 500;  // per all-to-all round
   static constexpr int64_t kHourMs = 3'600'000;
 
   enum class ReceivedMessages : uint8_t { kNothing, kAnnouncements, kAll };

@@ -12,19 +12,20 @@ using Targets = HistoryProfile::Weights<HistoryTarget>;
 
 // The weights common to all profiles, which total about 1000, plus `more`.
 Actions actions(Actions more) {
-  Actions all{{Action::kMutate, 400},   {Action::kSettle, 150},   {Action::kFlush, 50},
-              {Action::kNetworkStep, 200},  {Action::kAdvance, 100},  {Action::kAdvancePastTtl, 5},
-              {Action::kStepClock, 17}, {Action::kRestart, 17},   {Action::kRepair, 17},
-              {Action::kSweep, 20},     {Action::kSlowReads, 30}, {Action::kFailReads, 20}};
+  Actions all{{Action::kMutate, 400},      {Action::kSettle, 150},   {Action::kFlush, 50},
+              {Action::kNetworkStep, 200}, {Action::kAdvance, 100},  {Action::kAdvancePastTtl, 5},
+              {Action::kStepClock, 17},    {Action::kRestart, 17},   {Action::kRepair, 17},
+              {Action::kSweep, 20},        {Action::kSlowReads, 30}, {Action::kFailReads, 20}};
   all.insert(all.end(), more.begin(), more.end());
   return all;
 }
 
 Targets targets(Targets more) {
-  Targets all{{Target::kRegister, 10},   {Target::kDeletedRegister, 10}, {Target::kSet, 20},
-              {Target::kContendedSet, 15},    {Target::kCounter, 10},        {Target::kResetCounter, 10},
-              {Target::kTtlRegister, 5}, {Target::kTtlSet, 10},         {Target::kTtlCounter, 5},
-              {Target::kRenewedSet, 5}};
+  Targets all{{Target::kRegister, 10},   {Target::kDeletedRegister, 10},
+              {Target::kSet, 20},        {Target::kContendedSet, 15},
+              {Target::kCounter, 10},    {Target::kResetCounter, 10},
+              {Target::kTtlRegister, 5}, {Target::kTtlSet, 10},
+              {Target::kTtlCounter, 5},  {Target::kRenewedSet, 5}};
   all.insert(all.end(), more.begin(), more.end());
   return all;
 }

@@ -19,10 +19,10 @@ namespace {
 
 constexpr uint64_t kFixedSeeds = 100;
 constexpr uint64_t kFreshSeeds = 150;
-constexpr uint64_t kFailuresMax = 5;
+constexpr uint64_t kMaxFailures = 5;
 
 HistoryStats run(const HistoryProfile& profile, uint64_t first, uint64_t seeds,
-                 uint64_t failures_max = kFailuresMax) {
+                 uint64_t max_failures = kMaxFailures) {
   HistoryStats sum;
   uint64_t failed = 0;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
@@ -42,7 +42,7 @@ HistoryStats run(const HistoryProfile& profile, uint64_t first, uint64_t seeds,
     sum.late_messages += one.late_messages;
     sum.fuzzed_messages += one.fuzzed_messages;
     sum.renewals += one.renewals;
-    if (failed == failures_max) break;
+    if (failed == max_failures) break;
   }
   return sum;
 }
@@ -126,7 +126,7 @@ TEST_CASE("histories of three owners: long run configured by the environment") {
   for (const HistoryProfile& p : history_profiles()) {
     if (only != nullptr && std::string(only) != p.name) continue;
     found = true;
-    run(p, first, (requested + profiles - 1) / profiles, only == nullptr ? kFailuresMax : 1);
+    run(p, first, (requested + profiles - 1) / profiles, only == nullptr ? kMaxFailures : 1);
   }
   if (!found) FAIL("VORDB_HISTORY_PROFILE is not the name of a profile: ", std::string(only));
 }

@@ -9,7 +9,7 @@
 namespace vordb::sim {
 
 struct CpuCost {
-  uint32_t event_us = 0;  // per event that a shard handles
+  uint32_t event_us = 0;   // per event that a shard handles
   uint32_t record_us = 0;  // per record read from disk; an empty read counts as one
   uint32_t byte_ns = 0;    // per byte sent to another node
 

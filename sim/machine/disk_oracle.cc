@@ -68,8 +68,9 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
 
 void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode stored) {
   VnodeSummary& before = vnodes_[{node, id}];
-  VnodeSummary now{std::move(stored.clock), stored.record.self().node(), stored.record.self().generation(),
-            stored.record.synced(), stored.record.dropped()};
+  VnodeSummary now{std::move(stored.clock), stored.record.self().node(),
+                   stored.record.self().generation(), stored.record.synced(),
+                   stored.record.dropped()};
   // A handoff erases the vnode. If it is created again, it starts with an empty clock and a new
   // generation.
   const bool recreated = now.is_dropped || before.is_dropped || now.member != before.member ||
@@ -154,7 +155,8 @@ DiskOracle::ValueStatus DiskOracle::find_value(const SimDiskImage& disk, BucketI
     const SimRecord* record = records.find(family, record_key);
     if (record == nullptr) continue;
     crdt::Entry entry;
-    if (record->corruption != RecordCorruption::kNone || !decode_entry(record_key, record->value, &entry).ok())
+    if (record->corruption != RecordCorruption::kNone ||
+        !decode_entry(record_key, record->value, &entry).ok())
       return ValueStatus::kUnreadable;
     for (const crdt::LiveDot& live : entry.live) {
       if (live.payload.value == value || live.payload.hlc.ms() >= timestamp_ms)
@@ -176,9 +178,10 @@ void DiskOracle::check_durable(std::span<const SimDiskImage* const> disks, uint3
   if (unreadable == disks.size()) return;
   findings_->record_check(Property::kWriteDurability, true);
   if (held + unreadable >= min_replicas) return;
-  findings_->record_violation(Property::kWriteDurability,
-                              "key " + key + " was acknowledged with W=" + std::to_string(min_replicas) +
-                                  ", but the number of disks that store it is " + std::to_string(held));
+  findings_->record_violation(
+      Property::kWriteDurability,
+      "key " + key + " was acknowledged with W=" + std::to_string(min_replicas) +
+          ", but the number of disks that store it is " + std::to_string(held));
 }
 
 }  // namespace vordb::sim

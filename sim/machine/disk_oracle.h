@@ -34,8 +34,9 @@ class DiskOracle {
   void reset_node(uint32_t node);
 
   // Checks that an acknowledged put to a default bucket is on at least `min_replicas` of `disks`.
-  void check_durable(std::span<const SimDiskImage* const> disks, uint32_t min_replicas, BucketId bucket,
-                     const std::string& key, const std::string& value, uint64_t timestamp_ms);
+  void check_durable(std::span<const SimDiskImage* const> disks, uint32_t min_replicas,
+                     BucketId bucket, const std::string& key, const std::string& value,
+                     uint64_t timestamp_ms);
 
  private:
   enum class ValueStatus : uint8_t { kAbsent, kPresent, kUnreadable };

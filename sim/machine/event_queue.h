@@ -15,7 +15,7 @@ namespace vordb::sim {
 enum class EventKind : uint8_t {
   kBoot,          // a node starts
   kTick,          // a shard's timer
-  kEndTurn,  // a shard commits its turn (a batch of events)
+  kEndTurn,       // a shard commits its turn (a batch of events)
   kLocalMessage,  // between shards of a node
   kPeerMessage,   // between nodes
   kDisk,          // a disk operation is due
@@ -23,10 +23,10 @@ enum class EventKind : uint8_t {
   kRequest,       // a client request reaches a node
   kReply,         // a response reaches a client
   kDisconnect,    // a client detects that its connection is closed
-  kThink,  // a client's think time ends
+  kThink,         // a client's think time ends
   kFault,         // a fault starts or ends
-  kCheck,  // periodic invariant checks
-  kOperator,  // the response to an administrative request arrives
+  kCheck,         // periodic invariant checks
+  kOperator,      // the response to an administrative request arrives
   kCpuFree,       // a busy node takes the next event from its run queue
   kOpenLoop,      // the open-loop load sends the requests that are due
 };

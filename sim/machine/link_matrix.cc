@@ -8,21 +8,21 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint64_t kDelayUsMin = 40;
-constexpr uint64_t kDelayUsMax = 300;
+constexpr uint64_t kMinDelayUs = 40;
+constexpr uint64_t kMaxDelayUs = 300;
 // One message in a hundred is delayed by a congested switch or a retransmission.
 constexpr uint32_t kTailPerMillion = 10'000;
-constexpr uint64_t kTailUsMax = 20'000;
-constexpr uint64_t kReorderUsMax = 50'000;
+constexpr uint64_t kMaxTailUs = 20'000;
+constexpr uint64_t kMaxReorderUs = 50'000;
 
 bool happens(const ChoiceStream& choices, Decision decision, uint32_t per_million) {
   return per_million != 0 && choices.chance(decision, per_million);
 }
 
 uint64_t draw_delay_us(const ChoiceStream& choices) {
-  const uint64_t delay_us = choices.between(Decision::kDelay, kDelayUsMin, kDelayUsMax);
+  const uint64_t delay_us = choices.between(Decision::kDelay, kMinDelayUs, kMaxDelayUs);
   if (!happens(choices, Decision::kIsDelayLong, kTailPerMillion)) return delay_us;
-  return delay_us + choices.below(Decision::kLongDelay, kTailUsMax);
+  return delay_us + choices.below(Decision::kLongDelay, kMaxTailUs);
 }
 
 }  // namespace
@@ -44,7 +44,7 @@ LinkMatrix::SendResult LinkMatrix::send(uint32_t from, uint32_t to, uint64_t byt
     ++stats_.cut_drops;
     return {0, DeliveryResult::kLinkCut};
   }
-  if (link.queue_length >= kQueueMax) {
+  if (link.queue_length >= kMaxQueue) {
     ++stats_.queue_full_drops;
     return {0, DeliveryResult::kQueueFull};
   }
@@ -58,8 +58,8 @@ LinkMatrix::SendResult LinkMatrix::send(uint32_t from, uint32_t to, uint64_t byt
     return {0, DeliveryResult::kResetOnSend};
   }
   if (held) ++stats_.held;
-  const uint32_t slow_us_max = link.fault_rates.delay_us_max;
-  const uint64_t slow_us = slow_us_max == 0 ? 0 : choices.below(Decision::kSlowDelay, slow_us_max);
+  const uint32_t max_slow_us = link.fault_rates.max_delay_us;
+  const uint64_t slow_us = max_slow_us == 0 ? 0 : choices.below(Decision::kSlowDelay, max_slow_us);
   if (slow_us > 0) ++stats_.delayed;
   SendResult sent;
   sent.connection = link.connection;
@@ -71,7 +71,7 @@ LinkMatrix::SendResult LinkMatrix::send(uint32_t from, uint32_t to, uint64_t byt
     if (copy > 0 || happens(choices, Decision::kReorder, link.fault_rates.reordering)) {
       // This copy is scheduled independently of the messages before and after it.
       const uint64_t delay_us = draw_delay_us(choices);
-      at_us = from_us + delay_us + choices.below(Decision::kReorderDelay, kReorderUsMax);
+      at_us = from_us + delay_us + choices.below(Decision::kReorderDelay, kMaxReorderUs);
       ++stats_.reordered;
     } else {
       link.last_us = std::max(link.last_us, from_us + draw_delay_us(choices));

@@ -31,11 +31,11 @@ struct NetworkStats {
   uint64_t cut_drops = 0;
   uint64_t queue_full_drops = 0;
   uint64_t duplicated = 0;
-  uint64_t reordered = 0;    // scheduled regardless of the send order
-  uint64_t held = 0;  // waited for a cut to heal or a clog to clear
-  uint64_t delayed = 0;         // delayed by a slow link
+  uint64_t reordered = 0;  // scheduled regardless of the send order
+  uint64_t held = 0;       // waited for a cut to heal or a clog to clear
+  uint64_t delayed = 0;    // delayed by a slow link
   uint64_t resets = 0;
-  uint64_t reset_drops = 0;  // in flight during a connection reset
+  uint64_t reset_drops = 0;        // in flight during a connection reset
   uint64_t unreachable_drops = 0;  // the receiver was down, or no machine has the address
   uint64_t after_sender_exit = 0;  // arrived after the sending process had ended
 };
@@ -45,20 +45,21 @@ struct NetworkField {
   const char* name;
   uint64_t NetworkStats::*field;
 };
-inline constexpr NetworkField kNetworkFields[] = {{"sent", &NetworkStats::sent},
-                                                  {"bytes", &NetworkStats::bytes},
-                                                  {"arrived", &NetworkStats::arrived},
-                                                  {"random_drops", &NetworkStats::random_drops},
-                                                  {"cut_drops", &NetworkStats::cut_drops},
-                                                  {"queue_full_drops", &NetworkStats::queue_full_drops},
-                                                  {"duplicated", &NetworkStats::duplicated},
-                                                  {"reordered", &NetworkStats::reordered},
-                                                  {"held", &NetworkStats::held},
-                                                  {"delayed", &NetworkStats::delayed},
-                                                  {"resets", &NetworkStats::resets},
-                                                  {"reset_drops", &NetworkStats::reset_drops},
-                                                  {"unreachable_drops", &NetworkStats::unreachable_drops},
-                                                  {"after_sender_exit", &NetworkStats::after_sender_exit}};
+inline constexpr NetworkField kNetworkFields[] = {
+    {"sent", &NetworkStats::sent},
+    {"bytes", &NetworkStats::bytes},
+    {"arrived", &NetworkStats::arrived},
+    {"random_drops", &NetworkStats::random_drops},
+    {"cut_drops", &NetworkStats::cut_drops},
+    {"queue_full_drops", &NetworkStats::queue_full_drops},
+    {"duplicated", &NetworkStats::duplicated},
+    {"reordered", &NetworkStats::reordered},
+    {"held", &NetworkStats::held},
+    {"delayed", &NetworkStats::delayed},
+    {"resets", &NetworkStats::resets},
+    {"reset_drops", &NetworkStats::reset_drops},
+    {"unreachable_drops", &NetworkStats::unreachable_drops},
+    {"after_sender_exit", &NetworkStats::after_sender_exit}};
 
 // The random faults of one link. Rates are per million messages.
 struct LinkFaultRates {
@@ -66,14 +67,14 @@ struct LinkFaultRates {
   uint32_t duplication = 0;
   uint32_t reordering = 0;
   uint32_t reset = 0;
-  uint32_t delay_us_max = 0;  // in addition to the normal delay
+  uint32_t max_delay_us = 0;  // in addition to the normal delay
 };
 
 class LinkMatrix {
  public:
   // Several faults may cut a link at once, each identified by a `cause` below this limit.
   static constexpr uint32_t kMaxCutCauses = 32;
-  static constexpr uint32_t kQueueMax = 512;  // messages in flight per link
+  static constexpr uint32_t kMaxQueue = 512;  // messages in flight per link
 
   // `now_us` is the simulation's virtual time.
   LinkMatrix(uint32_t machine_count, Chooser& chooser, const uint64_t& now_us);

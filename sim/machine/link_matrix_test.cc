@@ -47,7 +47,7 @@ TEST_CASE("links: a healthy link delivers each message once, in order, after a d
 
 TEST_CASE("links: a slow link adds delay but keeps the order") {
   Net net(4);
-  net.links.fault_rates(0, 1).delay_us_max = 100'000;
+  net.links.fault_rates(0, 1).max_delay_us = 100'000;
   const std::vector<uint64_t> arrivals = net.send(1000);
   REQUIRE(arrivals.size() == 1000);
   CHECK(std::is_sorted(arrivals.begin(), arrivals.end()));
@@ -100,14 +100,14 @@ TEST_CASE("links: a cut drops messages, or holds them in order up to the queue l
   net.links.cut(4, 0, 1, until_us);
   uint32_t queued = 0;
   uint64_t last_us = until_us;
-  for (uint32_t i = 0; i < LinkMatrix::kQueueMax + 50; ++i) {
+  for (uint32_t i = 0; i < LinkMatrix::kMaxQueue + 50; ++i) {
     const LinkMatrix::SendResult sent = net.links.send(0, 1, 1);
     queued += sent.copies;
     if (sent.copies == 0) continue;
     CHECK(sent.arrival_us[0] >= last_us);
     last_us = sent.arrival_us[0];
   }
-  CHECK(queued == LinkMatrix::kQueueMax);
+  CHECK(queued == LinkMatrix::kMaxQueue);
   CHECK(net.links.stats().queue_full_drops == 50);
 }
 

@@ -19,9 +19,9 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint64_t kCompletionUsMax = 20;
-constexpr uint64_t kTurnUsMax = 40;
-constexpr uint64_t kTickJitterUsMax = 5'000;
+constexpr uint64_t kMaxCompletionUs = 20;
+constexpr uint64_t kMaxTurnUs = 40;
+constexpr uint64_t kMaxTickJitterUs = 5'000;
 
 SimDiskOptions disk_options(const NodeOptions& options, uint32_t machine) {
   SimDiskOptions disk;
@@ -234,8 +234,9 @@ void SimNode::deliver_local(Envelope&& envelope, uint64_t at_us) {
 }
 
 void SimNode::on_send(const pb::PeerMessage& message) {
-  const bool held = std::all_of(shards_.begin(), shards_.end(),
-                                [](const Shard& shard) { return is_waiting_to_serve(shard.service()); });
+  const bool held = std::all_of(shards_.begin(), shards_.end(), [](const Shard& shard) {
+    return is_waiting_to_serve(shard.service());
+  });
   if (held && !message.has_cluster_message())
     host_->findings().record_violation(
         Property::kCloneRejected,
@@ -298,9 +299,9 @@ void SimNode::schedule_disk() {
 }
 
 void SimNode::schedule_tick(uint16_t shard) {
-  host_->schedule(
-      make_event(EventKind::kTick, shard,
-                 kTickMs * 1000 + shard_choices(shard).below(Decision::kTickDelay, kTickJitterUsMax)));
+  host_->schedule(make_event(
+      EventKind::kTick, shard,
+      kTickMs * 1000 + shard_choices(shard).below(Decision::kTickDelay, kMaxTickJitterUs)));
 }
 
 // A turn either ends immediately or also covers events that arrive shortly after, as in production.
@@ -310,7 +311,7 @@ void SimNode::after_call(uint16_t shard) {
   if (shard_choices(shard).chance(Decision::kEndTurnImmediately, 500'000)) return end_turn(shard);
   turn_end_scheduled_[shard] = true;
   host_->schedule(make_event(EventKind::kEndTurn, shard,
-                             1 + shard_choices(shard).below(Decision::kTurnLength, kTurnUsMax)));
+                             1 + shard_choices(shard).below(Decision::kTurnLength, kMaxTurnUs)));
   schedule_disk();
 }
 
@@ -333,7 +334,7 @@ void SimNode::advance_disk() {
   }
   for (SimDiskEvent& completed : device_events_) {
     const uint64_t delay_us =
-        shard_choices(completed.shard).below(Decision::kCompletionDelay, kCompletionUsMax);
+        shard_choices(completed.shard).below(Decision::kCompletionDelay, kMaxCompletionUs);
     Event scheduled = make_event(EventKind::kCompletion, completed.shard,
                                  ordered_delay(last_completion_us_[completed.shard], delay_us));
     scheduled.digest = digest_of(completed.event);
@@ -370,7 +371,8 @@ void SimNode::handle_request(uint16_t shard, uint64_t slot) {
   request.client = id;
   request.connection = client + 1;
   request.user = user;
-  if (user != kAdminUser) open_requests_[id].access.emplace(request, shards_[shard].configuration());
+  if (user != kAdminUser)
+    open_requests_[id].access.emplace(request, shards_[shard].configuration());
   call_shard(shard, [&](Shard& target, Env& env) { target.submit(std::move(request), env); });
 }
 
@@ -454,7 +456,7 @@ void SimNode::dispatch(const Event& event) {
       Envelope envelope = local_messages_.take(event.payload);
       if (host_->trace().has_observers()) trace_input(text_of(envelope.to, envelope.message));
       call_shard(event.shard,
-           [&](Shard& shard, Env& env) { shard.on_message(std::move(envelope), env); });
+                 [&](Shard& shard, Env& env) { shard.on_message(std::move(envelope), env); });
       break;
     }
     case EventKind::kPeerMessage:
@@ -495,7 +497,8 @@ void SimNode::handle_peer_message(const Event& event) {
   } else if (kind == ActorKind::kCoordinator) {
     first = message.shard();
   }
-  if (first + shards > options_.shards) return record_coverage(message, ReceiverState::kInvalidTarget);
+  if (first + shards > options_.shards)
+    return record_coverage(message, ReceiverState::kInvalidTarget);
   const uint32_t start_id = start_id_;
   for (uint32_t shard = first; shard < first + shards && start_id == start_id_; ++shard) {
     deliver_to_shard(arrived->addressing, message, uint16_t(shard));
@@ -507,7 +510,8 @@ void SimNode::deliver_to_shard(const Addressing& addressing, const pb::PeerMessa
                                uint16_t shard) {
   const ReceiverState before = shards_[shard].receiver_state(addressing, message);
   const uint64_t violations_before = telemetry_stats_.violations;
-  call_shard(shard, [&](Shard& target, Env& env) { target.on_peer_message(addressing, message, env); });
+  call_shard(shard,
+             [&](Shard& target, Env& env) { target.on_peer_message(addressing, message, env); });
   const bool rejected = telemetry_stats_.violations != violations_before;
   record_coverage(message, receiver_state_after(message, before, rejected));
 }

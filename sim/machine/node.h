@@ -61,7 +61,7 @@ class NodeHost {
   // The knobs (internal tuning constants) for a process that is starting now.
   virtual std::shared_ptr<const Knobs> knobs_at_start(uint32_t node) = 0;
   // Whether the fault point (a hook that triggers rare behavior) fires this time.
-  virtual bool should_fire(Site site) = 0;
+  virtual bool should_fire(FaultPoint fault_point) = 0;
   // Reports that the process exited after a failed write, or failed to start.
   virtual void on_process_exit(uint32_t node) = 0;
 };
@@ -176,7 +176,7 @@ class SimNode : public SimNetworkHost, private Buggify {
             this};
   }
   // ---- Buggify
-  bool should_fire(Site site) override { return host_->should_fire(site); }
+  bool should_fire(FaultPoint fault_point) override { return host_->should_fire(fault_point); }
 
   // Runs `body` on the shard with its interfaces. If the trace has observers, also reports the
   // state changes that the call made.
@@ -191,7 +191,8 @@ class SimNode : public SimNetworkHost, private Buggify {
     } else {
       body(shards_[shard], env);
     }
-    charge_cpu(1000 * (cpu_cost_.event_us + cpu_cost_.record_us * (disk_.records_read() - records_read)));
+    charge_cpu(1000 *
+               (cpu_cost_.event_us + cpu_cost_.record_us * (disk_.records_read() - records_read)));
     report_configuration(shard);
   }
   void charge_cpu(uint64_t ns);
@@ -213,7 +214,8 @@ class SimNode : public SimNetworkHost, private Buggify {
   void deliver_completion(uint16_t shard, DiskEvent event);
   void handle_request(uint16_t shard, uint64_t slot);
   void handle_peer_message(const Event& event);
-  void deliver_to_shard(const Addressing& addressing, const pb::PeerMessage& message, uint16_t shard);
+  void deliver_to_shard(const Addressing& addressing, const pb::PeerMessage& message,
+                        uint16_t shard);
   void record_coverage(const pb::PeerMessage& message, ReceiverState state);
   void tick(uint16_t shard);
 

@@ -11,20 +11,20 @@
 namespace vordb::sim {
 
 enum class DiskFault : uint8_t {
-  kLostGroup,         // a crash lost the whole commit group in flight
-  kTornGroup,         // a crash left part of a group in the log; recovery dropped it
-  kKeptGroup,         // a group survived a crash before its completion was reported
+  kLostGroup,              // a crash lost the whole commit group in flight
+  kTornGroup,              // a crash left part of a group in the log; recovery dropped it
+  kKeptGroup,              // a group survived a crash before its completion was reported
   kLostAcknowledgedGroup,  // `buffered`: a power loss dropped a group reported as durable
-  kSyncFailure,       // a write or sync failed and the process exited; its group may survive
-  kNoSpace,           // free space fell below the reserve
-  kReadError,         // a read failed: Unavailable
-  kCorruption,  // corruption that the disk's checksum detects: DataLoss
-  kSilentCorruption,  // undetected corruption: wrong bytes are returned
-  kStaleRead,         // an asynchronous read returned the data as of its request
-  kStall,              // the device stalled
-  kRestore,          // the image was replaced by an older copy
-  kWipe,             // the image was replaced by an empty one
-  kOpenCorruption,    // the store's own files are corrupt, so it cannot be opened
+  kSyncFailure,            // a write or sync failed and the process exited; its group may survive
+  kNoSpace,                // free space fell below the reserve
+  kReadError,              // a read failed: Unavailable
+  kCorruption,             // corruption that the disk's checksum detects: DataLoss
+  kSilentCorruption,       // undetected corruption: wrong bytes are returned
+  kStaleRead,              // an asynchronous read returned the data as of its request
+  kStall,                  // the device stalled
+  kRestore,                // the image was replaced by an older copy
+  kWipe,                   // the image was replaced by an empty one
+  kOpenCorruption,         // the store's own files are corrupt, so it cannot be opened
 };
 inline constexpr int kDiskFaults = int(DiskFault::kOpenCorruption) + 1;
 
@@ -55,18 +55,18 @@ struct DiskFaultCounts {
 // Latencies and fault rates, which may be changed at any time during a run. Times are in virtual
 // microseconds and ranges are inclusive. Rates are per million.
 struct SimDiskKnobs {
-  uint64_t write_us_min = 200;  // from the start of a group to its durability
-  uint64_t write_us_max = 600;
-  uint64_t read_us_min = 50;  // of an asynchronous read
-  uint64_t read_us_max = 500;
+  uint64_t min_write_us = 200;  // from the start of a group to its durability
+  uint64_t max_write_us = 600;
+  uint64_t min_read_us = 50;  // of an asynchronous read
+  uint64_t max_read_us = 500;
 
-  uint32_t async_reads = 100'000;  // reads that complete asynchronously
-  uint32_t read_errors = 0;        // reads that fail
-  uint32_t sync_failures = 0;      // groups (`buffered`: and syncs) that fail
-  uint32_t corruptions = 0;               // groups after which a durable record is corrupted
-  uint32_t silent_corruptions = 10'000;   // corruptions that the disk's checksum misses
-  uint32_t stalls = 0;             // groups and asynchronous reads that stall
-  uint64_t stall_us_max = 2'000'000;
+  uint32_t async_reads = 100'000;        // reads that complete asynchronously
+  uint32_t read_errors = 0;              // reads that fail
+  uint32_t sync_failures = 0;            // groups (`buffered`: and syncs) that fail
+  uint32_t corruptions = 0;              // groups after which a durable record is corrupted
+  uint32_t silent_corruptions = 10'000;  // corruptions that the disk's checksum misses
+  uint32_t stalls = 0;                   // groups and asynchronous reads that stall
+  uint64_t max_stall_us = 2'000'000;
 };
 
 }  // namespace vordb::sim

@@ -93,7 +93,7 @@ void SimDiskImage::enqueue(Group&& turn) {
 void SimDiskImage::begin_write() {
   if (is_writing() || queue_.empty()) return;
   in_flight_.swap(queue_);
-  write_due_us_ = draw_due_us(Decision::kWriteTime, knobs_.write_us_min, knobs_.write_us_max);
+  write_due_us_ = draw_due_us(Decision::kWriteTime, knobs_.min_write_us, knobs_.max_write_us);
 }
 
 void SimDiskImage::apply(const Group& group) {
@@ -125,7 +125,7 @@ uint64_t SimDiskImage::draw_due_us(Decision decision, uint64_t min_us, uint64_t 
   if (chance(Decision::kStallDisk, knobs_.stalls)) {
     ++fault_counts_[DiskFault::kStall].injected;
     ++fault_counts_[DiskFault::kStall].observed;
-    due_us += choices_.between(Decision::kStallTime, 0, knobs_.stall_us_max);
+    due_us += choices_.between(Decision::kStallTime, 0, knobs_.max_stall_us);
   }
   return due_us;
 }
@@ -140,7 +140,7 @@ std::optional<ReadResult> SimDiskImage::read(uint16_t shard, ActorId actor, OpId
   if (!is_async && result.status.ok()) return result;
   const bool as_of_request = !result.status.ok() || request.snapshot != 0 ||
                              choices_.below(Decision::kReadViewTime, 2) == 0;
-  const uint64_t due_us = draw_due_us(Decision::kReadTime, knobs_.read_us_min, knobs_.read_us_max);
+  const uint64_t due_us = draw_due_us(Decision::kReadTime, knobs_.min_read_us, knobs_.max_read_us);
   AsyncRead& read = async_reads_.emplace_back(
       AsyncRead{shard, actor, op, request, std::nullopt, records_.group_count(), due_us, *now_us_});
   if (as_of_request) {
@@ -262,9 +262,9 @@ std::pair<uint64_t, uint64_t> SimDiskImage::fingerprint() const {
 namespace {
 
 // A restored copy may differ in every record. This many marks suffice to observe the fault.
-constexpr size_t kMarksMax = 1024;
+constexpr size_t kMaxMarks = 1024;
 // Roughly one block of small records.
-constexpr uint64_t kCorruptRecordsMax = 4;
+constexpr uint64_t kMaxCorruptRecords = 4;
 
 bool has_same_value(const SimRecord* one, const SimRecord& other) {
   return one != nullptr && one->value == other.value;
@@ -291,7 +291,7 @@ const char* to_string(DiskFault fault) {
     case DiskFault::kCorruption:
       return "corruption";
     case DiskFault::kSilentCorruption:
-      return "silent_rot";
+      return "silent_corruption";
     case DiskFault::kStaleRead:
       return "stale_read";
     case DiskFault::kStall:
@@ -362,10 +362,12 @@ void SimDiskImage::crash(CrashKind kind) {
 void SimDiskImage::crash_with_outcome(CrashKind kind, size_t surviving_groups, bool is_torn) {
   const size_t at_risk = groups_at_risk(kind);
   VORDB_ASSERT(surviving_groups <= at_risk, "more groups kept than were at risk");
-  VORDB_ASSERT(!is_torn || surviving_groups < at_risk, "a torn group requires at least one lost group");
+  VORDB_ASSERT(!is_torn || surviving_groups < at_risk,
+               "a torn group requires at least one lost group");
   const size_t unsynced = at_risk - (is_writing() ? 1 : 0);
   if (is_writing()) {
-    const DiskFault lost = is_torn && surviving_groups == unsynced ? DiskFault::kTornGroup : DiskFault::kLostGroup;
+    const DiskFault lost =
+        is_torn && surviving_groups == unsynced ? DiskFault::kTornGroup : DiskFault::kLostGroup;
     if (surviving_groups == at_risk) {
       mark_kept(in_flight_);
     } else {
@@ -420,7 +422,8 @@ void SimDiskImage::mark_kept(const Group& group) {
 // ---- Space, stalls and bit rot
 
 void SimDiskImage::set_space(SpaceLevel space) {
-  if (space != SpaceLevel::kSufficient && space_ == SpaceLevel::kSufficient) ++fault_counts_[DiskFault::kNoSpace].injected;
+  if (space != SpaceLevel::kSufficient && space_ == SpaceLevel::kSufficient)
+    ++fault_counts_[DiskFault::kNoSpace].injected;
   space_ = space;
 }
 
@@ -451,7 +454,9 @@ bool SimDiskImage::inject_corruption(bool is_detectable, Family from_family) {
       if (has_same_value(snapshot.second.find(family, to.key), from))
         snapshot.second.set(family, to);
     }
-    mark(family, to.key, to.corruption == RecordCorruption::kSilent ? DiskFault::kSilentCorruption : DiskFault::kCorruption);
+    mark(family, to.key,
+         to.corruption == RecordCorruption::kSilent ? DiskFault::kSilentCorruption
+                                                    : DiskFault::kCorruption);
     records_.set(family, std::move(to));
   };
   auto at = std::next(records_.family(family).begin(), ptrdiff_t(skip));
@@ -465,7 +470,7 @@ bool SimDiskImage::inject_corruption(bool is_detectable, Family from_family) {
     ++fault_counts_[DiskFault::kSilentCorruption].injected;
     return true;
   }
-  const uint64_t run = choices_.between(Decision::kCorruptionLength, 1, kCorruptRecordsMax);
+  const uint64_t run = choices_.between(Decision::kCorruptionLength, 1, kMaxCorruptRecords);
   std::vector<SimRecordStore::RecordPtr> block;
   for (; block.size() < run && at != records_.family(family).end(); ++at) block.push_back(*at);
   for (const SimRecordStore::RecordPtr& from : block) {
@@ -512,7 +517,7 @@ void SimDiskImage::replace(SimRecordStore records, DiskFault fault) {
     for (const SimRecordStore::RecordPtr& record : before.family(family)) {
       const SimRecord* now = records_.find(family, record->key);
       if (now == nullptr || *now != *record) mark(family, record->key, fault);
-      if (unobserved_faults_.size() >= kMarksMax) return;
+      if (unobserved_faults_.size() >= kMaxMarks) return;
     }
   }
 }
@@ -520,26 +525,30 @@ void SimDiskImage::replace(SimRecordStore records, DiskFault fault) {
 // ---- Marks
 
 void SimDiskImage::mark(Family family, std::string_view key, DiskFault fault) {
-  if (unobserved_faults_.size() >= kMarksMax) return;
+  if (unobserved_faults_.size() >= kMaxMarks) return;
   unobserved_faults_[{family, std::string(key)}] = fault;
 }
 
 void SimDiskImage::unmark(const Batch::Write& write) {
   const auto at = unobserved_faults_.lower_bound({write.family, std::string(write.key)});
   if (write.kind != Batch::Kind::kDeleteRange) {
-    if (at != unobserved_faults_.end() && at->first.first == write.family && at->first.second == write.key) {
+    if (at != unobserved_faults_.end() && at->first.first == write.family &&
+        at->first.second == write.key) {
       unobserved_faults_.erase(at);
     }
     return;
   }
   if (write.key >= write.value) return;
-  unobserved_faults_.erase(at, unobserved_faults_.lower_bound({write.family, std::string(write.value)}));
+  unobserved_faults_.erase(
+      at, unobserved_faults_.lower_bound({write.family, std::string(write.value)}));
 }
 
 void SimDiskImage::count_observed_faults(const ReadRequest& request, const ReadResult& result) {
   auto at = unobserved_faults_.lower_bound({request.family, request.begin});
   if (request.is_point()) {
-    if (at == unobserved_faults_.end() || at->first != std::make_pair(request.family, request.begin)) return;
+    if (at == unobserved_faults_.end() ||
+        at->first != std::make_pair(request.family, request.begin))
+      return;
     ++fault_counts_[at->second].observed;
     unobserved_faults_.erase(at);
     return;

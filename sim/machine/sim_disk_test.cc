@@ -96,8 +96,8 @@ TEST_CASE("sim disk: batches committed during a write form the next group") {
 
 TEST_CASE("sim disk: a group does not complete before its write latency has passed") {
   Node node;
-  node.image.knobs().write_us_min = 500;
-  node.image.knobs().write_us_max = 500;
+  node.image.knobs().min_write_us = 500;
+  node.image.knobs().max_write_us = 500;
   node.commit(put("a", "1"));
   CHECK(node.image.next_due_us() == 500);
   node.now_us = 499;
@@ -297,8 +297,8 @@ TEST_CASE("sim disk: an asynchronous read returns data as of its request or its 
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     Node node(seed);
     node.image.knobs().async_reads = 1'000'000;
-    node.image.knobs().read_us_min = 10'000;
-    node.image.knobs().read_us_max = 10'000;
+    node.image.knobs().min_read_us = 10'000;
+    node.image.knobs().max_read_us = 10'000;
     node.commit_durably(put("a", "old"));
     CHECK_FALSE(node.disk->read(ActorId{}, 1, point("a")).has_value());
     node.commit_durably(put("a", "new"));
@@ -440,7 +440,8 @@ TEST_CASE("sim disk: equal seeds give equal disks, and every random fault is inj
   for (const DiskFault fault :
        {DiskFault::kLostGroup, DiskFault::kTornGroup, DiskFault::kKeptGroup,
         DiskFault::kLostAcknowledgedGroup, DiskFault::kSyncFailure, DiskFault::kReadError,
-        DiskFault::kCorruption, DiskFault::kSilentCorruption, DiskFault::kStaleRead, DiskFault::kStall}) {
+        DiskFault::kCorruption, DiskFault::kSilentCorruption, DiskFault::kStaleRead,
+        DiskFault::kStall}) {
     INFO(to_string(fault));
     CHECK(counts[fault].injected > 0);
     CHECK(counts[fault].observed > 0);

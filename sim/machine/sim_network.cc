@@ -28,7 +28,7 @@ void SimNetwork::send_local(Envelope&& envelope) {
   uint64_t& last_us = last_arrival_us_[envelope.to.shard];
   const uint64_t delay_us = 1 + host_->chooser()
                                     .stream(StreamKind::kShard, stream_)
-                                    .below(Decision::kLocalDelay, kLocalDelayUsMax);
+                                    .below(Decision::kLocalDelay, kMaxLocalDelayUs);
   last_us = std::max(last_us, host_->now_us() + delay_us);
   host_->deliver_local(std::move(envelope), last_us);
 }

@@ -1,7 +1,7 @@
 // The simulated implementation of Network, one per shard. Messages between the shards of a node
 // arrive exactly once and in order, after a short delay. Responses go to the client's connection.
-// Messages for other nodes are serialized here, sent over a link (sim/machine/link_matrix.h), and parsed
-// by the receiver.
+// Messages for other nodes are serialized here, sent over a link (sim/machine/link_matrix.h), and
+// parsed by the receiver.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +41,7 @@ class SimNetworkHost {
 
 class SimNetwork : public Network {
  public:
-  static constexpr uint64_t kLocalDelayUsMax = 20;
+  static constexpr uint64_t kMaxLocalDelayUs = 20;
 
   // `stream` is the index of the random stream for delays between shards.
   SimNetwork(SimNetworkHost& host, uint16_t shards, uint32_t stream = 0)

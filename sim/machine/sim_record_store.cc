@@ -12,7 +12,8 @@ uint64_t bytes_of(const vordb::Record& record) { return record.key.size() + reco
 
 ReadResult checksum_error(Family family) {
   ReadResult result;
-  result.status = absl::DataLossError("column family " + std::to_string(family) + ": checksum mismatch");
+  result.status =
+      absl::DataLossError("column family " + std::to_string(family) + ": checksum mismatch");
   return result;
 }
 

@@ -18,7 +18,7 @@ namespace vordb::sim {
 enum class RecordCorruption : uint8_t {
   kNone,
   kDetectable,  // the disk's checksum detects it
-  kSilent,  // flipped bits that the disk's checksum misses
+  kSilent,      // flipped bits that the disk's checksum misses
 };
 
 // Immutable once stored, because copies share it.

@@ -8,7 +8,7 @@ namespace {
 
 // Limits per value: the bytes compared, the context around a difference, and the bytes shown.
 constexpr size_t kComparedBytes = 4000;
-constexpr size_t kComparedBytesMax = 256'000;  // if the difference is beyond kComparedBytes
+constexpr size_t kMaxComparedBytes = 256'000;  // if the difference is beyond kComparedBytes
 constexpr size_t kContextBytes = 20;
 constexpr size_t kValueBytes = 160;
 
@@ -20,7 +20,8 @@ std::string text_of(std::string_view actor, const std::vector<StateChange>& chan
   return text;
 }
 
-void trim_to_difference(std::string& before, std::string& after, size_t context_bytes, size_t max_bytes) {
+void trim_to_difference(std::string& before, std::string& after, size_t context_bytes,
+                        size_t max_bytes) {
   const size_t shorter = std::min(before.size(), after.size());
   size_t front = 0, back = 0;
   while (front < shorter && before[front] == after[front]) ++front;
@@ -28,7 +29,8 @@ void trim_to_difference(std::string& before, std::string& after, size_t context_
          before[before.size() - 1 - back] == after[after.size() - 1 - back])
     ++back;
   for (std::string* text : {&before, &after}) {
-    if (back > context_bytes) text->replace(text->size() - (back - context_bytes), std::string::npos, "...");
+    if (back > context_bytes)
+      text->replace(text->size() - (back - context_bytes), std::string::npos, "...");
     if (front > context_bytes) text->replace(0, front - context_bytes, "...");
     if (text->size() > max_bytes) text->replace(max_bytes, std::string::npos, "...");
   }
@@ -47,7 +49,7 @@ std::map<ActorId, std::vector<StateChange>> changes_of(const Shard& before, cons
   after.diff_values(before, kComparedBytes, add);
   if (truncated) {
     changed.clear();
-    after.diff_values(before, kComparedBytesMax, add);
+    after.diff_values(before, kMaxComparedBytes, add);
   }
   return changed;
 }

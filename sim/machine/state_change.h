@@ -23,7 +23,8 @@ std::string text_of(std::string_view actor, const std::vector<StateChange>& chan
 
 // Trims two values to the part that differs, with `context_bytes` on either side. Each is then
 // truncated to `max_bytes`. Omitted text is replaced by "...".
-void trim_to_difference(std::string& before, std::string& after, size_t context_bytes, size_t max_bytes);
+void trim_to_difference(std::string& before, std::string& after, size_t context_bytes,
+                        size_t max_bytes);
 
 // The fields that differ between two states of a shard, by actor.
 std::map<ActorId, std::vector<StateChange>> changes_of(const Shard& before, const Shard& after);

@@ -41,7 +41,7 @@ inline constexpr const char* kNodeStop = "stops";
 // The outcome of sending a peer message.
 enum class DeliveryResult : uint8_t {
   kArrived,
-  kLost,        // dropped at random
+  kLost,  // dropped at random
   kLinkCut,
   kQueueFull,
   kResetOnSend,

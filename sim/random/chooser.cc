@@ -14,9 +14,9 @@ namespace {
 // The search window in a loose script; more than the draws of any one client call.
 constexpr size_t kLookAhead = 64;
 // A draw still matches a scripted decision that was due this much earlier.
-constexpr uint64_t kLateUsMax = 100;
+constexpr uint64_t kMaxLateUs = 100;
 // A scripted fault may be applied this much before its recorded time.
-constexpr uint64_t kEarlyUsMax = 1000;
+constexpr uint64_t kMaxEarlyUs = 1000;
 
 // Streams that are shared by the messages, writes or turns of many operations. Removing an
 // operation leaves gaps in them, so their decisions are matched by time. Other streams are matched
@@ -30,7 +30,7 @@ bool is_matched_by_time(StreamKind kind) {
     case StreamKind::kArrival:
     case StreamKind::kConnection:
     case StreamKind::kCrashPoint:
-    case StreamKind::kSite:
+    case StreamKind::kFaultPoint:
       return true;
     default:
       return false;
@@ -115,8 +115,8 @@ std::string text_of(const Divergence& divergence) {
   if (!divergence.recorded)
     return where + "the recording has no more decisions in this stream, but the run drew " +
            describe_draw(actual);
-  return where + "the recording has " + describe_draw(*divergence.recorded) + ", but the run drew " +
-         describe_draw(actual);
+  return where + "the recording has " + describe_draw(*divergence.recorded) +
+         ", but the run drew " + describe_draw(actual);
 }
 
 Chooser::Chooser(uint64_t seed) : seed_(seed) {}
@@ -168,7 +168,8 @@ uint64_t Chooser::unused_decisions() const {
   uint64_t left = 0;
   for (const auto& [stream, drawn] : script_->streams) {
     const std::vector<StreamState>& states = streams_[size_t(stream.kind)];
-    left += drawn.size() - (stream.index < states.size() ? states[stream.index].script_position : 0);
+    left +=
+        drawn.size() - (stream.index < states.size() ? states[stream.index].script_position : 0);
   }
   return left;
 }
@@ -177,16 +178,17 @@ void Chooser::look_ahead(StreamState& state, Draw& drawn) {
   const std::vector<Draw>& script = *state.script;
   const bool timed = is_matched_by_time(drawn.stream.kind);
   const auto is_due = [&](const Draw& one) {
-    return one.time_us < drawn.time_us + kEarlyUsMax && one.value != 0 &&
+    return one.time_us < drawn.time_us + kMaxEarlyUs && one.value != 0 &&
            is_fault_decision(one.decision);
   };
   while (timed && state.script_position < script.size() &&
-         script[state.script_position].time_us + kLateUsMax < drawn.time_us && !is_due(script[state.script_position]))
+         script[state.script_position].time_us + kMaxLateUs < drawn.time_us &&
+         !is_due(script[state.script_position]))
     ++state.script_position;
   const size_t end = std::min(script.size(), state.script_position + kLookAhead);
   size_t found = end;
   for (size_t at = state.script_position; at < end; ++at) {
-    if (timed && script[at].time_us > drawn.time_us + kEarlyUsMax) break;
+    if (timed && script[at].time_us > drawn.time_us + kMaxEarlyUs) break;
     if (script[at].decision != drawn.decision) continue;
     if (timed && script[at].time_us > drawn.time_us && !is_due(script[at])) continue;
     const bool exact = script[at].time_us == drawn.time_us || (timed && is_due(script[at]));
@@ -227,7 +229,8 @@ uint64_t Chooser::finish_draw(StreamState& state, Draw drawn) {
   drawn.event = event_;
   drawn.time_us = time_us_;
   if (state.script != nullptr) look_up(state, drawn);
-  if (forced_draw_ && forced_draw_->first == drawn.decision) drawn.value = std::exchange(forced_draw_, {})->second;
+  if (forced_draw_ && forced_draw_->first == drawn.decision)
+    drawn.value = std::exchange(forced_draw_, {})->second;
   if (sink_ != nullptr) sink_->on_draw(drawn);
   return drawn.value;
 }

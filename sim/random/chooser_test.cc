@@ -177,7 +177,7 @@ TEST_CASE("chooser: a loose script resynchronizes, and decisions that it lacks g
   script->streams[kOne] = {
       {0, 0, kOne, Decision::kSwitchNode, 2, 1}, {1, 0, kOne, Decision::kThinkTime, 100, 71},
       {2, 0, kOne, Decision::kSwitchNode, 2, 1}, {3, 0, kOne, Decision::kThinkTime, 100, 72},
-      {4, 0, kOne, Decision::kNode, 7, 5},         {5, 0, kOne, Decision::kResend, 2, 1}};
+      {4, 0, kOne, Decision::kNode, 7, 5},       {5, 0, kOne, Decision::kResend, 2, 1}};
   Chooser chooser(5), plain(5);
   chooser.replay_script(script);
   // Decisions before the match are skipped.
@@ -238,14 +238,15 @@ TEST_CASE("chooser: a loose script matches message faults by time") {
   second.replay_script(script);
   CHECK(send(second, 19'500).broken);
   CHECK(send(second, 30'050).delay == 50);
-  // An aimed crash moves to the next crash point of its kind.
+  // A targeted crash moves to the next crash point of its kind.
   const Stream moment{StreamKind::kCrashPoint, 2};
   script->streams[moment] = {{0, 0, moment, Decision::kInjectTargetedCrash, 2, 1, 30'000}};
-  Chooser aiming(5);
-  aiming.replay_script(script);
-  for (const auto& [time_us, aims] : {std::pair(20'000, false), {45'000, true}, {45'000, false}}) {
-    aiming.set_event(0, uint64_t(time_us));
-    CHECK(aiming.draw_chance(moment, Decision::kInjectTargetedCrash, 500'000) == aims);
+  Chooser targeting(5);
+  targeting.replay_script(script);
+  for (const auto& [time_us, injects] :
+       {std::pair(20'000, false), {45'000, true}, {45'000, false}}) {
+    targeting.set_event(0, uint64_t(time_us));
+    CHECK(targeting.draw_chance(moment, Decision::kInjectTargetedCrash, 500'000) == injects);
   }
   // The script and the generator never produce the same 64-bit identifier.
   Script names;

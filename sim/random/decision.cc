@@ -169,8 +169,8 @@ std::string text_of(Stream stream) {
                         stream.kind == StreamKind::kOperator;
   if (of_fault && stream.index < kFaultKinds)
     return std::string(to_string(stream.kind)) + " " + to_string(FaultKind(stream.index));
-  if (stream.kind == StreamKind::kSite && stream.index < site_count())
-    return std::string(to_string(stream.kind)) + " " + site_name(stream.index);
+  if (stream.kind == StreamKind::kFaultPoint && stream.index < fault_point_count())
+    return std::string(to_string(stream.kind)) + " " + fault_point_name(stream.index);
   return std::string(to_string(stream.kind)) + " " + std::to_string(stream.index);
 }
 

@@ -19,25 +19,26 @@ enum class StreamKind : uint8_t {
   kUnnamed,     // tests and harnesses only
   kWorld,       // run-wide settings and start times
   kMachine,     // by machine: restart delays
-  kShard,  // by machine and shard: timers, event batching and local message delays
+  kShard,       // by machine and shard: timers, event batching and local message delays
   kRandom,      // by machine and shard: the node's own Random
   kDisk,        // by machine
   kLink,        // by sender and receiver
   kArrival,     // by sender and receiver: whether an arriving message is delivered
   kConnection,  // by client: request and response delays
   kClient,      // by client: timing, target node and timeouts
-  kRequests,       // by client: the contents of requests
-  kPipeline,  // by client: pipelined requests
+  kRequests,    // by client: the contents of requests
+  kPipeline,    // by client: pipelined requests
   kFault,       // by FaultKind: whether it is enabled, and when it is due
   kInjection,   // by FaultKind: its target and parameters
   kCrashPoint,  // by machine and CrashPoint: whether to crash there
-  kOperator,  // by FaultKind: administrative actions
-  kKnobs,  // tuning constants; 0: whether to randomize them; from 1, by machine: their values
-  kFaultPointSetup,  // from 1, by fault point (rare-behavior hook): whether it is enabled, and its rate
-  kSite,  // by fault point: whether it fires
-  kUsers,       // changes to users
-  kPermanentFaults,   // the permanent faults, and the restarts during them
-  kOpenLoop,    // the open-loop load
+  kOperator,    // by FaultKind: administrative actions
+  kKnobs,       // tuning constants; 0: whether to randomize them; from 1, by machine: their values
+  kFaultPointSetup,  // from 1, by fault point (rare-behavior hook): whether it is enabled, and its
+                     // rate
+  kFaultPoint,       // by fault point: whether it fires
+  kUsers,            // changes to users
+  kPermanentFaults,  // the permanent faults, and the restarts during them
+  kOpenLoop,         // the open-loop load
 };
 inline constexpr size_t kStreamKinds = size_t(StreamKind::kOpenLoop) + 1;
 const char* to_string(StreamKind kind);
@@ -168,7 +169,7 @@ enum class Decision : uint8_t {
   kAllowDeletedUser,
   kUser,
   kUserChangeCount,
-  kRights,
+  kPermissions,
   kIsPrefix,
   kPrefix,
   kGrant,

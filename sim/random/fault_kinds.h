@@ -12,17 +12,17 @@
 namespace vordb::sim {
 
 enum class FaultKind : uint8_t {
-  kCrash,        // kill -9: data in the kernel's page cache survives
-  kPowerLoss,    // unsynced data is kept, lost or torn
+  kCrash,          // kill -9: data in the kernel's page cache survives
+  kPowerLoss,      // unsynced data is kept, lost or torn
   kTargetedCrash,  // a crash or power loss at a CrashPoint
-  kClockStep,    // the wall clock jumps, as when set by an administrator or ntpd
-  kClockDrift,   // the clock runs fast or slow by up to 500 parts per million
-  kPause,        // the process is suspended (SIGSTOP, VM migration)
-  kSlowDisk,     // the disk stalls
-  kNoSpace,      // the device is nearly full for a while
-  kSyncFailure,  // a sync fails and the node must stop
-  kReadError,    // a read returns an I/O error
-  kBitRot,       // stored bytes are corrupted
+  kClockStep,      // the wall clock jumps, as when set by an administrator or ntpd
+  kClockDrift,     // the clock runs fast or slow by up to 500 parts per million
+  kPause,          // the process is suspended (SIGSTOP, VM migration)
+  kSlowDisk,       // the disk stalls
+  kNoSpace,        // the device is nearly full for a while
+  kSyncFailure,    // a sync fails and the node must stop
+  kReadError,      // a read returns an I/O error
+  kBitRot,         // stored bytes are corrupted
   // ---- Cluster faults
   kCrashAll,     // a crash or power loss of every machine at once
   kLoss,         // some links lose messages
@@ -39,14 +39,14 @@ enum class FaultKind : uint8_t {
   kWipe,         // a machine restarts with an empty disk and rejoins
   kRestore,      // a machine restarts with an older copy of its disk
   // ---- Administrative actions
-  kJoin,     // a new machine joins
-  kLeave,    // a machine leaves and is shut down as soon as that is allowed
-  kRemove,   // a machine fails permanently and is removed
-  kReplace,  // a machine fails permanently and is replaced by a new one
-  kUpgrade,  // a machine restarts with the current version; all start on the previous one
+  kJoin,              // a new machine joins
+  kLeave,             // a machine leaves and is shut down as soon as that is allowed
+  kRemove,            // a machine fails permanently and is removed
+  kReplace,           // a machine fails permanently and is replaced by a new one
+  kUpgrade,           // a machine restarts with the current version; all start on the previous one
   kAddressChange,     // one or two machines restart at new or swapped addresses
   kAddressChangeAll,  // all machines change their addresses at once
-  kClone,    // a second node is started on a clone of a machine's disk
+  kClone,             // a second node is started on a clone of a machine's disk
 };
 inline constexpr int kFaultKinds = int(FaultKind::kClone) + 1;
 const char* to_string(FaultKind kind);
@@ -73,20 +73,20 @@ constexpr bool is_address_fault(FaultKind kind) {
 
 // The points in a node's execution at which a crash is most likely to expose a bug.
 enum class CrashPoint : uint8_t {
-  kCommitQueued,   // a batch is being written
-  kBatchDurable,        // a batch is durable, but its shard has not been notified
-  kResponseSent,      // a success response has just been sent
+  kCommitQueued,  // a batch is being written
+  kBatchDurable,  // a batch is durable, but its shard has not been notified
+  kResponseSent,  // a success response has just been sent
   kStartup,       // between two steps of startup
   kExpiredDataPurge,
   kConfigurationChange,  // a configuration was just sent to the shards
   // A peer message has just been sent:
-  kGossipSent,  // anti-entropy updates that another replica lacked
+  kGossipSent,        // anti-entropy updates that another replica lacked
   kSnapshotPartSent,  // a part of a snapshot
-  kPushRequestSent,  // a request to send entries to another replica, as for read repair
+  kPushRequestSent,   // a request to send entries to another replica, as for read repair
   kPaxosPromiseSent,
   kPaxosAcceptedSent,
   kPaxosChosenSent,  // a configuration that Paxos has chosen
-  kMoveReportSent,  // a progress report on partition moves
+  kMoveReportSent,   // a progress report on partition moves
 };
 inline constexpr int kCrashPoints = int(CrashPoint::kMoveReportSent) + 1;
 // Crash points that are reached so seldom that their crash probability is raised.
@@ -107,10 +107,10 @@ constexpr bool is_rare(CrashPoint point) {
 const char* to_string(CrashPoint point);
 
 // The maximum durations of transient faults.
-inline constexpr uint64_t kPauseUsMax = 5'000'000;
-inline constexpr uint64_t kNetworkFaultUsMax = 6'000'000;
+inline constexpr uint64_t kMaxPauseUs = 5'000'000;
+inline constexpr uint64_t kMaxNetworkFaultUs = 6'000'000;
 // The maximum extra delay per message on a slow link.
-inline constexpr uint32_t kSlowLinkUsMax = 400'000;
+inline constexpr uint32_t kMaxSlowLinkUs = 400'000;
 
 struct FaultPlan {
   // The mean time between two faults of each kind; 0: never. kTargetedCrash instead uses
@@ -118,13 +118,14 @@ struct FaultPlan {
   std::array<uint64_t, kFaultKinds> every_ms{};
   uint32_t targeted_crash_per_million = 0;
   // The maximum number of knobs (tuning constants) with non-default values in each process.
-  uint32_t random_knobs_max = 0;
+  uint32_t max_random_knobs = 0;
   // The share of fault points (rare-behavior hooks, core/env/buggify.h) that a run enables.
   uint32_t fault_points_per_million = 0;
   // Swarm testing: each fault kind, knob randomization, and the fault points as a whole are
   // independently disabled in half of the runs.
   bool swarm = true;
-  VORDB_FIELDS(FaultPlan, every_ms, targeted_crash_per_million, random_knobs_max, fault_points_per_million, swarm)
+  VORDB_FIELDS(FaultPlan, every_ms, targeted_crash_per_million, max_random_knobs,
+               fault_points_per_million, swarm)
 };
 
 // The wait for a fault is uniform between 1 us and this value; 0: the fault is never scheduled.

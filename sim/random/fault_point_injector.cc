@@ -14,89 +14,91 @@ namespace vordb::sim {
 namespace {
 
 // In the order of their enumerations.
-constexpr const char* kVnodeSites[] = {
-    "load_bypasses_cache",
-    "read_bypasses_cache",
-    "load_not_cached",
-    "read_not_cached",
-    "write_not_cached",
-    "delete_step_of_one",
-    "list_page_of_one",
-    "commits_empty_batch",
-    "rewrites_record",
-    "announces_later",
-    "announces_again",
-    "announcement_wants_reply",
-    "replies_twice",
-    "acks_twice",
-    "rejects_ack",
-    "drops_early_ack",
-    "delta_twice",
-    "delta_ends_early",
-    "gossips_in_flight",
-    "catches_up_early",
-    "gossips_later",
-    "gossip_of_one_dot",
-    "body_of_one_key",
-    "rejects_push",
-    "push_twice",
-    "abandons_fetch",
-    "fetches_later",
-    "fetches_anyway",
-    "pull_twice",
-    "pulls_at_once",
-    "sender_drops_session",
-    "sender_times_out",
-    "part_of_one",
-    "sweeps_later",
-    "sweep_page_of_one",
-    "trims_log_later",
-    "keeps_log_record",
-    "keeps_stored_result",
-    "purges_out_of_turn",
-    "purges_later",
-    "keeps_droppable_entry",
-    "strips_later",
-    "strips_one",
-    "scrubs_now",
-    "abandons_scrub",
-    "scrub_incomparable",
-    "hands_off_later",
-    "drops_later",
-    "stable_later",
-    "ticks_later",
+constexpr const char* kVnodeFaultPoints[] = {
+    "bypass_cache_on_load",
+    "bypass_cache_on_read",
+    "skip_caching_load",
+    "skip_caching_read",
+    "skip_caching_write",
+    "single_entry_delete_step",
+    "single_record_list_page",
+    "commit_empty_batch",
+    "rewrite_vnode_record",
+    "delay_announcement",
+    "repeat_announcement",
+    "request_announcement_reply",
+    "duplicate_mutation_reply",
+    "duplicate_ack",
+    "send_ack_as_rejection",
+    "reject_early_ack",
+    "duplicate_delta",
+    "flush_delta_early",
+    "gossip_in_flight_mutations",
+    "start_catch_up_early",
+    "delay_gossip",
+    "single_mutation_gossip",
+    "single_key_update_message",
+    "reject_push_request",
+    "duplicate_push",
+    "abort_snapshot_fetch",
+    "delay_snapshot_fetch",
+    "force_snapshot_fetch",
+    "duplicate_part_request",
+    "request_part_without_delay",
+    "drop_sender_session",
+    "time_out_sender_session",
+    "single_record_snapshot_part",
+    "delay_sweep",
+    "single_record_sweep_page",
+    "delay_log_trim",
+    "keep_log_record",
+    "keep_stored_result",
+    "purge_without_stagger",
+    "delay_purge",
+    "keep_obsolete_entry",
+    "delay_context_strip",
+    "strip_single_entry",
+    "start_scrub_early",
+    "abort_scrub",
+    "report_scrub_incomparable",
+    "delay_handoff",
+    "delay_erase",
+    "delay_stable_time",
+    "skip_tick",
 };
-constexpr const char* kShardSites[] = {
-    "resends_digest",
-    "reports_again",
-    "reports_later",
+constexpr const char* kShardFaultPoints[] = {
+    "resend_digest",
+    "repeat_shard_report",
+    "delay_shard_report",
 };
-constexpr const char* kCoordinatorSites[] = {
-    "avoids_local_replica",  "reads_twice",         "ignores_read_response", "ignores_ack",
-    "retries_at_once",       "skips_read_repair",   "mutates_twice",         "lists_one_by_one",
-    "list_fails_over_early", "repeats_quorum_read",
+constexpr const char* kCoordinatorFaultPoints[] = {
+    "avoid_local_replica",  "duplicate_read",     "ignore_read_response", "ignore_ack",
+    "retry_without_delay",  "skip_read_repair",   "duplicate_mutation",   "list_sequentially",
+    "fail_over_list_early", "repeat_quorum_read",
 };
-constexpr const char* kMembershipSites[] = {
-    "skips_heartbeat",  "sends_config_update", "requests_config_update",
-    "suspects_member",  "reports_moves",       "move_report_fails_over",
-    "proposes_at_once", "abandons_ballot",     "requests_twice",
-    "votes_twice",      "housekeeps_later",    "resets_empty_reports",
-    "bootstraps_later",
+constexpr const char* kMembershipFaultPoints[] = {
+    "skip_heartbeat",           "send_extra_config_update", "request_extra_config_update",
+    "suspect_member",           "send_move_report_early",   "fail_over_move_report",
+    "propose_progress_early",   "abandon_ballot",           "duplicate_paxos_request",
+    "duplicate_paxos_response", "delay_maintenance",        "restart_empty_check",
+    "delay_bootstrap",
 };
-static_assert(std::size(kVnodeSites) == size_t(VnodeSite::kSkipTick) + 1);
-static_assert(std::size(kShardSites) == size_t(ShardSite::kDelayShardReport) + 1);
-static_assert(std::size(kCoordinatorSites) == size_t(CoordinatorSite::kRepeatQuorumRead) + 1);
-static_assert(std::size(kMembershipSites) == size_t(MembershipSite::kDelayBootstrap) + 1);
+static_assert(std::size(kVnodeFaultPoints) == size_t(VnodeFaultPoint::kSkipTick) + 1);
+static_assert(std::size(kShardFaultPoints) == size_t(ShardFaultPoint::kDelayShardReport) + 1);
+static_assert(std::size(kCoordinatorFaultPoints) ==
+              size_t(CoordinatorFaultPoint::kRepeatQuorumRead) + 1);
+static_assert(std::size(kMembershipFaultPoints) ==
+              size_t(MembershipFaultPoint::kDelayBootstrap) + 1);
 
-struct Sites {
-  Site::Kind of;
+struct FaultPoints {
+  FaultPoint::Kind of;
   std::span<const char* const> names;
 };
-constexpr Sites kSites[] = {
-    {Site::Kind::kVnode, kVnodeSites},
-    {Site::Kind::kShard, kShardSites},
-    {Site::Kind::kCoordinator, kCoordinatorSites},
-    {Site::Kind::kMembership, kMembershipSites},
+constexpr FaultPoints kFaultPoints[] = {
+    {FaultPoint::Kind::kVnode, kVnodeFaultPoints},
+    {FaultPoint::Kind::kShard, kShardFaultPoints},
+    {FaultPoint::Kind::kCoordinator, kCoordinatorFaultPoints},
+    {FaultPoint::Kind::kMembership, kMembershipFaultPoints},
 };
 
 // Each enabled fault point fires at one of these rates.
@@ -108,55 +110,58 @@ constexpr uint32_t kPushesPerMillion = 20'000;
 
 }  // namespace
 
-size_t site_count() {
+size_t fault_point_count() {
   size_t count = 0;
-  for (const Sites& sites : kSites) count += sites.names.size();
+  for (const FaultPoints& fault_points : kFaultPoints) count += fault_points.names.size();
   return count;
 }
 
-size_t index_of(Site site) {
+size_t index_of(FaultPoint fault_point) {
   size_t before = 0;
-  for (const Sites& sites : kSites) {
-    if (sites.of == site.kind) return before + site.index;
-    before += sites.names.size();
+  for (const FaultPoints& fault_points : kFaultPoints) {
+    if (fault_points.of == fault_point.kind) return before + fault_point.index;
+    before += fault_points.names.size();
   }
   return before;
 }
 
-const char* site_name(size_t index) {
-  for (const Sites& sites : kSites) {
-    if (index < sites.names.size()) return sites.names[index];
-    index -= sites.names.size();
+const char* fault_point_name(size_t index) {
+  for (const FaultPoints& fault_points : kFaultPoints) {
+    if (index < fault_points.names.size()) return fault_points.names[index];
+    index -= fault_points.names.size();
   }
   return "";
 }
 
 std::optional<size_t> find_fault_point(std::string_view name) {
-  for (size_t index = 0; index < site_count(); ++index) {
-    if (name == site_name(index)) return index;
+  for (size_t index = 0; index < fault_point_count(); ++index) {
+    if (name == fault_point_name(index)) return index;
   }
   return std::nullopt;
 }
 
 FaultPointInjector::FaultPointInjector(const FaultPlan& plan, Chooser& chooser) {
   if (plan.fault_points_per_million == 0) return;
-  if (plan.swarm && !chooser.stream(StreamKind::kFaultPointSetup).chance(Decision::kEnableFaultPoints, 500'000))
+  if (plan.swarm &&
+      !chooser.stream(StreamKind::kFaultPointSetup).chance(Decision::kEnableFaultPoints, 500'000))
     return;
-  for (size_t site = 0; site < site_count(); ++site) {
-    const ChoiceStream choices = chooser.stream(StreamKind::kFaultPointSetup, uint32_t(site) + 1);
+  for (size_t fault_point = 0; fault_point < fault_point_count(); ++fault_point) {
+    const ChoiceStream choices =
+        chooser.stream(StreamKind::kFaultPointSetup, uint32_t(fault_point) + 1);
     if (!choices.chance(Decision::kEnableFaultPoint, plan.fault_points_per_million)) continue;
-    stats_.sites[site].is_enabled = true;
-    per_million_[site] = kPerMillion[choices.below(Decision::kFaultPointRate, std::size(kPerMillion))];
+    stats_.fault_points[fault_point].is_enabled = true;
+    per_million_[fault_point] =
+        kPerMillion[choices.below(Decision::kFaultPointRate, std::size(kPerMillion))];
   }
-  uint32_t& pushes = per_million_[index_of(VnodeSite::kRejectPushRequest)];
+  uint32_t& pushes = per_million_[index_of(VnodeFaultPoint::kRejectPushRequest)];
   pushes = std::min(pushes, kPushesPerMillion);
 }
 
 bool FaultPointInjector::should_fire(size_t index, Chooser& chooser) {
-  SiteStats::Count& count = stats_.sites[index];
+  FaultPointStats::Count& count = stats_.fault_points[index];
   if (!count.is_enabled) return false;
   ++count.reach_count;
-  const bool fired = chooser.stream(StreamKind::kSite, uint32_t(index))
+  const bool fired = chooser.stream(StreamKind::kFaultPoint, uint32_t(index))
                          .chance(Decision::kFireFaultPoint, per_million_[index]);
   count.fire_count += fired;
   return fired;

@@ -14,20 +14,22 @@
 namespace vordb::sim {
 
 // Fault points are numbered from 0: vnodes first, then shards, coordinators and membership.
-size_t site_count();
-size_t index_of(Site site);
-const char* site_name(size_t index);
+size_t fault_point_count();
+size_t index_of(FaultPoint fault_point);
+const char* fault_point_name(size_t index);
 std::optional<size_t> find_fault_point(std::string_view name);
 
-struct SiteStats {
+struct FaultPointStats {
   struct Count {
     bool is_enabled = false;
     uint64_t reach_count = 0;  // while it was enabled and faults were active
     uint64_t fire_count = 0;
   };
-  std::vector<Count> sites = std::vector<Count>(site_count());  // by number
+  std::vector<Count> fault_points = std::vector<Count>(fault_point_count());  // by number
 
-  const Count& operator[](Site site) const { return sites[index_of(site)]; }
+  const Count& operator[](FaultPoint fault_point) const {
+    return fault_points[index_of(fault_point)];
+  }
 };
 
 class FaultPointInjector {
@@ -36,11 +38,11 @@ class FaultPointInjector {
 
   // Called when a node reaches the fault point with this number.
   bool should_fire(size_t index, Chooser& chooser);
-  const SiteStats& stats() const { return stats_; }
+  const FaultPointStats& stats() const { return stats_; }
 
  private:
-  SiteStats stats_;
-  std::vector<uint32_t> per_million_ = std::vector<uint32_t>(site_count());
+  FaultPointStats stats_;
+  std::vector<uint32_t> per_million_ = std::vector<uint32_t>(fault_point_count());
 };
 
 }  // namespace vordb::sim

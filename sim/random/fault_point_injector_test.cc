@@ -7,25 +7,27 @@
 
 #include "core/env/membership_fault_points.h"
 
-namespace site_faults_test {
+namespace fault_point_injector_test {
 
 using namespace vordb;
 using namespace vordb::sim;
 
 TEST_CASE("fault points: each has a unique name") {
   std::set<std::string> names;
-  for (size_t site = 0; site < site_count(); ++site) {
-    CHECK(names.insert(site_name(site)).second);
-    CHECK(find_fault_point(site_name(site)) == site);
+  for (size_t fault_point = 0; fault_point < fault_point_count(); ++fault_point) {
+    CHECK(names.insert(fault_point_name(fault_point)).second);
+    CHECK(find_fault_point(fault_point_name(fault_point)) == fault_point);
   }
-  CHECK(std::string(site_name(index_of(MembershipSite::kDelayBootstrap))) == "bootstraps_later");
+  CHECK(std::string(fault_point_name(index_of(MembershipFaultPoint::kDelayBootstrap))) ==
+        "delay_bootstrap");
   CHECK_FALSE(find_fault_point("founds_never"));
 }
 
 TEST_CASE("fault points: disabled ones draw nothing, enabled ones fire at one of three rates") {
   Chooser chooser(3);
   FaultPointInjector none(FaultPlan{}, chooser);
-  for (size_t site = 0; site < site_count(); ++site) CHECK_FALSE(none.should_fire(site, chooser));
+  for (size_t fault_point = 0; fault_point < fault_point_count(); ++fault_point)
+    CHECK_FALSE(none.should_fire(fault_point, chooser));
   CHECK(chooser.draws() == 0);
 
   FaultPlan plan;
@@ -33,9 +35,9 @@ TEST_CASE("fault points: disabled ones draw nothing, enabled ones fire at one of
   plan.fault_points_per_million = 1'000'000;
   FaultPointInjector all(plan, chooser);
   std::set<uint64_t> rates;
-  for (size_t site = 0; site < site_count(); ++site) {
-    for (int i = 0; i < 5000; ++i) all.should_fire(site, chooser);
-    const SiteStats::Count& count = all.stats().sites[site];
+  for (size_t fault_point = 0; fault_point < fault_point_count(); ++fault_point) {
+    for (int i = 0; i < 5000; ++i) all.should_fire(fault_point, chooser);
+    const FaultPointStats::Count& count = all.stats().fault_points[fault_point];
     CHECK(count.is_enabled);
     CHECK(count.reach_count == 5000);
     CHECK(count.fire_count > 0);
@@ -50,13 +52,14 @@ TEST_CASE("fault points: all are disabled in half of the runs of a swarm") {
   int quiet = 0;
   for (uint64_t seed = 0; seed < 200; ++seed) {
     Chooser chooser(seed);
-    const FaultPointInjector sites(plan, chooser);
+    const FaultPointInjector fault_points(plan, chooser);
     bool any = false;
-    for (size_t site = 0; site < site_count(); ++site) any |= sites.stats().sites[site].is_enabled;
+    for (size_t fault_point = 0; fault_point < fault_point_count(); ++fault_point)
+      any |= fault_points.stats().fault_points[fault_point].is_enabled;
     quiet += !any;
   }
   CHECK(quiet > 70);
   CHECK(quiet < 130);
 }
 
-}  // namespace site_faults_test
+}  // namespace fault_point_injector_test

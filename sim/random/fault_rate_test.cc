@@ -19,8 +19,8 @@ FaultPlan plan_of(uint64_t every_ms) {
   return plan;
 }
 
-// Sums `runs` runs of `duration_us` each, in which the fault occurs at most `hits_max` times.
-FaultRate sum_of_runs(uint64_t every_ms, uint64_t duration_us, uint32_t runs, uint64_t hits_max) {
+// Sums `runs` runs of `duration_us` each, in which the fault occurs at most `max_hits` times.
+FaultRate sum_of_runs(uint64_t every_ms, uint64_t duration_us, uint32_t runs, uint64_t max_hits) {
   const FaultPlan plan = plan_of(every_ms);
   Chooser chooser(7);
   FaultRate sum;
@@ -28,7 +28,7 @@ FaultRate sum_of_runs(uint64_t every_ms, uint64_t duration_us, uint32_t runs, ui
     FaultRateTracker tracker(plan);
     tracker.arm(kKind, 0);
     uint64_t now_us = 0;
-    for (uint64_t hits = 0; hits < hits_max; ++hits) {
+    for (uint64_t hits = 0; hits < max_hits; ++hits) {
       now_us += 1 + chooser.below(longest_wait_us(plan, kKind));
       if (now_us > duration_us) break;
       tracker.record_due(kKind, now_us);

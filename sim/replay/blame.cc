@@ -78,9 +78,11 @@ class Blamer {
       for (auto next = std::next(points_.begin()); next != points_.end(); ++next) {
         const BlamePoint& low = std::prev(next)->second;
         const BlamePoint& high = next->second;
-        if (high.prefix_length - low.prefix_length < 2 || high.failed_forks < low.failed_forks + min_rise(options_.forks))
+        if (high.prefix_length - low.prefix_length < 2 ||
+            high.failed_forks < low.failed_forks + min_rise(options_.forks))
           continue;
-        if (before != nullptr && high.failed_forks - low.failed_forks <= after->failed_forks - before->failed_forks)
+        if (before != nullptr &&
+            high.failed_forks - low.failed_forks <= after->failed_forks - before->failed_forks)
           continue;
         before = &low;
         after = &high;
@@ -130,7 +132,8 @@ class Blamer {
   std::shared_ptr<const Script> kept_decisions(const BlamePoint& point) const {
     auto script = std::make_shared<Script>();
     script->is_complete = false;
-    for (uint64_t pos = point.prefix_length; pos > 0 && decisions_[pos - 1].event == point.event; --pos)
+    for (uint64_t pos = point.prefix_length; pos > 0 && decisions_[pos - 1].event == point.event;
+         --pos)
       script->streams[decisions_[pos - 1].stream].push_back(decisions_[pos - 1]);
     for (auto& [stream, drawn] : script->streams) std::reverse(drawn.begin(), drawn.end());
     return script;
@@ -153,7 +156,8 @@ class Blamer {
     while (world->now_us() <= kForkTimeFactor * times_us_.back() && world->advance()) {
     }
     const RunResult result = world->result();
-    return !result.findings.has_no_violations() && result.findings.violations()[0].property == blame_.property;
+    return !result.findings.has_no_violations() &&
+           result.findings.violations()[0].property == blame_.property;
   }
 
   const Recording& recording_;
@@ -172,15 +176,17 @@ std::string describe_jump(const BlameResult& blame, const BlameJump& jump) {
   const std::string rise = absl::StrCat(100 * jump.before.failed_forks / blame.forks, "% -> ",
                                         100 * jump.after.failed_forks / blame.forks, "%: ");
   if (jump.is_exact())
-    return absl::StrCat(rise, "decision ", jump.last_decision.number, ", ", text_of(jump.last_decision));
-  return absl::StrCat(rise, "one of decisions ", jump.before.prefix_length, " to ", jump.after.prefix_length - 1,
-                      ", events ", jump.before.event, " to ", jump.after.event);
+    return absl::StrCat(rise, "decision ", jump.last_decision.number, ", ",
+                        text_of(jump.last_decision));
+  return absl::StrCat(rise, "one of decisions ", jump.before.prefix_length, " to ",
+                      jump.after.prefix_length - 1, ", events ", jump.before.event, " to ",
+                      jump.after.event);
 }
 
 uint32_t min_rise(uint32_t forks) { return std::max<uint32_t>(1, (forks + 7) / 8); }
 
 absl::StatusOr<BlameResult> blame(const Recording& recording, const Scenario& scenario,
-                            const BlameOptions& options) {
+                                  const BlameOptions& options) {
   return Blamer(recording, scenario, options).run();
 }
 

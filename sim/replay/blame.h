@@ -51,7 +51,7 @@ struct BlameResult {
   uint64_t decisions = 0;
   std::vector<BlamePoint> curve;  // sorted by prefix length
   std::vector<BlameJump> jumps;   // largest first; each is at least min_rise()
-  bool is_complete = false;          // every jump is exact
+  bool is_complete = false;       // every jump is exact
 };
 
 // Formats a jump as "2% -> 97%: decision 412, " followed by a description of that decision.
@@ -62,6 +62,6 @@ uint32_t min_rise(uint32_t forks);
 
 // Returns FailedPrecondition if the run has no violation or the replay diverges from the recording.
 absl::StatusOr<BlameResult> blame(const Recording& recording, const Scenario& scenario,
-                            const BlameOptions& options);
+                                  const BlameOptions& options);
 
 }  // namespace vordb::sim

@@ -8,14 +8,14 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr size_t kCheckpointsMax = 256;
+constexpr size_t kMaxCheckpoints = 256;
 
 }  // namespace
 
 void CheckpointStore::maybe_save(const World& world) {
   if (world.event_count() % interval_ != 0) return;
   copies_[world.event_count()] = std::make_unique<const World>(world);
-  if (copies_.size() <= kCheckpointsMax) return;
+  if (copies_.size() <= kMaxCheckpoints) return;
   interval_ *= 2;
   std::erase_if(copies_, [&](const auto& copy) { return copy.first % interval_ != 0; });
 }

@@ -29,7 +29,7 @@ struct DdminResult {
 };
 
 template <typename Fails>
-DdminResult minimize(Numbers list, Fails fails, int tries_max = 1'000'000, size_t min_chunk = 1,
+DdminResult minimize(Numbers list, Fails fails, int max_tries = 1'000'000, size_t min_chunk = 1,
                      size_t parallelism = 1) {
   DdminResult result{std::move(list)};
   DdminList ddmin_list;
@@ -49,7 +49,7 @@ DdminResult minimize(Numbers list, Fails fails, int tries_max = 1'000'000, size_
     }
     return chunks.size();
   };
-  ddmin_list.has_time = [&] { return result.tries < tries_max; };
+  ddmin_list.has_time = [&] { return result.tries < max_tries; };
   ddmin_list.min_chunk = min_chunk;
   ddmin_list.parallelism = parallelism;
   result.finished = ddmin(ddmin_list);

@@ -36,7 +36,8 @@ Debugger::~Debugger() = default;
 
 bool Debugger::advance(World& world) const {
   const Event* next = world.next_event();
-  if (next != nullptr && dropped_ids_.contains(next->sequence)) world.force_next(Decision::kDeliver, 0);
+  if (next != nullptr && dropped_ids_.contains(next->sequence))
+    world.force_next(Decision::kDeliver, 0);
   return world.advance();
 }
 
@@ -70,7 +71,8 @@ void Debugger::go_to(uint64_t event) {
     }
   }
   if (this->event_count() == 0) return;
-  if (!previous_world_ || previous_world_->event_count() + 1 != this->event_count()) previous_world_ = world_at(this->event_count() - 1);
+  if (!previous_world_ || previous_world_->event_count() + 1 != this->event_count())
+    previous_world_ = world_at(this->event_count() - 1);
   last_event_ = describe_next(*previous_world_);
 }
 
@@ -106,7 +108,8 @@ std::optional<uint64_t> Debugger::find(
 
 std::vector<uint64_t> Debugger::causes(size_t max_events) const {
   std::vector<uint64_t> chain;
-  for (uint64_t number = event_count(); number != 0 && chain.size() < max_events; number = causes_[number - 1])
+  for (uint64_t number = event_count(); number != 0 && chain.size() < max_events;
+       number = causes_[number - 1])
     chain.push_back(number);
   return chain;
 }
@@ -167,7 +170,8 @@ absl::Status Debugger::set_dropped(uint64_t id, bool is_dropped) {
 
 Debugger::Branch Debugger::run_branch() const {
   Branch branch;
-  RecordingWriter writer(recording_.run, [&](std::string_view frame) { branch.recording += frame; });
+  RecordingWriter writer(recording_.run,
+                         [&](std::string_view frame) { branch.recording += frame; });
   const uint64_t draws = world_->decisions().draws();
   for (const Draw& drawn : decisions_->all()) {
     if (drawn.number < draws) writer.on_draw(drawn);
@@ -175,12 +179,13 @@ Debugger::Branch Debugger::run_branch() const {
   World world(*world_);
   world.record_to(&writer);
   while (advance(world)) {
-    if (world.event_count() % kMarkInterval == 0) writer.add_mark({world.event_count(), world.trace_hash()});
+    if (world.event_count() % kMarkInterval == 0)
+      writer.add_mark({world.event_count(), world.trace_hash()});
   }
   branch.result = world.result();
   branch.result.seed = recording_.run.seed;
-  writer.finish(
-      {branch.result.events, branch.result.random_draws, branch.result.hash, branch.result.outcome});
+  writer.finish({branch.result.events, branch.result.random_draws, branch.result.hash,
+                 branch.result.outcome});
   return branch;
 }
 

@@ -51,7 +51,7 @@ class Debugger {
     uint32_t node = 0;
     ActorId actor;
     std::string name;
-    std::string value;   // as text
+    std::string value;      // as text
     std::string old_value;  // the previous value; only set by changes()
   };
   // Returns the current state of one node. Values are truncated to `max_bytes`.
@@ -96,8 +96,8 @@ class Debugger {
   std::unique_ptr<DecisionReplayer> decisions_;
   std::optional<TimelineEvent> last_event_;
   CheckpointStore checkpoints_;
-  std::vector<uint64_t> causes_;  // the cause of each handled event
-  std::set<uint64_t> dropped_ids_;    // ids of the arrival events of dropped messages
+  std::vector<uint64_t> causes_;    // the cause of each handled event
+  std::set<uint64_t> dropped_ids_;  // ids of the arrival events of dropped messages
   bool has_ended_ = false;
 };
 

@@ -28,10 +28,10 @@ namespace vordb::sim {
 namespace {
 
 // Bounds a run that diverges from its script.
-constexpr uint64_t kEventsMax = 2'000'000;
+constexpr uint64_t kMaxEvents = 2'000'000;
 
 CandidateRun run(const Scenario& scenario, uint64_t seed, std::shared_ptr<Script> script) {
-  return run_candidate({scenario, seed, std::move(script)}, kEventsMax);
+  return run_candidate({scenario, seed, std::move(script)}, kMaxEvents);
 }
 
 // A script makes only a few calls, so the scenario's minimums would mark it UNDER-TESTED.
@@ -46,7 +46,7 @@ Scenario without_minimum(const Scenario& scenario) {
 std::string golden_output(const CandidateRun& attempt) {
   const Timeline timeline = build_timeline(attempt.recording, attempt.scenario);
   std::string text;
-  for (const std::string& line : summarize_timeline(timeline, kGoldenLinesMax).lines)
+  for (const std::string& line : summarize_timeline(timeline, kMaxGoldenLines).lines)
     absl::StrAppend(&text, line, "\n");
   return absl::StrCat(text, "result ", to_string(timeline.outcome), "\n");
 }
@@ -109,7 +109,7 @@ std::string run_golden(const GoldenScript& golden) {
 }
 
 absl::StatusOr<GoldenScript> promote(const Recording& recording, const Scenario& scenario,
-                               const std::function<bool()>& has_time) {
+                                     const std::function<bool()>& has_time) {
   GoldenScript golden;
   golden.scenario = without_minimum(scenario);
   golden.seed = recording.run.seed;
@@ -147,10 +147,10 @@ absl::StatusOr<GoldenScript> promote(const Recording& recording, const Scenario&
     return size_t{0};
   };
   ddmin(list);
-  if (remaining.size() > kGoldenDecisionsMax)
+  if (remaining.size() > kMaxGoldenDecisions)
     return absl::FailedPreconditionError(
         absl::StrCat(remaining.size(), " decisions remain, but a golden script allows at most ",
-                     kGoldenDecisionsMax, "; shrink the run first or allow more time"));
+                     kMaxGoldenDecisions, "; shrink the run first or allow more time"));
   golden.script = without(script, removed);
   golden.expected_output = run_golden(golden);
   return golden;

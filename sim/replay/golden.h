@@ -26,8 +26,8 @@ struct GoldenScript {
 };
 
 // Limits that keep a script short enough to review.
-inline constexpr uint64_t kGoldenDecisionsMax = 1000;
-inline constexpr size_t kGoldenLinesMax = 150;
+inline constexpr uint64_t kMaxGoldenDecisions = 1000;
+inline constexpr size_t kMaxGoldenLines = 150;
 
 std::string write_golden(const GoldenScript& golden);
 // Returns InvalidArgument, with the line number, if `text` is not a valid golden script.
@@ -41,8 +41,8 @@ std::string run_golden(const GoldenScript& golden);
 // numbers. Stops removing when `has_time` returns false.
 //
 // Returns FailedPrecondition if the recording is incomplete or does not reproduce (also with loose
-// matching), or if more than kGoldenDecisionsMax decisions remain.
+// matching), or if more than kMaxGoldenDecisions decisions remain.
 absl::StatusOr<GoldenScript> promote(const Recording& recording, const Scenario& scenario,
-                               const std::function<bool()>& has_time);
+                                     const std::function<bool()>& has_time);
 
 }  // namespace vordb::sim

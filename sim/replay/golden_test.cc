@@ -52,7 +52,7 @@ TEST_CASE("golden scripts: promoting a passing run keeps its timeline and few de
                            {"/clients/count", "1"},
                            {"/operations", R"({"put": 1, "get": 1})"},
                            {"/buckets", R"([{"name": "few", "type": "lww", "keys": 2}])"},
-                           {"/minimum/run_relevant_ms", "40"}});
+                           {"/minimum/full_run_ms", "40"}});
   const Recording recording = run_and_record(scenario, 3).recording;
   REQUIRE(recording.end->outcome == RunOutcome::kUnderTested);
   int tries = 0;

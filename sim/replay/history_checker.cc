@@ -83,7 +83,8 @@ std::string HistoryChecker::check_register(const Key& key, const std::string* va
 }
 
 std::string HistoryChecker::check_set(const Key& key, const std::set<std::string>& elements,
-                                      bool disks_intact, const AckTimestampFn& ack_timestamp) const {
+                                      bool disks_intact,
+                                      const AckTimestampFn& ack_timestamp) const {
   const auto it = sets_.find(key);
   static const Set kNone;
   const Set& history = it == sets_.end() ? kNone : it->second;
@@ -134,7 +135,8 @@ std::string HistoryChecker::check_bit_counter(const Key& key, int64_t total,
   if (it == counters_.end())
     return total == 0 ? "" : key.second + " has a total but was never incremented";
   const auto violation = [&](int64_t bit, const char* problem) {
-    return key.second + " is " + std::to_string(total) + ": the increment " + std::to_string(bit) + problem;
+    return key.second + " is " + std::to_string(total) + ": the increment " + std::to_string(bit) +
+           problem;
   };
   int64_t counted = 0;
   for (const Write& increment : it->second.increments) {

@@ -52,7 +52,8 @@ class HistoryChecker {
                              const AckTimestampFn& ack_timestamp) const;
   std::string check_set(const Key& key, const std::set<std::string>& elements, bool disks_intact,
                         const AckTimestampFn& ack_timestamp) const;
-  std::string check_counter(const Key& key, int64_t total, const AckTimestampFn& ack_timestamp) const;
+  std::string check_counter(const Key& key, int64_t total,
+                            const AckTimestampFn& ack_timestamp) const;
   std::string check_bit_counter(const Key& key, int64_t total,
                                 const AckTimestampFn& ack_timestamp) const;
 

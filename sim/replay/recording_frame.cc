@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view kMagic = "VORDBREC";
 constexpr uint32_t kFormat = 1;
 // Blocks and scenarios are far smaller, so a frame that claims more is corrupt.
-constexpr uint32_t kContentBytesMax = 64 << 20;
+constexpr uint32_t kMaxContentBytes = 64 << 20;
 // Frame header: kind, content size, compressed size, and a checksum of the rest of the frame.
 constexpr size_t kPrefixBytes = 1 + 4 + 4;
 constexpr size_t kFrameBytes = kPrefixBytes + 8;
@@ -35,7 +35,7 @@ std::string recording_header() {
 }
 
 std::string pack_frame(FrameKind kind, std::string_view content) {
-  VORDB_ASSERT(content.size() <= kContentBytesMax,
+  VORDB_ASSERT(content.size() <= kMaxContentBytes,
                "frame content must not exceed the reader's size limit");
   std::string compressed(ZSTD_compressBound(content.size()), '\0');
   const size_t size = ZSTD_compress(compressed.data(), compressed.size(), content.data(),
@@ -76,7 +76,7 @@ absl::StatusOr<FrameReader::Frame> FrameReader::next() {
   const uint64_t checksum = read_big_endian<uint64_t>(rest.substr(kPrefixBytes));
   if (checksum != checksum_of(rest.substr(0, kPrefixBytes), compressed))
     return corruption_error("checksum mismatch");
-  if (content_bytes > kContentBytesMax) return corruption_error("content exceeds the size limit");
+  if (content_bytes > kMaxContentBytes) return corruption_error("content exceeds the size limit");
   std::string content(content_bytes, '\0');
   const size_t size =
       ZSTD_decompress(content.data(), content.size(), compressed.data(), compressed.size());

@@ -10,7 +10,8 @@ RunResult record_run(const Scenario& scenario, uint64_t seed, Trace::Sink sink,
   auto world = std::make_unique<World>(scenario, std::move(chooser), std::move(sink));
   world->start();
   while (world->advance()) {
-    if (world->event_count() % kMarkInterval == 0) writer.add_mark({world->event_count(), world->trace_hash()});
+    if (world->event_count() % kMarkInterval == 0)
+      writer.add_mark({world->event_count(), world->trace_hash()});
   }
   RunResult result = world->result();
   result.seed = seed;
@@ -32,7 +33,8 @@ Replay::Replay(const Recording& recording, const Scenario& scenario, DecisionSin
 bool Replay::advance() {
   if (!world_->advance()) return false;
   const uint64_t event = world_->event_count();
-  if (marks_compared_ < recording_.marks.size() && recording_.marks[marks_compared_].event == event) {
+  if (marks_compared_ < recording_.marks.size() &&
+      recording_.marks[marks_compared_].event == event) {
     const RecordedMark& mark = recording_.marks[marks_compared_];
     if (!mismatch_ && mark.hash != world_->trace_hash())
       mismatch_ = {marks_compared_ == 0 ? 0 : recording_.marks[marks_compared_ - 1].event, event};

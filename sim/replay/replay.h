@@ -34,7 +34,7 @@ class Replay {
 
   struct Verdict {
     bool is_match = false;  // with the recording, so far
-    std::string text;   // describes the match or the divergence
+    std::string text;       // describes the match or the divergence
   };
   // Compares the events handled so far with the recording; after result(), the whole run.
   Verdict verdict() const;

@@ -17,14 +17,15 @@ namespace vordb::sim {
 namespace {
 
 // All stages are repeated up to this many times, because one removal can enable another.
-constexpr int kRoundsMax = 20;
+constexpr int kMaxRounds = 20;
 // For runs with at most this many events, less promising candidates are tried too.
 constexpr uint64_t kShortRunEvents = 20'000;
 // The first, coarse pass over the calls uses at most about this many chunks.
 constexpr size_t kCallParts = 16;
 // The decisions that select the target of a fault or call.
-constexpr Decision kTargetDecisions[] = {Decision::kMachineOrder, Decision::kTarget, Decision::kCutPosition,
-                                         Decision::kMachine, Decision::kNode};
+constexpr Decision kTargetDecisions[] = {Decision::kMachineOrder, Decision::kTarget,
+                                         Decision::kCutPosition, Decision::kMachine,
+                                         Decision::kNode};
 // Selects the last option under any bound up to 16, because it is lcm(1..16) - 1.
 constexpr uint64_t kLastChoice = 720'719;
 // Alternative targets for the faults of a removed machine: the first or the last machine.
@@ -45,12 +46,12 @@ Shrinker::Shrinker(CandidateRun original, const ShrinkOptions& options)
     : options_(options),
       best_(std::move(original)),
       size_(size_of(best_)),
-      events_min_(size_.events) {}
+      min_events_(size_.events) {}
 
 // The stages that remove the most run first, so that later runs are short.
 bool Shrinker::run_all() {
   if (!try_smaller_scenarios(true)) return false;
-  for (int i = 0; i < kRoundsMax; ++i) {
+  for (int i = 0; i < kMaxRounds; ++i) {
     made_progress_ = false;
     if (!remove_fault_kinds()) return false;
     // Other seeds may fail for other reasons, so try them only with the fault kinds that this
@@ -81,9 +82,10 @@ bool Shrinker::is_smaller(const CandidateRun& attempt, const SizeMetric& measure
          size.machines <= size_.machines && measure(attempt) < measure(best_);
 }
 
-size_t Shrinker::accept_one_of(std::span<const MaybeCandidate> candidates, const SizeMetric& measure) {
+size_t Shrinker::accept_one_of(std::span<const MaybeCandidate> candidates,
+                               const SizeMetric& measure) {
   const auto run = [this](const Candidate& candidate) {
-    return run_candidate(candidate, events_max());
+    return run_candidate(candidate, max_events());
   };
   std::vector<std::function<bool()>> results(candidates.size());
   for (size_t i = 0; i < candidates.size(); ++i) {
@@ -100,7 +102,7 @@ size_t Shrinker::accept_one_of(std::span<const MaybeCandidate> candidates, const
     if (!is_smaller(attempt, measure)) continue;
     best_ = std::move(attempt);
     size_ = size_of(best_);
-    events_min_ = std::min(events_min_, size_.events);
+    min_events_ = std::min(min_events_, size_.events);
     made_progress_ = true;
     return i;
   }
@@ -125,8 +127,9 @@ bool Shrinker::accept_if_smaller(const MaybeCandidate& candidate, const SizeMetr
   return accept_one_of(std::span(&candidate, 1), measure) == 0;
 }
 
-bool Shrinker::minimize_list(const std::function<size_t()>& count, const CandidateBuilder& build_without,
-                             const SizeMetric& measure, size_t min_chunk) {
+bool Shrinker::minimize_list(const std::function<size_t()>& count,
+                             const CandidateBuilder& build_without, const SizeMetric& measure,
+                             size_t min_chunk) {
   DdminList list;
   list.count = count;
   list.remove_one = [&](std::span<const Chunk> chunks) {
@@ -184,14 +187,16 @@ Candidate Shrinker::without_faults(std::span<const DecisionRef> faults) const {
 
 bool Shrinker::fails_without(std::span<const DecisionRef> faults) {
   ++runs_;
-  return options_.has_failure(run_candidate(without_faults(faults), events_max()).result);
+  return options_.has_failure(run_candidate(without_faults(faults), max_events()).result);
 }
 
 // ---- machines, clients and calls
 
 bool Shrinker::remove_machines() {
   begin_stage("machines");
-  const SizeMetric machines = [](const CandidateRun& attempt) { return uint64_t(attempt.result.nodes); };
+  const SizeMetric machines = [](const CandidateRun& attempt) {
+    return uint64_t(attempt.result.nodes);
+  };
   const size_t variants = size_.events > kShortRunEvents ? 1 : 1 + std::size(kAlternativeTargets);
   const auto with = [&](uint32_t count, uint32_t spare, size_t variant) {
     const uint32_t min_nodes = std::min(count, best_.scenario.nodes.min_serving);
@@ -292,34 +297,55 @@ using Json = nlohmann::json;
 
 // The waits of clients, faults and operators. A smaller value is a shorter wait.
 constexpr Decision kWaits[] = {
-    Decision::kIdleTime,   Decision::kThinkTime,        Decision::kFaultDelay,
-    Decision::kDuration,   Decision::kRestartWait,      Decision::kRetryWait,
+    Decision::kIdleTime,       Decision::kThinkTime,        Decision::kFaultDelay,
+    Decision::kDuration,       Decision::kRestartWait,      Decision::kRetryWait,
     Decision::kFirstStartTime, Decision::kFirstActionDelay, Decision::kBootstrapFaultsEnd,
-    Decision::kStartWait,  Decision::kOperatorWait};
+    Decision::kStartWait,      Decision::kOperatorWait};
 
 // Optional features, targets and delays, in the order in which they are tried. 0 is the simplest
 // value of each.
-constexpr Decision kSimplifiable[] = {Decision::kDisconnect,         Decision::kHasTimeout,
-                                      Decision::kResend,         Decision::kSwitchNode,
-                                      Decision::kDiscardContext,  Decision::kHasManyElements,
-                                      Decision::kHasLimit,        Decision::kHasCursor,
-                                      Decision::kHasIdempotencyKey,        Decision::kSendContext,
-                                      Decision::kRaiseQuorum,  Decision::kInjectTargetedCrash,
-                                      Decision::kIsRestartLate,   Decision::kIsDurationLong,
-                                      Decision::kHoldMessages,           Decision::kAffectAllLinks,
-                                      Decision::kIsClockStepLarge,       Decision::kIsDelayLong,
-                                      Decision::kIsReadAsync,     Decision::kSlowDelay,
-                                      Decision::kReorderDelay,    Decision::kTarget,
-                                      Decision::kMachineOrder,           Decision::kCutPosition,
-                                      Decision::kMachine,         Decision::kNode,
-                                      Decision::kBucket,          Decision::kKey,
-                                      Decision::kElement,         Decision::kAmount,
-                                      Decision::kDelay,           Decision::kWriteTime,
-                                      Decision::kReadTime,        Decision::kLocalDelay,
-                                      Decision::kCompletionDelay, Decision::kRequestDelay,
-                                      Decision::kReplyDelay,      Decision::kDisconnectDelay,
-                                      Decision::kTurnLength,      Decision::kTargetedCrashDelay,
-                                      Decision::kSurvivingGroups,      Decision::kOperatorDelay};
+constexpr Decision kSimplifiable[] = {Decision::kDisconnect,
+                                      Decision::kHasTimeout,
+                                      Decision::kResend,
+                                      Decision::kSwitchNode,
+                                      Decision::kDiscardContext,
+                                      Decision::kHasManyElements,
+                                      Decision::kHasLimit,
+                                      Decision::kHasCursor,
+                                      Decision::kHasIdempotencyKey,
+                                      Decision::kSendContext,
+                                      Decision::kRaiseQuorum,
+                                      Decision::kInjectTargetedCrash,
+                                      Decision::kIsRestartLate,
+                                      Decision::kIsDurationLong,
+                                      Decision::kHoldMessages,
+                                      Decision::kAffectAllLinks,
+                                      Decision::kIsClockStepLarge,
+                                      Decision::kIsDelayLong,
+                                      Decision::kIsReadAsync,
+                                      Decision::kSlowDelay,
+                                      Decision::kReorderDelay,
+                                      Decision::kTarget,
+                                      Decision::kMachineOrder,
+                                      Decision::kCutPosition,
+                                      Decision::kMachine,
+                                      Decision::kNode,
+                                      Decision::kBucket,
+                                      Decision::kKey,
+                                      Decision::kElement,
+                                      Decision::kAmount,
+                                      Decision::kDelay,
+                                      Decision::kWriteTime,
+                                      Decision::kReadTime,
+                                      Decision::kLocalDelay,
+                                      Decision::kCompletionDelay,
+                                      Decision::kRequestDelay,
+                                      Decision::kReplyDelay,
+                                      Decision::kDisconnectDelay,
+                                      Decision::kTurnLength,
+                                      Decision::kTargetedCrashDelay,
+                                      Decision::kSurvivingGroups,
+                                      Decision::kOperatorDelay};
 
 // Limits the granularity: one kind may have tens of thousands of decisions, each of little effect.
 constexpr size_t kParts = 16;
@@ -330,7 +356,9 @@ uint64_t decisions_of(const CandidateRun& attempt) { return attempt.result.rando
 
 bool Shrinker::reduce_values(std::span<const Decision> decisions, uint64_t divisor, size_t parts) {
   const auto refs = [&] { return find_decisions(best_.script(), decisions); };
-  const SizeMetric sum = [&](const CandidateRun& attempt) { return sum_decision_values(attempt.script(), decisions); };
+  const SizeMetric sum = [&](const CandidateRun& attempt) {
+    return sum_decision_values(attempt.script(), decisions);
+  };
   const auto without = [&](size_t begin, size_t end) {
     const std::vector<DecisionRef> all = refs();
     return with_script(
@@ -351,7 +379,9 @@ bool Shrinker::remove_time() {
     }
   }
   const uint64_t slice_us = (best_.result.simulated_us - since_us) / (4 * kParts) + 1;
-  const SizeMetric time_us = [](const CandidateRun& attempt) { return attempt.result.simulated_us; };
+  const SizeMetric time_us = [](const CandidateRun& attempt) {
+    return attempt.result.simulated_us;
+  };
   const auto count = [&] { return size_t((best_.result.simulated_us - since_us) / slice_us); };
   const auto without = [&](size_t begin, size_t end) {
     return with_script(

@@ -102,12 +102,12 @@ class Shrinker {
   // Divides the values of `decisions` by `divisor` (0 sets them to zero), in chunks no smaller than
   // 1/`parts` of the list.
   bool reduce_values(std::span<const Decision> decisions, uint64_t divisor, size_t parts);
-  uint64_t events_max() const { return events_min_ + events_min_ / 8 + 200; }
+  uint64_t max_events() const { return min_events_ + min_events_ / 8 + 200; }
 
   const ShrinkOptions& options_;
   CandidateRun best_;
   ShrinkSize size_;
-  uint64_t events_min_;
+  uint64_t min_events_;
   uint64_t runs_ = 0;
   bool made_progress_ = false;
   const char* stage_ = "";

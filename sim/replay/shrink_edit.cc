@@ -12,7 +12,7 @@ bool is_one_of(Decision decision, std::span<const Decision> decisions) {
 }
 
 bool is_final_idle(const Draw& drawn) {
-  return drawn.decision == Decision::kIdleTime && drawn.value == kIdleUsMax - 1;
+  return drawn.decision == Decision::kIdleTime && drawn.value == kMaxIdleUs - 1;
 }
 
 // Waits that are measured from the time of their decision.
@@ -63,11 +63,11 @@ std::vector<Draw> kept_calls(const std::vector<Draw>& calls, const std::vector<C
       continue;
     }
     while (i < spans.size() && !spans[i].is_kept) ++i;
-    const uint64_t idle_until_us = i == spans.size() ? kIdleUsMax - 1 : spans[i].at_us;
+    const uint64_t idle_until_us = i == spans.size() ? kMaxIdleUs - 1 : spans[i].at_us;
     const Draw& base = calls[span.begin];
     kept.push_back(idle_draw(base, Decision::kSendRequest, 2, 0));
     kept.push_back(idle_draw(base, Decision::kIsIdleLong, 2, 1));
-    kept.push_back(idle_draw(base, Decision::kIdleTime, kIdleUsMax, idle_until_us));
+    kept.push_back(idle_draw(base, Decision::kIdleTime, kMaxIdleUs, idle_until_us));
   }
   return kept;
 }
@@ -95,8 +95,9 @@ std::vector<std::string> fault_settings_of(const Scenario& scenario) {
                              : scenario.faults.every_ms[size_t(kind)] > 0;
     if (enabled) names.push_back("/faults/" + setting_of(kind));
   }
-  if (scenario.faults.random_knobs_max > 0) names.emplace_back("/faults/random_knobs_max");
-  if (scenario.faults.fault_points_per_million > 0) names.emplace_back("/faults/sites_per_million");
+  if (scenario.faults.max_random_knobs > 0) names.emplace_back("/faults/max_random_knobs");
+  if (scenario.faults.fault_points_per_million > 0)
+    names.emplace_back("/faults/fault_points_per_million");
   return names;
 }
 
@@ -213,7 +214,8 @@ std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, ui
   return copy;
 }
 
-std::shared_ptr<Script> with_machines(const Script& script, uint32_t old_count, uint32_t new_count) {
+std::shared_ptr<Script> with_machines(const Script& script, uint32_t old_count,
+                                      uint32_t new_count) {
   std::shared_ptr<Script> copy = loose_copy(script);
   std::map<Stream, std::vector<Draw>> streams;
   for (auto& [stream, drawn] : copy->streams) {

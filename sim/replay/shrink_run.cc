@@ -20,7 +20,7 @@ class ScriptRecorder : public DecisionSink {
 
 }  // namespace
 
-CandidateRun run_candidate(const Candidate& candidate, uint64_t events_max) {
+CandidateRun run_candidate(const Candidate& candidate, uint64_t max_events) {
   CandidateRun attempt{candidate.scenario, {}, {}};
   attempt.recording.run = {candidate.scenario.text, candidate.seed};
   ScriptRecorder recorder(*attempt.recording.script);
@@ -29,7 +29,7 @@ CandidateRun run_candidate(const Candidate& candidate, uint64_t events_max) {
   chooser.record_to(&recorder);
   World world(candidate.scenario, std::move(chooser));
   world.start();
-  while (world.event_count() < events_max && world.advance()) {
+  while (world.event_count() < max_events && world.advance()) {
     if (world.event_count() % kMarkInterval == 0)
       attempt.recording.marks.push_back({world.event_count(), world.trace_hash()});
   }

@@ -38,8 +38,8 @@ struct ShrinkSize {
 };
 ShrinkSize size_of(const CandidateRun& attempt);
 
-// Runs until the first violation, the end of the run, or `events_max` events.
-CandidateRun run_candidate(const Candidate& candidate, uint64_t events_max);
+// Runs until the first violation, the end of the run, or `max_events` events.
+CandidateRun run_candidate(const Candidate& candidate, uint64_t max_events);
 
 // A reference to one decision of a script.
 struct DecisionRef {

@@ -28,17 +28,18 @@ CandidateRun recorded(const Scenario& scenario, uint64_t seed) {
 }
 
 bool violates(const RunResult& result, Property property) {
-  return !result.findings.has_no_violations() && result.findings.violations()[0].property == property;
+  return !result.findings.has_no_violations() &&
+         result.findings.violations()[0].property == property;
 }
 
 // Returns the first run that violates `property` with at least the given numbers of faults and
 // events.
-CandidateRun failing(const Scenario& scenario, Property property, uint64_t faults_min = 0,
-                uint64_t events_min = 0) {
+CandidateRun failing(const Scenario& scenario, Property property, uint64_t min_faults = 0,
+                     uint64_t min_events = 0) {
   for (uint64_t seed = 1; seed < 200; ++seed) {
     CandidateRun attempt = run_candidate({scenario, seed, nullptr}, UINT64_MAX);
-    if (violates(attempt.result, property) && size_of(attempt).faults >= faults_min &&
-        size_of(attempt).events >= events_min)
+    if (violates(attempt.result, property) && size_of(attempt).faults >= min_faults &&
+        size_of(attempt).events >= min_events)
       return recorded(scenario, seed);
   }
   FAIL("no seed fails");
@@ -171,16 +172,16 @@ TEST_CASE("shrink: returns a valid, non-minimal result when time runs out" *
           doctest::test_suite("long")) {
   const CandidateRun first = failing(short_timeout_scenario(), Property::kResponseWithinDeadline);
   ShrinkOptions options = options_for(Property::kResponseWithinDeadline);
-  uint64_t runs_max = 0;
+  uint64_t max_runs = 0;
   uint64_t runs = 0;
   options.progress = [&](const char*, const ShrinkSize&, uint64_t so_far) { runs = so_far; };
-  options.has_time = [&] { return runs < runs_max; };
+  options.has_time = [&] { return runs < max_runs; };
   uint64_t calls = size_of(first).operations;
-  for (runs_max = 0; runs_max < 20; runs_max += 6) {
+  for (max_runs = 0; max_runs < 20; max_runs += 6) {
     runs = 0;
     const ShrinkResult shrunk = shrink(first, options);
     CHECK_FALSE(shrunk.is_minimal);
-    CHECK(shrunk.runs == runs_max);
+    CHECK(shrunk.runs == max_runs);
     CHECK(size_of(shrunk.attempt).operations <= calls);
     calls = size_of(shrunk.attempt).operations;
     check_replay(shrunk.attempt, Property::kResponseWithinDeadline);
@@ -196,7 +197,7 @@ TEST_CASE("shrink: removing calls preserves the start times of the others") {
   for (int kind = 0; kind < kFaultKinds; ++kind)
     none.emplace_back(std::string("/faults/") + to_string(FaultKind(kind)) + "_every_ms", "0");
   none.erase(none.begin() + int(FaultKind::kTargetedCrash));
-  none.emplace_back("/faults/aimed_per_million", "0");
+  none.emplace_back("/faults/targeted_crash_per_million", "0");
   const auto fault_free = parse_scenario(scenario.text, none);
   REQUIRE_MESSAGE(fault_free.ok(), fault_free.status().ToString());
   const CandidateRun first = recorded(*fault_free, 3);

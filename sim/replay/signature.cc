@@ -98,8 +98,8 @@ std::string abort_reason(std::string_view stderr_text) {
 
 std::string signature_of_abort(std::string_view stderr_text, std::string_view exit_description) {
   const std::string reason = abort_reason(stderr_text);
-  return make_signature("abort",
-                        normalize_failure_text(reason.empty() ? exit_description : std::string_view(reason)));
+  return make_signature("abort", normalize_failure_text(reason.empty() ? exit_description
+                                                                       : std::string_view(reason)));
 }
 
 }  // namespace vordb::sim

@@ -11,7 +11,7 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr size_t kBodyMax = 400;
+constexpr size_t kMaxBody = 400;
 
 TimelineMessage message_of(const PeerDelivery& delivery) {
   TimelineMessage message;
@@ -23,7 +23,7 @@ TimelineMessage message_of(const PeerDelivery& delivery) {
   pb::PeerMessage parsed;
   if (!parsed.ParseFromArray(delivery.bytes.data(), int(delivery.bytes.size()))) return message;
   message.body = parsed.ShortDebugString();
-  if (message.body.size() > kBodyMax) message.body = message.body.substr(0, kBodyMax) + " ...";
+  if (message.body.size() > kMaxBody) message.body = message.body.substr(0, kMaxBody) + " ...";
   return message;
 }
 
@@ -73,8 +73,8 @@ void TimelineWriter::on_input(std::string_view text) {
 void TimelineWriter::on_delivery(const PeerDelivery& delivery) {
   if (!in_bounds_) return;
   TimelineEvent& event = timeline_.events.back();
-  const bool is_arrival = event.kind == EventKind::kPeerMessage && event.received_messages.empty() &&
-                          delivery.to == event.lane.index;
+  const bool is_arrival = event.kind == EventKind::kPeerMessage &&
+                          event.received_messages.empty() && delivery.to == event.lane.index;
   (is_arrival ? event.received_messages : event.lost_messages).push_back(message_of(delivery));
   if (is_arrival) event.input = event.received_messages[0].name;
 }
@@ -139,7 +139,8 @@ Timeline build_timeline(const Recording& recording, const Scenario& scenario,
   Replay replay(recording, scenario, nullptr, &writer);
   bool more = true;
   while (more && replay.world().event_count() < bounds.until) more = replay.advance();
-  timeline.is_complete = !more || (recording.end && recording.end->events == replay.world().event_count());
+  timeline.is_complete =
+      !more || (recording.end && recording.end->events == replay.world().event_count());
   // Compare a partial run only with that part of the recording, and a complete run with its end
   // too.
   Replay::Verdict verdict = replay.verdict();

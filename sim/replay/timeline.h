@@ -53,16 +53,16 @@ struct TimelineEvent {
   uint64_t number = 0;  // starts at 1, as in `replay --until`
   uint64_t cause = 0;   // number of the event that scheduled this one; 0: the start of the run
   uint64_t time_us = 0;
-  uint64_t draws = 0;  // number of random decisions made before this event
+  uint64_t draws = 0;   // number of random decisions made before this event
   uint64_t digest = 0;  // hash of the event's payload
   Lane lane;
   uint32_t start_id = 0;  // distinguishes the restarts of a node
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
-  std::string phase;  // such as "load"
-  std::string input;                     // description of the node's input; may be empty
+  std::string phase;                               // such as "load"
+  std::string input;                               // description of the node's input; may be empty
   std::vector<TimelineMessage> received_messages;  // at most one, and only for kPeerMessage
-  std::vector<TimelineMessage> lost_messages;  // sent by this event
+  std::vector<TimelineMessage> lost_messages;      // sent by this event
   std::vector<TimelineNote> notes;
 };
 
@@ -93,8 +93,8 @@ struct Timeline {
   std::vector<TimelineEvent> events;        // consecutive; the first may have any number
   std::vector<TimelineFault> faults;        // sorted by begin time
   std::vector<TimelineDowntime> downtimes;  // sorted by begin time
-  bool is_complete = false;                    // the run ended within the bounds
-  RunOutcome outcome = RunOutcome::kPass;  // valid if `is_complete`
+  bool is_complete = false;                 // the run ended within the bounds
+  RunOutcome outcome = RunOutcome::kPass;   // valid if `is_complete`
   std::vector<Violation> violations;
   std::string divergence;  // how the replay differs from the recording; empty if it matches
 

@@ -14,9 +14,9 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr size_t kLineMax = 150;
-constexpr size_t kViolationsMax = 2;
-constexpr size_t kNamesMax = 4;
+constexpr size_t kMaxLine = 150;
+constexpr size_t kMaxViolations = 2;
+constexpr size_t kMaxNames = 4;
 
 // A parsed client note, such as "call 6 put 0/1 via node 0 ok at 17, attempt 1, token t-5".
 struct CallNote {
@@ -66,7 +66,7 @@ class Summarizer {
       for (const TimelineMessage& message : event.lost_messages) add_loss(event, message);
     }
     for (Line& line : lines_) finish(line);
-    for (size_t i = 0; i < std::min(timeline_.violations.size(), kViolationsMax); ++i) {
+    for (size_t i = 0; i < std::min(timeline_.violations.size(), kMaxViolations); ++i) {
       const Violation& violation = timeline_.violations[i];
       add(violation.time_us,
           absl::StrCat("VIOLATED ", to_string(violation.property), ": ", violation.text));
@@ -170,11 +170,11 @@ class Summarizer {
     const char* separator = ": ";
     size_t listed = 0;
     for (const auto& [name, count] : line.names) {
-      if (++listed > kNamesMax) continue;
+      if (++listed > kMaxNames) continue;
       absl::StrAppend(&line.text, separator, count, " ", name);
       separator = ", ";
     }
-    if (listed > kNamesMax) absl::StrAppend(&line.text, " and others");
+    if (listed > kMaxNames) absl::StrAppend(&line.text, " and others");
     if (!line.cause.empty()) absl::StrAppend(&line.text, " (caused by ", line.cause, ")");
   }
 
@@ -186,10 +186,10 @@ class Summarizer {
 
 }  // namespace
 
-TimelineSummary summarize_timeline(const Timeline& timeline, size_t lines_max) {
+TimelineSummary summarize_timeline(const Timeline& timeline, size_t max_lines) {
   std::vector<Line> lines = Summarizer(timeline).build();
   TimelineSummary result;
-  result.omitted_lines = lines.size() - std::min(lines.size(), lines_max);
+  result.omitted_lines = lines.size() - std::min(lines.size(), max_lines);
   size_t excess = result.omitted_lines;
   // Drop the oldest lines first, and important lines only if no others remain.
   for (const bool important : {false, true})
@@ -201,7 +201,7 @@ TimelineSummary summarize_timeline(const Timeline& timeline, size_t lines_max) {
   for (const Line& line : lines)
     result.lines.push_back(absl::StrFormat("%4u.%06u s  %s", line.time_us / 1'000'000,
                                            line.time_us % 1'000'000,
-                                           printable(line.text, kLineMax)));
+                                           printable(line.text, kMaxLine)));
   return result;
 }
 

@@ -12,12 +12,12 @@ namespace vordb::sim {
 
 struct TimelineSummary {
   std::vector<std::string> lines;  // in time order, without newlines
-  size_t omitted_lines = 0;  // dropped because of the limit
+  size_t omitted_lines = 0;        // dropped because of the limit
 };
 
-// Returns at most `lines_max` lines, starting at the load phase if the run reached it. Each call is
+// Returns at most `max_lines` lines, starting at the load phase if the run reached it. Each call is
 // one line, at the time it was sent. Messages lost on the same link for the same reason share a
 // line. Successful calls and lost messages that no client request caused are omitted first.
-TimelineSummary summarize_timeline(const Timeline& timeline, size_t lines_max);
+TimelineSummary summarize_timeline(const Timeline& timeline, size_t max_lines);
 
 }  // namespace vordb::sim

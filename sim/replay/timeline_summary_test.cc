@@ -61,9 +61,9 @@ TEST_CASE("timeline summary: omits successful calls first, then the oldest lines
 TEST_CASE("timeline summary: messages lost on one link for one reason share a line") {
   Timeline timeline = hand_made_timeline();
   timeline.events[0].lost_messages = {timeline_message(0, 1, DeliveryResult::kLost),
-                             timeline_message(0, 1, DeliveryResult::kLost)};
+                                      timeline_message(0, 1, DeliveryResult::kLost)};
   timeline.events[4].lost_messages = {timeline_message(0, 1, DeliveryResult::kLost),
-                             timeline_message(1, 0, DeliveryResult::kLost)};
+                                      timeline_message(1, 0, DeliveryResult::kLost)};
   const std::string text = text_of(summarize_timeline(timeline, 25));
   CHECK(text.find("0.000010 s  n0 to n1: lost: 3 digest (caused by put of client 0)\n") !=
         std::string::npos);

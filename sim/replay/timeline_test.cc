@@ -73,11 +73,13 @@ TEST_CASE("timeline: messages have names, and lost messages have a reason") {
   const NetworkStats& stats = run.result.network;
   CHECK(digest);
   CHECK(arrived == stats.arrived);
-  CHECK(lost == stats.random_drops + stats.cut_drops + stats.queue_full_drops + stats.resets + stats.reset_drops +
+  CHECK(lost == stats.random_drops + stats.cut_drops + stats.queue_full_drops + stats.resets +
+                    stats.reset_drops +
                     std::count_if(run.timeline.events.begin(), run.timeline.events.end(),
                                   [](const TimelineEvent& event) {
                                     return !event.received_messages.empty() &&
-                                           event.received_messages[0].result == DeliveryResult::kReceiverDown;
+                                           event.received_messages[0].result ==
+                                               DeliveryResult::kReceiverDown;
                                   }));
 }
 
@@ -162,7 +164,7 @@ TEST_CASE("timeline: a different end is a divergence only if it is within the bo
 TEST_CASE("timeline: a diverging replay reports the first differing decision") {
   const RunWithTimeline run("three-node-crashes", 3);
   Scenario other = run.scenario;
-  ++other.workload.think_us_max;
+  ++other.workload.max_think_us;
   const Timeline timeline = build_timeline(run.recording, other);
   CHECK(timeline.divergence.starts_with("diverges from the recording at decision "));
 }

@@ -181,7 +181,7 @@ std::string escape_for_script(const std::string& json) {
 
 absl::Status too_long(const PageRun& run) {
   return absl::InvalidArgumentError(
-      absl::StrCat(run.recording, ": a report is limited to ", kPageEventsMax,
+      absl::StrCat(run.recording, ": a report is limited to ", kMaxPageEvents,
                    " events; select a range with --from-event and --until, or reduce the run with "
                    "`vordb-sim shrink`"));
 }
@@ -189,21 +189,23 @@ absl::Status too_long(const PageRun& run) {
 }  // namespace
 
 TimelineBounds page_bounds(const TimelineBounds& requested_bounds) {
-  const bool fits = requested_bounds.until < requested_bounds.from + kPageEventsMax;
-  return {requested_bounds.from, fits ? requested_bounds.until : requested_bounds.from + kPageEventsMax, true};
+  const bool fits = requested_bounds.until < requested_bounds.from + kMaxPageEvents;
+  return {requested_bounds.from,
+          fits ? requested_bounds.until : requested_bounds.from + kMaxPageEvents, true};
 }
 
 absl::StatusOr<std::string> page_data(const std::vector<PageRun>& runs) {
   Strings strings;
-  Json page = {{"kinds", names_of<EventKind>(kEventKinds)},
-               {"delivery_results", names_of<DeliveryResult>(int(DeliveryResult::kReceiverDown) + 1)},
-               {"runs", Json::array()},
-               {"first_difference", 0}};
+  Json page = {
+      {"kinds", names_of<EventKind>(kEventKinds)},
+      {"delivery_results", names_of<DeliveryResult>(int(DeliveryResult::kReceiverDown) + 1)},
+      {"runs", Json::array()},
+      {"first_difference", 0}};
   for (const PageRun& run : runs) {
     if (run.timeline.events.empty())
       return absl::InvalidArgumentError(
           run.recording + ": no events in the selected range; change --from-event or --until");
-    if (run.timeline.events.size() > kPageEventsMax) return too_long(run);
+    if (run.timeline.events.size() > kMaxPageEvents) return too_long(run);
     page["runs"].push_back(RunData(run.timeline, strings).build(run.recording, run.blame));
   }
   if (runs.size() == 2)

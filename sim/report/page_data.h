@@ -14,20 +14,20 @@
 namespace vordb::sim {
 
 // Larger pages are hard to read and slow to draw.
-inline constexpr uint64_t kPageEventsMax = 20'000;
+inline constexpr uint64_t kMaxPageEvents = 20'000;
 
 struct PageRun {
   const Timeline& timeline;
-  std::string recording;         // file name, as shown in commands
+  std::string recording;               // file name, as shown in commands
   const BlameResult* blame = nullptr;  // root-cause analysis; may be null
 };
 
-// Limits `requested_bounds` to kPageEventsMax + 1 events; the extra event lets page_data() detect a
+// Limits `requested_bounds` to kMaxPageEvents + 1 events; the extra event lets page_data() detect a
 // run that is too long. Also sets `include_values`.
 TimelineBounds page_bounds(const TimelineBounds& requested_bounds);
 
 // Takes one run, or two to compare. Returns InvalidArgument if a timeline has no events or more
-// than kPageEventsMax.
+// than kMaxPageEvents.
 absl::StatusOr<std::string> page_data(const std::vector<PageRun>& runs);
 
 // Returns the number of the first event that differs in kind, location or payload hash, or that

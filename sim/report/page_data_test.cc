@@ -160,7 +160,7 @@ TEST_CASE("report: the first difference is found by kind, lane or digest") {
 TEST_CASE("report: a timeline with no events or too many is rejected") {
   Timeline timeline = hand_made_timeline();
   const TimelineEvent more = timeline.events.back();
-  while (timeline.events.size() < kPageEventsMax) timeline.events.push_back(more);
+  while (timeline.events.size() < kMaxPageEvents) timeline.events.push_back(more);
   CHECK(page_data({{timeline, "run.rec"}}).ok());
   timeline.events.push_back(more);
   const absl::Status rejected = page_data({{timeline, "run.rec"}}).status();
@@ -171,15 +171,15 @@ TEST_CASE("report: a timeline with no events or too many is rejected") {
   CHECK(page_data({{timeline, "run.rec"}}).status().code() == absl::StatusCode::kInvalidArgument);
 
   CHECK(page_bounds({5, 100}).until == 100);
-  CHECK(page_bounds({}).until == kPageEventsMax + 1);
-  CHECK(page_bounds({7, UINT64_MAX}).until == kPageEventsMax + 7);
+  CHECK(page_bounds({}).until == kMaxPageEvents + 1);
+  CHECK(page_bounds({7, UINT64_MAX}).until == kMaxPageEvents + 7);
   // The largest range that fits is unchanged.
-  CHECK(page_bounds({7, kPageEventsMax + 6}).until == kPageEventsMax + 6);
+  CHECK(page_bounds({7, kMaxPageEvents + 6}).until == kMaxPageEvents + 6);
 }
 
 TEST_CASE("report: 10,000 events of a cluster under load take less than 5 MB" *
           doctest::test_suite("long")) {
-  constexpr uint64_t kEvents = 10'000, kBytesMax = 5'000'000;
+  constexpr uint64_t kEvents = 10'000, kMaxBytes = 5'000'000;
   const Scenario scenario = short_scenario("everything");
   uint64_t longest = 0;
   for (const uint64_t from : {uint64_t{1}, uint64_t{20'000}}) {
@@ -187,7 +187,7 @@ TEST_CASE("report: 10,000 events of a cluster under load take less than 5 MB" *
     if (timeline.events.empty()) continue;
     const std::string page = render_page(*page_data({{timeline, "run.rec"}}));
     longest = std::max<uint64_t>(longest, timeline.events.size());
-    CHECK_MESSAGE(page.size() * kEvents / timeline.events.size() < kBytesMax, page.size());
+    CHECK_MESSAGE(page.size() * kEvents / timeline.events.size() < kMaxBytes, page.size());
   }
   CHECK(longest == kEvents);
 }

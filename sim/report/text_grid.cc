@@ -13,7 +13,7 @@ namespace vordb::sim {
 namespace {
 
 constexpr size_t kLaneWidth = 4;  // width of a lane, in characters
-constexpr size_t kDescriptionMax = 100;
+constexpr size_t kMaxDescription = 100;
 
 char symbol_of(EventKind kind) {
   static constexpr char kSymbols[kEventKinds + 1] = "^.,loDdqaz?F=!c*";
@@ -96,11 +96,11 @@ class Grid {
   // Draws an arrow that ends one character before the target lane.
   static void draw(std::string& row, size_t from, size_t to, char end) {
     if (from >= row.size() || to >= row.size() || from == to) return;
-    const bool to_right = from < to;
+    const bool to_permission = from < to;
     row[from] = '+';
     for (size_t column = std::min(from, to) + 1; column < std::max(from, to); ++column)
       row[column] = '-';
-    row[to_right ? to - 1 : to + 1] = end == '>' && !to_right ? '<' : end;
+    row[to_permission ? to - 1 : to + 1] = end == '>' && !to_permission ? '<' : end;
   }
 
   static std::string description(const TimelineEvent& event) {
@@ -117,7 +117,7 @@ class Grid {
           note.source.kind == EventSource::Kind::kNode && *note.source.name == '\0';
       if (!is_state_change) absl::StrAppend(&text, "; ", note.source.text(), ": ", note.text);
     }
-    return printable(std::move(text), kDescriptionMax);
+    return printable(std::move(text), kMaxDescription);
   }
 
   const Timeline& timeline_;

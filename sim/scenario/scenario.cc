@@ -16,7 +16,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr int kDepthMax = 16;  // nesting depth of objects and arrays
+constexpr int kMaxDepth = 16;  // nesting depth of objects and arrays
 
 // Tracks the parser's position as a JSON pointer.
 class ParsePosition {
@@ -55,7 +55,7 @@ absl::StatusOr<Json> parse_json(std::string_view text) {
   bool too_deep = false;
   ParsePosition position;
   const auto on_event = [&](int depth, Json::parse_event_t event, Json& parsed) {
-    if (depth > kDepthMax) {
+    if (depth > kMaxDepth) {
       too_deep = true;
       return false;
     }
@@ -71,7 +71,7 @@ absl::StatusOr<Json> parse_json(std::string_view text) {
     return absl::InvalidArgumentError(absl::StrCat(position.pointer(), ": number out of range"));
   }
   return absl::InvalidArgumentError(
-      absl::StrCat("JSON is nested more than ", kDepthMax, " levels deep"));
+      absl::StrCat("JSON is nested more than ", kMaxDepth, " levels deep"));
 }
 
 // Replaces or adds the value at a JSON pointer, creating missing objects. An array can grow by only
@@ -80,7 +80,7 @@ absl::Status apply_override(Json& json, const std::string& pointer, const std::s
   const auto invalid_path = [&] {
     return absl::InvalidArgumentError(absl::StrCat(pointer, ": no such path in the scenario"));
   };
-  if (std::count(pointer.begin(), pointer.end(), '/') > kDepthMax) return invalid_path();
+  if (std::count(pointer.begin(), pointer.end(), '/') > kMaxDepth) return invalid_path();
   absl::StatusOr<Json> parsed = parse_json(value);
   try {
     Json::json_pointer rest(pointer);

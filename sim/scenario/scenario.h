@@ -32,8 +32,8 @@ struct OpenLoopPlan {
   uint64_t trigger_ms = 3'000;  // of a spike or an outage
   uint64_t spike_factor = 5;
   uint64_t recovery_ms = 3'000;
-  VORDB_FIELDS(OpenLoopPlan, rate, connections, hot_key_per_million, triggers, trigger_ms, spike_factor,
-               recovery_ms)
+  VORDB_FIELDS(OpenLoopPlan, rate, connections, hot_key_per_million, triggers, trigger_ms,
+               spike_factor, recovery_ms)
 };
 
 struct Scenario {
@@ -47,11 +47,11 @@ struct Scenario {
   uint64_t seed = 1;                 // default seed of a run
   uint64_t duration_ms = 10'000;     // of the phase with faults and load
   uint64_t permanent_faults_ms = 0;  // of the phase with permanent faults; 0: none
-  uint64_t settle_ms = 2'000;  // fault-free time before the final read of all keys
+  uint64_t settle_ms = 2'000;        // fault-free time before the final read of all keys
   uint64_t converge_ms = 60'000;     // time limit for all replicas to converge
   NodeOptions node;
   struct ClusterPlan {
-    uint32_t count = 1;  // nodes that form the cluster before the load begins
+    uint32_t count = 1;        // nodes that form the cluster before the load begins
     uint32_t spare_count = 0;  // additional nodes that may join during the load
     uint32_t min_serving = 1;  // membership changes keep at least this many nodes serving
     uint32_t zones = 0;        // assigned round-robin; 0: none
@@ -69,12 +69,13 @@ struct Scenario {
   // UNDER-TESTED.
   struct CoverageThresholds {
     uint64_t acknowledged_mutations = 1;  // mutations per run
-    uint64_t crashes = 0;       // average over the runs of a swarm that enable crashes
+    uint64_t crashes = 0;                 // average over the runs of a swarm that enable crashes
     // Properties that must be checked non-vacuously at least once in a swarm, and in every run of
     // `full_run_ms` or longer.
     std::vector<Property> required_properties;
     uint64_t full_run_ms = 10'000;
-    VORDB_FIELDS(CoverageThresholds, acknowledged_mutations, crashes, required_properties, full_run_ms)
+    VORDB_FIELDS(CoverageThresholds, acknowledged_mutations, crashes, required_properties,
+                 full_run_ms)
   } minimum;
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
                node, nodes, durability, workload, open_loop, cost, faults, enable_canary, minimum)

@@ -15,8 +15,8 @@ namespace {
 
 // Limits on the memory of one run. The final audit reads every key through every node, and every
 // node may hold a value of maximum size for each key.
-constexpr uint64_t kAuditedMax = 1'000'000;
-constexpr uint64_t kStoredBytesMax = 1ull << 30;
+constexpr uint64_t kMaxAudited = 1'000'000;
+constexpr uint64_t kMaxStoredBytes = 1ull << 30;
 
 absl::Status setting_error(const std::string& pointer, const std::string& reason) {
   return absl::InvalidArgumentError(absl::StrCat(pointer, ": ", reason));
@@ -30,9 +30,9 @@ bool is_default_name(const std::string& name) {
 absl::Status check_nodes(const Scenario::ClusterPlan& nodes) {
   if (nodes.min_serving > nodes.count)
     return setting_error("/nodes/min_serving", "must be at most /nodes/count");
-  if (nodes.bootstrap != Scenario::Bootstrap::kJoin && nodes.count > cluster::kInitialMembersMax)
+  if (nodes.bootstrap != Scenario::Bootstrap::kJoin && nodes.count > cluster::kMaxInitialMembers)
     return setting_error("/nodes/count",
-                         absl::StrCat("must be at most ", cluster::kInitialMembersMax,
+                         absl::StrCat("must be at most ", cluster::kMaxInitialMembers,
                                       " when all nodes bootstrap together"));
   return absl::OkStatus();
 }
@@ -62,7 +62,8 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
   if (plan.is_default && config.ttl_seconds > 0)
     return bucket_error("ttl_seconds", "must be 0: default buckets have no TTL");
   if (plan.recreate_during_run && (plan.is_default || config.ttl_seconds > 0))
-    return bucket_error("churns", "must be false for default buckets and buckets with a TTL");
+    return bucket_error("recreate_during_run",
+                        "must be false for default buckets and buckets with a TTL");
   if (std::max(config.write_quorum, config.read_quorum) > config.replication_n)
     return bucket_error("write_quorum",
                         "write_quorum and read_quorum must be at most replication_n");
@@ -92,7 +93,8 @@ absl::Status check_faults(const Scenario& scenario) {
     if (machines == 1 && kind >= FaultKind::kCrashAll)
       return setting_error(pointer, "needs several nodes");
     const bool joins = kind == FaultKind::kJoin || kind == FaultKind::kReplace;
-    if (joins && scenario.nodes.spare_count == 0) return setting_error(pointer, "needs spare nodes");
+    if (joins && scenario.nodes.spare_count == 0)
+      return setting_error(pointer, "needs spare nodes");
     if (kind == FaultKind::kPowerLoss && scenario.durability == Scenario::Durability::kBuffered)
       return setting_error(
           pointer,
@@ -133,24 +135,24 @@ absl::Status check_size(const Scenario& scenario) {
   for (const WorkloadBucket& plan : scenario.workload.buckets) {
     audited += plan.keys * machines;
     const bool is_set = plan.config.type == BucketType::kOrswot;
-    stored_bytes += plan.keys * (is_set ? plan.elements * 100ull : plan.value_bytes_max) * machines;
-    longest = std::max<uint64_t>(longest, plan.value_bytes_max);
+    stored_bytes += plan.keys * (is_set ? plan.elements * 100ull : plan.max_value_bytes) * machines;
+    longest = std::max<uint64_t>(longest, plan.max_value_bytes);
   }
-  if (audited > kAuditedMax)
+  if (audited > kMaxAudited)
     return setting_error(
         "/buckets",
         absl::StrCat("the total number of keys times the number of nodes must be at most ",
-                     kAuditedMax));
-  if (stored_bytes > kStoredBytesMax)
+                     kMaxAudited));
+  if (stored_bytes > kMaxStoredBytes)
     return setting_error(
         "/buckets",
         absl::StrCat(
-            "must hold at most ", kStoredBytesMax,
-            " bytes: nodes x keys x value_bytes_max, or nodes x keys x elements x 100 for sets"));
-  if (longest * scenario.workload.clients > kStoredBytesMax)
+            "must hold at most ", kMaxStoredBytes,
+            " bytes: nodes x keys x max_value_bytes, or nodes x keys x elements x 100 for sets"));
+  if (longest * scenario.workload.clients > kMaxStoredBytes)
     return setting_error(
         "/clients/count",
-        absl::StrCat("count times the largest value_bytes_max must be at most ", kStoredBytesMax));
+        absl::StrCat("count times the largest max_value_bytes must be at most ", kMaxStoredBytes));
   return absl::OkStatus();
 }
 
@@ -165,7 +167,7 @@ absl::Status check_scenario(const Scenario& scenario) {
   if (absl::Status status = check_faults(scenario); !status.ok()) return status;
   if (absl::Status status = check_open_loop(scenario); !status.ok()) return status;
   if (scenario.workload.malicious_clients > scenario.workload.clients)
-    return setting_error("/clients/hostile", "must be at most /clients/count");
+    return setting_error("/clients/malicious_clients", "must be at most /clients/count");
   if (scenario.permanent_faults_ms > 0 && scenario.nodes.count < 3)
     return setting_error("/permanent_faults_ms",
                          "needs a healthy majority: set /nodes/count to at least 3");

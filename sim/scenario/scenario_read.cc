@@ -51,10 +51,10 @@ void read_bucket(const Json& json, const NodeOptions& node, WorkloadBucket& plan
   }
   read_number(json, "keys", plan.keys);
   read_number(json, "elements", plan.elements);
-  read_number(json, "value_bytes_max", plan.value_bytes_max);
+  read_number(json, "max_value_bytes", plan.max_value_bytes);
   read_flag(json, "default", plan.is_default);
-  read_flag(json, "churns", plan.recreate_during_run);
-  read_flag(json, "huge", plan.large_set);
+  read_flag(json, "recreate_during_run", plan.recreate_during_run);
+  read_flag(json, "large_set", plan.large_set);
   read_flag(json, "open_loop", plan.open_loop);
   if (!plan.is_default) return;
   plan.config.replication_n = node.replication_n;
@@ -64,20 +64,20 @@ void read_bucket(const Json& json, const NodeOptions& node, WorkloadBucket& plan
 
 void read_clients(const Json& json, WorkloadPlan& workload) {
   read_number(json, "count", workload.clients);
-  read_number(json, "think_us_max", workload.think_us_max);
+  read_number(json, "max_think_us", workload.max_think_us);
   read_number(json, "hot_keys", workload.hot_keys);
-  read_number(json, "hot_per_million", workload.hot_key_per_million);
-  read_number(json, "token_per_million", workload.idempotency_key_per_million);
-  read_number(json, "context_per_million", workload.causal_context_per_million);
+  read_number(json, "hot_key_per_million", workload.hot_key_per_million);
+  read_number(json, "idempotency_key_per_million", workload.idempotency_key_per_million);
+  read_number(json, "causal_context_per_million", workload.causal_context_per_million);
   read_number(json, "quorum_per_million", workload.quorum_per_million);
-  read_number(json, "abandon_per_million", workload.disconnect_per_million);
+  read_number(json, "disconnect_per_million", workload.disconnect_per_million);
   read_number(json, "pipeline_per_million", workload.pipeline_per_million);
-  read_number(json, "repeat_per_million", workload.resend_per_million);
+  read_number(json, "resend_per_million", workload.resend_per_million);
   read_number(json, "sticky_per_million", workload.sticky_per_million);
-  read_number(json, "switch_per_million", workload.switch_node_per_million);
+  read_number(json, "switch_node_per_million", workload.switch_node_per_million);
   read_number(json, "timeout_per_million", workload.timeout_per_million);
   read_number(json, "users", workload.users);
-  read_number(json, "hostile", workload.malicious_clients);
+  read_number(json, "malicious_clients", workload.malicious_clients);
   read_number(json, "timeout_ms", workload.timeout_ms);
   read_number(json, "response_deadline_ms", workload.response_deadline_ms);
 }
@@ -85,7 +85,7 @@ void read_clients(const Json& json, WorkloadPlan& workload) {
 void read_open_loop(const Json& json, OpenLoopPlan& plan) {
   read_number(json, "rate", plan.rate);
   read_number(json, "connections", plan.connections);
-  read_number(json, "hot_per_million", plan.hot_key_per_million);
+  read_number(json, "hot_key_per_million", plan.hot_key_per_million);
   read_number(json, "trigger_ms", plan.trigger_ms);
   read_number(json, "spike_factor", plan.spike_factor);
   read_number(json, "recovery_ms", plan.recovery_ms);
@@ -97,7 +97,7 @@ void read_open_loop(const Json& json, OpenLoopPlan& plan) {
 }
 
 void read_cost(const Json& json, CpuCost& cost) {
-  read_number(json, "step_us", cost.event_us);
+  read_number(json, "event_us", cost.event_us);
   read_number(json, "record_us", cost.record_us);
   read_number(json, "byte_ns", cost.byte_ns);
 }
@@ -140,9 +140,9 @@ void read_nodes(const Json& json, Scenario::ClusterPlan& nodes) {
 
 void read_faults(const Json& json, FaultPlan& faults) {
   read_flag(json, "swarm", faults.swarm);
-  read_number(json, "aimed_per_million", faults.targeted_crash_per_million);
-  read_number(json, "random_knobs_max", faults.random_knobs_max);
-  read_number(json, "sites_per_million", faults.fault_points_per_million);
+  read_number(json, "targeted_crash_per_million", faults.targeted_crash_per_million);
+  read_number(json, "max_random_knobs", faults.max_random_knobs);
+  read_number(json, "fault_points_per_million", faults.fault_points_per_million);
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     if (FaultKind(kind) == FaultKind::kTargetedCrash) continue;
     read_number(json, setting_of(FaultKind(kind)).c_str(), faults.every_ms[size_t(kind)]);
@@ -152,8 +152,8 @@ void read_faults(const Json& json, FaultPlan& faults) {
 void read_minimum(const Json& json, Scenario::CoverageThresholds& minimum) {
   read_number(json, "acknowledged", minimum.acknowledged_mutations);
   read_number(json, "crashes", minimum.crashes);
-  read_number(json, "run_relevant_ms", minimum.full_run_ms);
-  for (const Json& name : child_of(json, "relevant")) {
+  read_number(json, "full_run_ms", minimum.full_run_ms);
+  for (const Json& name : child_of(json, "required_properties")) {
     if (const auto property = find_property(name.get<std::string>()))
       minimum.required_properties.push_back(*property);
   }

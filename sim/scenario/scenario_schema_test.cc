@@ -129,7 +129,7 @@ TEST_CASE("schema: each setting is read into its own field, up to its maximum") 
 }
 
 TEST_CASE("schema: lists the same names and limits as the code") {
-  std::set<std::string> faults = {"swarm", "random_knobs_max", "sites_per_million"};
+  std::set<std::string> faults = {"swarm", "max_random_knobs", "fault_points_per_million"};
   for (int kind = 0; kind < kFaultKinds; ++kind) faults.insert(setting_of(FaultKind(kind)));
   CHECK(names_of(settings_of("faults")) == faults);
 
@@ -141,8 +141,9 @@ TEST_CASE("schema: lists the same names and limits as the code") {
 
   std::set<std::string> properties;
   for (int i = 0; i < kPropertyCount; ++i) properties.insert(to_string(Property(i)));
-  CHECK(settings_of("minimum")["relevant"]["items"]["enum"].get<std::set<std::string>>() ==
-        properties);
+  CHECK(
+      settings_of("minimum")["required_properties"]["items"]["enum"].get<std::set<std::string>>() ==
+      properties);
 
   const Json& bucket = schema()["properties"]["buckets"]["items"]["properties"];
   CHECK(bucket["type"]["enum"] == Json(bucket_type_names()));
@@ -152,11 +153,11 @@ TEST_CASE("schema: lists the same names and limits as the code") {
   CHECK(check_bucket_config(config).ok());
   config.name += 'b';
   CHECK_FALSE(check_bucket_config(config).ok());
-  CHECK(bucket["replication_n"]["maximum"] == kReplicationMax);
+  CHECK(bucket["replication_n"]["maximum"] == kMaxReplication);
   for (const char* name : {"write_quorum", "read_quorum"})
-    CHECK(bucket[name]["maximum"] == kReplicationMax);
+    CHECK(bucket[name]["maximum"] == kMaxReplication);
   for (const char* name : {"replication_n", "default_write_quorum", "default_read_quorum"})
-    CHECK(settings_of("node")[name]["maximum"] == kReplicationMax);
+    CHECK(settings_of("node")[name]["maximum"] == kMaxReplication);
 }
 
 TEST_CASE("schema: every setting has a description, and every object rejects unknown keys") {

@@ -12,12 +12,12 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint32_t kAttemptsMax = 6;
+constexpr uint32_t kMaxAttempts = 6;
 constexpr uint64_t kRetryAfterUs = 20'000;
 // A node keeps an idempotency key for 10 minutes of HLC time, so a later retry may execute again.
 constexpr uint64_t kIdempotencyWindowMs = 9 * 60'000;
 // After this many consecutive refused connections, even a sticky client switches nodes.
-constexpr uint32_t kConnectFailuresMax = 20;
+constexpr uint32_t kMaxConnectFailures = 20;
 
 }  // namespace
 
@@ -60,7 +60,7 @@ void SimClient::on_wakeup() {
 }
 
 void SimClient::schedule_next_call() {
-  host_->schedule_wakeup(index_, choices_.below(Decision::kThinkTime, plan_.think_us_max + 1));
+  host_->schedule_wakeup(index_, choices_.below(Decision::kThinkTime, plan_.max_think_us + 1));
 }
 
 void SimClient::begin_call(Call call) {
@@ -69,7 +69,8 @@ void SimClient::begin_call(Call call) {
   choose_node(call);
   report_begin(call, host_->step());
   current_call_ = std::move(call);
-  should_disconnect_ = mode_ == Mode::kLoad && choices_.chance(Decision::kDisconnect, plan_.disconnect_per_million);
+  should_disconnect_ =
+      mode_ == Mode::kLoad && choices_.chance(Decision::kDisconnect, plan_.disconnect_per_million);
   has_timeout_ = mode_ == Mode::kLoad && host_->node_count() > 1 &&
                  choices_.chance(Decision::kHasTimeout, plan_.timeout_per_million);
   const bool no_pipelining = should_disconnect_ || has_timeout_;
@@ -94,14 +95,15 @@ void SimClient::send() {
   ++request_id_;
   sent_at_us_ = host_->now_us();
   is_disconnected_ = false;
-  if (host_->is_tracing()) trace_call(*current_call_, current_resend_.has_value() ? "sent again" : "sent");
+  if (host_->is_tracing())
+    trace_call(*current_call_, current_resend_.has_value() ? "sent again" : "sent");
   if (!current_call_->is_pinned) current_call_->node = node_;
   if (!host_->send_request(index_, current_call_->node, current_call_->user,
                            encode_call(keyspace_, *current_call_, request_id_))) {
     // Connection refused: the attempt does not count.
     --current_call_->attempts;
     is_waiting_ = false;
-    if (!is_sticky() || ++connect_failures_ > kConnectFailuresMax) {
+    if (!is_sticky() || ++connect_failures_ > kMaxConnectFailures) {
       connect_failures_ = 0;
       switch_node();
     }
@@ -142,9 +144,9 @@ void SimClient::on_response(std::string_view bytes, bool before_crash) {
 
 // Handles the response to an abandoned call. It only establishes when the call ended.
 void SimClient::on_late_response(uint32_t request_id, const ClientReply& reply) {
-  const auto found = std::find_if(abandoned_calls_.begin(), abandoned_calls_.end(), [&](const AbandonedCall& a) {
-    return a.request_id == request_id && request_id != 0;
-  });
+  const auto found = std::find_if(
+      abandoned_calls_.begin(), abandoned_calls_.end(),
+      [&](const AbandonedCall& a) { return a.request_id == request_id && request_id != 0; });
   if (found == abandoned_calls_.end())
     return host_->report_bad_response(index_, "a response that matches no open request");
   found->request_id = 0;
@@ -196,7 +198,8 @@ void SimClient::finish(const ClientReply& reply) {
   oracles_->on_response(call, reply, host_->error_causes(call.node, sent_at_us_));
   if (call.is_mutation()) host_->on_acknowledged(call, reply);
   save_context(call, reply);
-  const bool within_window = call.clock_bounds.high_ms - call.clock_bounds.low_ms < kIdempotencyWindowMs;
+  const bool within_window =
+      call.clock_bounds.high_ms - call.clock_bounds.low_ms < kIdempotencyWindowMs;
   if (!call.request_token.empty() && within_window && mode_ == Mode::kLoad &&
       choices_.chance(Decision::kResend, plan_.resend_per_million))
     next_resend_ = ResentCall{call, reply};
@@ -264,7 +267,7 @@ void SimClient::on_error(const ClientError& error) {
   // A retry must not be reordered after a pipelined call.
   const bool repeatable =
       !pipelined_call_.has_value() && (!call.is_mutation() || !call.request_token.empty());
-  if (repeatable && (call.attempts < kAttemptsMax || mode_ == Mode::kScript)) {
+  if (repeatable && (call.attempts < kMaxAttempts || mode_ == Mode::kScript)) {
     ++stats_->retries;
     host_->schedule_wakeup(index_, kRetryAfterUs << std::min(call.attempts, 4u));
     return;
@@ -295,7 +298,8 @@ void SimClient::on_settled() {
     oracles_->on_indeterminate(call, settle_step_);
     call.id = 0;
   }
-  std::erase_if(abandoned_calls_, [](const AbandonedCall& abandoned) { return abandoned.request_id == 0; });
+  std::erase_if(abandoned_calls_,
+                [](const AbandonedCall& abandoned) { return abandoned.request_id == 0; });
 }
 
 void SimClient::on_tick() {
@@ -345,10 +349,10 @@ void SimClient::on_disconnect() {
     host_->schedule_wakeup(index_, kRetryAfterUs);
     return;
   }
-  const uint64_t age_ms =
-      host_->clock_bounds().high_ms - std::min(call.clock_bounds.low_ms, host_->clock_bounds().high_ms);
+  const uint64_t age_ms = host_->clock_bounds().high_ms -
+                          std::min(call.clock_bounds.low_ms, host_->clock_bounds().high_ms);
   const bool idempotent =
-      !call.request_token.empty() && age_ms < kIdempotencyWindowMs && call.attempts < kAttemptsMax;
+      !call.request_token.empty() && age_ms < kIdempotencyWindowMs && call.attempts < kMaxAttempts;
   if (!call.is_mutation() || idempotent) {
     ++stats_->retries;
     host_->schedule_wakeup(index_,
@@ -498,7 +502,7 @@ constexpr size_t kContextsKept = 8;
 bool SimClient::should_issue_call() {
   if (call_choices_.yes(Decision::kSendRequest)) return true;
   if (call_choices_.chance(Decision::kIsIdleLong, 0)) {
-    const uint64_t until_us = call_choices_.below(Decision::kIdleTime, kIdleUsMax);
+    const uint64_t until_us = call_choices_.below(Decision::kIdleTime, kMaxIdleUs);
     host_->schedule_wakeup(index_, std::max(until_us, host_->now_us()) - host_->now_us());
   } else {
     schedule_next_call();
@@ -535,22 +539,24 @@ void SimClient::switch_node() {
 void SimClient::add_request_options(Call& call, const ChoiceStream& choices) {
   call.user = host_->pick_user(choices);
   const bool on_key = row_of(call.operation).is_key_op;
-  const bool churns = keyspace_.bucket(call.bucket).recreate_during_run;
+  const bool recreate_during_run = keyspace_.bucket(call.bucket).recreate_during_run;
   // Idempotency keys are dropped with their bucket, so a retry would execute again in a recreated
   // one.
-  if (call.is_mutation() && on_key && !churns && call.w == 0 &&
+  if (call.is_mutation() && on_key && !recreate_during_run && call.w == 0 &&
       choices.chance(Decision::kHasIdempotencyKey, plan_.idempotency_key_per_million))
-    call.request_token =
-        "t" + std::to_string(choices.bits(Decision::kIdempotencyKey)) + "-" + std::to_string(index_);
+    call.request_token = "t" + std::to_string(choices.bits(Decision::kIdempotencyKey)) + "-" +
+                         std::to_string(index_);
   const bool is_malicious = index_ < plan_.malicious_clients;
   if (is_malicious && !call.request_token.empty())
     call.request_token = colliding_keys_.next(call) + "-" + std::to_string(index_);
-  if (is_malicious && on_key && !contexts_.empty() && choices.chance(Decision::kTamperWithContext, 500'000)) {
+  if (is_malicious && on_key && !contexts_.empty() &&
+      choices.chance(Decision::kTamperWithContext, 500'000)) {
     call.context = tamper_with_context(contexts_.back().context, choices);
     call.is_context_tampered = true;
     return;
   }
-  if (!on_key || churns || !choices.chance(Decision::kSendContext, plan_.causal_context_per_million))
+  if (!on_key || recreate_during_run ||
+      !choices.chance(Decision::kSendContext, plan_.causal_context_per_million))
     return;
   // A counter reset with a context has special semantics, which the oracles do not model.
   if (call.operation == Operation::kDelete) return;
@@ -574,7 +580,7 @@ void SimClient::save_context(const Call& call, const ClientReply& reply) {
   });
   if (contexts_.size() >= kContextsKept) contexts_.erase(contexts_.begin());
   const bool covers_whole_key = !call.is_mutation() && call.operation != Operation::kSetContains &&
-                         call.limit == 0 && !call.after;
+                                call.limit == 0 && !call.after;
   std::shared_ptr<std::vector<uint32_t>> elements;
   if (covers_whole_key && call.operation == Operation::kSetMembers) {
     elements = std::make_shared<std::vector<uint32_t>>();

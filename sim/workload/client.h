@@ -72,7 +72,7 @@ struct ClientStats {
   uint64_t retries = 0;
   uint64_t abandoned = 0;
   uint64_t resends = 0;
-  uint64_t pipelined = 0;  // calls sent before the previous response
+  uint64_t pipelined = 0;       // calls sent before the previous response
   uint64_t pipeline_waits = 0;  // pipelined calls that had to wait for the previous one
   uint64_t contexts_sent = 0;
   uint64_t timeouts = 0;  // calls abandoned after a client timeout
@@ -81,19 +81,19 @@ struct ClientStats {
 };
 
 // Upper bound on the time until which a client may idle. Longer than any run.
-inline constexpr uint64_t kIdleUsMax = uint64_t{1} << 37;
+inline constexpr uint64_t kMaxIdleUs = uint64_t{1} << 37;
 
 class SimClient {
  public:
   enum class Mode : uint8_t { kIdle, kLoad, kScript };
 
   SimClient(uint32_t index, const WorkloadPlan& plan, const WorkloadKeyspace& keyspace,
-            const Workload& workload, Chooser& chooser, OracleDispatcher& oracles, ClientStats& stats,
-            ClientHost& host);
+            const Workload& workload, Chooser& chooser, OracleDispatcher& oracles,
+            ClientStats& stats, ClientHost& host);
 
   // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(const Workload& workload, Chooser& chooser, OracleDispatcher& oracles, ClientStats& stats,
-              ClientHost& host) {
+  void attach(const Workload& workload, Chooser& chooser, OracleDispatcher& oracles,
+              ClientStats& stats, ClientHost& host) {
     workload_.bind(workload);
     choices_.bind(chooser);
     call_choices_.bind(chooser);
@@ -129,7 +129,9 @@ class SimClient {
   // Returns when the request in flight was sent, or nullopt if there is none.
   std::optional<uint64_t> waiting_since_us() const;
   // The step (event number) at which the current call began; kNever if there is none.
-  Step current_call_step() const { return current_call_.has_value() ? current_call_->span.begin : kNever; }
+  Step current_call_step() const {
+    return current_call_.has_value() ? current_call_->span.begin : kNever;
+  }
   const Call* current() const { return current_call_.has_value() ? &*current_call_ : nullptr; }
 
  private:
@@ -190,7 +192,7 @@ class SimClient {
   const WorkloadKeyspace& keyspace_;
   BoundRef<const Workload> workload_;
   ChoiceStream choices_;
-  ChoiceStream call_choices_;            // generates calls
+  ChoiceStream call_choices_;      // generates calls
   ChoiceStream pipeline_choices_;  // generates pipelined calls
   BoundRef<OracleDispatcher> oracles_;
   BoundRef<ClientStats> stats_;
@@ -200,16 +202,16 @@ class SimClient {
   std::optional<Call> current_call_;
   std::optional<PipelinedCall> pipelined_call_;
   std::optional<std::string> early_response_;  // for `current_`; handled next
-  std::optional<ResentCall> current_resend_;            // set while `current_` is being resent
+  std::optional<ResentCall> current_resend_;   // set while `current_` is being resent
   std::optional<ResentCall> next_resend_;
   std::vector<AbandonedCall> abandoned_calls_;
   std::vector<SavedContext> contexts_;
   CollidingKeyGenerator colliding_keys_;
   std::deque<Call> script_;
   uint32_t node_ = 0;
-  uint32_t connect_failures_ = 0;    // consecutive refused connections
-  bool has_node_ = false;  // `node_` is initialized
-  bool has_timeout_ = false;         // the current call has a client timeout
+  uint32_t connect_failures_ = 0;         // consecutive refused connections
+  bool has_node_ = false;                 // `node_` is initialized
+  bool has_timeout_ = false;              // the current call has a client timeout
   std::vector<std::string> listed_keys_;  // the pages of a listing so far
   uint32_t request_id_ = 0;
   uint64_t sent_at_us_ = 0;

@@ -49,7 +49,8 @@ void fill(const WorkloadKeyspace& keyspace, const Call& call, Body* body) {
     body->set_value(keyspace.value_of(call.bucket, call.key, call.id));
   if constexpr (requires { body->set_amount(0); }) body->set_amount(int64_t(call.amount));
   if constexpr (requires { body->set_element(""); }) {
-    if (call.elements.size() == 1) body->set_element(WorkloadKeyspace::element_name(call.elements[0]));
+    if (call.elements.size() == 1)
+      body->set_element(WorkloadKeyspace::element_name(call.elements[0]));
   }
   if constexpr (requires { body->add_elements(""); }) {
     if (call.elements.size() == 1) return;

@@ -19,7 +19,9 @@ std::string tamper_with_context(const std::string& valid_context, const ChoiceSt
 // Generates idempotency keys that deliberately repeat across users and buckets.
 class CollidingKeyGenerator {
  public:
-  std::string next(const Call& call) { return std::to_string(++key_counts_[{call.user, call.bucket}]); }
+  std::string next(const Call& call) {
+    return std::to_string(++key_counts_[{call.user, call.bucket}]);
+  }
 
  private:
   std::map<std::pair<UserId, uint32_t>, uint64_t> key_counts_;

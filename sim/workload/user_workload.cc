@@ -22,20 +22,21 @@ UserId UserWorkload::pick_user(const ChoiceStream& choices) const {
 }
 
 Grant UserWorkload::pick_grant(const ChoiceStream& choices) const {
-  constexpr uint32_t kRead = bit_of(Right::kRead), kWrite = bit_of(Right::kWrite),
-                     kBuckets = bit_of(Right::kBuckets);
-  constexpr uint32_t kRights[] = {kRead, kWrite, kBuckets, kRead | kWrite,
-                                  kRead | kWrite | kBuckets};
-  const uint64_t drawn = choices.below(Decision::kRights, 22);
-  if (drawn >= 20) return {bit_of(drawn == 20 ? Right::kMonitor : Right::kAdmin), ""};
+  constexpr uint32_t kRead = bit_of(Permission::kRead), kWrite = bit_of(Permission::kWrite),
+                     kBuckets = bit_of(Permission::kBuckets);
+  constexpr uint32_t kPermissions[] = {kRead, kWrite, kBuckets, kRead | kWrite,
+                                       kRead | kWrite | kBuckets};
+  const uint64_t drawn = choices.below(Decision::kPermissions, 22);
+  if (drawn >= 20) return {bit_of(drawn == 20 ? Permission::kMonitor : Permission::kAdmin), ""};
   std::string pattern =
       plan_.buckets[size_t(choices.below(Decision::kBucket, plan_.buckets.size()))].config.name;
   if (choices.chance(Decision::kIsPrefix, 600'000))
     pattern = pattern.substr(0, size_t(choices.below(Decision::kPrefix, pattern.size() + 1))) + "*";
-  return {kRights[drawn % std::size(kRights)], pattern};
+  return {kPermissions[drawn % std::size(kPermissions)], pattern};
 }
 
-ClusterChange UserWorkload::next_change(const Configuration& configuration, const ChoiceStream& choices) {
+ClusterChange UserWorkload::next_change(const Configuration& configuration,
+                                        const ChoiceStream& choices) {
   using Kind = UserChange::Kind;
   constexpr Kind kKinds[] = {Kind::kGrant,  Kind::kGrant,  Kind::kGrant,  Kind::kRevoke,
                              Kind::kRevoke, Kind::kRotate, Kind::kRotate, Kind::kDelete};
@@ -59,8 +60,9 @@ ClusterChange UserWorkload::next_change(const Configuration& configuration, cons
   }
   if (change.kind == Kind::kRevoke) {
     Grant held = user->grants[size_t(choices.below(Decision::kGrant, user->grants.size()))];
-    // Revoke some or all of the grant's rights.
-    if (const uint32_t part = held.rights & pick_grant(choices).rights) held.rights = part;
+    // Revoke some or all of the grant's permissions.
+    if (const uint32_t part = held.permissions & pick_grant(choices).permissions)
+      held.permissions = part;
     change.grants.push_back(held);
   }
   return request;

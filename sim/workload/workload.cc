@@ -9,8 +9,8 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint32_t kElementsPerCallMax = 5;
-constexpr uint32_t kPageMax = 40;
+constexpr uint32_t kMaxElementsPerCall = 5;
+constexpr uint32_t kMaxPage = 40;
 constexpr uint32_t kSameKeyPerMillion = 850'000;
 
 // Returns the key operations of this type in table order, followed by the bucket operations.
@@ -29,10 +29,11 @@ std::vector<Operation> operations_of(BucketType type) {
 }
 
 // Picks one element, or possibly more if `several`.
-void pick_elements(bool several, const WorkloadBucket& plan, const ChoiceStream& choices, Call& call) {
+void pick_elements(bool several, const WorkloadBucket& plan, const ChoiceStream& choices,
+                   Call& call) {
   uint32_t count = 1;
   if (several && choices.chance(Decision::kHasManyElements, plan.large_set ? 700'000 : 250'000))
-    count = uint32_t(choices.between(Decision::kElementCount, 2, kElementsPerCallMax));
+    count = uint32_t(choices.between(Decision::kElementCount, 2, kMaxElementsPerCall));
   for (uint32_t i = 0; i < count; ++i)
     call.elements.push_back(uint32_t(choices.below(Decision::kElement, plan.elements)));
   // The oracles track each element separately, so a call must not name one twice.
@@ -107,13 +108,13 @@ void Workload::pick_operation_and_args(Call& call, const ChoiceStream& choices) 
   });
   if (call.operation == Operation::kSetMembers) {
     if (plan.large_set || choices.chance(Decision::kHasLimit, 200'000))
-      call.limit = uint32_t(choices.between(Decision::kLimit, 1, kPageMax));
+      call.limit = uint32_t(choices.between(Decision::kLimit, 1, kMaxPage));
     if (call.limit > 0 && choices.chance(Decision::kHasCursor, 500'000))
       call.after =
           WorkloadKeyspace::element_name(uint32_t(choices.below(Decision::kCursor, plan.elements)));
   }
   if (call.operation == Operation::kListKeys && choices.chance(Decision::kHasLimit, 500'000))
-    call.limit = uint32_t(choices.between(Decision::kLimit, 1, kPageMax));
+    call.limit = uint32_t(choices.between(Decision::kLimit, 1, kMaxPage));
   // Request more replicas than a single node has. Never go below the bucket's quorums, because the
   // checked guarantees depend on them.
   if (choices.chance(Decision::kRaiseQuorum, plan_.quorum_per_million) &&

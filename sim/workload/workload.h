@@ -17,13 +17,13 @@ struct WorkloadPlan {
   std::vector<WorkloadBucket> buckets;
   std::array<uint32_t, kOperations> weights{};  // by Operation; relative within a bucket's type
   uint32_t clients = 8;
-  uint32_t think_us_max = 2000;  // pause between two calls of one client
+  uint32_t max_think_us = 2000;            // pause between two calls of one client
   uint32_t hot_key_per_million = 800'000;  // calls that go to the first hot_keys of a bucket
   uint32_t hot_keys = 3;
-  uint32_t idempotency_key_per_million = 300'000;     // mutations with an idempotency key
-  uint32_t causal_context_per_million = 200'000;  // calls that send a saved causal context
-  uint32_t quorum_per_million = 10'000;     // calls that raise W and R to at least 2
-  uint32_t disconnect_per_million = 5'000;     // calls whose client disconnects before the response
+  uint32_t idempotency_key_per_million = 300'000;  // mutations with an idempotency key
+  uint32_t causal_context_per_million = 200'000;   // calls that send a saved causal context
+  uint32_t quorum_per_million = 10'000;            // calls that raise W and R to at least 2
+  uint32_t disconnect_per_million = 5'000;  // calls whose client disconnects before the response
   uint32_t pipeline_per_million = 100'000;  // calls followed by a pipelined call
   // Acknowledged calls with an idempotency key that are resent.
   uint32_t resend_per_million = 50'000;
@@ -35,11 +35,12 @@ struct WorkloadPlan {
   uint32_t timeout_per_million = 100'000;
   uint64_t timeout_ms = 1'000;
   uint32_t users = 0;  // user names that are created, changed and deleted (user_workload.h)
-  uint32_t malicious_clients = 0;  // see hostile.h
-  VORDB_FIELDS(WorkloadPlan, buckets, weights, clients, think_us_max, hot_key_per_million, hot_keys,
-               idempotency_key_per_million, causal_context_per_million, quorum_per_million, disconnect_per_million,
-               pipeline_per_million, resend_per_million, response_deadline_ms, sticky_per_million,
-               switch_node_per_million, timeout_per_million, timeout_ms, users, malicious_clients)
+  uint32_t malicious_clients = 0;  // see malicious_client.h
+  VORDB_FIELDS(WorkloadPlan, buckets, weights, clients, max_think_us, hot_key_per_million, hot_keys,
+               idempotency_key_per_million, causal_context_per_million, quorum_per_million,
+               disconnect_per_million, pipeline_per_million, resend_per_million,
+               response_deadline_ms, sticky_per_million, switch_node_per_million,
+               timeout_per_million, timeout_ms, users, malicious_clients)
 };
 
 class Workload {

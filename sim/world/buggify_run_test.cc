@@ -23,8 +23,8 @@ Scenario buggify_scenario(const std::string& name) {
   return load_scenario(name, {{"/duration_ms", "2000"},
                               {"/settle_ms", "100"},
                               {"/faults/swarm", "false"},
-                              {"/faults/random_knobs_max", "8"},
-                              {"/faults/sites_per_million", "300000"},
+                              {"/faults/max_random_knobs", "8"},
+                              {"/faults/fault_points_per_million", "300000"},
                               {"/minimum", "{}"}});
 }
 
@@ -39,8 +39,9 @@ TEST_CASE(
     const RecordedResult run = run_and_record(scenario, seed);
     for (const Violation& violation : run.result.findings.violations())
       FAIL_CHECK(seed << ": " << to_string(violation.property) << ": " << violation.text);
-    for (size_t site = 0; site < site_count(); ++site) {
-      if (run.result.sites.sites[site].fire_count > 0) fired.insert(site_name(site));
+    for (size_t fault_point = 0; fault_point < fault_point_count(); ++fault_point) {
+      if (run.result.fault_points.fault_points[fault_point].fire_count > 0)
+        fired.insert(fault_point_name(fault_point));
     }
     Replay replay(run.recording, scenario);
     while (replay.advance()) {
@@ -48,7 +49,7 @@ TEST_CASE(
     CHECK(replay.result().hash == run.result.hash);
     CHECK_MESSAGE(replay.verdict().is_match, replay.verdict().text);
   }
-  CHECK(fired.size() > site_count() / 3);
+  CHECK(fired.size() > fault_point_count() / 3);
 }
 
 TEST_CASE("buggify: knobs return to their defaults when faults stop") {
@@ -74,7 +75,9 @@ TEST_CASE("disk oracle: a corrupt clock record is not reported as a missing dot"
     "operations": {"put": 1, "get": 1}, "faults": {"bit_rot_every_ms": 100, "swarm": false}})")
                                 .value();
   for (uint64_t seed = 1; seed <= 10; ++seed)
-    CHECK(World(scenario, seed).run().findings.count(Property::kVnodeClockMonotonic).failed_checks == 0);
+    CHECK(
+        World(scenario, seed).run().findings.count(Property::kVnodeClockMonotonic).failed_checks ==
+        0);
 }
 
 }  // namespace buggify_run_test

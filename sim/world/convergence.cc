@@ -67,7 +67,8 @@ std::string first_difference(const Entries& one, const Entries& other) {
   const bool first = at < one.size() && (at == other.size() || one[at].first <= other[at].first);
   const auto& [key, value] = first ? one[at] : other[at];
   vnode::EntryName name;
-  if (!vnode::parse_entry_name(key.substr(vnode::kTablePrefixBytes), &name)) return "an entry has a malformed key";
+  if (!vnode::parse_entry_name(key.substr(vnode::kTablePrefixBytes), &name))
+    return "an entry has a malformed key";
   const bool both = at < one.size() && at < other.size() && one[at].first == other[at].first;
   return "bucket " + std::to_string(name.bucket) + " key " + std::string(name.key) + " (" +
          std::to_string(name.subkey.size()) + "-byte subkey) " +
@@ -142,7 +143,7 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
                               const Configuration& configuration) {
   std::map<std::string, const SimNode*> by_name;
   for (const SimNode* node : nodes) by_name[node->options().node_id] = node;
-  for (uint8_t n = 1; n <= kReplicationMax; ++n) {
+  for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     if (configuration.replication_since[n - 1] == 0) continue;
     for (size_t p = 0; p < configuration.partitions.size(); ++p) {
       const PlacementId id{n, uint16_t(p)};
@@ -150,7 +151,8 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
       for (const NodeNumber owner : configuration.owners(id)) {
         const Member* member = configuration.member(owner);
         if (member == nullptr || !by_name.contains(member->node_id))
-          return label_of(id) + " is owned by node " + std::to_string(owner) + ", which is out of service";
+          return label_of(id) + " is owned by node " + std::to_string(owner) +
+                 ", which is out of service";
         owns[by_name[member->node_id]] = true;
       }
       const SimNode* first = nullptr;
@@ -170,7 +172,8 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
         const std::string between =
             label_of(id) + ": " + label_of(*first) + " and " + label_of(*node);
         if (clock != theirs)
-          return between + " have different vnode clocks: " + text_of(theirs) + " and " + text_of(clock);
+          return between + " have different vnode clocks: " + text_of(theirs) + " and " +
+                 text_of(clock);
         const Entries others = entries_of(first->disk(), id);
         if (entries != others) return between + ": " + first_difference(others, entries);
       }

@@ -7,7 +7,7 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint64_t kAimedDelayUsMax = 400;
+constexpr uint64_t kMaxTargetedDelayUs = 400;
 constexpr uint64_t kRetryUs = 300'000;
 
 // Returns a duration below `short_us` or, with probability `per_million`, below `long_us`.
@@ -29,10 +29,10 @@ FaultInjector::FaultInjector(const FaultPlan& plan, const Limits& limits, Choose
       rates_(plan),
       machine_faults_(limits.machines) {
   for (int kind = 0; kind < kFaultKinds; ++kind) {
-    const bool aimed = FaultKind(kind) == FaultKind::kTargetedCrash;
+    const bool targeted = FaultKind(kind) == FaultKind::kTargetedCrash;
     const uint64_t every_ms = plan.every_ms[size_t(kind)];
-    bool is_enabled =
-        aimed ? plan.targeted_crash_per_million > 0 : every_ms > 0 && every_ms <= limits.duration_ms * 2;
+    bool is_enabled = targeted ? plan.targeted_crash_per_million > 0
+                               : every_ms > 0 && every_ms <= limits.duration_ms * 2;
     // These faults may lose buffered writes. `buffered` durability permits that, but the oracles do
     // not model it.
     const bool loses_buffers =
@@ -137,11 +137,11 @@ void FaultInjector::step_clock(uint32_t machine) {
 void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us) {
   if (!is_running_) return;
   if (is_end) return end(kind, machine, now_us);
-  // An aimed crash was scheduled at its crash point and does not reschedule itself.
-  const bool aimed = kind == FaultKind::kTargetedCrash;
+  // A targeted crash was scheduled at its crash point and does not reschedule itself.
+  const bool targeted = kind == FaultKind::kTargetedCrash;
   if (!injection_choices(kind).yes(Decision::kInjectFault)) {
     record_and_rearm(kind, now_us, now_us);
-    return aimed ? void() : schedule_next(kind);
+    return targeted ? void() : schedule_next(kind);
   }
   if (is_network_fault(kind)) return inject_network(kind, now_us);
   // In a cluster, bit rot requires the other machines to be healthy, like the loss of a disk.
@@ -155,7 +155,7 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64
   }
   // kNoSpace is rescheduled only when it ends.
   const bool has_duration = kind == FaultKind::kNoSpace;
-  if (!aimed && !has_duration) schedule_next(kind);
+  if (!targeted && !has_duration) schedule_next(kind);
   if (!has_duration) record_and_rearm(kind, now_us, now_us);
   const std::vector<uint32_t> candidates = host_->machines_in_service();
   if (candidates.empty()) return;
@@ -164,7 +164,7 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64
     for (const uint32_t one : candidates) host_->crash(one, crash_kind(kind), "crash of all nodes");
     return;
   }
-  if (!aimed)
+  if (!targeted)
     machine =
         candidates[size_t(injection_choices(kind).below(Decision::kTarget, candidates.size()))];
   if (!host_->machine(machine).is_up() && kind != FaultKind::kClockStep && !has_duration) return;
@@ -187,7 +187,7 @@ void FaultInjector::end(FaultKind kind, uint32_t machine, uint64_t now_us) {
 
 void FaultInjector::inject_network(FaultKind kind, uint64_t now_us) {
   const uint64_t duration_us =
-      50'000 + draw_length(injection_choices(kind), 150'000, kNetworkFaultUsMax, 1'500'000);
+      50'000 + draw_length(injection_choices(kind), 150'000, kMaxNetworkFaultUs, 1'500'000);
   const std::string text = network_.begin(kind, host_->machines_in_service(), now_us + duration_us);
   rates_.record_due(kind, now_us);
   if (text.empty()) return host_->schedule_fault(kind, 0, kRetryUs, false);
@@ -232,7 +232,7 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
     }
     case FaultKind::kPause: {
       const uint64_t duration_us =
-          1000 + draw_length(injection_choices(kind), 100'000, kPauseUsMax, 300'000);
+          1000 + draw_length(injection_choices(kind), 100'000, kMaxPauseUs, 300'000);
       record_stall(now_us, duration_us);
       node.pause(now_us + duration_us);
       return host_->trace_fault(kind, std::to_string(duration_us) + " us" + where, duration_us);
@@ -272,10 +272,14 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       return upgrade_next(machine);
     case FaultKind::kBitRot: {
       machine_faults_[machine].corruption.is_active = true;
-      const bool detected = injection_choices(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
+      const bool detected =
+          injection_choices(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
       const bool rotted = node.disk().inject_corruption(detected);
-      return host_->trace_fault(
-          kind, (rotted ? (detected ? "detectable corruption" : "silent corruption") : "no records to corrupt") + where, 0);
+      return host_->trace_fault(kind,
+                                (rotted ? (detected ? "detectable corruption" : "silent corruption")
+                                        : "no records to corrupt") +
+                                    where,
+                                0);
     }
     default:
       return;
@@ -289,12 +293,14 @@ void FaultInjector::on_crash_point(uint32_t machine, CrashPoint point) {
       chooser_->stream(StreamKind::kCrashPoint, machine * kCrashPoints + uint32_t(point));
   // Rare crash points get a higher rate, so that they are hit about as often as common ones.
   const bool rare = is_rare(point);
-  const uint32_t per_million = rare ? plan_.targeted_crash_per_million * 50 : plan_.targeted_crash_per_million;
+  const uint32_t per_million =
+      rare ? plan_.targeted_crash_per_million * 50 : plan_.targeted_crash_per_million;
   rates_.record_trial(FaultKind::kTargetedCrash, std::min(per_million, 1'000'000u));
   if (!choices.chance(Decision::kInjectTargetedCrash, per_million)) return;
   ++stats_.crash_point_hits[size_t(point)];
   const bool now = choices.chance(Decision::kCrashImmediately, 500'000);
-  const uint64_t delay_us = now ? 0 : choices.below(Decision::kTargetedCrashDelay, kAimedDelayUsMax);
+  const uint64_t delay_us =
+      now ? 0 : choices.below(Decision::kTargetedCrashDelay, kMaxTargetedDelayUs);
   host_->schedule_fault(FaultKind::kTargetedCrash, machine, delay_us, false);
 }
 

@@ -32,8 +32,8 @@ struct FaultStats {
 
   uint64_t crashes() const {
     return injections[size_t(FaultKind::kCrash)] + injections[size_t(FaultKind::kPowerLoss)] +
-           injections[size_t(FaultKind::kTargetedCrash)] + injections[size_t(FaultKind::kSyncFailure)] +
-           injections[size_t(FaultKind::kCrashAll)];
+           injections[size_t(FaultKind::kTargetedCrash)] +
+           injections[size_t(FaultKind::kSyncFailure)] + injections[size_t(FaultKind::kCrashAll)];
   }
 };
 
@@ -89,7 +89,9 @@ class FaultInjector {
   bool is_enabled(FaultKind kind) const { return stats_.enabled[size_t(kind)]; }
   // True if some disk was short of space at or after this time.
   bool was_low_on_space_since(uint64_t time_us) const;
-  bool is_low_on_space(uint32_t machine) const { return machine_faults_[machine].no_space.is_active; }
+  bool is_low_on_space(uint32_t machine) const {
+    return machine_faults_[machine].no_space.is_active;
+  }
   bool is_corrupt(uint32_t machine) const { return machine_faults_[machine].corruption.is_active; }
   // True if some disk had corrupt data or read errors at or after this time.
   bool was_corrupt_since(uint64_t time_us) const;

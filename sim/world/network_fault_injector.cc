@@ -9,8 +9,8 @@ namespace {
 
 // The share of cuts that hold messages instead of dropping them.
 constexpr uint32_t kHeldPerMillion = 300'000;
-constexpr uint32_t kChanceMax = 300'000;  // loss, duplication or reordering, per million
-constexpr uint32_t kResetChanceMax = 30'000;
+constexpr uint32_t kMaxChance = 300'000;  // loss, duplication or reordering, per million
+constexpr uint32_t kMaxResetChance = 30'000;
 
 uint32_t cause_of(FaultKind kind) { return uint32_t(kind) - uint32_t(FaultKind::kLoss); }
 
@@ -34,7 +34,7 @@ uint32_t& rate_of(FaultKind kind, LinkFaultRates& rates) {
     case FaultKind::kReordering:
       return rates.reordering;
     case FaultKind::kDelay:
-      return rates.delay_us_max;
+      return rates.max_delay_us;
     default:
       return rates.reset;
   }
@@ -48,16 +48,17 @@ void NetworkFaultInjector::cut_both_directions(const Cut& cut, uint32_t one, uin
 }
 
 void NetworkFaultInjector::cut_between_groups(const Cut& cut, const std::vector<uint32_t>& first,
-                               const std::vector<uint32_t>& second) {
+                                              const std::vector<uint32_t>& second) {
   for (const uint32_t one : first) {
     for (const uint32_t other : second) cut_both_directions(cut, one, other);
   }
 }
 
-std::string NetworkFaultInjector::degrade_links(FaultKind kind, const std::vector<uint32_t>& machines) {
-  const uint32_t highest = kind == FaultKind::kDelay   ? kSlowLinkUsMax
-                           : kind == FaultKind::kReset ? kResetChanceMax
-                                                       : kChanceMax;
+std::string NetworkFaultInjector::degrade_links(FaultKind kind,
+                                                const std::vector<uint32_t>& machines) {
+  const uint32_t highest = kind == FaultKind::kDelay   ? kMaxSlowLinkUs
+                           : kind == FaultKind::kReset ? kMaxResetChance
+                                                       : kMaxChance;
   const ChoiceStream choices = choices_of(kind);
   const uint32_t rate = 1 + uint32_t(choices.below(Decision::kRate, highest));
   const bool everywhere = choices.chance(Decision::kAffectAllLinks, 500'000);
@@ -72,13 +73,15 @@ std::string NetworkFaultInjector::degrade_links(FaultKind kind, const std::vecto
          std::to_string(rate) + (kind == FaultKind::kDelay ? " us at most" : " per million");
 }
 
-std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> machines, uint64_t until_us) {
+std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> machines,
+                                        uint64_t until_us) {
   if (machines.size() < 2) return "";
   const ChoiceStream choices = choices_of(kind);
   shuffle(machines, choices);
   Cut cut{cause_of(kind), 0};
   const bool cuts = kind >= FaultKind::kSplit && kind <= FaultKind::kRing;
-  if (cuts && choices.chance(Decision::kHoldMessages, kHeldPerMillion)) cut.held_until_us = until_us;
+  if (cuts && choices.chance(Decision::kHoldMessages, kHeldPerMillion))
+    cut.held_until_us = until_us;
   const std::string held = cut.held_until_us != 0 ? " (messages are held)" : "";
   const auto split = [&](size_t begin, size_t at) {
     const auto middle = machines.begin() + std::ptrdiff_t(at);
@@ -104,7 +107,8 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
       return "n" + std::to_string(machines[0]) + held;
     }
     case FaultKind::kOneWay: {
-      const size_t receivers = size_t(choices.between(Decision::kCutPosition, 1, machines.size() - 1));
+      const size_t receivers =
+          size_t(choices.between(Decision::kCutPosition, 1, machines.size() - 1));
       for (size_t i = 1; i <= receivers; ++i)
         links_->cut(cut.cause, machines[0], machines[i], cut.held_until_us);
       return "n" + std::to_string(machines[0]) + " cannot send to" +
@@ -115,14 +119,15 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
       const auto [first, second] =
           split(1, size_t(choices.between(Decision::kCutPosition, 2, machines.size() - 1)));
       cut_between_groups(cut, first, second);
-      return "n" + std::to_string(machines[0]) + " bridges" + names(first) + " and" + names(second) +
-             held;
+      return "n" + std::to_string(machines[0]) + " bridges" + names(first) + " and" +
+             names(second) + held;
     }
     case FaultKind::kRing: {
       if (machines.size() < 4) return "";
       for (size_t i = 0; i < machines.size(); ++i) {
         for (size_t j = i + 2; j < machines.size(); ++j) {
-          if (i != 0 || j != machines.size() - 1) cut_both_directions(cut, machines[i], machines[j]);
+          if (i != 0 || j != machines.size() - 1)
+            cut_both_directions(cut, machines[i], machines[j]);
         }
       }
       return "ring order" + names(machines) + held;

@@ -35,7 +35,7 @@ class NetworkFaultInjector {
   };
   void cut_both_directions(const Cut& cut, uint32_t one, uint32_t other);
   void cut_between_groups(const Cut& cut, const std::vector<uint32_t>& first,
-                  const std::vector<uint32_t>& second);
+                          const std::vector<uint32_t>& second);
   ChoiceStream choices_of(FaultKind kind) {
     return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
   }

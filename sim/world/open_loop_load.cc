@@ -17,10 +17,10 @@ constexpr uint64_t kReplicaPauseUs = 500'000;
 // A request that finds its connection's pipeline full is dropped, and counts as failed.
 constexpr uint32_t kPipelineDepth = 16;
 constexpr uint64_t kSteadyGoodputPercent = 90;
-constexpr uint64_t kCostGrowthMax = 2;
-constexpr uint64_t kRunQueueDelayUsMax = 1'000'000;
+constexpr uint64_t kMaxCostGrowth = 2;
+constexpr uint64_t kMaxRunQueueDelayUs = 1'000'000;
 // A log record needs one interval to be announced and one to be trimmed. Twice that is the bound.
-constexpr uint64_t kLoggedIntervalsMax = 4;
+constexpr uint64_t kMaxLoggedIntervals = 4;
 
 uint64_t count_log_records(const SimNode& node) {
   const SimRecordStore& records = node.disk().records();
@@ -52,10 +52,10 @@ void OpenLoopLoad::start(const ChoiceStream& choices, uint64_t now_us) {
   trigger_us_ = now_us + OpenLoopPlan::kWarmUpMs * 1000;
   window_end_us_ = now_us + kWindowUs;
   pipeline_depth_.assign(plan().connections, 0);
-  description_ =
-      absl::StrCat("; bucket ", keyspace_.bucket(bucket_).config.name, ", entry nodes: ", entry_nodes_,
-                   uses_idempotency_keys_ ? ", idempotency keys" : "", ", trigger ",
-                   OpenLoopPlan::kTriggerNames[size_t(trigger_)]);
+  description_ = absl::StrCat("; bucket ", keyspace_.bucket(bucket_).config.name,
+                              ", entry nodes: ", entry_nodes_,
+                              uses_idempotency_keys_ ? ", idempotency keys" : "", ", trigger ",
+                              OpenLoopPlan::kTriggerNames[size_t(trigger_)]);
 }
 
 uint64_t OpenLoopLoad::trigger_end_us() const {
@@ -105,14 +105,15 @@ void OpenLoopLoad::send_next_write(FaultHost& host, const ChoiceStream& choices)
     call.key = uint32_t(choices.below(Decision::kKey, bucket.keys));
   call.elements = {last_request_ % bucket.elements};
   // An outage may take the one replica that deduplicates the key's requests (D17).
-  if (uses_idempotency_keys_ && trigger_ != Trigger::kOutage) call.request_token = absl::StrCat(call.id);
+  if (uses_idempotency_keys_ && trigger_ != Trigger::kOutage)
+    call.request_token = absl::StrCat(call.id);
   send(host, connection, call);
 }
 
 void OpenLoopLoad::send(FaultHost& host, uint32_t connection, const Call& call) {
   if (!host.machine(connection % entry_nodes_)
            .submit_request(scenario_.workload.clients + connection, kAdminUser,
-                    encode_call(keyspace_, call, last_request_)))
+                           encode_call(keyspace_, call, last_request_)))
     return;
   ++pipeline_depth_[connection];
   in_flight_[last_request_] = call.key;
@@ -129,11 +130,14 @@ void OpenLoopLoad::record_response(uint32_t client, std::string_view bytes, Find
   if (reply.kind == ClientReply::Kind::kCounter || reply.kind == ClientReply::Kind::kNotFound) {
     const uint64_t value = uint64_t(reply.counter);
     findings.record_check(Property::kCounterSumValid, true);
-    if (value >= hot_key_counts_.acknowledged && value <= hot_key_counts_.acknowledged + hot_key_counts_.unknown) return;
+    if (value >= hot_key_counts_.acknowledged &&
+        value <= hot_key_counts_.acknowledged + hot_key_counts_.unknown)
+      return;
     return findings.record_violation(
         Property::kCounterSumValid,
         absl::StrCat("the hot counter is ", value, " after ", hot_key_counts_.acknowledged,
-                     " acknowledged increments and ", hot_key_counts_.unknown, " increments with unknown outcome", description_));
+                     " acknowledged increments and ", hot_key_counts_.unknown,
+                     " increments with unknown outcome", description_));
   }
   const bool failed = reply.kind == ClientReply::Kind::kError;
   if (failed && reply.error.outcome == Outcome::kRejected) return;
@@ -165,24 +169,26 @@ void OpenLoopLoad::check_window(FaultHost& host, Findings& findings, uint64_t no
 
   if (has_triggered_ && trigger_ == Trigger::kSpike) {
     const bool spikes = now_us <= trigger_end_us();
-    check(Property::kLoadShedding, spikes,
-          window.unknown == 0 && (!spikes || window.acknowledged >= plan().rate),
-          absl::StrCat(goodput, " under overload, and ", window.unknown, " had an unknown outcome"));
+    check(
+        Property::kLoadShedding, spikes,
+        window.unknown == 0 && (!spikes || window.acknowledged >= plan().rate),
+        absl::StrCat(goodput, " under overload, and ", window.unknown, " had an unknown outcome"));
   }
-  check(Property::kQueuesBounded, has_triggered_, delay_us <= kRunQueueDelayUsMax,
+  check(Property::kQueuesBounded, has_triggered_, delay_us <= kMaxRunQueueDelayUs,
         absl::StrCat("an event has waited ", delay_us / 1000, " ms for the CPU"));
   if (!has_triggered_) baseline_cost_us_ = cost_us;
   if (has_triggered_ && !recovered) return;
 
   check(Property::kGoodputRecovery, recovered,
         100 * window.acknowledged >= kSteadyGoodputPercent * window.offered, goodput);
-  check(Property::kCpuCostBounded, recovered, cost_us <= kCostGrowthMax * baseline_cost_us_,
-        absl::StrCat("a write costs ", cost_us, " us of CPU time, compared with ", baseline_cost_us_,
-                     " us before the trigger"));
-  const uint64_t log_records_max =
-      kLoggedIntervalsMax * plan().rate * scenario_.node.sync_interval_ms / 1000 + 1000;
-  check(Property::kLogBounded, recovered, log_records <= log_records_max,
-        absl::StrCat("a replication log (dot log) has ", log_records, " records; the bound is ", log_records_max));
+  check(Property::kCpuCostBounded, recovered, cost_us <= kMaxCostGrowth * baseline_cost_us_,
+        absl::StrCat("a write costs ", cost_us, " us of CPU time, compared with ",
+                     baseline_cost_us_, " us before the trigger"));
+  const uint64_t max_log_records =
+      kMaxLoggedIntervals * plan().rate * scenario_.node.sync_interval_ms / 1000 + 1000;
+  check(Property::kLogBounded, recovered, log_records <= max_log_records,
+        absl::StrCat("a replication log (dot log) has ", log_records, " records; the bound is ",
+                     max_log_records));
 }
 
 void OpenLoopLoad::audit(FaultHost& host, Findings& findings) {
@@ -191,9 +197,10 @@ void OpenLoopLoad::audit(FaultHost& host, Findings& findings) {
     // Closed-loop clients have stopped too, and converged replicas may still be trimming.
     const uint64_t records = count_log_records(host.machine(index));
     if (records > plan().rate / 10)
-      findings.record_violation(Property::kLogBounded,
-                                absl::StrCat("the replication log (dot log) of n", index, " still has ", records,
-                                             " records after the load", description_));
+      findings.record_violation(
+          Property::kLogBounded,
+          absl::StrCat("the replication log (dot log) of n", index, " still has ", records,
+                       " records after the load", description_));
   }
   const BucketConfig& config = keyspace_.bucket(bucket_).config;
   if (config.type != BucketType::kPnCounter || config.ttl_seconds != 0) return;

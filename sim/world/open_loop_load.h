@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "sim/checkers/call.h"
-#include "sim/checkers/workload_keyspace.h"
 #include "sim/checkers/findings.h"
+#include "sim/checkers/workload_keyspace.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/fault_injector.h"
 
@@ -74,7 +74,7 @@ class OpenLoopLoad {
   uint64_t credit_ = 0;  // requests that are due, in millionths
   uint32_t last_request_ = 0;
   std::map<uint32_t, uint32_t> in_flight_;  // request ID -> key
-  std::vector<uint32_t> pipeline_depth_;             // requests in flight, by connection
+  std::vector<uint32_t> pipeline_depth_;    // requests in flight, by connection
   WriteCounts window_;
   WriteCounts hot_key_counts_;  // of the whole run
   uint64_t window_end_us_ = 0;

@@ -13,21 +13,22 @@ namespace vordb::sim {
 namespace {
 
 constexpr uint32_t kPermanentCut = LinkMatrix::kMaxCutCauses - 1;
-constexpr uint64_t kSlowWriteUsMin = 1'000'000;
-constexpr uint64_t kSlowWriteUsMax = 8'000'000;
+constexpr uint64_t kMinSlowWriteUs = 1'000'000;
+constexpr uint64_t kMaxSlowWriteUs = 8'000'000;
 // Covers timer ticks, message delays and the wait of a restarted node for its clock.
 constexpr uint64_t kLivenessMarginUs = 1'000'000;
-constexpr uint64_t kBetweenRestartsUsMax = 8'000'000;
+constexpr uint64_t kMaxBetweenRestartsUs = 8'000'000;
 // Membership may still queue a few records on a stalled disk.
-constexpr size_t kStalledOperationsMax = 32;
+constexpr size_t kMaxStalledOperations = 32;
 // A client has at most two requests in flight, but it abandons some, and a listing has 16 parts.
-constexpr uint64_t kPendingPerClientMax = 64;
+constexpr uint64_t kMaxPendingPerClient = 64;
 
 }  // namespace
 
 // The time within which peers must route around a fault: 7 s with the default settings.
 uint64_t PermanentFaultInjector::detection_us() const {
-  return (kDefaultKnobs.max_missed_heartbeats + 1) * scenario_.node.heartbeat_us() + kLivenessMarginUs;
+  return (kDefaultKnobs.max_missed_heartbeats + 1) * scenario_.node.heartbeat_us() +
+         kLivenessMarginUs;
 }
 
 void PermanentFaultInjector::start(FaultHost& host, const ChoiceStream& choices, uint64_t now_us) {
@@ -51,7 +52,8 @@ void PermanentFaultInjector::start(FaultHost& host, const ChoiceStream& choices,
   }
 }
 
-void PermanentFaultInjector::inject(uint32_t machine, FaultHost& host, const ChoiceStream& choices) {
+void PermanentFaultInjector::inject(uint32_t machine, FaultHost& host,
+                                    const ChoiceStream& choices) {
   Node& node = nodes_[machine];
   SimNode& target = host.machine(machine);
   const uint64_t duration_us = scenario_.permanent_faults_ms * 1000;
@@ -73,12 +75,12 @@ void PermanentFaultInjector::inject(uint32_t machine, FaultHost& host, const Cho
       return describe(FaultKind::kSlowDisk, "has a stalled disk");
     case Fault::kSlowDisk: {
       SimDiskKnobs& knobs = target.disk().knobs();
-      knobs.write_us_min = kSlowWriteUsMin;
-      knobs.write_us_max = choices.between(Decision::kDuration, kSlowWriteUsMin, kSlowWriteUsMax);
-      disks_drained_us_ = started_us_ + duration_us + kSlowWriteUsMax;
+      knobs.min_write_us = kMinSlowWriteUs;
+      knobs.max_write_us = choices.between(Decision::kDuration, kMinSlowWriteUs, kMaxSlowWriteUs);
+      disks_drained_us_ = started_us_ + duration_us + kMaxSlowWriteUs;
       node.exempt_until_us = UINT64_MAX;
       return describe(FaultKind::kSlowDisk,
-                      absl::StrCat("takes up to ", knobs.write_us_max / 1000, " ms per commit"));
+                      absl::StrCat("takes up to ", knobs.max_write_us / 1000, " ms per commit"));
     }
     case Fault::kBrokenLinks: {
       std::vector<std::pair<uint32_t, uint32_t>> links;
@@ -117,7 +119,7 @@ void PermanentFaultInjector::stop(FaultHost& host) {
 }
 
 void PermanentFaultInjector::tick(FaultHost& host, const ChoiceStream& choices, Findings& findings,
-                           uint64_t now_us) {
+                                  uint64_t now_us) {
   for (const uint32_t index : host.machines_in_service()) {
     const SimNode& machine = host.machine(index);
     Node& node = nodes_[index];
@@ -133,7 +135,7 @@ void PermanentFaultInjector::tick(FaultHost& host, const ChoiceStream& choices, 
       node.exempt_until_us = machine.booted_at_us() + detection_us() +
                              kDefaultKnobs.start_wait_intervals * scenario_.node.heartbeat_us();
       next_restart_us_ = node.exempt_until_us + scenario_.node.write_quorum_timeout_ms * 1000 +
-                         choices.below(Decision::kFaultDelay, kBetweenRestartsUsMax);
+                         choices.below(Decision::kFaultDelay, kMaxBetweenRestartsUs);
     }
   }
   if (now_us >= next_restart_us_) restart_one(host, choices);
@@ -156,7 +158,7 @@ void PermanentFaultInjector::check_queues(const SimNode& machine, Findings& find
       machine.disk().backlog().age_us > DiskBacklog::kStalledUs + kLivenessMarginUs;
   at_stall = stalled ? std::optional(at_stall.value_or(operations)) : std::nullopt;
   findings.record_check(Property::kQueuesBounded, stalled);
-  if (stalled && operations > *at_stall + kStalledOperationsMax) {
+  if (stalled && operations > *at_stall + kMaxStalledOperations) {
     findings.record_violation(
         Property::kQueuesBounded,
         absl::StrCat("the queue of the stalled disk of n", machine.number(), " grew from ",
@@ -164,7 +166,7 @@ void PermanentFaultInjector::check_queues(const SimNode& machine, Findings& find
   }
   for (const Shard& shard : machine.shards()) {
     const uint64_t pending = shard.stats(0).waiting_operations;
-    if (pending <= kPendingPerClientMax * scenario_.workload.clients) continue;
+    if (pending <= kMaxPendingPerClient * scenario_.workload.clients) continue;
     findings.record_violation(
         Property::kQueuesBounded,
         absl::StrCat("n", machine.number(), " has ", pending, " pending requests", description_));
@@ -178,7 +180,7 @@ const PermanentFaultInjector::Node* PermanentFaultInjector::find(NodeNumber numb
 }
 
 bool PermanentFaultInjector::has_healthy_quorum(std::span<const NodeNumber> members, size_t quorum,
-                                         uint64_t sent_at_us) const {
+                                                uint64_t sent_at_us) const {
   size_t healthy = 0;
   for (const NodeNumber member : members) {
     const Node* node = find(member);
@@ -189,7 +191,7 @@ bool PermanentFaultInjector::has_healthy_quorum(std::span<const NodeNumber> memb
 }
 
 bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration& configuration,
-                                   uint64_t sent_at_us) const {
+                                          uint64_t sent_at_us) const {
   if (!has_healthy_quorum({&nodes_[call.node].number, 1}, 1, sent_at_us)) return false;
   if (changes_bucket_table(call.operation)) {
     const std::vector<NodeNumber> voters = cluster::acceptors(configuration);
@@ -228,8 +230,9 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
                             sent_at_us);
 }
 
-void PermanentFaultInjector::check_response(FaultHost& host, const Call& call, const ClientReply& reply,
-                                     uint64_t sent_at_us, Findings& findings) const {
+void PermanentFaultInjector::check_response(FaultHost& host, const Call& call,
+                                            const ClientReply& reply, uint64_t sent_at_us,
+                                            Findings& findings) const {
   const SimNode& coordinator = host.machine(call.node);
   if (!is_active_ || !coordinator.is_up() || nodes_[call.node].number == 0) return;
   const bool required = must_succeed(call, *coordinator.shards()[0].configuration(), sent_at_us);

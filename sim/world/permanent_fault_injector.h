@@ -34,7 +34,9 @@ class PermanentFaultInjector {
   // Ends the phase. The caller repairs links and disks, and starts the dead nodes.
   void stop(FaultHost& host);
 
-  bool is_dead(uint32_t machine) const { return is_active_ && nodes_[machine].fault == Fault::kDead; }
+  bool is_dead(uint32_t machine) const {
+    return is_active_ && nodes_[machine].fault == Fault::kDead;
+  }
   // The error that a wrong clock can cause in the cluster time (the median clock); 0 if there is
   // none.
   uint64_t clock_tolerance_ms() const { return clock_tolerance_ms_; }

@@ -31,14 +31,15 @@ void evaluate_outcome(const Scenario& scenario, RunResult& result) {
                                             std::max<uint64_t>(minimum.full_run_ms, 1) / 4;
   if (!result.is_node_lost && result.clients.acknowledged_mutations < needed)
     result.coverage_gaps.push_back("too few mutations were acknowledged: " +
-                              std::to_string(result.clients.acknowledged_mutations));
+                                   std::to_string(result.clients.acknowledged_mutations));
   // Fault rates can be checked only over a swarm. A single run can detect a fault that is no longer
   // scheduled.
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const uint64_t overdue_us = result.faults.rates[size_t(kind)].overdue_us;
     if (overdue_us > 0)
-      result.coverage_gaps.push_back(std::string("injection of the fault ") + to_string(FaultKind(kind)) +
-                                " has stopped: the next one is overdue by " + std::to_string(overdue_us) + " us");
+      result.coverage_gaps.push_back(
+          std::string("injection of the fault ") + to_string(FaultKind(kind)) +
+          " has stopped: the next one is overdue by " + std::to_string(overdue_us) + " us");
   }
   if (scenario.permanent_faults_ms > 0 && !result.is_node_lost &&
       result.findings.count(Property::kQuorumAvailable).relevant_checks == 0)

@@ -34,7 +34,7 @@ struct RunResult {
   bool is_node_lost = false;  // unrecoverable disk corruption ended the run early
   ClientStats clients;
   FaultStats faults;
-  SiteStats sites;
+  FaultPointStats fault_points;
   NetworkStats network;
   OperatorStats operators;
   DiskFaultCounts disk;

@@ -13,8 +13,8 @@ namespace vordb::sim {
 namespace {
 
 constexpr uint64_t kOperatorRetryUs = 700'000;
-constexpr size_t kJobsMax = 2;
-constexpr uint32_t kCorruptionPollsMax = 15;
+constexpr size_t kMaxJobs = 2;
+constexpr uint32_t kMaxCorruptionPolls = 15;
 constexpr uint32_t kPollsPerFullSync = 5;  // repeated, because a restart aborts the comparison
 
 bool has_detected_corruption(const SimNode& node) {
@@ -33,7 +33,7 @@ bool is_healthy(const SimNode& node) {
 std::string machine_name(uint32_t machine) { return "n" + std::to_string(machine); }
 
 SimOperator::SimOperator(const Scenario& scenario, Chooser& chooser, Findings& findings,
-                     OperatorHost& host)
+                         OperatorHost& host)
     : scenario_(scenario),
       chooser_(chooser),
       findings_(findings),
@@ -91,7 +91,7 @@ std::string SimOperator::describe_pending_changes() const {
 // ---- Starting changes
 
 bool SimOperator::begin(FaultKind kind) {
-  if (jobs_.size() >= kJobsMax) return false;
+  if (jobs_.size() >= kMaxJobs) return false;
   switch (kind) {
     case FaultKind::kJoin:
       return begin_join();
@@ -125,8 +125,8 @@ bool SimOperator::begin_join() {
   host_->schedule_boot(machine,
                        1 + choices_of(FaultKind::kJoin).below(Decision::kStartWait, 50'000));
   machines_[machine].role = MachineRole::kServing;
-  host_->trace_operator(machine_name(machine) +
-                        (by_seeds ? " joins through its seed nodes" : " is added with a join command"));
+  host_->trace_operator(machine_name(machine) + (by_seeds ? " joins through its seed nodes"
+                                                          : " is added with a join command"));
   if (!by_seeds) jobs_.push_back({FaultKind::kJoin, machine});
   return true;
 }
@@ -218,7 +218,8 @@ bool SimOperator::begin_address_change(FaultKind kind) {
   if (moving.size() < 2 || !jobs_.empty() || !host_->is_settled()) return false;
   const ChoiceStream choices = choices_of(kind);
   if (kind == FaultKind::kAddressChange) {
-    const size_t most = moving.size() > 2 && choices.chance(Decision::kChangeTwoAddresses, 500'000) ? 2 : 1;
+    const size_t most =
+        moving.size() > 2 && choices.chance(Decision::kChangeTwoAddresses, 500'000) ? 2 : 1;
     while (moving.size() > most)
       moving.erase(moving.begin() + ptrdiff_t(choices.below(Decision::kMachine, moving.size())));
   }
@@ -286,7 +287,7 @@ void SimOperator::poll_corruption(Job& job) {
   SimNode& node = host_->machine(job.target_machine);
   if (!node.is_up()) return;
   if (job.step % kPollsPerFullSync == 0) node.start_scrub();
-  if (++job.step < kCorruptionPollsMax || has_detected_corruption(node) || !host_->is_settled())
+  if (++job.step < kMaxCorruptionPolls || has_detected_corruption(node) || !host_->is_settled())
     return;
   job.step = 0;
   host_->crash(job.target_machine, SimDiskImage::CrashKind::kKill, "disk replacement");
@@ -350,8 +351,8 @@ void SimOperator::poll() {
 
 void SimOperator::finish(const Job& job) {
   ++stats_.completed;
-  host_->trace_operator(std::string(to_string(job.kind)) + " of " + machine_name(job.target_machine) +
-                        " is done");
+  host_->trace_operator(std::string(to_string(job.kind)) + " of " +
+                        machine_name(job.target_machine) + " is done");
   if (job.kind == FaultKind::kBitRot) {
     host_->set_disk_corrupt(job.target_machine, false);
     // The machine has rejoined as a new member, so its backup is obsolete.
@@ -362,7 +363,8 @@ void SimOperator::finish(const Job& job) {
   machines_[job.target_machine].role = MachineRole::kSpare;
   machines_[job.target_machine].backup.reset();
   // Cancel the other changes of this machine.
-  std::erase_if(jobs_, [&](const Job& other) { return other.target_machine == job.target_machine; });
+  std::erase_if(jobs_,
+                [&](const Job& other) { return other.target_machine == job.target_machine; });
   host_->crash(job.target_machine, SimDiskImage::CrashKind::kKill, "shutdown");
   if (job.kind == FaultKind::kLeave) host_->change_disk(job.target_machine, nullptr, false);
 }
@@ -374,8 +376,9 @@ void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply)
   });
   if (found == jobs_.end() || found->contact_machine != machine) {
     findings_->record_violation(Property::kAdminResponseValid,
-                                "request " + std::to_string(reply.request) + " received a response from " +
-                                    machine_name(machine) + ", where it is not pending");
+                                "request " + std::to_string(reply.request) +
+                                    " received a response from " + machine_name(machine) +
+                                    ", where it is not pending");
     return;
   }
   found->request_id = 0;
@@ -419,12 +422,13 @@ void SimOperator::on_crash(uint32_t machine) {
 // or the network is disturbed.
 
 namespace {
-constexpr uint64_t kCloneUsMax = 4'000'000;
+constexpr uint64_t kMaxCloneUs = 4'000'000;
 }
 
 uint64_t SimOperator::boots_in_service() const {
   uint64_t boots = 0;
-  for (const uint32_t machine : machines_in_service()) boots += host_->machine(machine).boot_count();
+  for (const uint32_t machine : machines_in_service())
+    boots += host_->machine(machine).boot_count();
   return boots;
 }
 
@@ -448,16 +452,16 @@ bool SimOperator::begin_clone() {
   host_->schedule_boot(spare, 1);
   machines_[spare].role = MachineRole::kClone;
   machines_[spare].clone_until_us =
-      host_->now_us() + choices_of(kind).below(Decision::kDuration, kCloneUsMax);
+      host_->now_us() + choices_of(kind).below(Decision::kDuration, kMaxCloneUs);
   machines_[spare].boots_at_clone = boots_in_service();
   return true;
 }
 
 void SimOperator::check_clones() {
   const std::vector<uint32_t> serving = machines_in_service();
-  const bool healthy =
-      !host_->has_active_fault() && std::all_of(serving.begin(), serving.end(),
-                                            [&](uint32_t one) { return host_->machine(one).is_up(); });
+  const bool healthy = !host_->has_active_fault() &&
+                       std::all_of(serving.begin(), serving.end(),
+                                   [&](uint32_t one) { return host_->machine(one).is_up(); });
   for (const uint32_t clone : with_role(MachineRole::kClone)) {
     const SimNode& node = host_->machine(clone);
     findings_->record_check(Property::kCloneRejected, node.is_up());

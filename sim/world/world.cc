@@ -31,7 +31,7 @@ constexpr uint64_t kHorizonEvery = 64;          // events
 constexpr uint32_t kCanaryPerMillion = 10'000;
 // The maximum clock offset, reached by a single node. Idempotency keys last for ten minutes of its
 // time.
-constexpr int64_t kClockOffsetMsMax = 4 * 60'000;
+constexpr int64_t kMaxClockOffsetMs = 4 * 60'000;
 constexpr int64_t kClockMarginMs = 5'000;
 
 NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered) {
@@ -61,14 +61,14 @@ NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered
 
 // The largest offset that keeps any two clocks within the tolerated drift of each other.
 int64_t clock_offset_ms(const Scenario& scenario, uint32_t machines) {
-  if (machines == 1) return kClockOffsetMsMax;
+  if (machines == 1) return kMaxClockOffsetMs;
   const int64_t drift_ms = int64_t(scenario.node.max_clock_drift_ms);
   const int64_t tolerated_ms = drift_ms / 2 - std::min(kClockMarginMs, drift_ms / 10);
-  return std::clamp<int64_t>(tolerated_ms, 0, kClockOffsetMsMax);
+  return std::clamp<int64_t>(tolerated_ms, 0, kMaxClockOffsetMs);
 }
 
 bool has_random_knobs(const FaultPlan& plan, Chooser& chooser) {
-  if (plan.random_knobs_max == 0) return false;
+  if (plan.max_random_knobs == 0) return false;
   return !plan.swarm ||
          chooser.stream(StreamKind::kKnobs).chance(Decision::kRandomizeKnobs, 500'000);
 }
@@ -88,7 +88,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       should_fail_canary_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
-      sites_(scenario.faults, chooser_),
+      fault_points_(scenario.faults, chooser_),
       has_random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
 
 World::World(const Scenario& scenario, uint64_t seed, Trace::Sink sink)
@@ -97,8 +97,8 @@ World::World(const Scenario& scenario, uint64_t seed, Trace::Sink sink)
 World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
     : WorldState(scenario, std::move(chooser), std::move(sink)) {
   is_buffered_ = scenario.durability == Scenario::Durability::kBuffered ||
-              (scenario.durability == Scenario::Durability::kEither &&
-               chooser_.stream(StreamKind::kWorld).chance(Decision::kUseBuffered, 500'000));
+                 (scenario.durability == Scenario::Durability::kEither &&
+                  chooser_.stream(StreamKind::kWorld).chance(Decision::kUseBuffered, 500'000));
   machines_.resize(scenario.nodes.count + scenario.nodes.spare_count);
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
     machines_[machine].node =
@@ -308,9 +308,10 @@ std::optional<PeerBytes> World::take_peer_message(const Event& event) {
   const DeliveryResult result = links_->deliver(arrived.sender, event.actor, arrived.connection);
   const bool delivered = result == DeliveryResult::kArrived;
   if (trace_.has_observers())
-    trace_.report_delivery(now_us_, {arrived.sender, event.actor,
-                                     delivered && !listening ? DeliveryResult::kReceiverDown : result,
-                                     arrived.message.bytes});
+    trace_.report_delivery(
+        now_us_,
+        {arrived.sender, event.actor,
+         delivered && !listening ? DeliveryResult::kReceiverDown : result, arrived.message.bytes});
   if (!delivered) return std::nullopt;
   ++(listening ? stats.arrived : stats.unreachable_drops);
   if (arrived.start_id != machines_[arrived.sender].node->start_id()) ++stats.after_sender_exit;
@@ -397,12 +398,14 @@ uint32_t World::clock_steps() const {
   return steps;
 }
 
-bool World::should_fire(Site site) {
-  if (!faults_->is_running() || !sites_.should_fire(index_of(site), chooser_)) return false;
+bool World::should_fire(FaultPoint fault_point) {
+  if (!faults_->is_running() || !fault_points_.should_fire(index_of(fault_point), chooser_))
+    return false;
   // Requests that only one owner can serve are rejected while that owner is suspected.
-  if (site == MembershipSite::kSuspectMember || site == MembershipSite::kSkipHeartbeat)
+  if (fault_point == MembershipFaultPoint::kSuspectMember ||
+      fault_point == MembershipFaultPoint::kSkipHeartbeat)
     false_suspicion_us_ = now_us_;
-  if (site == CoordinatorSite::kAvoidLocalReplica) preferred_remote_us_ = now_us_;
+  if (fault_point == CoordinatorFaultPoint::kAvoidLocalReplica) preferred_remote_us_ = now_us_;
   return true;
 }
 
@@ -422,10 +425,12 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
   // A node with a stalled disk or a wrong clock passes its requests to other replicas.
   const bool permanent = permanent_faults_.disks_drained_us() > affected_us;
   causes.forwarding = preferred_remote_us_ >= since_us || causes.stall || permanent;
-  causes.node_unreachable = permanent || std::max(last_unhealthy_us_, false_suspicion_us_) >= affected_us ||
-                       faults_->had_fault_since(affected_us);
+  causes.node_unreachable = permanent ||
+                            std::max(last_unhealthy_us_, false_suspicion_us_) >= affected_us ||
+                            faults_->had_fault_since(affected_us);
   causes.membership_changing = last_unsettled_us_ >= affected_us;
-  causes.non_member = sim_operator_->role(node) != MachineRole::kServing || causes.membership_changing;
+  causes.non_member =
+      sim_operator_->role(node) != MachineRole::kServing || causes.membership_changing;
   return causes;
 }
 
@@ -435,10 +440,11 @@ uint64_t World::drained_before_us() const {
   // again.
   const uint64_t longest_us =
       (scenario_.node.write_quorum_timeout_ms + scenario_.node.read_quorum_timeout_ms) * 1000 +
-      kPauseUsMax + 2 * (kNetworkFaultUsMax + kSlowLinkUsMax);
+      kMaxPauseUs + 2 * (kMaxNetworkFaultUs + kMaxSlowLinkUs);
   // It may also wait on a disk that is stalled for the whole phase of permanent faults.
-  const uint64_t from_us =
-      now_us_ < permanent_faults_.disks_drained_us() + longest_us ? permanent_faults_.started_us() : now_us_;
+  const uint64_t from_us = now_us_ < permanent_faults_.disks_drained_us() + longest_us
+                               ? permanent_faults_.started_us()
+                               : now_us_;
   return from_us - std::min(from_us, longest_us);
 }
 
@@ -447,7 +453,8 @@ void World::note(uint32_t client, const std::string& text) {
 }
 
 void World::check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) {
-  if (!call.is_context_tampered) return permanent_faults_.check_response(*this, call, reply, sent_at_us, findings_);
+  if (!call.is_context_tampered)
+    return permanent_faults_.check_response(*this, call, reply, sent_at_us, findings_);
   findings_.record_check(Property::kTamperedContextRejected, true);
   if (reply.kind != ClientReply::Kind::kError || reply.error.outcome != Outcome::kRejected)
     findings_.record_violation(Property::kTamperedContextRejected,
@@ -515,7 +522,7 @@ std::shared_ptr<const Knobs> World::knobs_at_start(uint32_t index) {
   // Processes that start after the faults have stopped use the default knobs.
   if (!has_random_knobs_ || phase_ > Phase::kLoad) return std::make_shared<const Knobs>();
   auto knobs = std::make_shared<const Knobs>(draw_knobs(
-      chooser_.stream(StreamKind::kKnobs, index + 1), scenario_.faults.random_knobs_max));
+      chooser_.stream(StreamKind::kKnobs, index + 1), scenario_.faults.max_random_knobs));
   const std::string non_default = text_of(*knobs);
   if (!non_default.empty())
     trace_.comment(now_us_, EventSource::node(index), "has randomized knobs: " + non_default);
@@ -562,9 +569,9 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   }
   // Usually restart soon, but sometimes only after data with a TTL has expired.
   const ChoiceStream choices = chooser_.stream(StreamKind::kMachine, index);
-  const uint64_t wait_us_max =
+  const uint64_t max_wait_us =
       choices.chance(Decision::kIsRestartLate, 150'000) ? 2'500'000 : 200'000;
-  schedule_boot(index, 1'000 + choices.below(Decision::kRestartWait, wait_us_max));
+  schedule_boot(index, 1'000 + choices.below(Decision::kRestartWait, max_wait_us));
 }
 
 void World::add_uptime(Machine& machine) {
@@ -602,8 +609,8 @@ void World::set_disk_corrupt(uint32_t machine, bool corrupt) {
 namespace {
 
 constexpr uint64_t kCheckEveryUs = 250'000;
-constexpr uint64_t kFormFaultsUsMax = 8'000'000;
-constexpr uint64_t kPhaseUsMax = 60'000'000;  // the time limit of a phase without faults
+constexpr uint64_t kMaxFormFaultsUs = 8'000'000;
+constexpr uint64_t kMaxPhaseUs = 60'000'000;  // the time limit of a phase without faults
 
 const char* name_of(int phase) {
   static constexpr const char* kNames[] = {"bootstrap", "setup",  "load",  "recover",
@@ -614,8 +621,9 @@ const char* name_of(int phase) {
 }  // namespace
 
 bool World::are_clients_done() const {
-  return open_loop_.is_idle() && std::all_of(clients_.begin(), clients_.end(),
-                                          [](const SimClient& client) { return client.is_done(); });
+  return open_loop_.is_idle() &&
+         std::all_of(clients_.begin(), clients_.end(),
+                     [](const SimClient& client) { return client.is_done(); });
 }
 
 void World::prune_oracle_history() {
@@ -648,7 +656,8 @@ std::string World::status_text() const {
   std::string text = std::to_string(now_us_) + " us, " + name_of(int(phase_));
   if (!wait_reason_.empty()) text += " (at the last check: " + wait_reason_ + ")";
   for (const Machine& machine : machines_)
-    text += ", n" + std::to_string(machine.node->number()) + (machine.node->is_up() ? " up" : " down");
+    text +=
+        ", n" + std::to_string(machine.node->number()) + (machine.node->is_up() ? " up" : " down");
   return text;
 }
 
@@ -662,7 +671,7 @@ void World::enter_phase(Phase phase) {
   if (phase == Phase::kBootstrap && scenario_.nodes.bootstrap != Scenario::Bootstrap::kJoin) {
     bootstrap_faults_until_us_ =
         now_us_ +
-        chooser_.stream(StreamKind::kWorld).below(Decision::kBootstrapFaultsEnd, kFormFaultsUsMax);
+        chooser_.stream(StreamKind::kWorld).below(Decision::kBootstrapFaultsEnd, kMaxFormFaultsUs);
     faults_->start(now_us_);
   } else if (phase == Phase::kSetup) {
     mode = SimClient::Mode::kScript;
@@ -691,11 +700,11 @@ void World::enter_phase(Phase phase) {
     }
     permanent_faults_.stop(*this);
     if (scenario_.enable_canary) check_canary();
-    quiet_from_us_ =
-        std::max({links_->last_arrival_us(), faults_->stalled_until_us(), permanent_faults_.disks_drained_us()});
+    quiet_from_us_ = std::max({links_->last_arrival_us(), faults_->stalled_until_us(),
+                               permanent_faults_.disks_drained_us()});
     // Time-based garbage collection waits for the slowest clock.
     const ClockBounds now = clock_bounds();
-    settle_us_max_ = (scenario_.converge_ms + now.high_ms - now.low_ms) * 1000;
+    max_settle_us_ = (scenario_.converge_ms + now.high_ms - now.low_ms) * 1000;
   } else if (phase == Phase::kAudit) {
     mode = SimClient::Mode::kScript;
     oracles_->on_converged(step());
@@ -756,7 +765,7 @@ void World::advance_phase() {
   const uint64_t elapsed_us = now_us_ - phase_since_us_;
   Property property = Property::kResponseWithinDeadline;
   std::string reason;
-  uint64_t limit_us = kPhaseUsMax;
+  uint64_t limit_us = kMaxPhaseUs;
   switch (phase_) {
     case Phase::kBootstrap:
       if (now_us_ < bootstrap_faults_until_us_) return;
@@ -778,16 +787,17 @@ void World::advance_phase() {
       return enter_phase(scenario_.permanent_faults_ms > 0 ? Phase::kRecover : Phase::kSettle);
     case Phase::kRecover:
       if (now_us_ < quiet_from_us_) return;
-      limit_us = settle_us_max_;
+      limit_us = max_settle_us_;
       property = Property::kClusterConvergence;
       reason = why_not_done();
       if (reason.empty()) return enter_phase(Phase::kPermanentFaults);
       break;
     case Phase::kPermanentFaults:
       if (elapsed_us >= scenario_.permanent_faults_ms * 1000) return enter_phase(Phase::kSettle);
-      return permanent_faults_.tick(*this, chooser_.stream(StreamKind::kPermanentFaults), findings_, now_us_);
+      return permanent_faults_.tick(*this, chooser_.stream(StreamKind::kPermanentFaults), findings_,
+                                    now_us_);
     case Phase::kSettle: {
-      limit_us = settle_us_max_;
+      limit_us = max_settle_us_;
       const uint64_t waits_us =
           (scenario_.node.write_quorum_timeout_ms + scenario_.node.read_quorum_timeout_ms) * 1000;
       const uint64_t quiet_us = is_single_node() ? 0 : quiet_from_us_ + waits_us;
@@ -819,8 +829,8 @@ void World::advance_phase() {
     trace_.comment(now_us_, {EventSource::Kind::kRun, 0, "waiting"}, wait_reason_ = reason);
   if (phase_ != Phase::kDone && elapsed_us > limit_us)
     findings_.record_violation(property, std::string("timed out without active faults after ") +
-                                             std::to_string(elapsed_us / 1'000'000) + " s in phase " +
-                                             name_of(int(phase_)) + ": " + reason);
+                                             std::to_string(elapsed_us / 1'000'000) +
+                                             " s in phase " + name_of(int(phase_)) + ": " + reason);
 }
 
 // Reports to the oracles whether, since the last check, all nodes were up and reachable and the
@@ -848,8 +858,9 @@ void World::check_single_cluster() {
     if (own.empty()) continue;
     if (cluster.empty()) cluster = own;
     if (own != cluster)
-      findings_.record_violation(Property::kClusterConvergence, "n" + std::to_string(node->number()) +
-                                                                " is in a separate cluster");
+      findings_.record_violation(
+          Property::kClusterConvergence,
+          "n" + std::to_string(node->number()) + " is in a separate cluster");
   }
 }
 
@@ -902,7 +913,9 @@ void World::check_scrubs() {
 // be either.
 void World::check_canary() {
   findings_.record_check(Property::kCanary, true);
-  if (should_fail_canary_) findings_.record_violation(Property::kCanary, "this run fails on purpose, to test failure reporting");
+  if (should_fail_canary_)
+    findings_.record_violation(Property::kCanary,
+                               "this run fails on purpose, to test failure reporting");
 }
 
 RunResult World::result() {
@@ -919,7 +932,7 @@ RunResult World::result() {
   result.is_node_lost = is_node_lost_;
   result.clients = client_stats_;
   result.faults = faults_->stats(now_us_);
-  result.sites = sites_.stats();
+  result.fault_points = fault_points_.stats();
   result.network = links_->stats();
   result.operators = sim_operator_->stats();
   for (const Machine& machine : machines_) {
@@ -937,7 +950,7 @@ RunResult World::result() {
 
 namespace {
 
-constexpr uint64_t kUserChangesAtOnceMax = 4;
+constexpr uint64_t kMaxUserChangesAtOnce = 4;
 
 std::string user_change_text(const UserChange& change) {
   constexpr const char* kVerbs[] = {"create", "grant",           "revoke",
@@ -952,8 +965,8 @@ std::string user_change_text(const UserChange& change) {
 void World::change_users() {
   if (scenario_.workload.users == 0 || phase_ != Phase::kLoad) return;
   const ChoiceStream choices = chooser_.stream(StreamKind::kUsers);
-  for (uint64_t left = choices.below(Decision::kUserChangeCount, kUserChangesAtOnceMax + 1); left > 0;
-       --left) {
+  for (uint64_t left = choices.below(Decision::kUserChangeCount, kMaxUserChangesAtOnce + 1);
+       left > 0; --left) {
     SimNode& node = machine(uint32_t(choices.below(Decision::kMachine, node_count())));
     const bool runs = node.is_up() && node.paused_until_us() <= now_us_;
     if (!runs || !sim_operator_->accepts_clients(node.number())) continue;

@@ -26,8 +26,8 @@
 #include "sim/scenario/scenario.h"
 #include "sim/workload/client.h"
 #include "sim/world/fault_injector.h"
-#include "sim/world/sim_operator.h"
 #include "sim/world/run_result.h"
+#include "sim/world/sim_operator.h"
 #include "sim/world/world_state.h"
 
 namespace vordb::sim {
@@ -131,11 +131,13 @@ class World : public ClientHost,
     users_.on_configuration(configuration);
   }
   std::shared_ptr<const Knobs> knobs_at_start(uint32_t index) override;
-  bool should_fire(Site site) override;
+  bool should_fire(FaultPoint fault_point) override;
   void on_process_exit(uint32_t index) override;
 
   // ---- FaultHost, OperatorHost
-  std::vector<uint32_t> machines_in_service() const override { return sim_operator_->machines_in_service(); }
+  std::vector<uint32_t> machines_in_service() const override {
+    return sim_operator_->machines_in_service();
+  }
   SimNode& machine(uint32_t index) override { return *machines_[index].node; }
   LinkMatrix& links() override { return *links_; }
   void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) override;

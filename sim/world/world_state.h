@@ -26,13 +26,22 @@
 #include "sim/workload/workload.h"
 #include "sim/world/fault_injector.h"
 #include "sim/world/open_loop_load.h"
-#include "sim/world/sim_operator.h"
 #include "sim/world/permanent_fault_injector.h"
+#include "sim/world/sim_operator.h"
 
 namespace vordb::sim {
 
 struct WorldState {
-  enum class Phase : uint8_t { kBootstrap, kSetup, kLoad, kRecover, kPermanentFaults, kSettle, kAudit, kDone };
+  enum class Phase : uint8_t {
+    kBootstrap,
+    kSetup,
+    kLoad,
+    kRecover,
+    kPermanentFaults,
+    kSettle,
+    kAudit,
+    kDone
+  };
 
   struct Machine {
     Box<SimNode> node;
@@ -73,7 +82,7 @@ struct WorldState {
   Box<FaultInjector> faults_;
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
-  FaultPointInjector sites_;
+  FaultPointInjector fault_points_;
   const bool has_random_knobs_;
   Box<OracleDispatcher> oracles_;
   std::vector<SimClient> clients_;
@@ -82,16 +91,16 @@ struct WorldState {
   Pool<InFlightMessage> in_flight_;
   Pool<ClusterChangeReply> operator_replies_;
   Phase phase_ = Phase::kBootstrap;
-  std::string wait_reason_;  // why the next phase has not started
+  std::string wait_reason_;        // why the next phase has not started
   std::string divergence_reason_;  // cached for `convergence_digests_`
   std::vector<std::pair<uint64_t, uint64_t>> convergence_digests_;
-  uint64_t settle_us_max_ = 0;
+  uint64_t max_settle_us_ = 0;
   uint64_t phase_since_us_ = 0;
   uint64_t bootstrap_faults_until_us_ = 0;  // the end of faults in the kBootstrap phase
   uint64_t last_call_id_ = 0;
   int64_t highest_lead_ms_ = INT64_MIN;  // the furthest a clock was ahead at a boot or crash
-  uint64_t last_unsettled_us_ = 0;            // when the membership was last seen changing
-  uint64_t last_unhealthy_us_ = 0;            // when some node was last seen down, stalled or cut off
+  uint64_t last_unsettled_us_ = 0;       // when the membership was last seen changing
+  uint64_t last_unhealthy_us_ = 0;       // when some node was last seen down, stalled or cut off
   uint64_t false_suspicion_us_ = 0;      // when a node may last have been falsely suspected
   uint64_t preferred_remote_us_ = 0;     // when a node may last have preferred a remote replica
   uint64_t disk_changed_us_ = 0;

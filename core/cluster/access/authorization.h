@@ -11,14 +11,14 @@
 namespace vordb {
 
 // Whether the user has the permission. An unknown user has only Permission::kNone.
-bool has_permission(const Configuration& configuration, UserId user, Right right,
-               std::string_view bucket = {});
+bool has_permission(const Configuration& configuration, UserId user, Permission permission,
+                    std::string_view bucket = {});
 
 // Whether the user may see the bucket's existence and settings. Requires any permission on the
 // bucket, or Permission::kMonitor.
 bool can_see_bucket(const Configuration& configuration, UserId user, std::string_view bucket);
 
 // Returns a kForbidden error that names the missing permission and the command that grants it.
-ClientError forbidden_error(Right right, std::string_view bucket = {});
+ClientError forbidden_error(Permission permission, std::string_view bucket = {});
 
 }  // namespace vordb

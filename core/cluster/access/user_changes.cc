@@ -31,7 +31,7 @@ absl::Status check_users_size(const std::vector<User>& users) {
     user.secret_hashes.resize(2, std::string(kSecretHashBytes, '\0'));
     to_pb(user, message.add_users());
   }
-  if (message.ByteSizeLong() <= kUsersBytesMax) return absl::OkStatus();
+  if (message.ByteSizeLong() <= kMaxUsersBytes) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the total size of all users is limited to 64 KiB; delete users, or combine grants with a "
       "prefix pattern");
@@ -54,19 +54,19 @@ void add_grants(const std::vector<Grant>& grants, User& user) {
     const auto at = std::find_if(user.grants.begin(), user.grants.end(),
                                  [&](const Grant& held) { return held.pattern >= grant.pattern; });
     if (at != user.grants.end() && at->pattern == grant.pattern) {
-      at->rights |= grant.rights;
+      at->permissions |= grant.permissions;
     } else {
       user.grants.insert(at, grant);
     }
   }
 }
 
-// Every grant must revoke something; otherwise a typo would silently leave a right in place.
+// Every grant must revoke something; otherwise a typo would silently leave a permission in place.
 absl::Status revoke_grants(const std::vector<Grant>& grants, User& user) {
   const std::vector<Grant> before = user.grants;
   for (const Grant& grant : grants) {
     const auto at = std::find_if(before.begin(), before.end(), [&](const Grant& held) {
-      return held.pattern == grant.pattern && (held.rights & grant.rights) != 0;
+      return held.pattern == grant.pattern && (held.permissions & grant.permissions) != 0;
     });
     if (at == before.end()) {
       std::string text = absl::StrCat(user.name, " has no grant ", to_string(grant),
@@ -74,9 +74,9 @@ absl::Status revoke_grants(const std::vector<Grant>& grants, User& user) {
       for (const Grant& held : before) absl::StrAppend(&text, " ", to_string(held));
       return absl::FailedPreconditionError(text);
     }
-    user.grants[size_t(at - before.begin())].rights &= ~grant.rights;
+    user.grants[size_t(at - before.begin())].permissions &= ~grant.permissions;
   }
-  std::erase_if(user.grants, [](const Grant& held) { return held.rights == 0; });
+  std::erase_if(user.grants, [](const Grant& held) { return held.permissions == 0; });
   return absl::OkStatus();
 }
 

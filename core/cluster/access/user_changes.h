@@ -11,7 +11,7 @@
 namespace vordb::cluster {
 
 // Limit on the total size of all users, which every configuration carries to every member.
-inline constexpr size_t kUsersBytesMax = 64 << 10;
+inline constexpr size_t kMaxUsersBytes = 64 << 10;
 
 // Returns the next configuration, or InvalidArgument for a malformed change, NotFound for an
 // unknown user, or FailedPrecondition if the current state does not allow it. Never returns

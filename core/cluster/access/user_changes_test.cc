@@ -49,18 +49,18 @@ TEST_CASE("users: a user recreated with the same name has a new ID") {
   Users users;
   REQUIRE(users.try_change(Kind::kCreate, "shop", {"admin"}) == "ok");
   const UserId first = users.current.epoch;
-  CHECK(has_permission(users.current, first, Right::kMonitor));
+  CHECK(has_permission(users.current, first, Permission::kMonitor));
   CHECK(users.try_change(Kind::kCreate, "shop", {"admin"}) ==
         "conflict: the user shop already exists");
   REQUIRE(users.try_change(Kind::kDelete, "shop") == "ok");
   CHECK(users.try_change(Kind::kDelete, "shop") == "bad_request: no such user: shop");
   REQUIRE(users.try_change(Kind::kCreate, "shop", {"admin"}) == "ok");
-  CHECK_FALSE(has_permission(users.current, first, Right::kMonitor));
+  CHECK_FALSE(has_permission(users.current, first, Permission::kMonitor));
 }
 
 TEST_CASE("users: admin is built in, and only anonymous has no secret") {
-  CHECK(has_permission({}, kAdminUser, Right::kAdmin));
-  CHECK(has_permission({}, kNoUser, Right::kNone));
+  CHECK(has_permission({}, kAdminUser, Permission::kAdmin));
+  CHECK(has_permission({}, kNoUser, Permission::kNone));
   Users users;
   for (const char* name : {"admin", "", "a b", "a:b", "anonymous"})
     CHECK(users.try_change(Kind::kCreate, name).starts_with("bad_request"));
@@ -71,7 +71,7 @@ TEST_CASE("users: admin is built in, and only anonymous has no secret") {
         "bad_request: the user 'anonymous' cannot have a secret");
 }
 
-TEST_CASE("users: grants accumulate, and every revoked grant must remove a right") {
+TEST_CASE("users: grants accumulate, and every revoked grant must remove a permission") {
   Users users;
   REQUIRE(users.try_change(Kind::kCreate, "shop", {"read:cart*", "monitor"}) == "ok");
   REQUIRE(users.try_change(Kind::kGrant, "shop", {"write:cart*"}) == "ok");
@@ -99,7 +99,7 @@ TEST_CASE("users: two secrets are valid during a rotation, and the new one after
 TEST_CASE("users: rotation, revocation and deletion still work at the size limit") {
   Users users;
   std::vector<std::string> grants;
-  for (size_t i = 0; i < kGrantsMax; ++i)
+  for (size_t i = 0; i < kMaxGrants; ++i)
     grants.push_back("read:" + std::string(60, 'x') + std::to_string(i));
   const auto next_name = [&] { return "u" + std::to_string(users.current.users.size()); };
   while (users.try_change(Kind::kCreate, next_name(), grants) == "ok")
@@ -112,8 +112,8 @@ TEST_CASE("users: rotation, revocation and deletion still work at the size limit
     CHECK(users.try_change(Kind::kRotate, user.name) == "ok");
   pb::Configuration only_users;
   *only_users.mutable_users() = users.record().users();
-  CHECK(only_users.ByteSizeLong() <= kUsersBytesMax);
-  CHECK(only_users.ByteSizeLong() > kUsersBytesMax - 100);
+  CHECK(only_users.ByteSizeLong() <= kMaxUsersBytes);
+  CHECK(only_users.ByteSizeLong() > kMaxUsersBytes - 100);
   CHECK(users.try_change(Kind::kRevoke, "u0", {grants[0]}) == "ok");
   CHECK(users.try_change(Kind::kDelete, "u1") == "ok");
 }
@@ -121,7 +121,8 @@ TEST_CASE("users: rotation, revocation and deletion still work at the size limit
 TEST_CASE("users: creation fails while the feature is disabled or a leaving member lacks it") {
   Users users;
   users.current.enabled_features.clear();
-  CHECK(users.try_change(Kind::kCreate, "shop").starts_with("conflict: the feature 'users' is not"));
+  CHECK(
+      users.try_change(Kind::kCreate, "shop").starts_with("conflict: the feature 'users' is not"));
   users.current.enabled_features = supported_features();
   users.current.members[1].features.clear();
   users.current.members[1].status = MemberStatus::kLeaving;
@@ -140,7 +141,9 @@ TEST_CASE("users: a configuration with malformed users is rejected") {
   SUBCASE("ID kNoUser") { user.set_id(kNoUser); }
   SUBCASE("duplicate name") { user.set_name("b"); }
   SUBCASE("no secret") { user.clear_secret_hashes(); }
-  SUBCASE("admin right on a bucket") { user.mutable_grants(0)->set_rights(bit_of(Right::kAdmin)); }
+  SUBCASE("admin permission on a bucket") {
+    user.mutable_grants(0)->set_permissions(bit_of(Permission::kAdmin));
+  }
   SUBCASE("feature disabled") { record.clear_enabled_features(); }
   CHECK_FALSE(vordb::from_pb(record).ok());
 }

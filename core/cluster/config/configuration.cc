@@ -19,7 +19,7 @@ namespace vordb {
 namespace {
 
 // Keeps deadlines from overflowing.
-constexpr uint64_t kTtlSecondsMax = 100ull * 365 * 24 * 3600;
+constexpr uint64_t kMaxTtlSeconds = 100ull * 365 * 24 * 3600;
 
 }  // namespace
 
@@ -174,15 +174,15 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
 }
 
 absl::Status check_bucket_config(const BucketConfig& config) {
-  if (config.name.empty() || config.name.size() > kBucketNameBytesMax) {
+  if (config.name.empty() || config.name.size() > kMaxBucketNameBytes) {
     return absl::InvalidArgumentError("bucket name must be 1 to 64 bytes");
   }
   if (!is_utf8(config.name)) return absl::InvalidArgumentError("bucket name must be valid UTF-8");
-  if (config.ttl_seconds > kTtlSecondsMax) {
+  if (config.ttl_seconds > kMaxTtlSeconds) {
     return absl::InvalidArgumentError(
-        absl::StrCat("ttl_seconds must be at most ", kTtlSecondsMax, " (100 years)"));
+        absl::StrCat("ttl_seconds must be at most ", kMaxTtlSeconds, " (100 years)"));
   }
-  if (config.replication_n < 1 || config.replication_n > kReplicationMax) {
+  if (config.replication_n < 1 || config.replication_n > kMaxReplication) {
     return absl::InvalidArgumentError("replication_n must be between 1 and 9");
   }
   const auto check_quorum = [&](const char* name, uint8_t quorum) {
@@ -236,7 +236,8 @@ absl::Status check_members(const Configuration& configuration) {
       return absl::DataLossError("invalid configuration: member numbers are out of order or range");
     }
     previous = m.node;
-    if (m.admission_epoch < kFirstEpoch || m.admission_epoch > configuration.epoch || m.node_id.empty()) {
+    if (m.admission_epoch < kFirstEpoch || m.admission_epoch > configuration.epoch ||
+        m.node_id.empty()) {
       return absl::DataLossError(
           "invalid configuration: a member has an empty name or a bad epoch");
     }
@@ -285,9 +286,9 @@ absl::Status check_users(const Configuration& configuration) {
   return absl::OkStatus();
 }
 
-// Whether `nodes` are at most kReplicationMax distinct, known members.
+// Whether `nodes` are at most kMaxReplication distinct, known members.
 bool is_valid_owner_list(const Configuration& configuration, const std::vector<NodeNumber>& nodes) {
-  if (nodes.size() > kReplicationMax) return false;
+  if (nodes.size() > kMaxReplication) return false;
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (!configuration.member(nodes[i])) return false;
     if (std::find(nodes.begin(), nodes.begin() + ptrdiff_t(i), nodes[i]) !=
@@ -298,8 +299,10 @@ bool is_valid_owner_list(const Configuration& configuration, const std::vector<N
 }
 
 bool is_valid_partition(const Configuration& configuration, const Partition& partition) {
-  if (partition.pv < kFirstEpoch || partition.pv > configuration.epoch) return false;
-  if (partition.move_epoch > partition.pv) return false;
+  if (partition.partition_version < kFirstEpoch ||
+      partition.partition_version > configuration.epoch)
+    return false;
+  if (partition.move_epoch > partition.partition_version) return false;
   if (partition.idempotency_owner_since > configuration.epoch) return false;
   if ((partition.move_epoch == 0) != partition.next_owners.empty()) return false;
   if (partition.owners.empty() || !is_valid_owner_list(configuration, partition.owners))
@@ -334,7 +337,7 @@ absl::Status check_user(const User& user) {
              hashes.back().size() != kSecretHashBytes) {
     return absl::InvalidArgumentError("a user needs a secret, given as its 32-byte SHA-256 hash");
   }
-  if (user.grants.size() > kGrantsMax)
+  if (user.grants.size() > kMaxGrants)
     return absl::InvalidArgumentError(
         "a user can have at most 32 grants; combine some with a prefix pattern");
   for (size_t i = 0; i < user.grants.size(); ++i) {
@@ -385,7 +388,7 @@ void to_pb(const User& from, pb::UserRecord* to) {
   for (const Grant& grant : from.grants) {
     pb::GrantRecord* out = to->add_grants();
     out->set_pattern(grant.pattern);
-    out->set_rights(grant.rights);
+    out->set_permissions(grant.permissions);
   }
 }
 
@@ -410,7 +413,7 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
   to->set_removed_epoch(from.removed_epoch);
   for (const Partition& p : from.partitions) {
     pb::PartitionRecord* out = to->add_partitions();
-    out->set_pv(p.pv);
+    out->set_partition_version(p.partition_version);
     out->set_move(p.move_epoch);
     out->mutable_owners()->Assign(p.owners.begin(), p.owners.end());
     out->mutable_next()->Assign(p.next_owners.begin(), p.next_owners.end());
@@ -460,7 +463,8 @@ absl::StatusOr<Bucket> bucket_from_pb(const pb::BucketRecord& from) {
 User user_from_pb(const pb::UserRecord& from) {
   User user{from.id(), from.name(), {}, {}};
   user.secret_hashes.assign(from.secret_hashes().begin(), from.secret_hashes().end());
-  for (const pb::GrantRecord& g : from.grants()) user.grants.push_back({g.rights(), g.pattern()});
+  for (const pb::GrantRecord& g : from.grants())
+    user.grants.push_back({g.permissions(), g.pattern()});
   return user;
 }
 
@@ -479,7 +483,7 @@ void partitions_from_pb(const pb::Configuration& from, Configuration* to) {
   to->partitions.reserve(size_t(from.partitions_size()));
   for (const pb::PartitionRecord& p : from.partitions()) {
     Partition partition;
-    partition.pv = p.pv();
+    partition.partition_version = p.partition_version();
     partition.move_epoch = p.move();
     partition.owners.assign(p.owners().begin(), p.owners().end());
     partition.next_owners.assign(p.next().begin(), p.next().end());
@@ -511,10 +515,10 @@ absl::StatusOr<Configuration> from_pb(const pb::Configuration& from) {
   }
   for (const pb::UserRecord& user : from.users()) to.users.push_back(user_from_pb(user));
   to.recent_operations.assign(from.recent_operations().begin(), from.recent_operations().end());
-  if (from.replication_since_size() != kReplicationMax) {
+  if (from.replication_since_size() != kMaxReplication) {
     return absl::DataLossError("invalid configuration: replication_since has the wrong length");
   }
-  for (int n = 0; n < kReplicationMax; ++n) {
+  for (int n = 0; n < kMaxReplication; ++n) {
     to.replication_since[size_t(n)] = from.replication_since(n);
   }
   if (absl::Status status = check_configuration(to); !status.ok()) return status;

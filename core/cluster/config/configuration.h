@@ -32,7 +32,9 @@ struct Bucket {
   uint64_t ttl_ms() const { return config.ttl_seconds * 1000; }
   // Whether each key has a separate expiry entry and expires as a whole. Registers store their
   // expiration time with the value instead.
-  bool has_expiry_entries() const { return config.type != BucketType::kLww && config.ttl_seconds > 0; }
+  bool has_expiry_entries() const {
+    return config.type != BucketType::kLww && config.ttl_seconds > 0;
+  }
   bool operator==(const Bucket&) const = default;
   VORDB_FIELDS(Bucket, id, config)
 };
@@ -49,17 +51,19 @@ struct Member {
   std::string zone;
   MemberStatus status = MemberStatus::kUp;
   uint64_t admission_epoch = 0;  // epoch of its admission
-  uint64_t nonce = 0;     // random ID of its join attempt
-  std::string disk_id;    // initial members only
-  Features features;      // as last reported by its binary
+  uint64_t nonce = 0;            // random ID of its join attempt
+  std::string disk_id;           // initial members only
+  Features features;             // as last reported by its binary
   bool operator==(const Member&) const = default;
-  VORDB_FIELDS(Member, node, node_id, address, zone, status, admission_epoch, nonce, disk_id, features)
+  VORDB_FIELDS(Member, node, node_id, address, zone, status, admission_epoch, nonce, disk_id,
+               features)
 };
 
 // The owners of one partition. The first n of `owners` store its placement for n: the data of the
 // buckets with n replicas. During a move, the first n of `next_owners` are the pending owners.
 struct Partition {
-  uint64_t pv = 0;  // epoch of the last change to its owner sets or idempotency owner
+  uint64_t partition_version =
+      0;                    // epoch of the last change to its owner sets or idempotency owner
   uint64_t move_epoch = 0;  // epoch at which the current move began; 0: not moving
   std::vector<NodeNumber> owners;
   std::vector<NodeNumber> next_owners;
@@ -69,14 +73,15 @@ struct Partition {
   // The epoch at which the idempotency owner last changed; 0: never.
   uint64_t idempotency_owner_since = 0;
   bool operator==(const Partition&) const = default;
-  VORDB_FIELDS(Partition, pv, move_epoch, owners, next_owners, draining_owners, idempotency_owner_since)
+  VORDB_FIELDS(Partition, partition_version, move_epoch, owners, next_owners, draining_owners,
+               idempotency_owner_since)
 };
 
-inline constexpr uint8_t kReplicationMax = 9;
-inline constexpr size_t kGrantsMax = 32;  // per user
+inline constexpr uint8_t kMaxReplication = 9;
+inline constexpr size_t kMaxGrants = 32;  // per user
 inline constexpr size_t kRecentOperations = 32;
 // The highest member number. Every admitted disk consumes one.
-inline constexpr NodeNumber kNodesMax = 1 << 20;
+inline constexpr NodeNumber kMaxNodes = 1 << 20;
 
 struct Configuration {
   uint64_t epoch = 0;  // 0: the node is not in a cluster
@@ -90,7 +95,7 @@ struct Configuration {
   uint64_t removed_epoch = 0;  // epoch of the last removal
   std::vector<Partition> partitions;
   // At index n - 1: the epoch at which a bucket first used replication_n = n; 0: never.
-  std::array<uint64_t, kReplicationMax> replication_since{};
+  std::array<uint64_t, kMaxReplication> replication_since{};
   std::map<BucketId, Bucket> buckets;
   std::map<std::string, BucketId, std::less<>> bucket_names;
   // IDs of the latest operations, oldest first. Proposers use them to detect success.

@@ -26,7 +26,7 @@ bool is_replication_in_use(const Configuration& configuration, size_t n) {
 
 // Whether all placements in use have the same owners in both lists.
 bool same_owners(const Configuration& configuration, const Nodes& a, const Nodes& b) {
-  for (size_t n = 1; n <= kReplicationMax; ++n) {
+  for (size_t n = 1; n <= kMaxReplication; ++n) {
     if (!is_replication_in_use(configuration, n)) continue;
     Nodes owners_a = first_n(a, n);
     Nodes owners_b = first_n(b, n);
@@ -40,7 +40,7 @@ bool same_owners(const Configuration& configuration, const Nodes& a, const Nodes
 // Marks as draining the members of `before` that may hold data and are no longer owners or pending
 // owners.
 void mark_draining(Configuration& next, Partition& partition, const Nodes& before) {
-  for (size_t n = 1; n <= kReplicationMax; ++n) {
+  for (size_t n = 1; n <= kMaxReplication; ++n) {
     if (!is_replication_in_use(next, n)) continue;
     const Nodes owners = first_n(partition.owners, n);
     const Nodes pending = first_n(partition.next_owners, n);
@@ -66,7 +66,7 @@ std::vector<RingMember> ring_members(const Configuration& configuration) {
 }
 
 size_t replication_in_use(const Configuration& configuration) {
-  for (size_t n = kReplicationMax; n > 0; --n) {
+  for (size_t n = kMaxReplication; n > 0; --n) {
     if (is_replication_in_use(configuration, n)) return n;
   }
   return 1;
@@ -87,14 +87,14 @@ void move_partition(Configuration& next, uint16_t partition_index, std::vector<N
   if (same_owners(next, current_target, target)) {
     if (partition.move_epoch != 0 || current_target == target) return;
     partition.owners = std::move(target);  // only the order changes: no data moves
-    partition.pv = next.epoch;
+    partition.partition_version = next.epoch;
     return;
   }
   const Nodes aborted = std::move(partition.next_owners);
   const bool cancels = same_owners(next, partition.owners, target);
   partition.next_owners = cancels ? Nodes{} : std::move(target);
   partition.move_epoch = cancels ? 0 : next.epoch;
-  partition.pv = next.epoch;
+  partition.partition_version = next.epoch;
   mark_draining(next, partition, aborted);
 }
 
@@ -131,17 +131,18 @@ void extend_owner_lists(Configuration& next, size_t previous_n) {
   for (Partition& p : next.partitions) {
     const bool owners_longer = extend(p.owners);
     const bool next_longer = p.move_epoch != 0 && extend(p.next_owners);
-    if (owners_longer || next_longer) p.pv = next.epoch;
+    if (owners_longer || next_longer) p.partition_version = next.epoch;
   }
 }
 
 void cut_over(Configuration& next, uint16_t partition) {
   Partition& p = next.partitions[partition];
-  VORDB_ASSERT(p.move_epoch != 0 && !p.next_owners.empty(), "cutover of a partition that is not moving");
+  VORDB_ASSERT(p.move_epoch != 0 && !p.next_owners.empty(),
+               "cutover of a partition that is not moving");
   const Nodes before = std::exchange(p.owners, std::move(p.next_owners));
   p.next_owners.clear();
   p.move_epoch = 0;
-  p.pv = next.epoch;
+  p.partition_version = next.epoch;
   mark_draining(next, p, before);
 }
 

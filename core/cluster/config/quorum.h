@@ -9,7 +9,9 @@
 namespace vordb {
 
 // Any two majorities of one group share a member.
-constexpr bool is_majority(size_t subset_size, size_t group_size) { return 2 * subset_size > group_size; }
+constexpr bool is_majority(size_t subset_size, size_t group_size) {
+  return 2 * subset_size > group_size;
+}
 constexpr size_t smallest_majority(size_t group_size) { return group_size / 2 + 1; }
 
 // Whether every write quorum of w and read quorum of r among n owners overlap.

@@ -222,8 +222,8 @@ bool Assignment::transfer_indirectly(size_t from) {
 void Assignment::balance_loads() {
   std::vector<size_t> by_excess(members_.size());
   for (size_t i = 0; i < by_excess.size(); ++i) by_excess[i] = i;
-  const size_t moves_max = owners_.size() * width_ * 2;
-  for (size_t moves = 0; moves < moves_max; ++moves) {
+  const size_t max_moves = owners_.size() * width_ * 2;
+  for (size_t moves = 0; moves < max_moves; ++moves) {
     std::stable_sort(by_excess.begin(), by_excess.end(),
                      [&](size_t a, size_t b) { return excess(a) > excess(b); });
     bool moved = false;

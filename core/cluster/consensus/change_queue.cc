@@ -125,7 +125,8 @@ void ChangeQueue::respond_to_decided(uint64_t now_us, ChangeEffects& effects) {
       effects.responses.push_back({decided.requester, decided.rejection});
     }
   }
-  std::erase_if(decided_changes_, [&](const DecidedChange& decided) { return decided.epoch <= epoch; });
+  std::erase_if(decided_changes_,
+                [&](const DecidedChange& decided) { return decided.epoch <= epoch; });
 }
 
 ChangeEffects ChangeQueue::expire(uint64_t now_us) {

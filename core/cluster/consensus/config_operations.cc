@@ -42,7 +42,7 @@ Result admit(const Joiner& joiner, const Configuration& current) {
     }
     return absl::FailedPreconditionError("this disk was removed from the cluster");
   }
-  if (current.last_node >= kNodesMax) {
+  if (current.last_node >= kMaxNodes) {
     return absl::FailedPreconditionError("the cluster has run out of member numbers");
   }
   if (const Features missing = missing_features(current.enabled_features, joiner.features);
@@ -155,7 +155,7 @@ Result set_status(NodeNumber node, MemberStatus from, MemberStatus to,
 
 // Whether any placement has too few remaining owners to hold all acknowledged writes (C25).
 bool loses_data(const Configuration& next) {
-  for (uint8_t n = 1; n <= kReplicationMax; ++n) {
+  for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     const bool used = std::any_of(
         next.buckets.begin(), next.buckets.end(),
         [&](const auto& candidate) { return candidate.second.config.replication_n == n; });
@@ -205,7 +205,7 @@ Result progress(const ConfigOperation& operation, const Configuration& current) 
     if (drained.partition >= next.ring_size) continue;
     Partition& partition = next.partitions[drained.partition];
     // The report predates the partition's version, so there may be more data to hand off.
-    if (partition.pv > drained.epoch) continue;
+    if (partition.partition_version > drained.epoch) continue;
     changed |= std::erase(partition.draining_owners, drained.node) > 0;
   }
   if (!changed)
@@ -298,9 +298,9 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
 // idempotency owner also disagree on the version (D17).
 void update_idempotency_owners(const Configuration& current, Configuration& next) {
   for (uint32_t p = 0; p < next.ring_size; ++p) {
-    const PlacementId widest{kReplicationMax, uint16_t(p)};
+    const PlacementId widest{kMaxReplication, uint16_t(p)};
     if (current.idempotency_owner(widest) == next.idempotency_owner(widest)) continue;
-    next.partitions[p].idempotency_owner_since = next.partitions[p].pv = next.epoch;
+    next.partitions[p].idempotency_owner_since = next.partitions[p].partition_version = next.epoch;
   }
 }
 
@@ -337,7 +337,7 @@ Configuration force_single_member(const Configuration& current, NodeNumber node,
     p.next_owners.clear();
     p.draining_owners.clear();
     p.move_epoch = 0;
-    p.pv = next.epoch;
+    p.partition_version = next.epoch;
   }
   update_idempotency_owners(current, next);
   return next;
@@ -436,7 +436,7 @@ size_t cutover_quorum(const Configuration& configuration, PlacementId placement)
 
 bool has_cutover_quorum(const Configuration& configuration, uint16_t partition,
                         const IsCaughtUp& is_caught_up) {
-  for (uint8_t n = 1; n <= kReplicationMax; ++n) {
+  for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     if (configuration.replication_since[n - 1] == 0) continue;
     const PlacementId placement{n, partition};
     size_t remaining = 0, caught_up = 0;

@@ -67,15 +67,15 @@ struct ConfigOperation {
     kLeave,            // node: starts handing off its partitions
     kLeaveForRebuild,  // node, is_exclusive: like kLeave, but rejected while partitions move
     kFinishLeave,      // node: removes it after its handoff
-    kMarkDown,             // node: marks it as down
-    kMarkUp,               // node: marks it as up again
+    kMarkDown,         // node: marks it as down
+    kMarkUp,           // node: marks it as up again
     kRemove,           // node, accept_loss: its disk is lost
     kReplace,          // like kRemove, but requires a member that can take its place
-    kProgress,  // completed_moves, completed_handoffs
+    kProgress,         // completed_moves, completed_handoffs
     kSetLocation,      // node, address, zone
     kSetFeatures,      // node, features: those that its binary supports
-    kEnableFeatures,  // features: all remaining members must support them
-    kChangeUser,             // user
+    kEnableFeatures,   // features: all remaining members must support them
+    kChangeUser,       // user
   };
   Kind kind = Kind::kProgress;
   uint64_t id = 0;  // random; the same for all attempts

@@ -111,7 +111,7 @@ TEST_CASE("operations: a joiner has no partitions and no vote until it is confir
     CHECK(p.owners == std::vector<NodeNumber>{1});
     CHECK(set_of(p.next_owners) == std::set<NodeNumber>{1, 2});
     CHECK(p.move_epoch == up.epoch);
-    CHECK(p.pv == up.epoch);
+    CHECK(p.partition_version == up.epoch);
   }
   CHECK(error_of(confirm, up) == absl::StatusCode::kAlreadyExists);
 }
@@ -173,7 +173,7 @@ TEST_CASE("operations: a cutover belongs to one move and leaves the old owners d
   const Partition& p = next.partitions[moving];
   CHECK(p.owners == up.partitions[moving].next_owners);
   CHECK(p.move_epoch == 0);
-  CHECK(p.pv == next.epoch);
+  CHECK(p.partition_version == next.epoch);
   REQUIRE(p.draining_owners.size() == 1);
   CHECK_FALSE(set_of(p.owners).contains(p.draining_owners[0]));
   // A report that predates the cutover does not cover the handoff that the cutover requires.
@@ -194,7 +194,7 @@ TEST_CASE("operations: removing a pending owner retargets the move") {
     CHECK_FALSE(set_of(next.partitions[p].owners).contains(4));
     if (!set_of(up.partitions[p].next_owners).contains(4)) continue;
     CHECK(next.partitions[p].move_epoch != up.partitions[p].move_epoch);
-    CHECK(next.partitions[p].pv == next.epoch);
+    CHECK(next.partitions[p].partition_version == next.epoch);
   }
 }
 
@@ -354,10 +354,10 @@ TEST_CASE("operations: random sequences keep every configuration valid and settl
       INFO(valid.message());
       REQUIRE(valid.ok());
       for (uint16_t p = 0; p < kRing; ++p) {
-        if (current.idempotency_owner({kReplicationMax, p}) ==
-            next->idempotency_owner({kReplicationMax, p}))
+        if (current.idempotency_owner({kMaxReplication, p}) ==
+            next->idempotency_owner({kMaxReplication, p}))
           continue;
-        REQUIRE(next->partitions[p].pv == next->epoch);
+        REQUIRE(next->partitions[p].partition_version == next->epoch);
       }
       current = *next;
     }

@@ -130,7 +130,8 @@ void Paxos::begin_ballot(const Inputs& inputs, PaxosEffects& effects) {
   proposal_.ballot = {++highest_round_, self_, boot_};
   proposal_.started_us = inputs.now_us;
   proposal_.retry_us = inputs.now_us + inputs.knobs.paxos_resend_us;
-  proposal_.timeout_us = inputs.knobs.paxos_timeout_us + inputs.random % inputs.knobs.paxos_timeout_us;
+  proposal_.timeout_us =
+      inputs.knobs.paxos_timeout_us + inputs.random % inputs.knobs.paxos_timeout_us;
   send(effects);
 }
 
@@ -197,8 +198,8 @@ void Paxos::tick(const Inputs& inputs, PaxosEffects& effects) {
       return;
     case Phase::kBackingOff:
       if (proposal_.retry_us == 0) {
-        proposal_.retry_us =
-            inputs.now_us + inputs.knobs.paxos_backoff_us + inputs.random % (inputs.knobs.paxos_backoff_us * 4);
+        proposal_.retry_us = inputs.now_us + inputs.knobs.paxos_backoff_us +
+                             inputs.random % (inputs.knobs.paxos_backoff_us * 4);
       } else if (inputs.now_us >= proposal_.retry_us) {
         begin_ballot(inputs, effects);
       }

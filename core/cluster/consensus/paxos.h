@@ -35,9 +35,9 @@ struct OutgoingMessage {
 };
 
 struct PaxosEffects {
-  std::vector<OutgoingMessage> requests;        // may be sent immediately
-  std::vector<OutgoingMessage> responses;       // may be sent once votes() is durable
-  bool votes_changed = false;                   // votes() must be persisted
+  std::vector<OutgoingMessage> requests;                      // may be sent immediately
+  std::vector<OutgoingMessage> responses;                     // may be sent once votes() is durable
+  bool votes_changed = false;                                 // votes() must be persisted
   std::shared_ptr<const Configuration> chosen_configuration;  // must be persisted before use
 };
 
@@ -50,11 +50,13 @@ class Paxos {
     const MembershipKnobs& knobs;
   };
 
-  Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current, AcceptorState votes);
+  Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current,
+        AcceptorState votes);
 
   // Proposes `value`, which must be a successor of the current configuration. A different value may
   // be chosen instead.
-  void propose(std::shared_ptr<const Configuration> value, const Inputs& inputs, PaxosEffects& effects);
+  void propose(std::shared_ptr<const Configuration> value, const Inputs& inputs,
+               PaxosEffects& effects);
   bool is_proposing() const { return proposal_.phase != Phase::kNone; }
   // Stops proposing. Another proposer may still complete the proposal.
   void abandon() { proposal_ = {}; }

@@ -8,14 +8,16 @@ namespace {
 
 // Lifetime of a nonce, in heartbeat intervals. Each nonce is reused for one interval.
 constexpr uint64_t kNonceLifetimeIntervals = 10;
-constexpr size_t kReportedAddressesMax = 1024;
+constexpr size_t kMaxReportedAddresses = 1024;
 
 }  // namespace
 
 AddressProber::AddressProber(const NodeOptions& options)
-    : heartbeat_us_(options.heartbeat_us()), configured_addresses_(seed_addresses(options.seed_nodes)) {
+    : heartbeat_us_(options.heartbeat_us()),
+      configured_addresses_(seed_addresses(options.seed_nodes)) {
   for (const std::string& text : options.initial_members) {
-    if (const auto member = parse_initial_member(text)) configured_addresses_.insert(member->address);
+    if (const auto member = parse_initial_member(text))
+      configured_addresses_.insert(member->address);
   }
 }
 
@@ -44,7 +46,7 @@ std::optional<uint64_t> AddressProber::nonce_sent_us(const std::string& address,
 }
 
 void AddressProber::add_hint(const std::string& address) {
-  if (reported_addresses_.size() < kReportedAddressesMax) reported_addresses_.insert(address);
+  if (reported_addresses_.size() < kMaxReportedAddresses) reported_addresses_.insert(address);
 }
 
 std::set<std::string> AddressProber::hints() const {

@@ -13,9 +13,9 @@ namespace vordb::cluster {
 
 namespace {
 
-constexpr size_t kAddressBytesMax = 1024;
+constexpr size_t kMaxAddressBytes = 1024;
 constexpr uint64_t kHelloIntervalUs = 300'000;
-constexpr size_t kWarningsMax = 64;
+constexpr size_t kMaxWarnings = 64;
 
 pb::ClusterMessage entry_message(const Configuration& configuration,
                                  const std::string& leader_disk_id,
@@ -35,7 +35,7 @@ absl::StatusOr<std::vector<Seed>> parse_initial_members(const NodeOptions& optio
   bool includes_self = false;
   for (const std::string& text : options.initial_members) {
     const std::optional<Seed> member = parse_initial_member(text);
-    if (!member || member->address.size() > kAddressBytesMax) {
+    if (!member || member->address.size() > kMaxAddressBytes) {
       return absl::InvalidArgumentError(
           absl::StrCat("contains the invalid entry \"", text,
                        "\": expected node_id=host:port, with a cluster port from 1 to 65535 and "
@@ -51,9 +51,9 @@ absl::StatusOr<std::vector<Seed>> parse_initial_members(const NodeOptions& optio
     includes_self |= member->name == options.node_id;
     members.push_back(*member);
   }
-  if (members.size() > kInitialMembersMax) {
+  if (members.size() > kMaxInitialMembers) {
     return absl::InvalidArgumentError(
-        absl::StrCat("must list at most ", kInitialMembersMax, " members"));
+        absl::StrCat("must list at most ", kMaxInitialMembers, " members"));
   }
   if (!includes_self) {
     return absl::InvalidArgumentError(absl::StrCat("must include this node, ", options.node_id));
@@ -121,7 +121,8 @@ void Bootstrap::set_members(const std::vector<DiscoveredNode>& nodes) {
   for (const DiscoveredNode& discovered : nodes) {
     members_.push_back({discovered.node_id, discovered.address});
     const auto bound = bound_members_.find(discovered.node_id);
-    if (bound != bound_members_.end() && bound->second.disk_id != discovered.disk_id) bound_members_.erase(bound);
+    if (bound != bound_members_.end() && bound->second.disk_id != discovered.disk_id)
+      bound_members_.erase(bound);
   }
 }
 
@@ -269,7 +270,8 @@ void Bootstrap::receive_entry(const pb::BootstrapEntry& entry, BootstrapEffects&
 void Bootstrap::receive_stored(const pb::BootstrapStored& stored) {
   if (!record_.entry || stored.leader_disk_id() != record_.disk_id) return;
   for (const Member& m : record_.entry->members) {
-    if (m.disk_id == stored.disk_id() && m.disk_id != record_.disk_id) confirmed_disks_.insert(m.disk_id);
+    if (m.disk_id == stored.disk_id() && m.disk_id != record_.disk_id)
+      confirmed_disks_.insert(m.disk_id);
   }
 }
 
@@ -304,7 +306,7 @@ void Bootstrap::send_entries(BootstrapEffects& effects) const {
 }
 
 void Bootstrap::warn_once(const std::string& text, BootstrapEffects& effects) {
-  if (logged_warnings_.size() < kWarningsMax && logged_warnings_.insert(text).second) {
+  if (logged_warnings_.size() < kMaxWarnings && logged_warnings_.insert(text).second) {
     effects.warnings.push_back(text);
   }
 }

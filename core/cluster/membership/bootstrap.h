@@ -30,7 +30,7 @@
 
 namespace vordb::cluster {
 
-inline constexpr size_t kInitialMembersMax = 9;
+inline constexpr size_t kMaxInitialMembers = 9;
 
 // Parses initial_members and sorts them by node ID. Returns InvalidArgument unless there are 1 to 9
 // members with distinct names and addresses, including this node, and seed_nodes is empty. The
@@ -58,7 +58,7 @@ struct BootstrapRecord {
 
 struct BootstrapEffects {
   std::vector<std::pair<std::string, pb::ClusterMessage>> messages;  // with destination address
-  bool record_changed = false;                  // persist record(), then call on_durable()
+  bool record_changed = false;  // persist record(), then call on_durable()
   std::shared_ptr<const Configuration> chosen_configuration;  // must be persisted before use
   std::vector<std::string> warnings;
 };
@@ -109,14 +109,14 @@ class Bootstrap {
   std::optional<Discovery> discovery_;  // only without initial_members
   std::vector<Seed> members_;           // by node ID; empty until discovery completes
   BootstrapRecord record_;
-  bool is_writing_ = false;                      // record_ is not durable yet
+  bool is_writing_ = false;                           // record_ is not durable yet
   std::map<std::string, BoundMember> bound_members_;  // by node ID: members bound to this disk
-  std::set<std::string> confirmed_disks_;              // disks of other members that stored the entry
-  std::set<std::string> rejected_nodes_;            // node IDs rejected in this round of hellos
+  std::set<std::string> confirmed_disks_;  // disks of other members that stored the entry
+  std::set<std::string> rejected_nodes_;   // node IDs rejected in this round of hellos
   std::set<std::string> logged_warnings_;
   uint64_t retry_us_ = 0;
-  VORDB_FIELDS(Bootstrap, options_, settings_, discovery_, members_, record_, is_writing_, bound_members_,
-               confirmed_disks_, rejected_nodes_, logged_warnings_, retry_us_)
+  VORDB_FIELDS(Bootstrap, options_, settings_, discovery_, members_, record_, is_writing_,
+               bound_members_, confirmed_disks_, rejected_nodes_, logged_warnings_, retry_us_)
 };
 
 // Returns a member's response to a node that is still bootstrapping: the current configuration if

@@ -15,7 +15,7 @@ std::string bootstrap_settings(const NodeOptions& options) {
   std::string nodes;
   if (options.initial_members.empty()) {
     const std::set<std::string> seeds = seed_addresses(options.seed_nodes);
-    nodes = "seed_nodes = " + (seeds.size() <= kInitialMembersMax
+    nodes = "seed_nodes = " + (seeds.size() <= kMaxInitialMembers
                                    ? absl::StrJoin(seeds, ",")
                                    : absl::StrCat(seeds.size(), " addresses"));
   } else {

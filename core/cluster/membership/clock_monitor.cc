@@ -13,7 +13,7 @@ constexpr uint64_t kSampleLifetimeUs = 10'000'000;
 // Assumed for a message whose round trip is unknown.
 constexpr int64_t kAssumedDelayMs = 10'000;
 // Non-members send readings too, so the number of names needs a bound.
-constexpr size_t kSamplesMax = 1024;
+constexpr size_t kMaxSamples = 1024;
 // Changes of the estimate below this fraction of the allowed drift are ignored as jitter.
 constexpr int64_t kJitterDivisor = 50;
 // The stored time is an upper bound that runs ahead of the HLCs by less than this (D2).
@@ -22,11 +22,11 @@ constexpr int64_t kStoredLeadMs = 1000;
 }  // namespace
 
 void ClockMonitor::record(const std::string& peer, const Reading& reading, const Instant& now) {
-  if (samples_.size() >= kSamplesMax && !samples_.contains(peer)) samples_.clear();
+  if (samples_.size() >= kMaxSamples && !samples_.contains(peer)) samples_.clear();
   const bool has_round_trip = reading.echo_us != 0 && reading.echo_us <= now.monotonic_us;
   samples_[peer] = {.offset_ms = clock_offset_ms({reading.wall_ms, now.monotonic_us}),
                     .hlc_offset_ms = clock_offset_ms({reading.hlc_ms, now.monotonic_us}),
-                    .delay_ms_max = has_round_trip
+                    .max_delay_ms = has_round_trip
                                         ? int64_t((now.monotonic_us - reading.echo_us) / 1000)
                                         : kAssumedDelayMs,
                     .lead_ms = int64_t(now.wall_ms) - int64_t(reading.wall_ms),
@@ -88,7 +88,7 @@ ClockMonitor::Verdict ClockMonitor::compare_hlc(std::span<const std::string_view
     const bool is_ahead_too =
         sample->hlc_offset_ms > std::max(sample->offset_ms, cluster) + tolerance_ms;
     if (own <= theirs + tolerance_ms || is_ahead_too) return Verdict::kConfirmed;
-    if (own > theirs + tolerance_ms + sample->delay_ms_max) verdict = Verdict::kQuarantined;
+    if (own > theirs + tolerance_ms + sample->max_delay_ms) verdict = Verdict::kQuarantined;
   }
   return verdict;
 }
@@ -109,17 +109,17 @@ int64_t ClockMonitor::median(std::span<int64_t> offsets, int64_t drift_ms,
   return lower;
 }
 
-bool ClockMonitor::update(std::span<const std::string_view> peers, uint64_t drift_ms_max,
+bool ClockMonitor::update(std::span<const std::string_view> peers, uint64_t max_drift_ms,
                           const Instant& now) {
   const std::tuple before(state_, cluster_offset_ms_, verdict_);
-  const int64_t drift_ms = int64_t(drift_ms_max);
+  const int64_t drift_ms = int64_t(max_drift_ms);
   const int64_t own = clock_offset_ms(now);
   std::vector<int64_t> offsets = {own};
   for (const std::string_view peer : peers) {
     const Sample* sample = find_recent(peer, now.monotonic_us);
     if (!sample) continue;
     // A delayed message is no evidence against the local clock.
-    const int64_t latest = sample->offset_ms + sample->delay_ms_max;
+    const int64_t latest = sample->offset_ms + sample->max_delay_ms;
     offsets.push_back(own > latest + drift_ms ? sample->offset_ms
                                               : std::clamp(own, sample->offset_ms, latest));
   }

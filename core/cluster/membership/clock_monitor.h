@@ -34,7 +34,7 @@ class ClockMonitor {
   enum class Verdict : uint8_t {
     kUnconfirmed,  // no reachable peer confirms or contradicts it
     kQuarantined,  // it is ahead of all reachable peers
-    kConfirmed,  // final until the next start or reset_history()
+    kConfirmed,    // final until the next start or reset_history()
   };
 
   // `stored_ms`: the latest wall time on this node's disk; 0: none.
@@ -64,14 +64,14 @@ class ClockMonitor {
 
   enum class State : uint8_t {
     kInSync,
-    kAhead,       // of the cluster time, by more than the allowed drift
-    kBehind,      // likewise
-    kUnverified,  // the wall clock has stepped, and no peer is reachable
+    kAhead,         // of the cluster time, by more than the allowed drift
+    kBehind,        // likewise
+    kUnverified,    // the wall clock has stepped, and no peer is reachable
     kAwaitingPeer,  // no peer has been reachable since the start
   };
   // Recomputes the estimate from recent readings of `peers`, the other members. Returns true if
   // state(), cluster_offset_ms() or verdict() has changed.
-  bool update(std::span<const std::string_view> peers, uint64_t drift_ms_max, const Instant& now);
+  bool update(std::span<const std::string_view> peers, uint64_t max_drift_ms, const Instant& now);
   State state() const { return state_; }
   // The cluster time minus the local monotonic time; nullopt in a cluster of one node. While
   // kAwaitingPeer, the cluster time follows the local wall clock.
@@ -86,11 +86,11 @@ class ClockMonitor {
   struct Sample {
     int64_t offset_ms = 0;      // a lower bound: the message may have been delayed
     int64_t hlc_offset_ms = 0;  // likewise
-    int64_t delay_ms_max = 0;
+    int64_t max_delay_ms = 0;
     int64_t lead_ms = 0;
     uint64_t sent_us = 0;
     uint64_t received_us = 0;
-    VORDB_FIELDS(Sample, offset_ms, hlc_offset_ms, delay_ms_max, lead_ms, sent_us, received_us)
+    VORDB_FIELDS(Sample, offset_ms, hlc_offset_ms, max_delay_ms, lead_ms, sent_us, received_us)
   };
 
   void observe(uint64_t time_ms, uint64_t now_us) {

@@ -71,7 +71,8 @@ CloneDetector::Action CloneDetector::evaluate(const Configuration& configuration
                                               const std::string& address, const Inputs& inputs) {
   if (has_no_vnodes(service_)) return Action::kNone;
   // A removed member needs no acceptance, because it only hands off its data.
-  if (!configuration.is_member(self)) return is_waiting_to_serve(service_) ? Action::kServe : Action::kNone;
+  if (!configuration.is_member(self))
+    return is_waiting_to_serve(service_) ? Action::kServe : Action::kNone;
   const Verdict verdict = this->verdict(configuration, self, inputs.now_us, inputs.timeouts);
   if (verdict == Verdict::kClone) return Action::kMarkClone;
   // While it waits for its clock, a start must keep renewing its acceptances.
@@ -85,7 +86,8 @@ CloneDetector::Action CloneDetector::evaluate(const Configuration& configuration
       (verdict == Verdict::kServeWithoutVote && configuration.member(self)->address == address);
   if (may_serve && !clock_is_behind) return Action::kServe;
   const bool hold_expired = inputs.now_us >= inputs.started_us + kHoldRequestsUs;
-  return service_ == ServiceLevel::kStarting && hold_expired ? Action::kRejectRequests : Action::kNone;
+  return service_ == ServiceLevel::kStarting && hold_expired ? Action::kRejectRequests
+                                                             : Action::kNone;
 }
 
 // New timestamps start above the HLC upper bound (core/vnode/state/hlc_upper_bound.h), which is
@@ -94,7 +96,7 @@ CloneDetector::Action CloneDetector::evaluate(const Configuration& configuration
 // back.
 bool CloneDetector::must_wait_for_clock(const Inputs& inputs) const {
   const uint64_t waited_ms = (inputs.now_us - inputs.started_us) / 1000;
-  return inputs.wall_ms < hlc_bound_ms_ && waited_ms < inputs.clock_wait_ms_max;
+  return inputs.wall_ms < hlc_bound_ms_ && waited_ms < inputs.max_clock_wait_ms;
 }
 
 CloneDetector::PeerStatus CloneDetector::status_of(const Member& member, uint64_t now_us,

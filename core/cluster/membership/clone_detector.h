@@ -27,7 +27,7 @@ namespace vordb::cluster {
 struct Timeouts {
   uint64_t heartbeat_us = 0;
   uint64_t unresponsive_us = 0;  // without a message for this long, a member is unresponsive
-  uint64_t wait_us = 0;  // after this longer time, a member is no longer awaited
+  uint64_t wait_us = 0;          // after this longer time, a member is no longer awaited
 };
 
 class CloneDetector {
@@ -58,7 +58,7 @@ class CloneDetector {
     uint64_t now_us = 0;
     uint64_t wall_ms = 0;
     uint64_t started_us = 0;
-    uint64_t clock_wait_ms_max = 0;
+    uint64_t max_clock_wait_ms = 0;
     Timeouts timeouts;
   };
   // Returns the next action, given the reports so far. `address` is the node's current address.
@@ -135,8 +135,8 @@ class CloneDetector {
   uint64_t last_run_us_ = 0;
   uint64_t duplicate_seen_us_ = 0;
   uint64_t restored_since_us_ = 0;  // first evidence of a restored backup; 0: none
-  VORDB_FIELDS(CloneDetector, history_, service_, has_majority_, hlc_bound_ms_, awaited_members_, peers_,
-               wait_start_us_, last_run_us_, duplicate_seen_us_, restored_since_us_)
+  VORDB_FIELDS(CloneDetector, history_, service_, has_majority_, hlc_bound_ms_, awaited_members_,
+               peers_, wait_start_us_, last_run_us_, duplicate_seen_us_, restored_since_us_)
 };
 
 }  // namespace vordb::cluster

@@ -69,7 +69,7 @@ const Discovery::Response* Discovery::find_response(const std::string& seed,
 }
 
 std::vector<DiscoveredNode> Discovery::initial_members(uint64_t now_us) const {
-  if (responses_.size() < 2 || responses_.size() > kInitialMembersMax) return {};
+  if (responses_.size() < 2 || responses_.size() > kMaxInitialMembers) return {};
   std::map<std::string, DiscoveredNode> by_id;
   std::set<std::string> disks;
   for (const auto& [seed, unused] : responses_) {
@@ -122,11 +122,12 @@ std::string Discovery::wait_reason(uint64_t now_us) const {
     return "seed_nodes lists only this node; list a member to join, or leave it empty to create a "
            "cluster";
   if (!unresponsive_nodes.empty())
-    return no_response_message(absl::StrJoin(unresponsive_nodes, ", ") + " (seed_nodes)", self_.address);
+    return no_response_message(absl::StrJoin(unresponsive_nodes, ", ") + " (seed_nodes)",
+                               self_.address);
   if (!lists_itself)
     set_problem(absl::StrCat("seed_nodes does not list this node, ", self_.address));
-  if (responses_.size() > kInitialMembersMax)
-    set_problem(absl::StrCat("seed_nodes lists more than ", kInitialMembersMax, " nodes"));
+  if (responses_.size() > kMaxInitialMembers)
+    set_problem(absl::StrCat("seed_nodes lists more than ", kMaxInitialMembers, " nodes"));
   if (problem.empty()) return "bootstrapping a cluster with the other seed nodes";
   return absl::StrCat(
       "no seed node is in a cluster, and they cannot bootstrap one: ", problem,

@@ -80,9 +80,11 @@ bool FailureDetector::update_suspects(const Configuration& current, NodeNumber s
     const HealthReport& report = peers_[m.node].health;
     const bool is_unresponsive = contains(unresponsive_nodes, m.node);
     const bool drops_data = report.disk_stalled || report.is_quarantined;
-    const bool is_blocked = !is_unresponsive && (drops_data || contains(report.unresponsive_nodes, self));
+    const bool is_blocked =
+        !is_unresponsive && (drops_data || contains(report.unresponsive_nodes, self));
     if (is_blocked) health.blocked_nodes.push_back(m.node);
-    if (is_unresponsive || is_blocked || m.status == MemberStatus::kDown) health.suspected_nodes.push_back(m.node);
+    if (is_unresponsive || is_blocked || m.status == MemberStatus::kDown)
+      health.suspected_nodes.push_back(m.node);
     if (!is_unresponsive && report.is_slow) health.slow_nodes.push_back(m.node);
     for (const NodeNumber other : report.unresponsive_nodes)
       health.broken_links.emplace_back(std::minmax(m.node, other));

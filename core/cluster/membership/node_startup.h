@@ -30,8 +30,8 @@ struct StartState {
   uint64_t nonce = 0;                 // identifies this disk in join requests
   uint16_t column_families = 0;
   ServiceLevel service = ServiceLevel::kFull;  // initial service level
-  Hlc hlc_upper_bound;               // above all timestamps issued before this start
-  bool has_corruption = false;              // corruption was recorded: the node must rebuild
+  Hlc hlc_upper_bound;                         // above all timestamps issued before this start
+  bool has_corruption = false;                 // corruption was recorded: the node must rebuild
   cluster::AcceptorState votes;
   cluster::BootstrapRecord bootstrap;  // empty unless started with initial_members or seed_nodes
   VORDB_FIELDS(StartState, configuration, node, incarnation, history, peer_starts, nonce,

@@ -43,8 +43,9 @@ void MoveTracker::receive(NodeNumber from, const pb::MoveReport& report, uint32_
   MemberReport progress;
   progress.epoch = report.epoch();
   for (const pb::MoveReport::CaughtUp& c : report.caught_up()) {
-    if (c.replication_n() > kReplicationMax || c.partition() >= ring_size) continue;
-    progress.caught_up_vnodes.push_back({{uint8_t(c.replication_n()), uint16_t(c.partition())}, c.move()});
+    if (c.replication_n() > kMaxReplication || c.partition() >= ring_size) continue;
+    progress.caught_up_vnodes.push_back(
+        {{uint8_t(c.replication_n()), uint16_t(c.partition())}, c.move()});
   }
   sort_by_placement(progress.caught_up_vnodes);
   for (const uint32_t p : report.drained()) {
@@ -58,9 +59,12 @@ MoveTracker::MemberReport MoveTracker::own_progress() const {
   progress.epoch = UINT64_MAX;
   for (const ShardReport& report : reports_) {
     progress.epoch = std::min(progress.epoch, report.epoch);
-    progress.caught_up_vnodes.insert(progress.caught_up_vnodes.end(), report.caught_up_vnodes.begin(),
-                              report.caught_up_vnodes.end());
-    progress.drained_partitions.insert(progress.drained_partitions.end(), report.drained_partitions.begin(), report.drained_partitions.end());
+    progress.caught_up_vnodes.insert(progress.caught_up_vnodes.end(),
+                                     report.caught_up_vnodes.begin(),
+                                     report.caught_up_vnodes.end());
+    progress.drained_partitions.insert(progress.drained_partitions.end(),
+                                       report.drained_partitions.begin(),
+                                       report.drained_partitions.end());
   }
   sort_by_placement(progress.caught_up_vnodes);
   return progress;
@@ -86,7 +90,8 @@ std::optional<pb::MoveReport> MoveTracker::make_report(uint64_t now_us) {
     out->set_replication_n(c.placement.n);
     out->set_move(c.move);
   }
-  report.mutable_drained()->Assign(progress.drained_partitions.begin(), progress.drained_partitions.end());
+  report.mutable_drained()->Assign(progress.drained_partitions.begin(),
+                                   progress.drained_partitions.end());
   const auto [before, is_first] = progress_.try_emplace(self_);
   if (is_first || before->second != progress) last_progress_us_ = now_us;
   before->second = std::move(progress);
@@ -106,7 +111,8 @@ bool MoveTracker::is_caught_up(NodeNumber node, PlacementId placement, uint64_t 
 // Once a cutover quorum is caught up (C20), the other pending owners get a grace period, because an
 // additional replica is worth the wait.
 bool MoveTracker::may_cut_over(const Configuration& current, uint16_t partition,
-                               const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs) {
+                               const std::vector<NodeNumber>& unresponsive_nodes,
+                               const Inputs& inputs) {
   const uint64_t move = current.partitions[partition].move_epoch;
   bool all_caught_up = true;
   const bool enough = has_cutover_quorum(current, partition, [&](NodeNumber node, PlacementId id) {
@@ -115,7 +121,8 @@ bool MoveTracker::may_cut_over(const Configuration& current, uint16_t partition,
     return caught_up;
   });
   if (!enough) return false;
-  ReadyMove& ready = ready_moves_.try_emplace(partition, ReadyMove{move, inputs.now_us}).first->second;
+  ReadyMove& ready =
+      ready_moves_.try_emplace(partition, ReadyMove{move, inputs.now_us}).first->second;
   if (ready.move != move) ready = {move, inputs.now_us};
   return all_caught_up || inputs.now_us >= ready.since_us + inputs.knobs.move_cutover_wait_us;
 }
@@ -125,7 +132,8 @@ bool MoveTracker::is_proposal_due(const Inputs& inputs) const {
 }
 
 ConfigOperation MoveTracker::propose(const Configuration& current,
-                                     const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs) {
+                                     const std::vector<NodeNumber>& unresponsive_nodes,
+                                     const Inputs& inputs) {
   last_proposal_us_ = inputs.now_us;
   ConfigOperation operation;
   operation.kind = ConfigOperation::Kind::kProgress;
@@ -137,16 +145,18 @@ ConfigOperation MoveTracker::propose(const Configuration& current,
   for (const auto& [node, progress] : progress_) {
     for (const uint16_t p : progress.drained_partitions) {
       const Partition& partition = current.partitions[p];
-      if (partition.pv > progress.epoch || !contains(partition.draining_owners, node)) continue;
+      if (partition.partition_version > progress.epoch ||
+          !contains(partition.draining_owners, node))
+        continue;
       operation.completed_handoffs.push_back({node, p, progress.epoch});
     }
   }
   return operation;
 }
 
-std::vector<NodeNumber> MoveTracker::blockers_to_report(const Configuration& current,
-                                                        const std::vector<NodeNumber>& unresponsive_nodes,
-                                                        uint64_t now_us) {
+std::vector<NodeNumber> MoveTracker::blockers_to_report(
+    const Configuration& current, const std::vector<NodeNumber>& unresponsive_nodes,
+    uint64_t now_us) {
   std::vector<NodeNumber> nodes = blocking_members(current, unresponsive_nodes);
   if (nodes.empty()) next_blocked_report_us_ = now_us + kBlockedReportDelayUs;
   if (now_us < next_blocked_report_us_) return {};
@@ -158,9 +168,9 @@ void MoveTracker::check() const {
   VORDB_ASSERT(last_report_us_ == 0 || last_progress_us_ != 0,
                "a report was sent before any progress was recorded");
   const auto own = progress_.find(self_);
-  VORDB_ASSERT(
-      own == progress_.end() || !own->second.caught_up_vnodes.empty() || !own->second.drained_partitions.empty(),
-      "an empty report was recorded");
+  VORDB_ASSERT(own == progress_.end() || !own->second.caught_up_vnodes.empty() ||
+                   !own->second.drained_partitions.empty(),
+               "an empty report was recorded");
 }
 
 }  // namespace vordb::cluster

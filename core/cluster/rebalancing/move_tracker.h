@@ -45,8 +45,8 @@ class MoveTracker {
   bool is_proposal_due(const Inputs& inputs) const;
   // Returns a kProgress operation with all cutovers and handoffs that are ready in `current`.
   // Cutovers do not wait for `unresponsive_nodes`.
-  ConfigOperation propose(const Configuration& current, const std::vector<NodeNumber>& unresponsive_nodes,
-                          const Inputs& inputs);
+  ConfigOperation propose(const Configuration& current,
+                          const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs);
 
   // Returns the unresponsive members that have blocked moves for 30 s, at most once a minute.
   std::vector<NodeNumber> blockers_to_report(const Configuration& current,
@@ -57,7 +57,7 @@ class MoveTracker {
 
  private:
   struct MemberReport {
-    uint64_t epoch = 0;                            // lowest epoch among its shards
+    uint64_t epoch = 0;                                        // lowest epoch among its shards
     std::vector<ShardReport::CaughtUpVnode> caught_up_vnodes;  // sorted by placement
     std::vector<uint16_t> drained_partitions;
     bool operator==(const MemberReport&) const = default;
@@ -82,8 +82,8 @@ class MoveTracker {
   uint64_t last_proposal_us_ = 0;
   uint64_t last_progress_us_ = 0;
   uint64_t next_blocked_report_us_ = 0;  // next time to report blocking members
-  VORDB_FIELDS(MoveTracker, self_, reports_, progress_, ready_moves_, last_report_us_, last_proposal_us_,
-               last_progress_us_, next_blocked_report_us_)
+  VORDB_FIELDS(MoveTracker, self_, reports_, progress_, ready_moves_, last_report_us_,
+               last_proposal_us_, last_progress_us_, next_blocked_report_us_)
 };
 
 }  // namespace vordb::cluster

@@ -27,7 +27,7 @@ Configuration moving() {
       initial_configuration(std::string(16, 'c'), 1, std::move(members), BucketConfig{});
   configuration.epoch = kMove;
   Partition& partition = configuration.partitions[0];
-  partition.pv = partition.move_epoch = kMove;
+  partition.partition_version = partition.move_epoch = kMove;
   partition.owners = {1, 2, 3};
   partition.next_owners = {1, 2, 4};
   return configuration;
@@ -68,7 +68,8 @@ TEST_CASE("moves: a cutover needs a quorum of caught-up owners and a grace perio
   tracker.moves.receive(4, caught_up(kMove), 1);
   CHECK(tracker.completed(2).empty());
   CHECK(tracker.completed(1 + kKnobs.move_cutover_wait_us).empty());
-  CHECK(tracker.completed(2 + kKnobs.move_cutover_wait_us) == std::vector<CompletedMove>{{0, kMove}});
+  CHECK(tracker.completed(2 + kKnobs.move_cutover_wait_us) ==
+        std::vector<CompletedMove>{{0, kMove}});
 }
 
 TEST_CASE("moves: a cutover is immediate if all reachable pending owners are caught up") {

@@ -6,7 +6,8 @@
 
 namespace vordb::cluster {
 
-RebuildController::Action RebuildController::next_action(const MemberState& state, bool found_corruption) const {
+RebuildController::Action RebuildController::next_action(const MemberState& state,
+                                                         bool found_corruption) const {
   if (!is_corrupt_) {
     const bool should_rebuild = found_corruption && state.is_up && state.has_other_members;
     return should_rebuild ? Action::kRecordCorruption : Action::kNone;

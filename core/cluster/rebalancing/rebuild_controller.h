@@ -27,7 +27,8 @@ class RebuildController {
   };
 
   // `has_corruption`: an earlier start of the node has recorded corruption.
-  explicit RebuildController(bool has_corruption) : is_corrupt_(has_corruption), is_leaving_(has_corruption) {}
+  explicit RebuildController(bool has_corruption)
+      : is_corrupt_(has_corruption), is_leaving_(has_corruption) {}
 
   // Returns the action to take now. `found_corruption`: a local vnode has detected corruption.
   Action next_action(const MemberState& state, bool found_corruption) const;

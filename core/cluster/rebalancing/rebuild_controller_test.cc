@@ -8,7 +8,8 @@ namespace {
 
 using Action = RebuildController::Action;
 
-constexpr RebuildController::MemberState kUp{.is_up = true, .is_member = true, .has_other_members = true};
+constexpr RebuildController::MemberState kUp{
+    .is_up = true, .is_member = true, .has_other_members = true};
 constexpr RebuildController::MemberState kLeaving{
     .is_up = false, .is_member = true, .has_other_members = true};
 constexpr RebuildController::MemberState kRemoved{
@@ -30,8 +31,8 @@ TEST_CASE("rebuild: a corrupt member leaves, and rejoins once it has left") {
 }
 
 TEST_CASE("rebuild: the only member keeps its corrupt data") {
-  CHECK(RebuildController(false).next_action({.is_up = true, .is_member = true, .has_other_members = false}, true) ==
-        Action::kNone);
+  CHECK(RebuildController(false).next_action(
+            {.is_up = true, .is_member = true, .has_other_members = false}, true) == Action::kNone);
 }
 
 TEST_CASE("rebuild: a member that leaves at an operator's request does not rejoin") {

@@ -144,7 +144,7 @@ TEST_CASE("bootstrap: one to nine nodes form a single cluster without a join") {
     std::vector<size_t> load(count + 1);
     for (const Partition& p : used.partitions) {
       CHECK(p.owners.size() == std::min<size_t>(count, 3));
-      CHECK(p.pv == kFirstEpoch);
+      CHECK(p.partition_version == kFirstEpoch);
       for (const NodeNumber owner : p.owners) ++load[owner];
     }
     for (size_t i = 0; i < count; ++i) {

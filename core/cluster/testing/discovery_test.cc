@@ -33,9 +33,10 @@ TEST_CASE("discovery: a silent address prevents the bootstrap and is logged") {
   CHECK(count_serving(harness) == 0);
   CHECK_FALSE(has_entry(harness));
   CHECK(harness.nodes[0]->warnings ==
-        std::vector<std::string>(2,
-                                 "the node has not joined a cluster yet: no response from h2:1 (seed_nodes); check that "
-                                 "they are running and can reach this node at h0:1"));
+        std::vector<std::string>(
+            2,
+            "the node has not joined a cluster yet: no response from h2:1 (seed_nodes); check that "
+            "they are running and can reach this node at h0:1"));
   harness.start(2);
   CHECK(wait_until_all_serve(harness));
 }
@@ -94,8 +95,8 @@ TEST_CASE("discovery: one cluster forms despite crashes, swapped addresses and l
     MembershipHarness harness(seed);
     harness.create_seeded_nodes(2 + seed % 4);
     harness.delay_us = seed % 2 == 0 ? 20'000 : 2'000'000;
-    bootstrap_with_faults({.rounds = 60, .pause_ms = 900, .timeout_ms = 40'000, .swap_addresses = true},
-                          harness);
+    bootstrap_with_faults(
+        {.rounds = 60, .pause_ms = 900, .timeout_ms = 40'000, .swap_addresses = true}, harness);
   }
 }
 

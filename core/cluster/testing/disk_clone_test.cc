@@ -76,7 +76,8 @@ TEST_CASE("clones: a clone of a removed member cannot join and erases nothing") 
   REQUIRE(harness->run_until(
       20'000, [&] { return harness->nodes[clone]->status() == MemberStatus::kRemoved; }));
   const size_t records = harness->nodes[clone]->disk.records.size();
-  const uint64_t join = harness->submit_change(clone, ClusterChange::Kind::kJoin, harness->address(0));
+  const uint64_t join =
+      harness->submit_change(clone, ClusterChange::Kind::kJoin, harness->address(0));
   REQUIRE(harness->run_until(40'000, [&] { return harness->has_response(join); }));
   REQUIRE(harness->responses[join]);
   CHECK(harness->responses[join]->code == ErrorCode::kNotEmpty);
@@ -92,7 +93,8 @@ TEST_CASE(
     const harness::DiskImage backup = harness->nodes[kOriginal]->disk;
     harness->crash(kOriginal);
     const size_t clone = start_clone(*harness, backup);
-    harness->run_ms(harness->random_below(900));  // the clone may be accepted by then, but is not serving
+    harness->run_ms(
+        harness->random_below(900));  // the clone may be accepted by then, but is not serving
     if (harness->nodes[clone]->is_paused) {
       harness->crash(clone);
       harness->start(kOriginal);
@@ -196,7 +198,8 @@ TEST_CASE(
     harness->start(1);
     harness->start(2);
     REQUIRE(harness->run_until(10'000, [&] {
-      return !harness->nodes[0]->is_paused && !harness->nodes[1]->is_paused && !harness->nodes[2]->is_paused;
+      return !harness->nodes[0]->is_paused && !harness->nodes[1]->is_paused &&
+             !harness->nodes[2]->is_paused;
     }));
     harness->create_bucket(0, "since");
     REQUIRE(harness->run_until(10'000, [&] { return harness->configuration_of(2).epoch > epoch; }));

@@ -207,7 +207,7 @@ class MembershipHarness {
   void wipe(size_t index) { nodes[index]->disk = {}; }
 
   uint64_t submit_change(size_t index, ClusterChange::Kind kind, const std::string& subject,
-                  bool accept_loss = false) {
+                         bool accept_loss = false) {
     ClusterChange change;
     change.kind = kind;
     change.request = ++last_request;
@@ -226,7 +226,9 @@ class MembershipHarness {
   std::string address(size_t index) const { return nodes[index]->options.address; }
 
   bool has_response(uint64_t request) const { return responses.contains(request); }
-  bool has_succeeded(uint64_t request) const { return has_response(request) && !responses.at(request); }
+  bool has_succeeded(uint64_t request) const {
+    return has_response(request) && !responses.at(request);
+  }
 
   void run_ms(uint64_t ms) {
     for (const uint64_t end = now_us + ms * 1000; now_us < end;) step();
@@ -285,7 +287,7 @@ class MembershipHarness {
   uint64_t loss_percent = 0;
   uint64_t delay_us = 20'000;
   std::set<std::pair<size_t, size_t>> blocked_links;  // (from, to) node indexes
-  pb::PeerMessage last_message_to_address;          // last message sent with send_to()
+  pb::PeerMessage last_message_to_address;            // last message sent with send_to()
 
   void isolate(size_t index, bool isolated) {
     for (size_t other = 0; other < nodes.size(); ++other) {
@@ -332,8 +334,8 @@ class MembershipHarness {
 
   void check_chosen(const Configuration& configuration) {
     if (configuration.epoch == 0) return;
-    const auto [at, inserted] = chosen_checksums_.try_emplace({configuration.cluster_id, configuration.epoch},
-                                                    checksum(configuration));
+    const auto [at, inserted] = chosen_checksums_.try_emplace(
+        {configuration.cluster_id, configuration.epoch}, checksum(configuration));
     REQUIRE(at->second == checksum(configuration));
     const absl::Status valid = check_configuration(configuration);
     INFO(valid.message());
@@ -376,11 +378,12 @@ class MembershipHarness {
     report.has_corruption = node.has_corruption;
     for (uint32_t p = 0; p < node.configuration->partitions.size(); ++p) {
       const Partition& partition = node.configuration->partitions[p];
-      for (uint8_t n = 1; n <= kReplicationMax; ++n) {
+      for (uint8_t n = 1; n <= kMaxReplication; ++n) {
         const PlacementId id{n, uint16_t(p)};
         const auto next = node.configuration->next_owners(id);
         const bool is_next = std::find(next.begin(), next.end(), node.number) != next.end();
-        if (is_next && node.can_catch_up) report.caught_up_vnodes.push_back({id, partition.move_epoch});
+        if (is_next && node.can_catch_up)
+          report.caught_up_vnodes.push_back({id, partition.move_epoch});
       }
       const auto& draining = partition.draining_owners;
       if (std::find(draining.begin(), draining.end(), node.number) != draining.end()) {
@@ -407,7 +410,8 @@ class MembershipHarness {
     }
     for (size_t i = 0; i < nodes.size(); ++i) {
       Node& node = *nodes[i];
-      while (node.is_up() && !node.pending_commits.empty() && node.pending_commits.front().due_us <= now_us) {
+      while (node.is_up() && !node.pending_commits.empty() &&
+             node.pending_commits.front().due_us <= now_us) {
         const Commit commit = std::move(node.pending_commits.front());
         node.pending_commits.pop_front();
         node.disk.write(commit.batch);
@@ -426,7 +430,8 @@ class MembershipHarness {
 
   uint64_t random_state_;
   std::vector<InFlightMessage> in_flight_;
-  std::map<std::pair<std::string, uint64_t>, uint64_t> chosen_checksums_;  // checksum by cluster ID and epoch
+  std::map<std::pair<std::string, uint64_t>, uint64_t>
+      chosen_checksums_;  // checksum by cluster ID and epoch
 };
 
 inline size_t count_owned(const Configuration& configuration, NodeNumber node) {

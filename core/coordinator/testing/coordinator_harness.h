@@ -79,7 +79,9 @@ class CoordinatorHarness {
     const ClientReply& r = reply(client);
     return r.kind == ClientReply::Kind::kError && r.error.outcome == outcome;
   }
-  bool has_succeeded(ClientId client) const { return reply(client).kind != ClientReply::Kind::kError; }
+  bool has_succeeded(ClientId client) const {
+    return reply(client).kind != ClientReply::Kind::kError;
+  }
 
   // ---- messages sent by the coordinator
   template <typename M>
@@ -163,7 +165,7 @@ class CoordinatorHarness {
     return crdt::Dot{{node, 16, 1u << 16}, counter};
   }
   static std::shared_ptr<KeyState> register_state(const std::string& text, const crdt::Dot& dot,
-                                         uint64_t ms) {
+                                                  uint64_t ms) {
     crdt::Entry entry;
     entry.live.push_back({dot, {.hlc = Hlc::from_ms(ms), .value = text}});
     auto state = std::make_shared<KeyState>();
@@ -193,8 +195,8 @@ class CoordinatorHarness {
   // epoch.
   void change_owners(std::vector<NodeNumber> owners, std::vector<NodeNumber> next = {}) {
     Partition& partition = configuration_.partitions[0];
-    partition.pv = ++configuration_.epoch;
-    partition.move_epoch = next.empty() ? 0 : partition.pv;
+    partition.partition_version = ++configuration_.epoch;
+    partition.move_epoch = next.empty() ? 0 : partition.partition_version;
     partition.owners = std::move(owners);
     partition.next_owners = std::move(next);
     apply_configuration();
@@ -286,7 +288,7 @@ class CoordinatorHarness {
   }
   Turn turn() {
     return Turn{env_,  configuration_, options_, cache_,       outbox_,
-                node_, peer_health_,     service_, clock_ahead_, vnodes_};
+                node_, peer_health_,   service_, clock_ahead_, vnodes_};
   }
   void drain_outbox() {
     Turn current_turn = turn();

@@ -47,7 +47,7 @@ Names allowed_operations(ShardHarness& harness, UserId user, const std::string& 
   return names;
 }
 
-TEST_CASE("access: each operation requires its right, whether or not the bucket exists") {
+TEST_CASE("access: each operation requires its permission, whether or not the bucket exists") {
   const std::map<std::string, Names> by_grant = {
       {"read:ca*",
        {"get", "set_members", "set_contains", "counter_value", "list_keys", "get_bucket"}},
@@ -97,7 +97,7 @@ TEST_CASE("access: default buckets are authorized by name, and the error names t
   CHECK(error.hint.ends_with("vordb-cli user grant NAME write:__default_counter__"));
 }
 
-TEST_CASE("access: a user lists only buckets that it has a right on, or all with monitor") {
+TEST_CASE("access: a user lists only buckets that it has a permission on, or all with monitor") {
   ShardHarness harness(with_features());
   const ClientRequest list =
       request_as(create_user(harness, {"write:cart"}), Operation::kListBuckets, "");

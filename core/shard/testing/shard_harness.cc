@@ -200,8 +200,10 @@ ClientReply ShardHarness::members(const std::string& key, const std::string& buc
   return execute(make_request(Operation::kSetMembers, key, bucket));
 }
 
-ClientReply ShardHarness::increment(const std::string& key, int64_t amount, const std::string& bucket) {
-  const Operation operation = amount < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
+ClientReply ShardHarness::increment(const std::string& key, int64_t amount,
+                                    const std::string& bucket) {
+  const Operation operation =
+      amount < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
   ClientRequest request = make_request(operation, key, bucket);
   request.amount = amount < 0 ? uint64_t(-amount) : uint64_t(amount);
   return execute(std::move(request));

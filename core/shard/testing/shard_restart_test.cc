@@ -60,7 +60,7 @@ void add_owner(ShardHarness& harness) {
   next.members.push_back(other);
   for (Partition& partition : next.partitions) {
     partition.owners.push_back(other.node);
-    partition.pv = next.epoch;
+    partition.partition_version = next.epoch;
   }
   harness.shard().on_message({ActorId{ActorKind::kVnode, 0, {}},
                               ConfigurationChosen{std::make_shared<const Configuration>(next)}},

@@ -200,7 +200,8 @@ TEST_CASE("expiry: background work does not use a clock that no peer has confirm
     harness.create_bucket("sessions", BucketType::kLww, 600);
     harness.put("k", "v", "sessions");
     harness.shard().on_message(
-        {{ActorKind::kCoordinator, 0, {}}, ClockStatus{.awaits_peer_clock = uncompared}}, harness.env());
+        {{ActorKind::kCoordinator, 0, {}}, ClockStatus{.awaits_peer_clock = uncompared}},
+        harness.env());
     harness.rewind_wall_clock(-kHourMs);
     harness.run_for(61'000);
     harness.rewind_wall_clock(kHourMs);

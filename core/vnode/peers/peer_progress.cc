@@ -11,7 +11,8 @@ std::optional<crdt::Dot> PeerProgress::take_skip_position(NodeNumber to) {
 }
 
 void PeerProgress::retain_peers(const std::vector<NodeNumber>& nodes) {
-  std::erase_if(skip_positions_, [&](const auto& skipped) { return !contains(nodes, skipped.first); });
+  std::erase_if(skip_positions_,
+                [&](const auto& skipped) { return !contains(nodes, skipped.first); });
 }
 
 }  // namespace vordb::vnode

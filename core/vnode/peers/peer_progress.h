@@ -22,7 +22,9 @@ class PeerProgress {
   // Each peer has at most one requested and one unsolicited round in progress.
   void begin_round(NodeNumber to, bool is_requested) { rounds_.insert({to, is_requested}); }
   void end_round(NodeNumber to, bool is_requested) { rounds_.erase({to, is_requested}); }
-  bool in_round(NodeNumber to, bool is_requested) const { return rounds_.contains({to, is_requested}); }
+  bool in_round(NodeNumber to, bool is_requested) const {
+    return rounds_.contains({to, is_requested});
+  }
   bool in_any_round() const { return !rounds_.empty(); }
   // Starts the next round to the peer after `last`, because the local replication log has none of
   // the mutations that the peer lacks up to there.

@@ -16,17 +16,18 @@ namespace vordb::vnode {
 // The latest announcement of one owner.
 struct PeerView {
   crdt::ReplicaId replica;
-  crdt::VnodeClock clock;      // durable dots, excluding sealed gaps
-  crdt::VersionVector sealed_counters;  // retired replicas' counters up to which gaps are closed (D9)
-  Hlc hlc;                     // all mutations of the owner up to this time are in `clock`
-  Hlc stable_time;                  // the owner has all owners' mutations up to this time
+  crdt::VnodeClock clock;  // durable dots, excluding sealed gaps
+  crdt::VersionVector
+      sealed_counters;  // retired replicas' counters up to which gaps are closed (D9)
+  Hlc hlc;              // all mutations of the owner up to this time are in `clock`
+  Hlc stable_time;      // the owner has all owners' mutations up to this time
   Fence fence;
   crdt::VersionVector retired_contexts;  // retired replicas' highest counters in entry contexts
-  uint64_t epoch = 0;            // configuration epoch at the sender
-  uint64_t pv = 0;               // in that configuration
-  bool has_fence = false;  // the owner has learned the fence and is active
-  bool is_complete = false;  // the owner may send gossip and snapshots (D16)
-  uint32_t content_hash = 0;  // announcement_hash()
+  uint64_t epoch = 0;                    // configuration epoch at the sender
+  uint64_t partition_version = 0;        // in that configuration
+  bool has_fence = false;                // the owner has learned the fence and is active
+  bool is_complete = false;              // the owner may send gossip and snapshots (D16)
+  uint32_t content_hash = 0;             // announcement_hash()
   bool operator==(const PeerView&) const = default;
 
   // The dots that need not be sent to the owner: those it has, and those it has sealed.
@@ -34,9 +35,11 @@ struct PeerView {
   uint64_t covered_base(const crdt::ReplicaId& id) const {
     return std::max(clock.base_of(id), sealed_counters.get(id));
   }
-  bool covers(const crdt::Dot& dot) const { return clock.contains(dot) || sealed_counters.covers(dot); }
-  VORDB_FIELDS(PeerView, replica, clock, sealed_counters, hlc, stable_time, fence, retired_contexts, epoch, pv, has_fence,
-               is_complete, content_hash)
+  bool covers(const crdt::Dot& dot) const {
+    return clock.contains(dot) || sealed_counters.covers(dot);
+  }
+  VORDB_FIELDS(PeerView, replica, clock, sealed_counters, hlc, stable_time, fence, retired_contexts,
+               epoch, partition_version, has_fence, is_complete, content_hash)
 };
 
 // One vnode's item in a shard's digest (heartbeat), which replaces an announcement when only the

@@ -29,7 +29,8 @@ void PeerViewTable::retain_peers(const std::vector<NodeNumber>& nodes) {
 
 const PeerView* PeerViewTable::find_current(NodeNumber node, const PeerContext& context) const {
   const PeerView* view = find(node);
-  const bool is_current = view && view->has_fence && view->pv == context.roles.pv &&
+  const bool is_current = view && view->has_fence &&
+                          view->partition_version == context.roles.partition_version &&
                           !is_retired(view->replica, context.fence, context.configuration);
   return is_current ? view : nullptr;
 }
@@ -43,8 +44,8 @@ bool PeerViewTable::all_have_dot(const crdt::Dot& dot, const PeerContext& contex
 }
 
 crdt::VersionVector PeerViewTable::acknowledged_base(const crdt::VersionVector& base,
-                                        std::span<const NodeNumber> nodes,
-                                        const PeerContext& context) const {
+                                                     std::span<const NodeNumber> nodes,
+                                                     const PeerContext& context) const {
   crdt::VersionVector common;
   for (auto [replica, counter] : base.components()) {
     for (const NodeNumber node : nodes) {

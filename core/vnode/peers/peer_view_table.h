@@ -44,8 +44,8 @@ class PeerViewTable {
   bool all_have_dot(const crdt::Dot& dot, const PeerContext& context) const;
   // Returns the part of `base` that all `nodes` have announced without gaps (D15).
   crdt::VersionVector acknowledged_base(const crdt::VersionVector& base,
-                                   std::span<const NodeNumber> nodes,
-                                   const PeerContext& context) const;
+                                        std::span<const NodeNumber> nodes,
+                                        const PeerContext& context) const;
   // Returns the announcements of all peers if all are current and agree with this vnode on the
   // fence and on member removals; otherwise nullopt. Closing clock gaps and advancing the garbage
   // collection watermark require this (D9, D10).

@@ -15,14 +15,14 @@ using vordb::crdt::ReplicaId;
 using vordb::crdt::VnodeClock;
 using vordb::vnode::Fence;
 using vordb::vnode::PeerContext;
-using vordb::vnode::PeerViewTable;
 using vordb::vnode::PeerView;
+using vordb::vnode::PeerViewTable;
 using vordb::vnode::Roles;
 using vordb::vnode::StableTime;
 
 namespace {
 
-constexpr uint64_t kPv = 20;
+constexpr uint64_t kPartitionVersion = 20;
 
 // Node 1 and two other owners, all with the same fence.
 struct Fixture {
@@ -33,7 +33,7 @@ struct Fixture {
       configuration.members.push_back(member);
       fence.raise({node, 16, 1});
     }
-    roles.pv = kPv;
+    roles.partition_version = kPartitionVersion;
     roles.owners = {1, 2, 3};
     roles.receivers = roles.peers = {2, 3};
   }
@@ -42,7 +42,7 @@ struct Fixture {
     PeerView view;
     view.replica = {node, 16, 1};
     view.fence = fence;
-    view.pv = kPv;
+    view.partition_version = kPartitionVersion;
     view.has_fence = true;
     view.hlc = Hlc{100};
     return view;
@@ -80,14 +80,14 @@ TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
 }
 
 TEST_CASE(
-    "peers: an announcement is current only for the current generation and placement version") {
+    "peers: an announcement is current only for the current generation and partition version") {
   Fixture c;
   CHECK(c.peers.find_current(2, c.context()) == nullptr);
   c.announce_both();
   CHECK(c.peers.find_current(2, c.context()) != nullptr);
   SUBCASE("retired generation") { c.fence.raise({2, 16, 2}); }
   SUBCASE("removed member") { c.configuration.members.erase(c.configuration.members.begin() + 1); }
-  SUBCASE("different placement version") { c.roles.pv = kPv + 1; }
+  SUBCASE("different partition version") { c.roles.partition_version = kPartitionVersion + 1; }
   SUBCASE("sender has not learned the fence") {
     PeerView unfenced = c.view(2);
     unfenced.has_fence = false;

@@ -7,7 +7,7 @@ Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNu
   roles.epoch = configuration.epoch;
   if (placement.partition >= configuration.partitions.size()) return roles;
   const Partition& partition = configuration.partition(placement);
-  roles.pv = partition.pv;
+  roles.partition_version = partition.partition_version;
   roles.move_epoch = partition.move_epoch;
   const auto owners = configuration.owners(placement);
   const auto next = configuration.next_owners(placement);

@@ -14,8 +14,8 @@ namespace vordb::vnode {
 
 struct Roles {
   uint64_t epoch = 0;
-  uint64_t pv = 0;    // epoch of the last change to the partition's owners
-  uint64_t move_epoch = 0;  // epoch at which the current move began; 0: not moving
+  uint64_t partition_version = 0;  // epoch of the last change to the partition's owners
+  uint64_t move_epoch = 0;         // epoch at which the current move began; 0: not moving
   // The owners before and after the move. Removed members stay in both sets, so that quorums do not
   // shrink, but never count toward a quorum.
   std::vector<NodeNumber> owners;
@@ -27,14 +27,15 @@ struct Roles {
   std::vector<NodeNumber> peers;
   bool is_idempotency_owner = false;     // this node deduplicates requests by idempotency key (D17)
   uint64_t idempotency_owner_since = 0;  // epoch at which that role last moved to another node
-  bool is_owner = false;                    // this node is in `owners`
-  bool is_pending_owner = false;            // this node is in `next_owners`
-  bool is_draining = false;                 // this node is a former owner that is handing off its data
+  bool is_owner = false;                 // this node is in `owners`
+  bool is_pending_owner = false;         // this node is in `next_owners`
+  bool is_draining = false;              // this node is a former owner that is handing off its data
 
   bool is_serving() const { return is_owner || is_pending_owner; }
   bool operator==(const Roles&) const = default;
-  VORDB_FIELDS(Roles, epoch, pv, move_epoch, owners, next_owners, receivers, peers, is_idempotency_owner,
-               idempotency_owner_since, is_owner, is_pending_owner, is_draining)
+  VORDB_FIELDS(Roles, epoch, partition_version, move_epoch, owners, next_owners, receivers, peers,
+               is_idempotency_owner, idempotency_owner_since, is_owner, is_pending_owner,
+               is_draining)
 };
 
 Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNumber self);

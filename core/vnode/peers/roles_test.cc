@@ -37,7 +37,7 @@ Configuration moving() {
 
 TEST_CASE("roles: both owner sets are receivers, and draining nodes are only peers") {
   const Roles roles = roles_of(moving(), kPlacement, 2);
-  CHECK(roles.pv == 29);
+  CHECK(roles.partition_version == 29);
   CHECK(roles.move_epoch == 28);
   CHECK(roles.is_owner);
   CHECK(roles.is_pending_owner);

@@ -8,7 +8,7 @@ namespace vordb::vnode {
 
 void StableTime::advance(Hlc own_hlc, const crdt::VnodeClock& durable_clock,
                          const std::vector<const PeerView*>& views) {
-  Hlc lowest_peer_hlc = Hlc{Hlc::kWordMax};
+  Hlc lowest_peer_hlc = Hlc{Hlc::kMaxWord};
   Hlc lowest_stable = own_hlc;
   for (const PeerView* view : views) {
     if (!durable_clock.covers(view->clock)) return;

@@ -13,7 +13,7 @@
 namespace vordb::vnode {
 
 struct StableTime {
-  Hlc local;  // this vnode has merged all mutations of all owners up to this time
+  Hlc local;   // this vnode has merged all mutations of all owners up to this time
   Hlc global;  // every owner has done so
   // Whether this vnode's own timestamp, rather than a peer's, is what holds `local` back.
   bool is_limited_locally = true;
@@ -21,7 +21,8 @@ struct StableTime {
   // Advances both times. All mutations of this vnode up to `own_hlc`, including future ones, must
   // be in `durable_clock`. `views` are the latest reports of all peers, which must agree on the
   // retired replicas. Has no effect while a peer has mutations that `durable_clock` lacks.
-  void advance(Hlc own_hlc, const crdt::VnodeClock& durable_clock, const std::vector<const PeerView*>& views);
+  void advance(Hlc own_hlc, const crdt::VnodeClock& durable_clock,
+               const std::vector<const PeerView*>& views);
 
   // Records that garbage collection or a scrub (replica comparison) is blocked until `global`
   // reaches `time`.

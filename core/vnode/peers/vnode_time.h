@@ -19,7 +19,7 @@ class VnodeTime {
   // Returns a new timestamp for a mutation.
   Hlc tick(const Instant& now) {
     const Hlc time = clock_.tick(now);
-    VORDB_ASSERT(time > last_announced_ || time.word == Hlc::kWordMax,
+    VORDB_ASSERT(time > last_announced_ || time.word == Hlc::kMaxWord,
                  "a mutation's timestamp must exceed every announced timestamp");
     return time;
   }

@@ -5,8 +5,8 @@
 namespace vordb::vnode {
 
 BodyLimits BodyLimits::of(const VnodeKnobs& knobs) {
-  return {knobs.body_bytes_max, knobs.body_dots_max, knobs.body_requested_max,
-          uint32_t(knobs.entry_dots_max)};
+  return {knobs.max_body_bytes, knobs.max_body_dots, knobs.max_body_requested,
+          uint32_t(knobs.max_entry_dots)};
 }
 
 }  // namespace vordb::vnode

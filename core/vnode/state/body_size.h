@@ -17,11 +17,11 @@ namespace vordb::vnode {
 struct BodyLimits {
   static BodyLimits of(const VnodeKnobs& knobs);
 
-  size_t bytes_max = SIZE_MAX;
-  size_t dots_max = SIZE_MAX;
-  size_t requested_max = SIZE_MAX;       // dots explicitly requested, excluding dependencies
-  uint32_t entry_dots_max = UINT32_MAX;  // per entry and replica, in addition to the newest
-  VORDB_FIELDS(BodyLimits, bytes_max, dots_max, requested_max, entry_dots_max)
+  size_t max_bytes = SIZE_MAX;
+  size_t max_dots = SIZE_MAX;
+  size_t max_requested = SIZE_MAX;       // dots explicitly requested, excluding dependencies
+  uint32_t max_entry_dots = UINT32_MAX;  // per entry and replica, in addition to the newest
+  VORDB_FIELDS(BodyLimits, max_bytes, max_dots, max_requested, max_entry_dots)
 };
 
 struct BodySize {
@@ -32,7 +32,7 @@ struct BodySize {
   bool add_and_check_full(size_t key_bytes, size_t key_dots, const BodyLimits& limits) {
     bytes += key_bytes;
     dots += key_dots;
-    return bytes >= limits.bytes_max || dots >= limits.dots_max;
+    return bytes >= limits.max_bytes || dots >= limits.max_dots;
   }
   VORDB_FIELDS(BodySize, bytes, dots)
 };

@@ -70,8 +70,9 @@ std::optional<ReadRequest> CausalDelta::next_read(Family data_family) {
   if (!remaining_dots_.empty()) return read_requested(data_family);
   while (next_pending_ < pending_keys_.size()) {
     PendingKey& pending = pending_keys_[next_pending_];
-    if (pending.bytes > bounds_.key_bytes_max) {
-      if (!first_unlogged_dot_ && !pending.key.dots.empty()) first_unlogged_dot_ = pending.key.dots.front().dot;
+    if (pending.bytes > bounds_.max_key_bytes) {
+      if (!first_unlogged_dot_ && !pending.key.dots.empty())
+        first_unlogged_dot_ = pending.key.dots.front().dot;
     } else if (std::optional<ReadRequest> request = read_for_pending_key(data_family)) {
       return request;
     } else {
@@ -93,13 +94,15 @@ ReadRequest CausalDelta::read_requested(Family data_family) {
   const Dot first = remaining_dots_.back();
   const auto next = [&] { return Dot{first.replica, first.counter + run_length_}; };
   run_length_ = 1;
-  while (run_length_ < remaining_dots_.size() && remaining_dots_[remaining_dots_.size() - 1 - run_length_] == next()) ++run_length_;
+  while (run_length_ < remaining_dots_.size() &&
+         remaining_dots_[remaining_dots_.size() - 1 - run_length_] == next())
+    ++run_length_;
   ReadRequest request = point_read(data_family, Table::kDots, dot_name(first));
   if (run_length_ == 1) return request;
   request.end = record_key(bounds_.id, Table::kDots, dot_name(next()));
   request.limit_records =
-      uint32_t(std::min(run_length_, bounds_.body.requested_max - requested_size_.dots));
-  request.limit_bytes = bounds_.body.bytes_max;
+      uint32_t(std::min(run_length_, bounds_.body.max_requested - requested_size_.dots));
+  request.limit_bytes = bounds_.body.max_bytes;
   return request;
 }
 
@@ -111,12 +114,13 @@ std::optional<ReadRequest> CausalDelta::read_for_pending_key(Family data_family)
   if (!pending.searches.empty()) {
     step_ = Step::kEntryDots;
     const DotSearch& search = pending.searches.back();
-    const std::string prefix = entry_dots_prefix(pending.key.bucket, pending.key.key, search.subkey);
-    ReadRequest request =
-        point_read(data_family, Table::kEntryDots, prefix + dot_name({search.replica, search.from}));
+    const std::string prefix =
+        entry_dots_prefix(pending.key.bucket, pending.key.key, search.subkey);
+    ReadRequest request = point_read(data_family, Table::kEntryDots,
+                                     prefix + dot_name({search.replica, search.from}));
     request.end = record_key(bounds_.id, Table::kEntryDots,
                              prefix + dot_name({search.replica, search.last + 1}));
-    request.limit_records = bounds_.body.entry_dots_max;
+    request.limit_records = bounds_.body.max_entry_dots;
     return request;
   }
   if (pending.omits_dots && !pending.has_read_purges) {
@@ -216,8 +220,8 @@ absl::Status CausalDelta::consume_requested(const ReadResult& result,
     if (absl::Status status = consume_record(dot, *row++, configuration); !status.ok())
       return status;
   }
-  if (requested_size_.dots >= bounds_.body.requested_max ||
-      requested_size_.bytes >= bounds_.body.bytes_max)
+  if (requested_size_.dots >= bounds_.body.max_requested ||
+      requested_size_.bytes >= bounds_.body.max_bytes)
     remaining_dots_.clear();
   return absl::OkStatus();
 }

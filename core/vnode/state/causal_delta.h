@@ -54,10 +54,10 @@ class CausalDelta {
   struct Bounds {
     PlacementId id;
     SnapshotId disk_snapshot = 0;
-    size_t key_bytes_max = 0;  // per key
+    size_t max_key_bytes = 0;  // per key
     BodyLimits body;
     crdt::VnodeClock receiver_dots = {};  // dots that all receivers already have
-    VORDB_FIELDS(Bounds, id, disk_snapshot, key_bytes_max, body, receiver_dots)
+    VORDB_FIELDS(Bounds, id, disk_snapshot, max_key_bytes, body, receiver_dots)
   };
 
   // Starts from `dots`, which must be ascending. Collection stops early once a message body is
@@ -81,7 +81,9 @@ class CausalDelta {
   const std::optional<crdt::Dot>& first_unlogged_dot() const { return first_unlogged_dot_; }
   // The included dots: requested ones and their dependencies.
   const absl::btree_set<crdt::Dot>& included_dots() const { return included_dots_; }
-  bool empty() const { return finished_keys_.empty() && void_dots_.empty() && !first_unlogged_dot_; }
+  bool empty() const {
+    return finished_keys_.empty() && void_dots_.empty() && !first_unlogged_dot_;
+  }
   // Fills in all fields except the HLC timestamp.
   void add_to(pb::Updates* updates) const;
 
@@ -105,11 +107,11 @@ class CausalDelta {
     std::vector<std::string> unsearched_subkeys;  // `subkeys` whose dots have not been looked up
     std::vector<DotSearch> searches;
     std::vector<crdt::Dot> unread_dots;  // `found_dots` whose log record has not been read
-    size_t bytes = 0;               // approximate size in a message
+    size_t bytes = 0;                    // approximate size in a message
     bool omits_dots = false;
     bool has_read_purges = false;
-    VORDB_FIELDS(PendingKey, key, subkeys, found_dots, unsearched_subkeys, searches, unread_dots, bytes, omits_dots,
-                 has_read_purges)
+    VORDB_FIELDS(PendingKey, key, subkeys, found_dots, unsearched_subkeys, searches, unread_dots,
+                 bytes, omits_dots, has_read_purges)
   };
   enum class Step : uint8_t { kBase, kRequested, kEntryDots, kPurges, kRecord, kEntry };
 
@@ -132,21 +134,21 @@ class CausalDelta {
   Step step_ = Step::kBase;
   std::optional<crdt::VnodeClock> clock_;
   std::vector<crdt::Dot> remaining_dots_;  // remaining requested dots, next one at the back
-  BodySize requested_size_;           // size of their log records read so far
-  size_t run_length_ = 0;                    // kRequested: number of dots being read
-  crdt::Dot dot_;                     // kRecord: the dot being read
-  std::string subkey_;                // kEntry: the subkey being read
+  BodySize requested_size_;                // size of their log records read so far
+  size_t run_length_ = 0;                  // kRequested: number of dots being read
+  crdt::Dot dot_;                          // kRecord: the dot being read
+  std::string subkey_;                     // kEntry: the subkey being read
   std::vector<PendingKey> pending_keys_;   // the keys of the requested dots
   absl::btree_map<std::pair<BucketId, std::string>, size_t> index_of_key_;
   size_t next_pending_ = 0;
   std::vector<Key> finished_keys_;
-  BodySize size_;                        // size of `finished_keys_`
+  BodySize size_;                             // size of `finished_keys_`
   absl::btree_set<crdt::Dot> included_dots_;  // dots of `finished_keys_`, and `void_dots_`
   std::vector<crdt::Dot> void_dots_;
   std::optional<crdt::Dot> first_unlogged_dot_;
-  VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_dots_, requested_size_, run_length_, dot_,
-               subkey_, pending_keys_, index_of_key_, next_pending_, finished_keys_, size_, included_dots_, void_dots_,
-               first_unlogged_dot_)
+  VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_dots_, requested_size_, run_length_,
+               dot_, subkey_, pending_keys_, index_of_key_, next_pending_, finished_keys_, size_,
+               included_dots_, void_dots_, first_unlogged_dot_)
 };
 
 }  // namespace vordb::vnode

@@ -222,7 +222,7 @@ TEST_CASE(
     for (uint64_t counter = 1; counter <= newest; ++counter) {
       const bool purge = counter == 300;
       c.log(counter, kNoTtl, "k", elements({"a"}), purge);
-      if (counter <= kBounds.body.entry_dots_max || counter == newest || purge)
+      if (counter <= kBounds.body.max_entry_dots || counter == newest || purge)
         expected.push_back(counter);
     }
     const CausalDelta causal_delta = c.collect_dots({1});
@@ -252,7 +252,7 @@ TEST_CASE("causal delta: a body limits the requested dots and contains each key 
   }
   const CausalDelta causal_delta = c.collect_dots(all);
   CHECK(causal_delta.keys().size() == 2);
-  CHECK(causal_delta.included_dots().size() == kBounds.body.requested_max + 2);
+  CHECK(causal_delta.included_dots().size() == kBounds.body.max_requested + 2);
 }
 
 TEST_CASE("causal delta: an oversized key is left to a snapshot and does not block other keys") {

@@ -27,21 +27,22 @@ struct Waiter {
   OpId op = 0;
   NodeNumber from = 0;
   uint16_t shard = 0;
-  uint64_t pv = 0;
+  uint64_t partition_version = 0;
   uint64_t timestamp_ms = 0;
   crdt::Dot dot;
   bool wants_acks = false;  // other owners must acknowledge it to the coordinator too
   std::string causal_token;
-  VORDB_FIELDS(Waiter, op, from, shard, pv, timestamp_ms, dot, wants_acks, causal_token)
+  VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, wants_acks,
+               causal_token)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
 struct AckWaiter {
   OpId op = 0;
   NodeNumber from = 0;
   uint16_t shard = 0;
-  uint64_t pv = 0;
+  uint64_t partition_version = 0;
   NodeNumber source = 0;
-  VORDB_FIELDS(AckWaiter, op, from, shard, pv, source)
+  VORDB_FIELDS(AckWaiter, op, from, shard, partition_version, source)
 };
 struct Change {
   BucketId bucket = 0;
@@ -65,15 +66,15 @@ struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
   bool affects_data = false;  // affects more than the key's expiration time
-  bool is_purge = false;         // removes expired data, or is part of a large deletion
+  bool is_purge = false;      // removes expired data, or is part of a large deletion
   VORDB_FIELDS(LoggedKey, bucket, key, affects_data, is_purge)
 };
 // A reply that reports a key as expired. It is held until its timestamp is durable; otherwise the
 // key could reappear after a restart (D14).
 struct HeldReply {
   Envelope envelope;
-  uint64_t pv = 0;  // partition version of the request
-  VORDB_FIELDS(HeldReply, envelope, pv)
+  uint64_t partition_version = 0;  // partition version of the request
+  VORDB_FIELDS(HeldReply, envelope, partition_version)
 };
 
 struct CommitGroup {
@@ -82,10 +83,10 @@ struct CommitGroup {
   // group is committed even if it has no writes.
   bool in_use = false;
   Batch batch;
-  std::vector<crdt::Dot> dots;   // IDs of the mutations that this batch adds to the clock
-  size_t unlogged_dots = 0;           // `dots` without a log record so far
+  std::vector<crdt::Dot> dots;          // IDs of the mutations that this batch adds to the clock
+  size_t unlogged_dots = 0;             // `dots` without a log record so far
   std::vector<crdt::Dot> sealed_bases;  // clock gaps closed up to these counters (D9)
-  crdt::VnodeClock snapshot_clock;       // clock of a snapshot that this batch completes
+  crdt::VnodeClock snapshot_clock;      // clock of a snapshot that this batch completes
   std::vector<Change> changes;
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
@@ -94,18 +95,19 @@ struct CommitGroup {
   std::vector<Delta> deltas;
   std::vector<KeyedResult> stored_results;
   std::vector<LoggedKey> logged_keys;
-  std::optional<ReplicaStatus> status;      // as of this batch; set if it changed
-  crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest_counters() as of this batch
-  Hlc lowest_hlc = Hlc{UINT64_MAX};         // over the group's mutations
-  Hlc highest_hlc;                          // the vnode's HLC when the batch was closed
-  std::optional<Hlc> hlc_upper_bound;       // set if this batch raises the shard's bound
-  bool resumes_scans = false;               // garbage collection resumes once this is durable
-  bool erases_vnode = false;                       // the batch erases the whole vnode
-  bool record_changed = false;              // the batch must include the vnode's state record
-  VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged_dots, sealed_bases, snapshot_clock, changes, waiters,
-               acks, held_replies, suspended_tasks, deltas, stored_results, logged_keys, status,
-               unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound, resumes_scans, erases_vnode,
-               record_changed)
+  std::optional<ReplicaStatus> status;  // as of this batch; set if it changed
+  crdt::VersionVector
+      unstripped_contexts;             // UnstrippedEntries::highest_counters() as of this batch
+  Hlc lowest_hlc = Hlc{UINT64_MAX};    // over the group's mutations
+  Hlc highest_hlc;                     // the vnode's HLC when the batch was closed
+  std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's bound
+  bool resumes_scans = false;          // garbage collection resumes once this is durable
+  bool erases_vnode = false;           // the batch erases the whole vnode
+  bool record_changed = false;         // the batch must include the vnode's state record
+  VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged_dots, sealed_bases, snapshot_clock,
+               changes, waiters, acks, held_replies, suspended_tasks, deltas, stored_results,
+               logged_keys, status, unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound,
+               resumes_scans, erases_vnode, record_changed)
 };
 
 }  // namespace vordb::vnode

@@ -37,12 +37,13 @@ LoggedDot decode_logged_dot(const crdt::Dot& dot, const pb::DotRecord& record) {
   logged_dot.dot = dot;
   logged_dot.subkeys.assign(record.subkeys().begin(), record.subkeys().end());
   logged_dot.is_purge = record.purge();
-  if (!record.token().empty()) logged_dot.stored_result = {record.token(), from_pb(record.result())};
+  if (!record.token().empty())
+    logged_dot.stored_result = {record.token(), from_pb(record.result())};
   return logged_dot;
 }
 
-void DotLog::write(BucketId bucket, std::string_view key, const LoggedDot& logged_dot, Family family,
-                   CommitGroup& group) {
+void DotLog::write(BucketId bucket, std::string_view key, const LoggedDot& logged_dot,
+                   Family family, CommitGroup& group) {
   StackArena<kDotRecordBytes> arena;
   pb::DotRecord& record = *arena.make<pb::DotRecord>();
   record.set_bucket_id(bucket);
@@ -56,8 +57,8 @@ void DotLog::write(BucketId bucket, std::string_view key, const LoggedDot& logge
   const std::string row_key = row(id_, Table::kDots, dot_name(logged_dot.dot));
   group.batch.put(family, row_key, encode_record(row_key, record));
   for (const std::string& subkey : logged_dot.subkeys) {
-    group.batch.put(family,
-                    row(id_, Table::kEntryDots, touched_name(bucket, key, subkey, logged_dot.dot)), {});
+    group.batch.put(
+        family, row(id_, Table::kEntryDots, touched_name(bucket, key, subkey, logged_dot.dot)), {});
   }
   if (logged_dot.is_purge) {
     group.batch.put(family, row(id_, Table::kPurges, purge_name(bucket, key, logged_dot.dot)), {});

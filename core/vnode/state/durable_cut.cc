@@ -46,7 +46,8 @@ void DurableCut::advance(const CommitGroup& group) {
                "the first batch of a generation must include the replica status");
   has_batch = true;
   for (const crdt::Dot& dot : group.dots) clock.add(dot);
-  for (const crdt::Dot& raised : group.sealed_bases) clock.raise_base(raised.replica, raised.counter);
+  for (const crdt::Dot& raised : group.sealed_bases)
+    clock.raise_base(raised.replica, raised.counter);
   clock.join(group.snapshot_clock);
   if (group.status) status = *group.status;
   unstripped_contexts = group.unstripped_contexts;
@@ -58,7 +59,8 @@ void DurableCut::advance(const CommitGroup& group) {
 const std::shared_ptr<const ReadToken>& DurableCut::token(PlacementId placement) {
   if (read_state_.token) return read_state_.token;
   ReadToken token{{placement, hlc, crdt::CausalPast(clock)}, {}};
-  for (const auto& [node, below] : status.seals.sealed_below()) token.decoded.past.add_generations_below(below);
+  for (const auto& [node, below] : status.seals.sealed_below())
+    token.decoded.past.add_generations_below(below);
   token.encoded = encode_token(token.decoded);
   read_state_.token = std::make_shared<const ReadToken>(std::move(token));
   return read_state_.token;

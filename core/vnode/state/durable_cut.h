@@ -24,7 +24,7 @@ struct CommitGroup;
 
 // The rarely changing replication status of a vnode, persisted in its state record.
 struct ReplicaStatus {
-  Fence fence;  // each node's latest replica ID; earlier ones are retired
+  Fence fence;        // each node's latest replica ID; earlier ones are retired
   SealTracker seals;  // the closed clock gaps of retired replicas
   // True once the vnode has learned the fence from its peers. Until then it is inactive: it accepts
   // no data and serves no requests (D8).
@@ -33,13 +33,14 @@ struct ReplicaStatus {
   // or has merged everything that a complete owner reported after learning of this start. Only a
   // complete owner sends anti-entropy data and snapshots (D16).
   bool is_complete = false;
-  bool is_synced = false;            // has enough data to serve reads alone
+  bool is_synced = false;         // has enough data to serve reads alone
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
   // The vnode has all results that other owners stored for idempotency keys before this epoch.
   // Compare Roles::idempotency_owner_since.
   uint64_t results_since_epoch = 0;
   bool operator==(const ReplicaStatus&) const = default;
-  VORDB_FIELDS(ReplicaStatus, fence, seals, has_fence, is_complete, is_synced, buckets, results_since_epoch)
+  VORDB_FIELDS(ReplicaStatus, fence, seals, has_fence, is_complete, is_synced, buckets,
+               results_since_epoch)
 };
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);

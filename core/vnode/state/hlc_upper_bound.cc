@@ -17,7 +17,8 @@ bool HlcUpperBound::is_lead_low(Hlc clock_time, const Instant& now, const VnodeK
 }
 
 bool HlcUpperBound::begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) {
-  if (is_renewing_ || requested_time_ < written_bound_ || !is_lead_low(clock_time, now, knobs)) return false;
+  if (is_renewing_ || requested_time_ < written_bound_ || !is_lead_low(clock_time, now, knobs))
+    return false;
   is_renewing_ = true;
   return true;
 }

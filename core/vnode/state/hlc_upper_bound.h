@@ -20,7 +20,8 @@ namespace vordb::vnode {
 class HlcUpperBound {
  public:
   // `start` is the bound recovered from disk.
-  explicit HlcUpperBound(Hlc start = {}) : start_(start), written_bound_(start), durable_bound_(start) {}
+  explicit HlcUpperBound(Hlc start = {})
+      : start_(start), written_bound_(start), durable_bound_(start) {}
 
   // Records that an owner, local or remote, needs all owners' clocks to reach `time`.
   void request(Hlc time) { requested_time_ = std::max(requested_time_, time); }
@@ -30,7 +31,8 @@ class HlcUpperBound {
   bool begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
   // Returns the bound to write with a batch whose highest timestamp is `batch_hlc`, or nullopt if
   // the current bound suffices. `clock_time` is the vnode's current HLC reading.
-  std::optional<Hlc> raise(Hlc batch_hlc, Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
+  std::optional<Hlc> raise(Hlc batch_hlc, Hlc clock_time, const Instant& now,
+                           const VnodeKnobs& knobs);
   void mark_durable(Hlc hlc_upper_bound);
 
   Hlc start() const { return start_; }

@@ -105,11 +105,11 @@ TEST_CASE("upper bound: stays close to the wall clock over 100 consecutive resta
 }
 
 TEST_CASE("upper bound: is not raised beyond the maximum timestamp") {
-  const Hlc last{Hlc::kWordMax};
+  const Hlc last{Hlc::kMaxWord};
   HlcUpperBound hlc_upper_bound(last);
   hlc_upper_bound.request(last);
-  CHECK_FALSE(hlc_upper_bound.begin_renewal(last, at_ms(Hlc::kMsMax), kKnobs));
-  CHECK_FALSE(hlc_upper_bound.raise(last, last, at_ms(Hlc::kMsMax), kKnobs));
+  CHECK_FALSE(hlc_upper_bound.begin_renewal(last, at_ms(Hlc::kMaxMs), kKnobs));
+  CHECK_FALSE(hlc_upper_bound.raise(last, last, at_ms(Hlc::kMaxMs), kKnobs));
 }
 
 }  // namespace hlc_upper_bound_test

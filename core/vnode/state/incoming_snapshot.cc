@@ -36,7 +36,7 @@ bool IncomingSnapshot::should_request(uint64_t now_us, const VnodeKnobs& knobs) 
 }
 
 bool IncomingSnapshot::is_out_of_retries(uint64_t now_us, const VnodeKnobs& knobs) const {
-  return session_->attempts >= knobs.fetch_attempts_max && should_request(now_us, knobs);
+  return session_->attempts >= knobs.max_fetch_attempts && should_request(now_us, knobs);
 }
 
 bool IncomingSnapshot::expects(const pb::SnapshotPart& part, NodeNumber from) const {
@@ -102,7 +102,8 @@ const crdt::VersionVector& IncomingSnapshot::ImplicitContext::for_entry(
   return merged ? base_with_snapshot_ : base_;
 }
 
-void IncomingSnapshot::shorten_context(const MergeTask& merge, const crdt::VersionVector& old_context,
+void IncomingSnapshot::shorten_context(const MergeTask& merge,
+                                       const crdt::VersionVector& old_context,
                                        crdt::VersionVector* merged_context) const {
   if (!is_from_snapshot(merge) || !merge.dots.empty()) return;
   merged_context->remove_covered(session_->tail.base);
@@ -121,9 +122,11 @@ void IncomingSnapshot::record_merge(const KeyTask& task) {
 
 bool IncomingSnapshot::can_add_to_clock(const KeyTask& key, const LoggedDot& logged_dot) const {
   return session_->tail.clock.contains(logged_dot.dot) &&
-         std::all_of(logged_dot.subkeys.begin(), logged_dot.subkeys.end(), [&](const std::string& subkey) {
-           return session_->names_with_context.contains(entry_name(key.bucket, key.key, subkey));
-         });
+         std::all_of(logged_dot.subkeys.begin(), logged_dot.subkeys.end(),
+                     [&](const std::string& subkey) {
+                       return session_->names_with_context.contains(
+                           entry_name(key.bucket, key.key, subkey));
+                     });
 }
 
 void IncomingSnapshot::record_merge_failure(const MergeTask& merge) {

@@ -149,11 +149,11 @@ class IncomingSnapshot {
     Phase phase = Phase::kParts;
     uint64_t part = 0;  // index of the next part
     uint64_t requested_us = 0;
-    uint32_t attempts = 0;      // requests sent for this part
-    uint64_t due_us = 0;        // earliest time to request the next part
-    NameSet merged_names;             // entries merged from the snapshot
-    NameSet names_with_context;       // the subset that arrived with dots
-    bool merge_failed = false;  // an entry was not merged because a local read failed
+    uint32_t attempts = 0;       // requests sent for this part
+    uint64_t due_us = 0;         // earliest time to request the next part
+    NameSet merged_names;        // entries merged from the snapshot
+    NameSet names_with_context;  // the subset that arrived with dots
+    bool merge_failed = false;   // an entry was not merged because a local read failed
     SnapshotTail tail;
     VORDB_FIELDS(Session, from, receiver_session, session, sender, phase, part, requested_us,
                  attempts, due_us, merged_names, names_with_context, merge_failed, tail)

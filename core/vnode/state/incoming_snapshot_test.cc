@@ -80,12 +80,12 @@ TEST_CASE("incoming snapshot: a request is retried after a timeout, up to a limi
   IncomingSnapshot snapshot = started();
   CHECK(snapshot.should_request(0, kKnobs));
   uint64_t now_us = 1000;
-  for (uint64_t request = 1; request <= kKnobs.fetch_attempts_max; ++request) {
+  for (uint64_t request = 1; request <= kKnobs.max_fetch_attempts; ++request) {
     CHECK(build_pull(snapshot, now_us).receiver_session() == kReceiverSession);
     now_us += kKnobs.fetch_retry_us;
     CHECK_FALSE(snapshot.should_request(now_us, kKnobs));
     CHECK(snapshot.should_request(++now_us, kKnobs));
-    CHECK(snapshot.is_out_of_retries(now_us, kKnobs) == (request == kKnobs.fetch_attempts_max));
+    CHECK(snapshot.is_out_of_retries(now_us, kKnobs) == (request == kKnobs.max_fetch_attempts));
   }
 }
 

@@ -102,7 +102,8 @@ const KeyState* KeyCache::peek(uint64_t hash, BucketId bucket, std::string_view 
   if (!unpack_buffer_.entry) {
     unpack_buffer_.entry = std::make_shared<crdt::Entry>();
     unpack_buffer_.entry->live.emplace_back();
-    unpack_buffer_.state.entries.push_back({std::string(crdt::kRegisterSubkey), unpack_buffer_.entry});
+    unpack_buffer_.state.entries.push_back(
+        {std::string(crdt::kRegisterSubkey), unpack_buffer_.entry});
   }
   unpack(found->packed(), unpack_buffer_.entry->live[0]);
   return &unpack_buffer_.state;

@@ -114,8 +114,8 @@ class KeyCache {
   std::vector<uint32_t> free_slots_;
   Cow<Index> index_;
   UnpackBuffer unpack_buffer_;
-  VORDB_FIELDS(KeyCache, capacity_bytes_, bytes_, hits_, misses_, clock_hand_, slot_count_, pages_, free_slots_,
-               index_, unpack_buffer_)
+  VORDB_FIELDS(KeyCache, capacity_bytes_, bytes_, hits_, misses_, clock_hand_, slot_count_, pages_,
+               free_slots_, index_, unpack_buffer_)
 };
 
 }  // namespace vordb

@@ -14,7 +14,9 @@ class Lifecycle {
  public:
   // Records that the vnode has enough data for the move that began at `move_epoch`.
   void mark_caught_up(uint64_t move_epoch) { caught_up_move_ = move_epoch; }
-  bool is_caught_up(uint64_t move_epoch) const { return move_epoch != 0 && caught_up_move_ == move_epoch; }
+  bool is_caught_up(uint64_t move_epoch) const {
+    return move_epoch != 0 && caught_up_move_ == move_epoch;
+  }
   // Clears the caught-up mark unless it is for the current move. 0 means no move.
   void set_current_move(uint64_t move_epoch) {
     if (caught_up_move_ != move_epoch) caught_up_move_ = 0;
@@ -34,7 +36,9 @@ class Lifecycle {
     drop_state_ = DropState::kDropped;
   }
   // Restores the dropped flag from the vnode's state record.
-  void recover(bool was_dropped) { drop_state_ = was_dropped ? DropState::kDropped : DropState::kNone; }
+  void recover(bool was_dropped) {
+    drop_state_ = was_dropped ? DropState::kDropped : DropState::kNone;
+  }
   bool is_dropping() const { return drop_state_ == DropState::kDropping; }
   bool is_dropped() const { return drop_state_ == DropState::kDropped; }
 

@@ -41,7 +41,9 @@ class ScanCursorTable {
   void advance(Kind kind, const ReadResult& page);
   // Records that the last page was full of garbage, so the next should be read without delay.
   void mark_backlog(Kind kind);
-  bool is_backlogged(Kind kind) const { return in_progress(kind) && cursors_.at(kind).is_backlogged; }
+  bool is_backlogged(Kind kind) const {
+    return in_progress(kind) && cursors_.at(kind).is_backlogged;
+  }
   bool has_backlog() const;
   // The number of due entries in the last complete scan. Used only as a metric.
   uint64_t due_entries() const { return due_.last_total; }

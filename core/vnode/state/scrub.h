@@ -35,8 +35,8 @@ struct ScrubTask {
   uint64_t epoch = 0;  // configuration epoch, which determines the buckets
   SnapshotId disk_snapshot = 0;
   std::string range_begin;
-  std::string range_end;      // empty: the end of the table
-  std::string cursor;  // start of the next read
+  std::string range_end;  // empty: the end of the table
+  std::string cursor;     // start of the next read
   bool is_done = false;
   Hlc hlc;  // entries that may be garbage-collected by this time are excluded
   bool has_clock = false;
@@ -45,8 +45,9 @@ struct ScrubTask {
   RangeDigest digest;
   Digest128 peer_clock_hash{0, 0};
   RangeDigest peer_digest;
-  VORDB_FIELDS(ScrubTask, peer, is_responder, session, epoch, disk_snapshot, range_begin, range_end, cursor, is_done,
-               hlc, has_clock, clock_hash, base, digest, peer_clock_hash, peer_digest)
+  VORDB_FIELDS(ScrubTask, peer, is_responder, session, epoch, disk_snapshot, range_begin, range_end,
+               cursor, is_done, hlc, has_clock, clock_hash, base, digest, peer_clock_hash,
+               peer_digest)
 };
 
 }  // namespace vordb::vnode

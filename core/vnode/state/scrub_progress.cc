@@ -8,7 +8,7 @@ namespace vordb::vnode {
 
 namespace {
 
-constexpr uint32_t kScrubTriesMax = 20;
+constexpr uint32_t kMaxScrubTries = 20;
 
 }  // namespace
 
@@ -35,7 +35,7 @@ void ScrubProgress::stop() {
   range_ = Range();
 }
 
-bool ScrubProgress::is_out_of_retries() const { return range_.attempts >= kScrubTriesMax; }
+bool ScrubProgress::is_out_of_retries() const { return range_.attempts >= kMaxScrubTries; }
 
 bool ScrubProgress::should_request(uint64_t now_us, const VnodeKnobs& knobs) const {
   const uint64_t timeout_us =
@@ -61,8 +61,8 @@ bool ScrubProgress::expects(NodeNumber from, uint64_t session) const {
   return session != 0 && range_.session == session && peer() == from;
 }
 
-ScrubProgress::MismatchStatus ScrubProgress::evaluate_mismatch(const std::vector<const PeerView*>& peer_views,
-                                                         const DurableCut& durable) const {
+ScrubProgress::MismatchStatus ScrubProgress::evaluate_mismatch(
+    const std::vector<const PeerView*>& peer_views, const DurableCut& durable) const {
   const crdt::VnodeClock known = durable.clock_without_voids();
   bool equal = digest_of_fields(durable.clock) == range_.clock;
   for (const PeerView* other : peer_views) {
@@ -89,7 +89,7 @@ bool ScrubProgress::next_peer() {
 void ScrubProgress::check_invariants() const {
   VORDB_ASSERT(in_progress() || range_.session == 0,
                "a scrub request must belong to a scrub in progress");
-  VORDB_ASSERT(range_.attempts <= kScrubTriesMax, "scrub attempts must not exceed the limit");
+  VORDB_ASSERT(range_.attempts <= kMaxScrubTries, "scrub attempts must not exceed the limit");
 }
 
 }  // namespace vordb::vnode

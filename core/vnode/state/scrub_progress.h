@@ -52,13 +52,15 @@ class ScrubProgress {
   void schedule_retry() { range_.session = 0; }
 
   // Records that the peer's hash differs. `hlc` is an upper bound on the timestamps compared.
-  void suspect_mismatch(Hlc hlc, uint64_t entries) { range_.suspected_mismatch = SuspectedMismatch{hlc, entries}; }
+  void suspect_mismatch(Hlc hlc, uint64_t entries) {
+    range_.suspected_mismatch = SuspectedMismatch{hlc, entries};
+  }
   bool has_suspected_mismatch() const { return range_.suspected_mismatch.has_value(); }
   uint64_t suspected_entries() const { return range_.suspected_mismatch->entries; }
   enum class MismatchStatus : uint8_t { kUndecided, kInconclusive, kMismatch };
   // Checks the suspected mismatch against the latest reported state of all peers.
   MismatchStatus evaluate_mismatch(const std::vector<const PeerView*>& peer_views,
-                             const DurableCut& durable) const;
+                                   const DurableCut& durable) const;
 
   // advance() moves to the next range, or after the last range to the next peer. Both functions
   // return true if the scrub should continue immediately.

@@ -41,7 +41,7 @@ struct SnapshotPosition {
   Table table = Table::kEntries;
   std::string name;
   absl::btree_set<std::string> sent_entries;  // entries after `name` that were already sent
-  std::string oversized_key;          // a key whose causal delta is too large, or empty
+  std::string oversized_key;                  // a key whose causal delta is too large, or empty
   VORDB_FIELDS(SnapshotPosition, table, name, sent_entries, oversized_key)
 };
 
@@ -75,7 +75,8 @@ class SnapshotPage {
   };
   enum class Step : uint8_t { kRows, kNextEntryDot, kEntryDots, kCausalDelta };
 
-  ReadRequest request(Family data_family, Table table, std::string_view begin, uint32_t limit) const;
+  ReadRequest request(Family data_family, Table table, std::string_view begin,
+                      uint32_t limit) const;
   bool is_full() const { return bytes_ >= limits_.bytes || records_ >= limits_.records; }
   // Begins the causal delta of the current key's entries that appear in the log.
   void begin_causal_delta(const ReadResult& index_rows);
@@ -91,8 +92,8 @@ class SnapshotPage {
   bool has_read_rows_ = false;
   std::vector<Row> rows_;
   bool has_more_ = false;
-  size_t next_ = 0;            // index in `rows_` of the current key's first entry
-  std::string next_index_row_;        // first log index row at or after the current key
+  size_t next_ = 0;                  // index in `rows_` of the current key's first entry
+  std::string next_index_row_;       // first log index row at or after the current key
   bool is_index_exhausted_ = false;  // there is no such row
   std::optional<CausalDelta> causal_delta_;
   std::vector<CausalDelta::Key> keys_;
@@ -100,9 +101,9 @@ class SnapshotPage {
   size_t records_ = 0;
   absl::btree_set<std::string> sent_entries_;  // entries already sent in a causal delta
   std::string oversized_key_;
-  VORDB_FIELDS(SnapshotPage, bounds_, limits_, begin_, step_, has_read_rows_, rows_, has_more_, next_,
-               next_index_row_, is_index_exhausted_, causal_delta_, keys_, bytes_, records_, sent_entries_,
-               oversized_key_)
+  VORDB_FIELDS(SnapshotPage, bounds_, limits_, begin_, step_, has_read_rows_, rows_, has_more_,
+               next_, next_index_row_, is_index_exhausted_, causal_delta_, keys_, bytes_, records_,
+               sent_entries_, oversized_key_)
 };
 
 }  // namespace vordb::vnode

@@ -24,8 +24,8 @@ bool SnapshotSessionTable::is_outdated(NodeNumber receiver, const pb::SnapshotPu
 }
 
 SnapshotSessionTable::Action SnapshotSessionTable::handle_request(NodeNumber receiver,
-                                                          const pb::SnapshotPull& pull,
-                                                          uint64_t now_us) {
+                                                                  const pb::SnapshotPull& pull,
+                                                                  uint64_t now_us) {
   const auto it = sessions_.find(receiver);
   if (it == sessions_.end()) return pull.part() == 0 ? Action::kNewSession : Action::kReject;
   SnapshotSession& session = it->second;
@@ -43,7 +43,7 @@ SnapshotSessionTable::Action SnapshotSessionTable::handle_request(NodeNumber rec
 }
 
 void SnapshotSessionTable::begin(NodeNumber receiver, const pb::SnapshotPull& pull, uint64_t id,
-                             SnapshotId disk_snapshot, uint64_t now_us) {
+                                 SnapshotId disk_snapshot, uint64_t now_us) {
   SnapshotSession session;
   session.id = id;
   session.receiver_session = pull.receiver_session();
@@ -53,7 +53,7 @@ void SnapshotSessionTable::begin(NodeNumber receiver, const pb::SnapshotPull& pu
 }
 
 void SnapshotSessionTable::set_clock(NodeNumber receiver, crdt::VnodeClock transfer_clock,
-                                 crdt::VersionVector base) {
+                                     crdt::VersionVector base) {
   SnapshotSession& session = sessions_.at(receiver);
   session.has_clock = true;
   session.clock = std::move(transfer_clock);
@@ -61,20 +61,21 @@ void SnapshotSessionTable::set_clock(NodeNumber receiver, crdt::VnodeClock trans
 }
 
 void SnapshotSessionTable::store_part(NodeNumber receiver, std::string part,
-                                  std::optional<SnapshotPosition> next) {
+                                      std::optional<SnapshotPosition> next) {
   SnapshotSession& session = sessions_.at(receiver);
   session.encoded_part = std::move(part);
   session.next = std::move(next);
 }
 
 bool SnapshotSessionTable::has_timed_out(NodeNumber receiver, uint64_t now_us,
-                                     uint64_t timeout_us) const {
+                                         uint64_t timeout_us) const {
   return sessions_.at(receiver).requested_us + timeout_us < now_us;
 }
 
 bool SnapshotSessionTable::is_delivered(NodeNumber receiver, const PeerView& receiver_view) const {
   const SnapshotSession& session = sessions_.at(receiver);
-  return (!session.next || receiver_view.is_complete) && receiver_view.covered_dots().covers(session.clock);
+  return (!session.next || receiver_view.is_complete) &&
+         receiver_view.covered_dots().covers(session.clock);
 }
 
 SnapshotId SnapshotSessionTable::end(NodeNumber receiver) {

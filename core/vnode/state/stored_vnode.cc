@@ -52,7 +52,7 @@ ReadRequest stored_vnode_request(PlacementId id) {
 }
 
 absl::Status decode_stored_vnode(PlacementId id, const std::vector<Record>& records,
-                           StoredVnode* stored) {
+                                 StoredVnode* stored) {
   for (const Record& record : records) {
     absl::Status status = stored->add_record(id, record);
     if (!status.ok()) return status;

@@ -27,7 +27,8 @@ struct StoredVnode {
 // Returns the request that reads the state record and all clock rows.
 ReadRequest stored_vnode_request(PlacementId id);
 // Decodes the result of that read. Returns DataLoss as add_record() does.
-absl::Status decode_stored_vnode(PlacementId id, const std::vector<Record>& records, StoredVnode* stored);
+absl::Status decode_stored_vnode(PlacementId id, const std::vector<Record>& records,
+                                 StoredVnode* stored);
 
 void put_clock_row(PlacementId id, const crdt::VnodeClock::Replica& replica, Batch* batch);
 // Writes the rows of `clock` that the group changed, except for the row of `skipped_replica`.

@@ -51,7 +51,9 @@ class TaskTable {
 
   // Whether no key task is in progress or ready to run. Held tasks do not count.
   bool are_key_tasks_idle() const { return latches_.empty() && key_tasks_.empty(); }
-  bool is_idle() const { return are_key_tasks_idle() && collect_tasks_.empty() && parked_tasks_.empty(); }
+  bool is_idle() const {
+    return are_key_tasks_idle() && collect_tasks_.empty() && parked_tasks_.empty();
+  }
   size_t size() const { return parked_tasks_.size() + key_tasks_.size() + collect_tasks_.size(); }
 
   // Hashes operation IDs relative to next_op(), so that equivalent states have equal hashes.

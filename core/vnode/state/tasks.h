@@ -29,7 +29,7 @@ namespace vordb::vnode {
 
 // The limit on the total size of the subkeys that one dot (mutation ID) affects. Larger mutations
 // are split into several steps.
-inline constexpr size_t kDotBytesMax = 4 << 20;
+inline constexpr size_t kMaxDotBytes = 4 << 20;
 
 // The reads that a key task needs before it can be applied, and their results. The results include
 // uncommitted writes.
@@ -37,9 +37,9 @@ struct KeyLoad {
   std::optional<std::string> request_token;  // idempotency key to look up first
   bool reads_range = false;                  // read all entries with a subkey after `range_after`
   std::optional<std::string> range_after;
-  uint32_t limit = 0;               // maximum entries in the range; 0: unlimited
+  uint32_t limit = 0;                      // maximum entries in the range; 0: unlimited
   std::vector<std::string> point_subkeys;  // subkeys to read, last one first
-  std::vector<KeyRange> probes;     // ranges to test for any record, last one first
+  std::vector<KeyRange> probes;            // ranges to test for any record, last one first
 
   KeyState state;
   std::optional<StoredResult> stored_result;
@@ -49,24 +49,25 @@ struct KeyLoad {
   // The key's uncommitted writes at the time the range read began. Empty entries are removals.
   std::vector<KeyEntry> uncommitted_entries;
   absl::Status status;
-  bool is_complete = false;       // `state` is the whole key
+  bool is_complete = false;    // `state` is the whole key
   bool purges_probed = false;  // `probe_matched` refers to the key's logged expiry removals
-  VORDB_FIELDS(KeyLoad, request_token, reads_range, range_after, limit, point_subkeys, probes, state,
-               stored_result, probe_matched, has_more, last_subkey, uncommitted_entries, status, is_complete, purges_probed)
+  VORDB_FIELDS(KeyLoad, request_token, reads_range, range_after, limit, point_subkeys, probes,
+               state, stored_result, probe_matched, has_more, last_subkey, uncommitted_entries,
+               status, is_complete, purges_probed)
 };
 
 // A client's mutation.
 struct MutateTask {
   KeyMutation mutation;
   std::vector<crdt::Dot> dots;             // dots assigned so far
-  bool is_purging = false;                    // the expired key is being cleared before the mutation
-  bool is_purged = false;                     // clearing has finished
+  bool is_purging = false;                 // the expired key is being cleared before the mutation
+  bool is_purged = false;                  // clearing has finished
   std::optional<std::string> purge_after;  // the last subkey cleared
   uint32_t purge_steps = 0;
   uint64_t deadline_us = UINT64_MAX;  // monotonic; applies until the first dot is assigned
-  bool is_duplicate = false;             // never applied; only a stored result is sent again
-  VORDB_FIELDS(MutateTask, mutation, dots, is_purging, is_purged, purge_after, purge_steps, deadline_us,
-               is_duplicate)
+  bool is_duplicate = false;          // never applied; only a stored result is sent again
+  VORDB_FIELDS(MutateTask, mutation, dots, is_purging, is_purged, purge_after, purge_steps,
+               deadline_us, is_duplicate)
 };
 
 // A coordinator waiting for data sent by one owner to become durable at another.
@@ -84,11 +85,12 @@ struct MergeTask {
   Hlc hlc;
   std::vector<KeyEntry> entries;
   std::vector<LoggedDot> dots;
-  std::vector<Origin> origins;  // coordinators to notify once this is durable
-  uint64_t pv = 0;              // at the sender
-  uint64_t fetch_session = 0;   // receiver_session if part of a snapshot, otherwise 0
+  std::vector<Origin> origins;     // coordinators to notify once this is durable
+  uint64_t partition_version = 0;  // at the sender
+  uint64_t fetch_session = 0;      // receiver_session if part of a snapshot, otherwise 0
   bool is_background = false;      // gossip or snapshot data, for which no client waits
-  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, pv, fetch_session, is_background)
+  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, partition_version, fetch_session,
+               is_background)
 };
 
 // Deletes an entry that is due for garbage collection, or purges (clears) its expired key, unless
@@ -123,7 +125,7 @@ struct KeyTask {
 struct ReadTask {
   KeyRead read;
   std::shared_ptr<const ReadToken> token;  // taken before the first disk read
-  uint64_t groups_at_start = 0;  // durable batches at the start; later ones may be missed
+  uint64_t groups_at_start = 0;            // durable batches at the start; later ones may be missed
   crdt::VersionVector base;
   bool is_reading_meta = false;
   size_t next_subkey = 0;
@@ -150,9 +152,9 @@ struct ScanTask {
 // A round of gossip (anti-entropy) to one peer.
 struct GossipRound {
   NodeNumber to = 0;
-  bool is_peer_incomplete = false;   // the peer needs a snapshot if any dot is not in the log
-  std::optional<crdt::Dot> last;  // last dot looked up, if the peer may lack later ones
-  bool is_requested = false;         // the peer requested it to catch up
+  bool is_peer_incomplete = false;  // the peer needs a snapshot if any dot is not in the log
+  std::optional<crdt::Dot> last;    // last dot looked up, if the peer may lack later ones
+  bool is_requested = false;        // the peer requested it to catch up
   VORDB_FIELDS(GossipRound, to, is_peer_incomplete, last, is_requested)
 };
 

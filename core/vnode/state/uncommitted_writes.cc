@@ -24,7 +24,8 @@ const SharedEntry* UncommittedWrites::find(const std::string& name) const {
   return it == entries_.end() ? nullptr : &it->second.entry;
 }
 
-std::vector<KeyEntry> UncommittedWrites::entries_of_key(BucketId bucket, std::string_view key) const {
+std::vector<KeyEntry> UncommittedWrites::entries_of_key(BucketId bucket,
+                                                        std::string_view key) const {
   std::vector<KeyEntry> found;
   if (entries_.empty()) return found;
   const std::string end = key_end(bucket, key);

@@ -86,7 +86,8 @@ class UncommittedWrites {
   absl::btree_map<std::string, Entry> entries_;
   std::map<std::string, StoredResult> results_;  // by idempotency key
   OwnClockRow own_clock_row_;
-  VORDB_FIELDS(UncommittedWrites, open_group_number_, open_group_, in_flight_, entries_, results_, own_clock_row_)
+  VORDB_FIELDS(UncommittedWrites, open_group_number_, open_group_, in_flight_, entries_, results_,
+               own_clock_row_)
 };
 
 }  // namespace vordb::vnode

@@ -42,7 +42,8 @@ void UnstrippedEntries::clear() {
   by_dot_.clear();
 }
 
-std::vector<std::string> UnstrippedEntries::find_strippable(const VersionVector& base, size_t limit) const {
+std::vector<std::string> UnstrippedEntries::find_strippable(const VersionVector& base,
+                                                            size_t limit) const {
   // An entry may be indexed under several dots, but is returned once.
   absl::btree_set<std::string_view> names;
   for (auto it = by_dot_.begin(); it != by_dot_.end() && names.size() < limit;) {

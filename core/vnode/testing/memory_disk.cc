@@ -99,7 +99,8 @@ void MemoryDisk::add_to(Fingerprint& fingerprint) const {
       records_.digest([](const Records& records) { return digest_of_fields(records); });
   fingerprint.add(high);
   fingerprint.add(low);
-  for (const PendingBatch& pending : pending_batches_) fingerprint.add(std::string_view(pending.batch.rep()));
+  for (const PendingBatch& pending : pending_batches_)
+    fingerprint.add(std::string_view(pending.batch.rep()));
 }
 
 void MemoryDisk::crash() {

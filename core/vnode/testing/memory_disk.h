@@ -44,7 +44,9 @@ class MemoryDisk : public Disk {
 
   size_t pending_batches() const { return pending_batches_.size(); }
   // The number of writes in the newest pending batch; 0 if there is none.
-  uint32_t newest_batch_writes() const { return pending_batches_.empty() ? 0 : pending_batches_.back().batch.writes(); }
+  uint32_t newest_batch_writes() const {
+    return pending_batches_.empty() ? 0 : pending_batches_.back().batch.writes();
+  }
   // Makes the oldest pending batch durable.
   DiskEvent make_durable();
   // Executes the pending reads against the current state and returns their completion events.

@@ -272,7 +272,7 @@ TEST_CASE("D3: an element is never sent without its deadline") {
 TEST_CASE("D3: gossip of an older dot settles the newer dots of the entries that it carries") {
   // Limits gossip to one dot per round, so that the later write of `e` is not requested too.
   vordb::Knobs knobs;
-  knobs.gossip_dots_max = 1;
+  knobs.max_gossip_dots = 1;
   VnodeHarness harness(3, VnodeHarness::kCacheBytes, knobs);
   harness.quiesce();
   harness.add(2, "s", {"e"});

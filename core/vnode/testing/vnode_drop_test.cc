@@ -18,7 +18,7 @@ TEST_CASE("C23: a corrupt vnode receives no snapshot during or after dropping it
     harness.run_until_idle(1);
     harness.quiesce(8);
     REQUIRE(harness.logged_dot_count(1) == 0);
-    if (queued) knobs.fetches_max = 0;
+    if (queued) knobs.max_fetches = 0;
     harness.wipe(3);
     harness.run_until_idle(3);
     const auto is_pull = [](const auto&, const auto& message) {
@@ -44,7 +44,7 @@ TEST_CASE("C23: a corrupt vnode receives no snapshot during or after dropping it
       harness.run_until_idle(3);
       const bool leaks = harness.vnode(3).is_dropped() && harness.vnode(3).is_fetching_snapshot();
       CHECK_FALSE(leaks);
-      knobs.fetches_max = 8;
+      knobs.max_fetches = 8;
       harness.drop_packets();
       harness.poll(3);
       CHECK(take_matching(harness, is_pull).empty());

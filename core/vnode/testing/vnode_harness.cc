@@ -173,8 +173,9 @@ void VnodeHarness::wipe(NodeNumber node, bool notify_others) {
   // Model a new member replacing the lost one: the partition version changes, which invalidates
   // earlier announcements.
   Partition& partition = configuration_.partitions[0];
-  partition.pv = at(node).incarnation = ++configuration_.epoch;
-  if (partition.owners.front() == node) partition.idempotency_owner_since = partition.pv;
+  partition.partition_version = at(node).incarnation = ++configuration_.epoch;
+  if (partition.owners.front() == node)
+    partition.idempotency_owner_since = partition.partition_version;
   at(node).configuration = configuration_;
   start(at(node));
   if (!notify_others) return;
@@ -216,14 +217,14 @@ void VnodeHarness::set_idempotency_owner(NodeNumber node) {
   Partition& partition = configuration_.partitions[0];
   std::erase(partition.owners, node);
   partition.owners.insert(partition.owners.begin(), node);
-  partition.pv = partition.idempotency_owner_since = ++configuration_.epoch;
+  partition.partition_version = partition.idempotency_owner_since = ++configuration_.epoch;
 }
 
 void VnodeHarness::start_draining(NodeNumber node) {
   Partition& partition = configuration_.partitions[0];
   std::erase(partition.owners, node);
   partition.draining_owners.push_back(node);
-  partition.pv = ++configuration_.epoch;
+  partition.partition_version = ++configuration_.epoch;
 }
 
 bool VnodeHarness::has_bucket(NodeNumber node, BucketId bucket) {
@@ -375,7 +376,9 @@ size_t VnodeHarness::records(NodeNumber node, vnode::Table table) {
 }
 
 size_t VnodeHarness::entry_count(NodeNumber node) { return records(node, vnode::Table::kEntries); }
-size_t VnodeHarness::logged_dot_count(NodeNumber node) { return records(node, vnode::Table::kDots); }
+size_t VnodeHarness::logged_dot_count(NodeNumber node) {
+  return records(node, vnode::Table::kDots);
+}
 
 size_t VnodeHarness::bucket_entry_count(NodeNumber node, BucketId bucket) {
   const std::string begin = vnode::table_begin(kPlacement, vnode::Table::kEntries);
@@ -427,7 +430,7 @@ std::string VnodeHarness::divergence() {
 
 OpId VnodeHarness::mutate(NodeNumber node, KeyMutation mutation) {
   mutation.op = next_op_++;
-  mutation.pv = configuration_.partitions[0].pv;
+  mutation.partition_version = configuration_.partitions[0].partition_version;
   mutation.wants_acks = true;
   mutation.placement = kPlacement;
   mutation.key_hash = cluster::ring_hash(mutation.bucket, mutation.key);
@@ -478,7 +481,8 @@ OpId VnodeHarness::remove(NodeNumber node, const std::string& key,
   return mutate(node, std::move(m));
 }
 
-OpId VnodeHarness::increment(NodeNumber node, const std::string& key, int64_t amount, BucketId bucket) {
+OpId VnodeHarness::increment(NodeNumber node, const std::string& key, int64_t amount,
+                             BucketId bucket) {
   KeyMutation m;
   m.bucket = bucket;
   m.operation = amount < 0 ? Operation::kCounterDecrement : Operation::kCounterIncrement;
@@ -517,7 +521,7 @@ uint64_t VnodeHarness::ack_timestamp(OpId op) const {
 OpId VnodeHarness::begin_read(NodeNumber node, const std::string& key, BucketId bucket) {
   KeyRead read;
   read.op = next_op_++;
-  read.pv = configuration_.partitions[0].pv;
+  read.partition_version = configuration_.partitions[0].partition_version;
   read.placement = kPlacement;
   read.bucket = bucket;
   read.key = key;

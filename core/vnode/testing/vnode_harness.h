@@ -135,8 +135,9 @@ class VnodeHarness {
   void repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket);
 
   // ---- time
-  void advance_time(uint64_t ms);               // all clocks
-  void skew_wall_clock(NodeNumber node, int64_t ms);  // one node's wall clock; not its monotonic clock
+  void advance_time(uint64_t ms);  // all clocks
+  void skew_wall_clock(NodeNumber node,
+                       int64_t ms);  // one node's wall clock; not its monotonic clock
   // Sets all wall clocks to the same time, no earlier than any past wall clock reading or HLC.
   void align_clocks();
   // Each calls the Vnode function of the same name.

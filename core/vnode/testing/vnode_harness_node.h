@@ -89,8 +89,17 @@ struct VnodeHarness::Node {
   std::optional<vnode::Vnode> vnode;
 
   vnode::Turn turn(const NodeOptions& options) {
-    return {env,       configuration,   options, cache,   0,         outbox,
-            vnodes_to_flush, hlc_upper_bound, incoming_snapshots, metrics, background_limits};
+    return {env,
+            configuration,
+            options,
+            cache,
+            0,
+            outbox,
+            vnodes_to_flush,
+            hlc_upper_bound,
+            incoming_snapshots,
+            metrics,
+            background_limits};
   }
 };
 

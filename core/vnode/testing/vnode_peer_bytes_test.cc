@@ -161,14 +161,14 @@ TEST_CASE("peer bytes: a vnode keeps working after receiving the maximum timesta
   deliver_changed(harness, pb::PeerMessage::kDelta, [](pb::PeerMessage& m, const crdt::Dot&) {
     m.mutable_delta()->set_hlc(UINT64_MAX);
   });
-  CHECK(harness.vnode(1).highest_hlc() == Hlc{Hlc::kWordMax});
+  CHECK(harness.vnode(1).highest_hlc() == Hlc{Hlc::kMaxWord});
   for (const char* value : {"x", "y", "z"}) {
     const OpId put = harness.put(1, "mine", value);
     harness.run_until_idle(1);
     CHECK(harness.ack_timestamp(put));
     CHECK(harness.value(1, "mine") == value);
   }
-  CHECK(harness.vnode(1).highest_hlc() == Hlc{Hlc::kWordMax});
+  CHECK(harness.vnode(1).highest_hlc() == Hlc{Hlc::kMaxWord});
   harness.restart(1);
   harness.quiesce();
   CHECK(harness.value(2, "mine") == "z");

@@ -30,7 +30,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr uint64_t kForksMax = 10'000;
+constexpr uint64_t kMaxForks = 10'000;
 constexpr uint32_t kBarWidth = 40;  // characters of the bar if all forks fail
 
 struct BlameArguments {
@@ -160,9 +160,9 @@ int blame(const BlameArguments& arguments) {
   const absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "blame");
   if (!file.ok()) return usage_error(std::string(file.status().message()));
   BlameJob job{arguments, *file};
-  if (!parse_option("--forks", arguments.forks, 1, kForksMax, job.forks) ||
-      !parse_option("--seconds", arguments.seconds, 1, kSecondsMax, job.seconds) ||
-      !parse_option("--jobs", arguments.jobs, 1, kJobsMax, job.jobs))
+  if (!parse_option("--forks", arguments.forks, 1, kMaxForks, job.forks) ||
+      !parse_option("--seconds", arguments.seconds, 1, kMaxSeconds, job.seconds) ||
+      !parse_option("--jobs", arguments.jobs, 1, kMaxJobs, job.jobs))
     return kExitUsage;
   return run_job(job);
 }

@@ -24,12 +24,12 @@ using sim::Debugger;
 using sim::Lane;
 using sim::TimelineEvent;
 
-constexpr size_t kValueMax = 200;       // bytes shown per field by `state`
-constexpr size_t kChangeMax = 4000;     // bytes compared per field by `diff`
+constexpr size_t kMaxValue = 200;       // bytes shown per field by `state`
+constexpr size_t kMaxChange = 4000;     // bytes compared per field by `diff`
 constexpr size_t kContextBytes = 30;    // unchanged bytes shown on each side of a change
 constexpr size_t kPendingDefault = 20;  // events shown by `pending` without a count
-constexpr size_t kCausesMax = 30;
-constexpr uint64_t kPrintedMax = 50;  // largest count for which `next` prints every event
+constexpr size_t kMaxCauses = 30;
+constexpr uint64_t kMaxPrinted = 50;  // largest count for which `next` prints every event
 
 std::optional<uint64_t> parse_uint64(const std::string& text) {
   uint64_t number = 0;
@@ -52,7 +52,8 @@ json event_json(const TimelineEvent& event) {
               {"kind", to_string(event.kind)}, {"phase", event.phase},
               {"input", event.input}};
   if (event.lane.kind == Lane::Kind::kNode) out["shard"] = event.shard;
-  for (const sim::TimelineMessage& message : event.received_messages) out["message"] = message_json(message);
+  for (const sim::TimelineMessage& message : event.received_messages)
+    out["message"] = message_json(message);
   for (const sim::TimelineMessage& message : event.lost_messages)
     out["lost"].push_back(message_json(message));
   for (const sim::TimelineNote& note : event.notes)
@@ -83,8 +84,10 @@ struct DebugSession::Command {
 };
 
 const DebugSession::Command DebugSession::kCommands[] = {
-    {"next", "n", "[COUNT]", "Step forward by COUNT events (default: 1)", 0, &DebugSession::step_forward},
-    {"back", "b", "[COUNT]", "Step backward by COUNT events (default: 1)", 0, &DebugSession::step_back},
+    {"next", "n", "[COUNT]", "Step forward by COUNT events (default: 1)", 0,
+     &DebugSession::step_forward},
+    {"back", "b", "[COUNT]", "Step backward by COUNT events (default: 1)", 0,
+     &DebugSession::step_back},
     {"goto", "g", "EVENT", "Go to the state after EVENT; 0 is the start of the run", 1,
      &DebugSession::go_to},
     {"run", "r", "", "Run to the end or to the first violation", 0, &DebugSession::run},
@@ -93,9 +96,11 @@ const DebugSession::Command DebugSession::kCommands[] = {
     {"show", "s", "", "Show the details of the last event", 0, &DebugSession::show_event},
     {"diff", "d", "", "Show the fields that the last event changed (before -> after)", 0,
      &DebugSession::show_changes},
-    {"why", "w", "", "Show the chain of events that caused the last event", 0, &DebugSession::show_causes},
+    {"why", "w", "", "Show the chain of events that caused the last event", 0,
+     &DebugSession::show_causes},
     {"state", "st", "NODE [ACTOR]",
-     "Show the state of a node's actors, for example: state 1 vnode 3/5", 1, &DebugSession::show_state},
+     "Show the state of a node's actors, for example: state 1 vnode 3/5", 1,
+     &DebugSession::show_state},
     {"pending", "p", "[COUNT]", "List the next COUNT scheduled events and their IDs (default: 20)",
      0, &DebugSession::show_pending},
     {"drop", "dr", "ID", "Drop a pending message and show the new outcome", 1, &DebugSession::drop},
@@ -181,7 +186,9 @@ void DebugSession::print_position() {
     out_ << dump(out);
     return;
   }
-  out_ << (debugger_.last_event() ? format_event_line(*debugger_.last_event()) : "at the start of the run") << "\n";
+  out_ << (debugger_.last_event() ? format_event_line(*debugger_.last_event())
+                                  : "at the start of the run")
+       << "\n";
   if (!debugger_.has_ended()) return;
   for (const sim::Violation& violation : violations)
     out_ << "violated " << to_string(violation.property) << ": " << violation.text << "\n";
@@ -193,7 +200,8 @@ void DebugSession::step_forward(Arguments words) {
   if (!count) return print_error("next expects a number of events, not " + words[0]);
   const uint64_t end = debugger_.event_count() + *count;
   // For a small count, also print the intermediate events.
-  while (!json_ && *count <= kPrintedMax && debugger_.event_count() + 1 < end && !debugger_.has_ended()) {
+  while (!json_ && *count <= kMaxPrinted && debugger_.event_count() + 1 < end &&
+         !debugger_.has_ended()) {
     debugger_.go_to(debugger_.event_count() + 1);
     if (!debugger_.has_ended()) out_ << format_event_line(*debugger_.last_event()) << "\n";
   }
@@ -223,8 +231,9 @@ void DebugSession::run(Arguments) {
 void DebugSession::find(Arguments words) {
   std::string text = words[0];
   for (size_t i = 1; i < words.size(); ++i) text += " " + words[i];
-  const std::optional<uint64_t> found = debugger_.find(
-      [&](const TimelineEvent& event) { return format_event_details(event).find(text) != std::string::npos; });
+  const std::optional<uint64_t> found = debugger_.find([&](const TimelineEvent& event) {
+    return format_event_details(event).find(text) != std::string::npos;
+  });
   if (!found) return print_error(absl::StrCat("no later event contains ", text));
   debugger_.go_to(*found);
   print_position();
@@ -253,9 +262,9 @@ void DebugSession::print_fields(const std::vector<Debugger::Field>& fields) {
 }
 
 void DebugSession::show_changes(Arguments) {
-  std::vector<Debugger::Field> changed = debugger_.changes(kChangeMax);
+  std::vector<Debugger::Field> changed = debugger_.changes(kMaxChange);
   for (Debugger::Field& field : changed)
-    sim::trim_to_difference(field.old_value, field.value, kContextBytes, kChangeMax);
+    sim::trim_to_difference(field.old_value, field.value, kContextBytes, kMaxChange);
   print_fields(changed);
 }
 
@@ -268,19 +277,19 @@ void DebugSession::show_state(Arguments words) {
                                     debugger_.world().node_count() - 1, ", not ", words[0]));
   std::string actor;
   for (size_t i = 1; i < words.size(); ++i) absl::StrAppend(&actor, i > 1 ? " " : "", words[i]);
-  std::vector<Debugger::Field> found = debugger_.state(uint32_t(*index), kValueMax);
+  std::vector<Debugger::Field> found = debugger_.state(uint32_t(*index), kMaxValue);
   std::erase_if(found, [&](const Debugger::Field& field) {
     return !actor.empty() && sim::name_of(field.actor) != actor;
   });
   if (found.empty())
     return print_error(debugger_.world().node(uint32_t(*index)).is_up() ? "no such actor: " + actor
-                                                                     : "the node is down");
+                                                                        : "the node is down");
   print_fields(found);
 }
 
 void DebugSession::show_causes(Arguments) {
   json list = json::array();
-  for (const uint64_t event : debugger_.causes(kCausesMax)) {
+  for (const uint64_t event : debugger_.causes(kMaxCauses)) {
     const std::optional<TimelineEvent> details = debugger_.event_details(event);
     if (json_) {
       list.push_back(event_json(*details));

@@ -26,7 +26,7 @@ using sim::explore::Exploration;
 using sim::explore::Step;
 
 constexpr uint64_t kMemoryMaxMb = 1'000'000;
-constexpr uint64_t kBoundMax = 20;
+constexpr uint64_t kMaxBound = 20;
 
 struct ExploreArguments {
   std::string name;
@@ -70,7 +70,7 @@ bool set_bound(const std::string& text, Exploration& exploration) {
     if (!bound.applies) continue;
     uint64_t number = 0;
     if (equals != std::string::npos && text.substr(0, equals) == bound.name) {
-      if (!parse_option(bound.name, text.substr(equals + 1), 0, kBoundMax, number)) return false;
+      if (!parse_option(bound.name, text.substr(equals + 1), 0, kMaxBound, number)) return false;
       *bound.target = number;
       return true;
     }
@@ -148,9 +148,9 @@ int run(const ExploreArguments& arguments) {
   ExploreLimits limits;
   // A deviation-bounded search already follows the default schedule to its end from every state.
   limits.check_termination = !arguments.no_termination_check && exploration.exhaustive;
-  if (!parse_option("--states", arguments.states, 1, kStatesMax, limits.states) ||
+  if (!parse_option("--states", arguments.states, 1, kMaxStates, limits.states) ||
       !parse_option("--memory", arguments.memory, 100, kMemoryMaxMb, limits.memory_mb) ||
-      !parse_option("--jobs", arguments.jobs, 1, kJobsMax, limits.jobs))
+      !parse_option("--jobs", arguments.jobs, 1, kMaxJobs, limits.jobs))
     return kExitUsage;
   const std::string path_error = check_output_paths({}, {arguments.recording});
   if (!path_error.empty()) return usage_error(path_error);

@@ -72,7 +72,8 @@ TEST_CASE("explore: a saved counterexample can be replayed, reported and exporte
   CHECK(printed(replayed, "canary: at event 3\nVIOLATION read is missing"));
   CHECK_MESSAGE(printed(replayed, "\nreplay: identical to the recording\n"), replayed.out);
   CHECK(printed(run_sim("replay --until 2 " + recording), "replay: matches the recording so far"));
-  CHECK(printed(run_sim("report --text " + recording), "violated quorum_read_sees_ack at event 3"));
+  CHECK(printed(run_sim("report --text " + recording),
+                "violated quorum_read_your_writes at event 3"));
   CHECK(run_sim("report " + recording + " -o '" + page + "'").exit_status == 0);
   CHECK(read_file(page).find("read via n2 returns 'a'") != std::string::npos);
   CHECK(run_sim("export --as perfetto -o '" + page + "' " + recording).exit_status == 0);

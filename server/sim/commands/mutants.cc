@@ -30,7 +30,7 @@ namespace vordb::server {
 namespace {
 
 // A complete run fails if the scenarios need more seeds than this to kill the median mutant.
-constexpr uint64_t kMedianSeedsMax = 100;
+constexpr uint64_t kMaxMedianSeeds = 100;
 
 struct MutantsArguments {
   std::vector<std::string> names;
@@ -219,13 +219,13 @@ class MutantRunner {
     absl::StrAppend(&text, shown.summary(), "\n");
     if (missed) text += "FAILED: a mutant was not detected by a check that its patch lists\n";
     const bool slow =
-        arguments_.names.empty() && remaining == 0 && shown.median_seeds() > kMedianSeedsMax;
+        arguments_.names.empty() && remaining == 0 && shown.median_seeds() > kMaxMedianSeeds;
     if (slow)
-      absl::StrAppend(&text, "FAILED: detecting a mutant by simulation took a median of ", shown.median_seeds(),
-                      " seeds; the limit is ", kMedianSeedsMax, "\n");
+      absl::StrAppend(&text, "FAILED: detecting a mutant by simulation took a median of ",
+                      shown.median_seeds(), " seeds; the limit is ", kMaxMedianSeeds, "\n");
     if (remaining > 0)
       absl::StrAppend(&text, "Time limit reached with ", sim::pluralize(remaining, "mutant"),
- " remaining; run again to resume\n");
+                      " remaining; run again to resume\n");
     absl::StrAppend(&text, "Results: ", results_path_, "\n");
     if (shown.count(MutantVerdict::kError) > 0) return print(text, kExitNotRun);
     if (missed || slow) return print(text, kExitViolation);
@@ -242,17 +242,17 @@ class MutantRunner {
 };
 
 int run_mutants(const MutantsArguments& arguments) {
-  constexpr uint64_t kFirstSeedMax = UINT64_MAX / 2;  // leaves room for the following seeds
+  constexpr uint64_t kMaxFirstSeed = UINT64_MAX / 2;  // leaves room for the following seeds
   MutantSearchOptions search;
   uint64_t minutes = UINT64_MAX;
-  if (!parse_option("--jobs", arguments.jobs, 1, kJobsMax, search.jobs) ||
-      !parse_option("--seconds", arguments.seconds, 1, kSecondsMax, search.seconds) ||
-      !parse_option("--shrink-seconds", arguments.shrink_seconds, 1, kSecondsMax,
+  if (!parse_option("--jobs", arguments.jobs, 1, kMaxJobs, search.jobs) ||
+      !parse_option("--seconds", arguments.seconds, 1, kMaxSeconds, search.seconds) ||
+      !parse_option("--shrink-seconds", arguments.shrink_seconds, 1, kMaxSeconds,
                     search.shrink_seconds) ||
       (!arguments.minutes.empty() &&
-       !parse_option("--minutes", arguments.minutes, 0, kSecondsMax, minutes)) ||
+       !parse_option("--minutes", arguments.minutes, 0, kMaxSeconds, minutes)) ||
       (!arguments.first_seed.empty() &&
-       !parse_option("--first-seed", arguments.first_seed, 0, kFirstSeedMax, search.first_seed)))
+       !parse_option("--first-seed", arguments.first_seed, 0, kMaxFirstSeed, search.first_seed)))
     return kExitUsage;
 
   std::error_code error;
@@ -295,8 +295,9 @@ void add_mutants(CommandLine& line) {
                  "Select patches of scenarios/mutants/ by name, without .patch (default: all)");
   command.option("--source", arguments->source, "Use this source tree (default: .)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
-  command.option("--minutes", arguments->minutes,
-                 "Do not start another mutant after this many seconds; exit with code 3 if any remain");
+  command.option(
+      "--minutes", arguments->minutes,
+      "Do not start another mutant after this many seconds; exit with code 3 if any remain");
   command.option("-o,--out", arguments->out,
                  "Save results to this file and resume from it (default: "
                  "build/mutants/results.json)");
@@ -310,7 +311,8 @@ void add_mutants(CommandLine& line) {
   command.option("--first-seed", arguments->first_seed,
                  "Start scenario searches at this seed (default: derived from the commit)");
   command.option("--keep", arguments->keep,
-                 "Save each simulation run that detects a mutant as a regression test in this directory; implies --rerun "
+                 "Save each simulation run that detects a mutant as a regression test in this "
+                 "directory; implies --rerun "
                  "and --all-checks");
   command.option("--shrink-seconds", arguments->shrink_seconds,
                  "Limit the shrinking of each golden script to this many seconds (default: 60)");

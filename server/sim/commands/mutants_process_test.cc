@@ -51,8 +51,8 @@ class Project {
   TempDir dir_;
 };
 
-const std::string kStrict = "Red: core_test strict\n";
-const std::string kLax = "Red: core_test lax\n";
+const std::string kStrict = "Check: core_test strict\n";
+const std::string kLax = "Check: core_test lax\n";
 
 void expect(const std::string& output, const std::string& part) {
   CHECK_MESSAGE(output.find(part) != std::string::npos, "missing \"", part, "\" in:\n", output);
@@ -117,8 +117,8 @@ TEST_CASE("mutants: invalid arguments are rejected") {
     expect(project.run(option + " x", kExitUsage), option);
   expect(project.run("--keep /dev/null/golden", kExitUsage), "--keep /dev/null/golden: ");
   expect(project.run("-o CMakePresets.json", kExitUsage), "is not a results file");
-  project.add_mutant("b", "Red: nothing\n");
-  expect(project.run("", kExitUsage), "/b.patch: Red: invalid check");
+  project.add_mutant("b", "Check: nothing\n");
+  expect(project.run("", kExitUsage), "/b.patch: Check: invalid check");
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr size_t kGoldenBytesMax = 1 << 20;
+constexpr size_t kMaxGoldenBytes = 1 << 20;
 
 struct PromoteArguments {
   std::string recording;
@@ -42,8 +42,8 @@ struct PromoteJob {
 
 int run_job(const PromoteJob& job) {
   const auto deadline = Clock::now() + std::chrono::seconds(job.seconds);
-  absl::StatusOr<sim::GoldenScript> golden = sim::promote(job.file.recording, job.file.scenario,
-                                                    [deadline] { return Clock::now() < deadline; });
+  absl::StatusOr<sim::GoldenScript> golden = sim::promote(
+      job.file.recording, job.file.scenario, [deadline] { return Clock::now() < deadline; });
   if (!golden.ok())
     return usage_error(absl::StrCat(job.arguments.recording, ": ", golden.status().message()));
   golden->description = job.arguments.description;
@@ -69,7 +69,7 @@ int rewrite(const std::string& file, sim::GoldenScript& golden) {
 
 int rewrite(const std::string& file) {
   std::string text;
-  if (read_bytes(file, kGoldenBytesMax, &text) != 0) return usage_error(file + ": cannot be read");
+  if (read_bytes(file, kMaxGoldenBytes, &text) != 0) return usage_error(file + ": cannot be read");
   absl::StatusOr<sim::GoldenScript> golden = sim::read_golden(text);
   if (!golden.ok()) return usage_error(absl::StrCat(file, ": ", golden.status().message()));
   return run_in_subprocess(file, [&] { return rewrite(file, *golden); });
@@ -88,7 +88,7 @@ int promote(const PromoteArguments& arguments) {
   const std::string path_error = check_output_paths({arguments.recording}, {arguments.out});
   if (!path_error.empty()) return usage_error(path_error);
   PromoteJob job{arguments};
-  if (!parse_option("--seconds", arguments.seconds, 1, kSecondsMax, job.seconds)) return kExitUsage;
+  if (!parse_option("--seconds", arguments.seconds, 1, kMaxSeconds, job.seconds)) return kExitUsage;
   return run_in_subprocess(arguments.recording, [&] {
     absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "promote");
     if (!file.ok()) return usage_error(std::string(file.status().message()));

@@ -13,7 +13,7 @@ namespace {
 const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim ";
 const std::string kScenario = std::string(VORDB_SOURCE_DIR) + "/scenarios/one-node-crashes.json";
 const std::string kTinyRun =
-    R"( --set 'buckets=[{"name": "few", "type": "lww", "keys": 2}]' --set 'minimum.relevant=[]')"
+    R"( --set 'buckets=[{"name": "few", "type": "lww", "keys": 2}]' --set 'minimum.required_properties=[]')"
     R"( --set 'operations={"put": 1, "get": 1}' --set duration_ms=20 --set settle_ms=0)"
     R"( --set clients.count=1 --seed 3 )";
 

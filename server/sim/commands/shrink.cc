@@ -85,7 +85,7 @@ std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
   }
   absl::StrAppend(&text, shrunk.runs, " runs in ", std::llround(seconds), " s; ",
                   shrunk.is_minimal ? "minimal: no single fault or call can be removed"
-                                 : "not minimal: reached the time limit (--seconds)",
+                                    : "not minimal: reached the time limit (--seconds)",
                   "\n", timeline.text(job.arguments.out), command, "\n");
   return text;
 }
@@ -114,13 +114,13 @@ int run_job(const ShrinkJob& job) {
     return usage_error(job.arguments.recording + ": " + error);
   const sim::ShrinkSize before = size_of(first);
   ProgressPrinter progress(true);
-  const sim::ShrinkResult shrunk =
-      shrink_with_budget(std::move(first), job.budget,
-                    [&](const char* stage, const sim::ShrinkSize& size, uint64_t runs) {
-                      progress.show(absl::StrCat(stage, ": ", size.events, " events, ", size.faults,
-                                                 " faults, ", size.operations, " calls, ", runs,
-                                                 " runs, ", int(stopwatch.seconds()), " s"));
-                    });
+  const sim::ShrinkResult shrunk = shrink_with_budget(
+      std::move(first), job.budget,
+      [&](const char* stage, const sim::ShrinkSize& size, uint64_t runs) {
+        progress.show(absl::StrCat(stage, ": ", size.events, " events, ", size.faults, " faults, ",
+                                   size.operations, " calls, ", runs, " runs, ",
+                                   int(stopwatch.seconds()), " s"));
+      });
   progress.clear();
   const double seconds = stopwatch.seconds();
   if (const std::string error = write_shrunk_recording(shrunk, job.arguments.out); !error.empty())
@@ -130,8 +130,8 @@ int run_job(const ShrinkJob& job) {
 
 int shrink(const ShrinkArguments& arguments) {
   ShrinkBudget budget;
-  if (!parse_option("--seconds", arguments.seconds, 1, kSecondsMax, budget.seconds) ||
-      !parse_option("--jobs", arguments.jobs, 1, kJobsMax, budget.jobs))
+  if (!parse_option("--seconds", arguments.seconds, 1, kMaxSeconds, budget.seconds) ||
+      !parse_option("--jobs", arguments.jobs, 1, kMaxJobs, budget.jobs))
     return kExitUsage;
   const std::string path_error = check_output_paths({arguments.recording}, {arguments.out});
   if (!path_error.empty()) return usage_error(path_error);

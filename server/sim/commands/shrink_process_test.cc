@@ -53,7 +53,7 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation" *
   const std::string time_limit = " --seconds " + std::to_string(200 * kTimeoutScale);
   const Json json =
       json_of(run_command(kSim + "shrink " + file + " -o " + small + time_limit + " --json"), 0);
-  CHECK(json["property"] == "responds_in_time");
+  CHECK(json["property"] == "response_within_deadline");
   for (const char* measure : {"events", "decisions", "calls"})
     CHECK(json[measure]["after"].get<uint64_t>() * 10 <= json[measure]["before"].get<uint64_t>());
   CHECK(json["faults"]["after"] >= 1);
@@ -63,7 +63,7 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation" *
   CHECK(json["load_events"] < json["events"]["after"]);
   const auto timeline = json["timeline"].get<std::vector<std::string>>();
   REQUIRE(timeline.size() == json["timeline_lines"]);
-  CHECK(timeline.back().find("VIOLATED responds_in_time") != std::string::npos);
+  CHECK(timeline.back().find("VIOLATED response_within_deadline") != std::string::npos);
 
   const Json replayed = json_of(run_command(kSim + "replay " + small + " --json"), 1);
   CHECK(replayed["replay_is_same"] == true);
@@ -76,8 +76,8 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation" *
   const std::string same = dir.path() + "/same.rec";
   const ProgramResult text = run_command(kSim + "shrink " + small + " -o " + same + " --seconds 1");
   CHECK(text.exit_status == 0);
-  CHECK(text.out.find(": responds_in_time: client") != std::string::npos);
-  CHECK(text.out.find(" s  VIOLATED responds_in_time: client") != std::string::npos);
+  CHECK(text.out.find(": response_within_deadline: client") != std::string::npos);
+  CHECK(text.out.find(" s  VIOLATED response_within_deadline: client") != std::string::npos);
   CHECK(text.out.find("\nvordb-sim replay " + same + " --verbose\n") != std::string::npos);
   CHECK(json_of(run_command(kSim + "replay " + same + " --json"), 1)["replay_is_same"] == true);
 }

@@ -61,12 +61,12 @@ bool parse(const SwarmArguments& arguments, SwarmJob& job) {
     return fail(absl::StrCat("--seeds expects A..B with A <= B <= ", UINT64_MAX, ", not ",
                              arguments.seeds));
   if (!parse_shard(arguments.shard, job.seeds))
-    return fail(absl::StrCat("--shard expects i/n with 1 <= i <= n <= ", kShardsMax, ", not ",
+    return fail(absl::StrCat("--shard expects i/n with 1 <= i <= n <= ", kMaxShards, ", not ",
                              arguments.shard));
-  if (!parse_option("--jobs", arguments.jobs, 1, kJobsMax, job.jobs) ||
-      !parse_option("--timeout-seconds", arguments.timeout_seconds, 1, kSecondsMax,
+  if (!parse_option("--jobs", arguments.jobs, 1, kMaxJobs, job.jobs) ||
+      !parse_option("--timeout-seconds", arguments.timeout_seconds, 1, kMaxSeconds,
                     job.timeout_seconds) ||
-      !parse_option("--shrink-seconds", arguments.shrink_seconds, 0, kSecondsMax,
+      !parse_option("--shrink-seconds", arguments.shrink_seconds, 0, kMaxSeconds,
                     job.shrink_seconds))
     return false;
   for (const std::string& file : arguments.scenarios) {
@@ -92,9 +92,11 @@ absl::Status run_scenario_swarm(const SwarmArguments& arguments, const SwarmJob&
   absl::Status stored;
   if (state != nullptr) {
     std::string warning;
-    if (absl::Status status = state->begin_swarm(report.scenario, warning); !status.ok()) return status;
+    if (absl::Status status = state->begin_swarm(report.scenario, warning); !status.ok())
+      return status;
     if (!warning.empty()) std::cerr << "vordb-sim: " << warning << "\n";
-    if (absl::Status loaded = state->load(job.seeds, options.previous_results); !loaded.ok()) return loaded;
+    if (absl::Status loaded = state->load(job.seeds, options.previous_results); !loaded.ok())
+      return loaded;
     options.on_run = [&](std::string_view line) {
       if (stored.ok()) stored = state->store(line);
     };
@@ -103,7 +105,7 @@ absl::Status run_scenario_swarm(const SwarmArguments& arguments, const SwarmJob&
   if (state != nullptr && stored.ok()) stored = state->end_swarm(report.swarm.real_ms);
   if (!stored.ok())
     report.swarm.run_errors.push_back("cannot save results to the --state file: " +
-                                   std::string(stored.message()));
+                                      std::string(stored.message()));
   report.failures = failures_of(report.swarm);
   return absl::OkStatus();
 }
@@ -131,7 +133,8 @@ void report_failures(const SwarmArguments& arguments, const SwarmJob& job, Swarm
       if (!error.empty()) std::cerr << "vordb-sim: cannot save the failure: " << error << "\n";
     }
     if (!arguments.json)
-      std::cout << format_failure(failure, report.swarm.runs, report.replay_command(failure)) << std::flush;
+      std::cout << format_failure(failure, report.swarm.runs, report.replay_command(failure))
+                << std::flush;
   }
 }
 
@@ -202,9 +205,9 @@ void add_swarm(CommandLine& line) {
   command.option("--keep", arguments->keep,
                  "Save recordings of failures in this directory; '' disables this (default: "
                  "vordb-sim-failures)");
-  command.option(
-      "--shrink-seconds", arguments->shrink_seconds,
-      "Limit the shrinking of each saved failure to this many seconds; 0 disables it (default: 20)");
+  command.option("--shrink-seconds", arguments->shrink_seconds,
+                 "Limit the shrinking of each saved failure to this many seconds; 0 disables it "
+                 "(default: 20)");
   command.option("--markdown", arguments->markdown,
                  "Write a summary in GitHub Markdown to this file");
   command.flag("--json", arguments->json, "Print the results as JSON");

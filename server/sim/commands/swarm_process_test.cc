@@ -170,7 +170,8 @@ TEST_CASE("swarm processes: a crash of a worker is a violation, but an external 
     waitpid(process, &status, 0);
     CHECK(WEXITSTATUS(status) == (is_crash ? 1 : kNotRun));
     const bool is_violation =
-        read_file(out).find("seed 7: VIOLATION: the process was terminated by signal") != std::string::npos;
+        read_file(out).find("seed 7: VIOLATION: the process was terminated by signal") !=
+        std::string::npos;
     CHECK(is_violation == is_crash);
     const bool not_run = read_file(err).find("0 of 1 runs completed") != std::string::npos;
     CHECK(not_run == !is_crash);

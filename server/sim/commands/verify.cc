@@ -23,8 +23,8 @@ namespace vordb::server {
 
 namespace {
 
-constexpr uint64_t kSeedsMax = 1'000'000;
-constexpr size_t kLawsBytesMax = 1 << 20;
+constexpr uint64_t kMaxSeeds = 1'000'000;
+constexpr size_t kMaxLawsBytes = 1 << 20;
 constexpr uint64_t kExploreMemoryMb = 4096;
 
 struct VerifyArguments {
@@ -47,7 +47,7 @@ nlohmann::json prove_laws(const std::string& dir) {
       {{self.parent_path() / "vordb-proofs", "--all", "--json"}, out, dir + "/laws.txt", 0});
   std::string text;
   if ((result.code != kExitPass && result.code != kExitViolation) ||
-      read_bytes(out, kLawsBytesMax, &text) != 0)
+      read_bytes(out, kMaxLawsBytes, &text) != 0)
     return nullptr;
   return nlohmann::json::parse(text, nullptr, false);
 }
@@ -87,9 +87,9 @@ bool load_scenarios(const VerifyArguments& arguments, std::vector<SwarmReport>& 
 int verify(const VerifyArguments& arguments) {
   uint64_t seeds = 0, jobs = 0;
   ExploreLimits limits = {.memory_mb = kExploreMemoryMb};
-  if (!parse_option("--seeds", arguments.seeds, 1, kSeedsMax, seeds) ||
-      !parse_option("--jobs", arguments.jobs, 1, kJobsMax, jobs) ||
-      !parse_option("--states", arguments.states, 1, kStatesMax, limits.states))
+  if (!parse_option("--seeds", arguments.seeds, 1, kMaxSeeds, seeds) ||
+      !parse_option("--jobs", arguments.jobs, 1, kMaxJobs, jobs) ||
+      !parse_option("--states", arguments.states, 1, kMaxStates, limits.states))
     return kExitUsage;
   if (!arguments.out.ends_with(".md"))
     return usage_error("-o expects a file name that ends in .md, not " + arguments.out);
@@ -135,13 +135,15 @@ int verify(const VerifyArguments& arguments) {
   }
   int code = exit_code(evidence.reports);
   std::string text = summary_of(evidence.reports);
-  for (const Assurance& each : assurances_of(evidence.proof_results, evidence.searches, evidence.reports)) {
+  for (const Assurance& each :
+       assurances_of(evidence.proof_results, evidence.searches, evidence.reports)) {
     if (!each.is_violated) continue;
     code = kExitViolation;
     absl::StrAppend(&text, each.property, ": ", each.level, " by ", each.method, ", ",
                     each.evidence, "\n");
   }
-  absl::StrAppend(&text, arguments.out, ": ", sim::pluralize(coverage_gaps_of(evidence).size(), "coverage gap"), "\n");
+  absl::StrAppend(&text, arguments.out, ": ",
+                  sim::pluralize(coverage_gaps_of(evidence).size(), "coverage gap"), "\n");
   return print(text, code);
 }
 
@@ -149,9 +151,10 @@ int verify(const VerifyArguments& arguments) {
 
 void add_verify(CommandLine& line) {
   const auto arguments = std::make_shared<VerifyArguments>();
-  Subcommand command = line.add(
-      "verify", "Run the proofs, model checks and simulations, and generate the verification report",
-      [arguments] { return verify(*arguments); });
+  Subcommand command =
+      line.add("verify",
+               "Run the proofs, model checks and simulations, and generate the verification report",
+               [arguments] { return verify(*arguments); });
   command.option("-o,--out", arguments->out,
                  "Write the report to this .md file, and a .json version next to it (default: "
                  "docs/testing/report.md)");

@@ -15,7 +15,7 @@ namespace vordb::server {
 
 namespace {
 
-constexpr size_t kScenarioBytesMax = 1 << 20;
+constexpr size_t kMaxScenarioBytes = 1 << 20;
 
 using Override = std::pair<std::string, std::string>;
 
@@ -36,11 +36,11 @@ bool parse_set(const std::string& text, Override& out) {
 
 absl::StatusOr<sim::Scenario> read_scenario_file(const ScenarioArguments& arguments) {
   std::string text;
-  const int failure = read_bytes(arguments.file, kScenarioBytesMax, &text);
+  const int failure = read_bytes(arguments.file, kMaxScenarioBytes, &text);
   if (failure == EISDIR) return absl::InvalidArgumentError("is a directory, not a scenario file");
   if (failure == EFBIG)
     return absl::InvalidArgumentError(
-        absl::StrCat("exceeds the scenario size limit of ", kScenarioBytesMax, " bytes"));
+        absl::StrCat("exceeds the scenario size limit of ", kMaxScenarioBytes, " bytes"));
   if (failure != 0) return absl::NotFoundError("cannot be read");
   std::vector<Override> overrides;
   for (const std::string& set : arguments.overrides) {
@@ -97,7 +97,8 @@ std::string shell_quote(const std::string& text) {
 
 std::string run_command_line(const ScenarioArguments& scenario, uint64_t seed) {
   std::string line = absl::StrCat("vordb-sim run ", shell_quote(scenario.file), " --seed ", seed);
-  for (const std::string& set : scenario.overrides) absl::StrAppend(&line, " --set ", shell_quote(set));
+  for (const std::string& set : scenario.overrides)
+    absl::StrAppend(&line, " --set ", shell_quote(set));
   return line;
 }
 

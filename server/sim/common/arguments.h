@@ -36,8 +36,8 @@ std::string shell_quote(const std::string& text);
 // Returns the command line that reproduces this run.
 std::string run_command_line(const ScenarioArguments& scenario, uint64_t seed);
 
-inline constexpr uint64_t kJobsMax = 256;
-inline constexpr uint64_t kSecondsMax = 1'000'000;
+inline constexpr uint64_t kMaxJobs = 256;
+inline constexpr uint64_t kMaxSeconds = 1'000'000;
 
 // Parses the value of `option` as a number in [low, high]. Prints a usage error and returns false
 // if it is invalid.

@@ -9,14 +9,14 @@
 namespace vordb::server {
 
 std::string commit_of(const std::string& source, const std::string& dir) {
-  constexpr size_t kHashMax = 100;
+  constexpr size_t kMaxHash = 100;
   std::error_code error;
   std::filesystem::create_directories(dir, error);
   const std::string out = dir + "/commit";
   const CommandResult end =
       execute({{"git", "-C", source, "rev-parse", "HEAD"}, out, dir + "/git.log"});
   std::string hash;
-  if (end.code != 0 || read_bytes(out, kHashMax, &hash) != 0) return "";
+  if (end.code != 0 || read_bytes(out, kMaxHash, &hash) != 0) return "";
   return hash.substr(0, hash.find('\n'));
 }
 

@@ -83,8 +83,8 @@ pid_t fork_child() {
 ProcessExit classify_exit(int wait_status) {
   if (WIFSIGNALED(wait_status)) {
     const int signal = WTERMSIG(wait_status);
-    return {is_crash_signal(signal),
-            absl::StrCat("the process was terminated by signal ", signal, " (", strsignal(signal), ")")};
+    return {is_crash_signal(signal), absl::StrCat("the process was terminated by signal ", signal,
+                                                  " (", strsignal(signal), ")")};
   }
   // A worker exits with kExitNotRun if it cannot continue. Any other exit is unexpected.
   const int status = WEXITSTATUS(wait_status);

@@ -15,19 +15,22 @@ constexpr uint64_t kLineMs = 5000;
 }  // namespace
 
 std::string progress_bar(const ProgressStats& stats) {
-  const double share = stats.requested_runs == 0 ? 1 : double(stats.runs) / double(stats.requested_runs);
+  const double share =
+      stats.requested_runs == 0 ? 1 : double(stats.runs) / double(stats.requested_runs);
   const size_t full = size_t(share * double(kWidth));
   std::string text = absl::StrCat("[", std::string(full, '#'), std::string(kWidth - full, '.'),
                                   "] ", stats.runs, " of ", stats.requested_runs, " runs");
   if (stats.failed_runs > 0) absl::StrAppend(&text, ", ", stats.failed_runs, " failed");
   if (stats.new_runs == 0 || stats.runs >= stats.requested_runs) return text;
   const double each_ms = double(stats.elapsed_ms) / double(stats.new_runs);
-  absl::StrAppend(&text, ", ", uint64_t(each_ms * double(stats.requested_runs - stats.runs) / 1000) + 1,
+  absl::StrAppend(&text, ", ",
+                  uint64_t(each_ms * double(stats.requested_runs - stats.runs) / 1000) + 1,
                   " s left");
   return text;
 }
 
-ProgressPrinter::ProgressPrinter(bool enabled) : enabled_(enabled), is_terminal_(isatty(STDERR_FILENO) == 1) {}
+ProgressPrinter::ProgressPrinter(bool enabled)
+    : enabled_(enabled), is_terminal_(isatty(STDERR_FILENO) == 1) {}
 
 void ProgressPrinter::show(const ProgressStats& stats) {
   if (!enabled_) return;

@@ -10,7 +10,7 @@
 namespace vordb::server {
 
 namespace {
-constexpr size_t kRecordingBytesMax = size_t{1} << 30;
+constexpr size_t kMaxRecordingBytes = size_t{1} << 30;
 }
 
 absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
@@ -18,10 +18,10 @@ absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
     return absl::InvalidArgumentError(absl::StrCat(file, ": ", parts...));
   };
   std::string bytes;
-  const int failure = read_bytes(file, kRecordingBytesMax, &bytes);
+  const int failure = read_bytes(file, kMaxRecordingBytes, &bytes);
   if (failure == EISDIR) return invalid("is a directory, not a recording");
   if (failure == EFBIG)
-    return invalid("exceeds the recording size limit of ", kRecordingBytesMax, " bytes");
+    return invalid("exceeds the recording size limit of ", kMaxRecordingBytes, " bytes");
   if (failure != 0) return invalid("cannot be read");
   absl::StatusOr<sim::Recording> recording = sim::read_recording(bytes);
   if (!recording.ok()) return invalid(recording.status().message());
@@ -39,8 +39,7 @@ absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::strin
   absl::StatusOr<RecordingFile> loaded = load_recording(file);
   if (!loaded.ok() || !loaded->exploration) return loaded;
   return absl::InvalidArgumentError(absl::StrCat(
-      file, " is a counterexample from `vordb-sim explore ",
-      std::string(loaded->exploration->name),
+      file, " is a counterexample from `vordb-sim explore ", std::string(loaded->exploration->name),
       "`; replay, report and export support counterexamples, but ", command, " does not"));
 }
 

@@ -10,7 +10,7 @@
 namespace vordb::server {
 
 namespace {
-constexpr off_t kBytesMax = 1 << 16;
+constexpr off_t kMaxBytes = 1 << 16;
 }
 
 StderrCapture StderrCapture::create() {
@@ -23,8 +23,7 @@ StderrCapture::~StderrCapture() {
   if (fd_ >= 0) close(fd_);
 }
 
-StderrCapture::StderrCapture(StderrCapture&& other) noexcept
-    : fd_(std::exchange(other.fd_, -1)) {}
+StderrCapture::StderrCapture(StderrCapture&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
 
 StderrCapture& StderrCapture::operator=(StderrCapture&& other) noexcept {
   std::swap(fd_, other.fd_);
@@ -36,7 +35,7 @@ bool StderrCapture::redirect_stderr() const { return dup2(fd_, STDERR_FILENO) >=
 std::string StderrCapture::text() const {
   struct stat found;
   if (fd_ < 0 || fstat(fd_, &found) != 0) return "";
-  std::string text(size_t(std::min(found.st_size, kBytesMax)), '\0');
+  std::string text(size_t(std::min(found.st_size, kMaxBytes)), '\0');
   const ssize_t got = pread(fd_, text.data(), text.size(), found.st_size - off_t(text.size()));
   text.resize(size_t(std::max<ssize_t>(got, 0)));
   return text;

@@ -89,7 +89,8 @@ void add_samples(const std::vector<SwarmReport>& swarms, Property property,
   }
   if (relevant == 0) return;
   assurances.push_back({to_string(property), "simulation", violated > 0 ? "VIOLATED" : "sampled",
-                        absl::StrCat(sim::pluralize(relevant, "relevant check"), " in ", sim::pluralize(runs, "run")),
+                        absl::StrCat(sim::pluralize(relevant, "relevant check"), " in ",
+                                     sim::pluralize(runs, "run")),
                         violated > 0});
 }
 

@@ -43,11 +43,11 @@ TEST_CASE("assurance: the methods of each property are listed strongest first") 
                                                search_of("write-read", true, false)};
   CHECK(lines_of(assurances_of(laws, searches, {swarm, swarm})) ==
         std::vector<std::string>{
-            "cluster_settles, model checking: complete: all interleavings within bounds, write",
-            ("cluster_settles, model checking: complete: at most 1 deviation from the default "
+            "cluster_convergence, model checking: complete: all interleavings within bounds, write",
+            ("cluster_convergence, model checking: complete: at most 1 deviation from the default "
              "schedule, move"),
-            "cluster_settles, model checking: incomplete, write-read",
-            "cluster_settles, simulation: sampled, 8 relevant checks in 10 runs",
+            "cluster_convergence, model checking: incomplete, write-read",
+            "cluster_convergence, simulation: sampled, 8 relevant checks in 10 runs",
             ("converged, proofs: proved for all values, set-commutative, "
              "set-idempotent (2 mutations)")});
 }
@@ -59,7 +59,7 @@ TEST_CASE("assurance: a violation found by any method is reported for its proper
   swarm.swarm.properties[size_t(sim::Property::kConverged)] = {10, 4, 1};
   CHECK(lines_of(assurances_of(nlohmann::json::array({law("set-commutative", false)}), {search},
                                {swarm})) ==
-        std::vector<std::string>{"cluster_settles, model checking: VIOLATED, write !",
+        std::vector<std::string>{"cluster_convergence, model checking: VIOLATED, write !",
                                  "converged, proofs: VIOLATED, set-commutative !",
                                  "converged, simulation: VIOLATED, 4 relevant checks in 0 runs !"});
 }

@@ -29,9 +29,9 @@ struct EvidenceTotals {
         properties[i].failed_checks += swarm.properties[i].failed_checks;
       }
       for (size_t i = 0; i < hits.size(); ++i) hits[i] += swarm.faults[i].hits;
-      for (size_t i = 0; i < fired.size(); ++i) fired[i] += swarm.sites[i].fire_count;
+      for (size_t i = 0; i < fired.size(); ++i) fired[i] += swarm.fault_points[i].fire_count;
       add(crash_points, swarm.crash_points_reached);
-      add(aimed_crashes, swarm.crash_point_hits);
+      add(targeted_crashes, swarm.crash_point_hits);
       add(injected, swarm.disk_faults_injected);
       add(seen, swarm.disk_faults_hit);
       messages.add(swarm.messages);
@@ -40,9 +40,9 @@ struct EvidenceTotals {
 
   std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kPropertyCount);
   std::vector<uint64_t> hits = std::vector<uint64_t>(sim::kFaultKinds);
-  std::vector<uint64_t> fired = std::vector<uint64_t>(sim::site_count());
+  std::vector<uint64_t> fired = std::vector<uint64_t>(sim::fault_point_count());
   std::vector<uint64_t> crash_points = std::vector<uint64_t>(sim::kCrashPoints);
-  std::vector<uint64_t> aimed_crashes = std::vector<uint64_t>(sim::kCrashPoints);
+  std::vector<uint64_t> targeted_crashes = std::vector<uint64_t>(sim::kCrashPoints);
   std::vector<uint64_t> injected = std::vector<uint64_t>(sim::kDiskFaults);
   std::vector<uint64_t> seen = std::vector<uint64_t>(sim::kDiskFaults);
   sim::MessageCoverage messages;
@@ -65,7 +65,8 @@ std::string scenarios_where(const std::vector<SwarmReport>& reports,
   return absl::StrJoin(names, ", ");
 }
 
-std::vector<std::string> mutants_killed_by(const VerificationResults& evidence, const std::string& property) {
+std::vector<std::string> mutants_killed_by(const VerificationResults& evidence,
+                                           const std::string& property) {
   return evidence.mutants ? evidence.mutants->killed_by(property) : std::vector<std::string>();
 }
 
@@ -86,7 +87,8 @@ void add_runs(std::string& out, const VerificationResults& evidence) {
   }
 }
 
-void add_properties(std::string& out, const VerificationResults& evidence, const EvidenceTotals& totals) {
+void add_properties(std::string& out, const VerificationResults& evidence,
+                    const EvidenceTotals& totals) {
   out +=
       "\n## Properties\n\nA property is evaluated whenever the state that it covers may have "
       "changed. A check is *relevant* if the covered situation actually occurred, so that a bug "
@@ -97,17 +99,19 @@ void add_properties(std::string& out, const VerificationResults& evidence, const
     const auto property = sim::Property(i);
     if (is_canary(property)) continue;
     const sim::PropertyCount& count = totals.properties[size_t(i)];
-    absl::StrAppend(
-        &out, "| `", to_string(property), "` | ", sim::description_of(property), " | ",
-        count.checks, " | ", count.relevant_checks, " | ",
-        scenarios_where(
-            evidence.reports,
-            [i](const SwarmResult& swarm) { return swarm.properties[size_t(i)].relevant_checks > 0; }),
-        " | ", absl::StrJoin(mutants_killed_by(evidence, to_string(property)), ", "), " |\n");
+    absl::StrAppend(&out, "| `", to_string(property), "` | ", sim::description_of(property), " | ",
+                    count.checks, " | ", count.relevant_checks, " | ",
+                    scenarios_where(evidence.reports,
+                                    [i](const SwarmResult& swarm) {
+                                      return swarm.properties[size_t(i)].relevant_checks > 0;
+                                    }),
+                    " | ", absl::StrJoin(mutants_killed_by(evidence, to_string(property)), ", "),
+                    " |\n");
   }
 }
 
-void add_faults(std::string& out, const VerificationResults& evidence, const EvidenceTotals& totals) {
+void add_faults(std::string& out, const VerificationResults& evidence,
+                const EvidenceTotals& totals) {
   out +=
       "\n## Faults\n\nThe faults are described in the [fault model](fault-model.md).\n\n"
       "| fault | hits | scenarios |\n|---|---:|---|\n";
@@ -120,16 +124,16 @@ void add_faults(std::string& out, const VerificationResults& evidence, const Evi
   out += "\n| crash point | reached | crashes |\n|---|---:|---:|\n";
   for (size_t i = 0; i < totals.crash_points.size(); ++i)
     absl::StrAppend(&out, "| ", to_string(sim::CrashPoint(i)), " | ", totals.crash_points[i], " | ",
-                    totals.aimed_crashes[i], " |\n");
+                    totals.targeted_crashes[i], " |\n");
   out += "\n| disk fault | injected | affected a read |\n|---|---:|---:|\n";
   for (size_t i = 0; i < totals.injected.size(); ++i)
     absl::StrAppend(&out, "| ", to_string(sim::DiskFault(i)), " | ", totals.injected[i], " | ",
                     totals.seen[i], " |\n");
   const size_t unfired = size_t(std::count(totals.fired.begin(), totals.fired.end(), 0));
-  absl::StrAppend(&out, "\nOf the ", sim::site_count(), " fault points (`core/env/buggify.h`), ",
-                  sim::site_count() - unfired, " fired, ",
-                  std::accumulate(totals.fired.begin(), totals.fired.end(), uint64_t{0}),
-                  " times in total.\n");
+  absl::StrAppend(
+      &out, "\nOf the ", sim::fault_point_count(), " fault points (`core/env/buggify.h`), ",
+      sim::fault_point_count() - unfired, " fired, ",
+      std::accumulate(totals.fired.begin(), totals.fired.end(), uint64_t{0}), " times in total.\n");
 }
 
 void add_mutant_results(std::string& out, const std::optional<MutantReport>& report) {
@@ -172,7 +176,7 @@ std::vector<std::string> coverage_gaps_of(const VerificationResults& evidence) {
       gaps.push_back(absl::StrCat("fault ", to_string(sim::FaultKind(i)), ": never took effect"));
   }
   for (size_t i = 0; i < totals.crash_points.size(); ++i) {
-    if (totals.aimed_crashes[i] == 0)
+    if (totals.targeted_crashes[i] == 0)
       gaps.push_back(
           absl::StrCat("crash point ", to_string(sim::CrashPoint(i)), ": no crash was injected"));
   }
@@ -183,7 +187,7 @@ std::vector<std::string> coverage_gaps_of(const VerificationResults& evidence) {
   }
   for (size_t i = 0; i < totals.fired.size(); ++i) {
     if (totals.fired[i] == 0)
-      gaps.push_back(absl::StrCat("fault point ", sim::site_name(i), ": never fired"));
+      gaps.push_back(absl::StrCat("fault point ", sim::fault_point_name(i), ": never fired"));
   }
   for (const std::string& uncovered : uncovered_messages(totals.messages))
     gaps.push_back(uncovered);
@@ -231,13 +235,13 @@ std::string markdown_of(const VerificationResults& evidence) {
 }
 
 std::string json_of(const VerificationResults& evidence) {
-  Json out = {
-      {"commit", evidence.commit},
-      {"command", evidence.command},
-      {"swarms", Json::array()},
-      {"gaps", coverage_gaps_of(evidence)},
-      {"assurance", json_of(assurances_of(evidence.proof_results, evidence.searches, evidence.reports))},
-      {"mutants", evidence.mutants ? json_of(*evidence.mutants) : Json()}};
+  Json out = {{"commit", evidence.commit},
+              {"command", evidence.command},
+              {"swarms", Json::array()},
+              {"gaps", coverage_gaps_of(evidence)},
+              {"assurance",
+               json_of(assurances_of(evidence.proof_results, evidence.searches, evidence.reports))},
+              {"mutants", evidence.mutants ? json_of(*evidence.mutants) : Json()}};
   for (const SwarmReport& report : evidence.reports) {
     Json swarm = json_of(report);
     swarm.erase("seeds");

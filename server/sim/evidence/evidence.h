@@ -20,7 +20,7 @@ struct VerificationResults {
   std::string command;  // command line that generated the report
   std::vector<SwarmReport> reports;
   std::vector<SearchOutcome> searches;
-  nlohmann::json proof_results;  // output of `vordb-proofs --json`; null: not run
+  nlohmann::json proof_results;         // output of `vordb-proofs --json`; null: not run
   std::optional<MutantReport> mutants;  // empty: mutation testing was not run
 };
 

@@ -25,7 +25,7 @@ SwarmReport report_of(const std::string& name, Property relevant) {
   report.swarm.faults[size_t(sim::FaultKind::kCrash)].hits = 4;
   report.swarm.crash_point_hits[size_t(sim::CrashPoint::kBatchDurable)] = 3;
   report.swarm.disk_faults_hit[0] = 1;
-  report.swarm.sites[sim::index_of(VnodeSite::kDuplicateAck)].fire_count = 5;
+  report.swarm.fault_points[sim::index_of(VnodeFaultPoint::kDuplicateAck)].fire_count = 5;
   return report;
 }
 
@@ -36,7 +36,7 @@ VerificationResults sample_evidence() {
   evidence.reports = {report_of("one", Property::kWriteDurability),
                       report_of("two", Property::kConverged)};
   const CheckResult kill = {
-      "scenario one", MutantVerdict::kKilled, "seed 9", "acked_durable", 9, 3};
+      "scenario one", MutantVerdict::kKilled, "seed 9", "write_durability", 9, 3};
   evidence.mutants = MutantReport{
       .commit = "def",
       .mutants = {{.name = "early_ack", .checks = {kill, {"explore one"}}},
@@ -77,13 +77,13 @@ TEST_CASE("evidence: each coverage gap is listed by name") {
   CHECK(has_gap("property restarts: never exercised"));
   CHECK(!has_gap("property converged: never exercised"));
   CHECK(has_gap("property converged: not violated by any mutant"));
-  CHECK(!has_gap("property acked_durable: not violated by any mutant"));
+  CHECK(!has_gap("property write_durability: not violated by any mutant"));
   CHECK(has_gap("fault pause: never took effect"));
   CHECK(!has_gap("fault crash: never took effect"));
   CHECK(has_gap("crash point starting: no crash was injected"));
   CHECK(!has_gap("crash point durable: no crash was injected"));
-  CHECK(has_gap("fault point reads_twice: never fired"));
-  CHECK(!has_gap("fault point acks_twice: never fired"));
+  CHECK(has_gap("fault point duplicate_read: never fired"));
+  CHECK(!has_gap("fault point duplicate_ack: never fired"));
   CHECK(!has_gap("mutant early_ack: killed"));
   CHECK(has_gap("mutant hidden: survived"));
   CHECK(has_gap("mutant pending: not run"));
@@ -99,8 +99,8 @@ TEST_CASE("evidence: each coverage gap is listed by name") {
 }
 
 TEST_CASE("evidence: summary columns stay aligned with non-ASCII scenario names") {
-  const std::string summary = summary_of(
-      {report_of("plain", Property::kWriteDurability), report_of("日本語", Property::kWriteDurability)});
+  const std::string summary = summary_of({report_of("plain", Property::kWriteDurability),
+                                          report_of("日本語", Property::kWriteDurability)});
   const size_t plain = summary.find("plain" + std::string(20, ' ') + "PASS");
   CHECK(plain != std::string::npos);
   CHECK_MESSAGE(summary.find("日本語" + std::string(19, ' ') + "PASS") != std::string::npos,

@@ -21,7 +21,7 @@ namespace {
 
 using CheckKind = MutantCheck::Kind;
 
-constexpr size_t kPatchBytesMax = 1 << 20;
+constexpr size_t kMaxPatchBytes = 1 << 20;
 constexpr const char* kHistoriesFilter = "histories of three owners: long run *";
 
 template <typename... Parts>
@@ -29,7 +29,7 @@ absl::Status malformed(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat(parts...));
 }
 
-absl::Status parse_red(const std::string& text, Mutant& mutant) {
+absl::Status parse_check_header(const std::string& text, Mutant& mutant) {
   const std::vector<std::string> words = absl::StrSplit(text, ' ', absl::SkipEmpty());
   const std::string kind = words.size() >= 2 ? words[0] : "";
   uint64_t walks = 0;
@@ -44,7 +44,7 @@ absl::Status parse_red(const std::string& text, Mutant& mutant) {
     mutant.checks.push_back({CheckKind::kRandomWalks, text, "sim_test", words[1],
                              absl::StrCat("* ", words[1], ":*"), walks});
   } else {
-    return malformed("Red: invalid check \"", text,
+    return malformed("Check: invalid check \"", text,
                      "\"; expected core_test, sim_test or properties_test with a filter, "
                      "\"proofs LAW\", \"explore MODEL\" or \"walks MODEL COUNT\"");
   }
@@ -73,20 +73,21 @@ absl::Status parse_properties(const std::string& text, Mutant& mutant) {
     absl::StripAsciiWhitespace(&name);
     if (name != kAbortProperty && !sim::find_property(name).has_value())
       return malformed("Property: unknown property \"", name,
-                       "\"; expected a name from sim/checkers/findings.h or \"", kAbortProperty, "\"");
+                       "\"; expected a name from sim/checkers/findings.h or \"", kAbortProperty,
+                       "\"");
   }
   return absl::OkStatus();
 }
 
 absl::Status parse_header(const std::string& name, const std::string& text, Mutant& mutant) {
-  if (name == "Red") return parse_red(text, mutant);
+  if (name == "Check") return parse_check_header(text, mutant);
   if (name == "Scenario") return parse_scenario(text, mutant);
   if (name == "Property") return parse_properties(text, mutant);
   if (name == "Rule") {
     mutant.rule = text;
   } else if (name != "Histories") {
     return malformed("unknown header \"", name,
-                     "\"; expected Rule, Red, Histories, Scenario or Property");
+                     "\"; expected Rule, Check, Histories, Scenario or Property");
   } else if (!text.starts_with("none, ")) {
     mutant.checks.push_back(
         {CheckKind::kHistories, "histories " + text, "sim_test", text, kHistoriesFilter});
@@ -112,14 +113,15 @@ absl::StatusOr<Mutant> parse_mutant(const std::string& name, std::string_view pa
     }
     const std::pair<std::string, std::string> header =
         absl::StrSplit(line, absl::MaxSplits(": ", 1));
-    if (!headers.insert(header.first).second && header.first != "Red")
+    if (!headers.insert(header.first).second && header.first != "Check")
       return malformed("duplicate header \"", header.first, "\"");
     if (const absl::Status status = parse_header(header.first, header.second, mutant); !status.ok())
       return status;
   }
   if (mutant.files.empty()) return malformed("missing diff; append the output of `git diff`");
   if (mutant.rule.empty()) return malformed("missing header \"Rule\"");
-  if (mutant.checks.empty()) return malformed("the patch lists no check; add a Red, Histories or Scenario header");
+  if (mutant.checks.empty())
+    return malformed("the patch lists no check; add a Check, Histories or Scenario header");
   if (headers.contains("Scenario") != headers.contains("Property"))
     return malformed("the Scenario and Property headers must be used together");
   std::stable_sort(mutant.checks.begin(), mutant.checks.end(),
@@ -145,7 +147,7 @@ absl::StatusOr<std::vector<Mutant>> load_mutants(const std::string& source) {
   for (const std::string& name : names) {
     const std::string path = patch_path(source, name);
     std::string patch;
-    if (read_bytes(path, kPatchBytesMax, &patch) != 0)
+    if (read_bytes(path, kMaxPatchBytes, &patch) != 0)
       return absl::NotFoundError("cannot read " + path);
     absl::StatusOr<Mutant> mutant = parse_mutant(name, patch);
     if (!mutant.ok()) return malformed(path, ": ", mutant.status().message());

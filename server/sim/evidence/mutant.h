@@ -2,16 +2,16 @@
 // unified diff name the checks that must detect ("kill") it:
 //
 //   Rule: TEXT                        the rule that the patch breaks
-//   Red: PROGRAM FILTER               test cases of core_test, sim_test or properties_test
-//   Red: proofs LAW                   a theorem that vordb-proofs checks
-//   Red: explore MODEL                model checking of a small cluster configuration
-//   Red: walks MODEL COUNT            COUNT random paths through its states, from seed 1
+//   Check: PROGRAM FILTER               test cases of core_test, sim_test or properties_test
+//   Check: proofs LAW                   a theorem that vordb-proofs checks
+//   Check: explore MODEL                model checking of a small cluster configuration
+//   Check: walks MODEL COUNT            COUNT random paths through its states, from seed 1
 //   Histories: PROFILE                randomized tests of the vnodes (replicas), from seed 1
 //   Histories: none, REASON           a comment: those tests cannot detect the defect
 //   Scenario: NAME [KEY=VALUE...]     simulator runs with new seeds
 //   Property: NAME[, NAME...]         the first violation of such a run must be one of these
 //
-// Only "Red:" may be repeated.
+// Only "Check:" may be repeated.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +43,7 @@ struct MutantCheck {
   Kind kind = Kind::kUnitTest;
   std::string name;         // for reports, such as "explore write-read"
   std::string target;       // the build target that runs the check
-  std::string subject;  // the LAW, MODEL, PROFILE or scenario NAME of the header
+  std::string subject;      // the LAW, MODEL, PROFILE or scenario NAME of the header
   std::string test_filter;  // doctest filter; empty if `target` is not a test program
   uint64_t walks = 0;       // kRandomWalks only
 };

@@ -23,11 +23,11 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr size_t kSourceFileBytesMax = 64 << 20;
+constexpr size_t kMaxSourceFileBytes = 64 << 20;
 
 std::string contents_or_empty(const std::string& file) {
   std::string text;
-  return read_bytes(file, kSourceFileBytesMax, &text) == 0 ? text : "";
+  return read_bytes(file, kMaxSourceFileBytes, &text) == 0 ? text : "";
 }
 
 // Returns the first line that reports an error, or else the last line.
@@ -122,7 +122,8 @@ absl::Status MutantBuilder::open() {
   if (lock_fd_ < 0) return absl::InternalError("cannot create " + work_directory_ + "/lock");
   if (flock(lock_fd_, LOCK_EX | LOCK_NB) != 0) {
     std::cerr << "mutants: waiting for another run to release " << work_directory_ << std::endl;
-    if (flock(lock_fd_, LOCK_EX) != 0) return absl::InternalError("cannot lock " + work_directory_ + "/lock");
+    if (flock(lock_fd_, LOCK_EX) != 0)
+      return absl::InternalError("cannot lock " + work_directory_ + "/lock");
   }
   return update_copy();
 }
@@ -151,7 +152,8 @@ absl::Status MutantBuilder::update_copy() {
 
 absl::Status MutantBuilder::run_patch(const Mutant& mutant, bool dry_run) const {
   // Without --forward, --batch would reverse a patch whose change is already present.
-  std::vector<std::string> argv = {"patch", "-d", source_copy_, "-i", patch_path(source_copy_, mutant.name)};
+  std::vector<std::string> argv = {"patch", "-d", source_copy_, "-i",
+                                   patch_path(source_copy_, mutant.name)};
   argv.insert(argv.end(), {"-p1", "--batch", "--forward", "--no-backup-if-mismatch", "-r", "-"});
   if (dry_run) argv.emplace_back("--dry-run");
   return run_tool("patch does not apply", argv, work_directory_ + "/patch.log");
@@ -170,15 +172,17 @@ absl::Status MutantBuilder::revert() {
 
 absl::Status MutantBuilder::build(const std::string& target) {
   if (!is_configured_) {
-    absl::Status status = run_tool("cmake failed", {"cmake", "-S", source_copy_, "--preset", "mutants"},
-                                   work_directory_ + "/configure.log");
+    absl::Status status =
+        run_tool("cmake failed", {"cmake", "-S", source_copy_, "--preset", "mutants"},
+                 work_directory_ + "/configure.log");
     if (!status.ok()) return status;
     is_configured_ = true;
   }
   // Not `cmake --build`: only a direct child is killed together with this process.
-  return run_tool("build failed",
-                  {"ninja", "-C", source_copy_ + "/build/mutants", "-j", absl::StrCat(jobs_), target},
-                  work_directory_ + "/build.log");
+  return run_tool(
+      "build failed",
+      {"ninja", "-C", source_copy_ + "/build/mutants", "-j", absl::StrCat(jobs_), target},
+      work_directory_ + "/build.log");
 }
 
 absl::Status MutantBuilder::check_patch(const Mutant& mutant) {

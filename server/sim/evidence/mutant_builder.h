@@ -54,8 +54,8 @@ class MutantBuilder {
   int lock_fd_ = -1;
   uint64_t source_hash_ = 0;
   bool is_configured_ = false;
-  std::set<std::string> baselines_;               // targets that have a baseline program
-  std::string applied_mutant_;                           // name of the mutant in the copy, if any
+  std::set<std::string> baselines_;                    // targets that have a baseline program
+  std::string applied_mutant_;                         // name of the mutant in the copy, if any
   std::map<std::string, std::string> original_files_;  // path -> contents before the last patch
 };
 

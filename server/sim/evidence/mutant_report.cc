@@ -54,9 +54,10 @@ size_t MutantReport::count(MutantVerdict verdict) const {
 }
 
 std::string MutantReport::summary() const {
-  return absl::StrCat(sim::pluralize(mutants.size(), "mutant"), ": ", count(MutantVerdict::kKilled), " killed, ",
-                      count(MutantVerdict::kSurvived), " survived, ", count(MutantVerdict::kNotRun),
-                      " not run, ", count(MutantVerdict::kError), " with errors");
+  return absl::StrCat(sim::pluralize(mutants.size(), "mutant"), ": ", count(MutantVerdict::kKilled),
+                      " killed, ", count(MutantVerdict::kSurvived), " survived, ",
+                      count(MutantVerdict::kNotRun), " not run, ", count(MutantVerdict::kError),
+                      " with errors");
 }
 
 std::vector<std::string> MutantReport::killed_by(const std::string& property) const {
@@ -85,9 +86,9 @@ std::string to_string(MutantVerdict verdict) { return nlohmann::json(verdict).ge
 nlohmann::json json_of(const MutantReport& report) { return report; }
 
 absl::StatusOr<MutantReport> read_mutant_report(const std::string& path) {
-  constexpr size_t kBytesMax = 16 << 20;
+  constexpr size_t kMaxBytes = 16 << 20;
   std::string text;
-  if (read_bytes(path, kBytesMax, &text) != 0) return absl::NotFoundError("cannot read " + path);
+  if (read_bytes(path, kMaxBytes, &text) != 0) return absl::NotFoundError("cannot read " + path);
   try {
     return nlohmann::json::parse(text).get<MutantReport>();
   } catch (const nlohmann::json::exception& error) {

@@ -19,13 +19,13 @@ namespace vordb::server {
 
 namespace {
 
-constexpr uint64_t kHistoriesMax = 20'000;
-constexpr uint64_t kSeedBatchMax = 160;
+constexpr uint64_t kMaxHistories = 20'000;
+constexpr uint64_t kMaxSeedBatch = 160;
 // A search stops after this many violations of properties that the patch does not name.
-constexpr uint64_t kUnexpectedViolationsMax = 20;
+constexpr uint64_t kMaxUnexpectedViolations = 20;
 constexpr double kCheckTimeoutSeconds = 600;
 constexpr double kHistoriesTimeoutSeconds = 1800;
-constexpr size_t kCheckOutputBytesMax = 256 << 20;
+constexpr size_t kMaxCheckOutputBytes = 256 << 20;
 
 struct CheckOutput {
   CommandResult end;
@@ -51,8 +51,8 @@ CheckOutput run_logged(const MutantSearchOptions& search, const std::vector<std:
   const Stopwatch stopwatch;
   CheckOutput output{execute({argv, log + ".out", log + ".err", timeout_seconds})};
   output.timed_out = stopwatch.seconds() >= timeout_seconds;
-  read_bytes(log + ".out", kCheckOutputBytesMax, &output.out);
-  read_bytes(log + ".err", kCheckOutputBytesMax, &output.err);
+  read_bytes(log + ".out", kMaxCheckOutputBytes, &output.out);
+  read_bytes(log + ".err", kMaxCheckOutputBytes, &output.err);
   return output;
 }
 
@@ -74,7 +74,7 @@ CheckOutput run_fixed_check(const MutantCheck& check, const MutantSearchOptions&
           search,
           {"env", "VORDB_HISTORY_PROFILE=" + check.subject,
            absl::StrCat("VORDB_HISTORY_SEED=", history != 0 ? history : 1),
-           absl::StrCat("VORDB_HISTORIES=", history != 0 ? 1 : kHistoriesMax), program, filter},
+           absl::StrCat("VORDB_HISTORIES=", history != 0 ? 1 : kMaxHistories), program, filter},
           kHistoriesTimeoutSeconds);
     default:
       return run_logged(search, {program, filter});
@@ -114,8 +114,8 @@ CheckResult evaluate_fixed_check(const MutantCheck& check, const MutantSearchOpt
 
 // Returns the command line `program command SCENARIO options... --set ...`.
 std::vector<std::string> scenario_argv(const Mutant& mutant, const MutantCheck& check,
-                                       const MutantSearchOptions& search, const std::string& program,
-                                       const char* command,
+                                       const MutantSearchOptions& search,
+                                       const std::string& program, const char* command,
                                        const std::vector<std::string>& options) {
   std::vector<std::string> argv = {
       program, command, absl::StrCat(search.source, "/scenarios/", check.subject, ".json")};
@@ -145,8 +145,8 @@ CheckResult search_seeds(const Mutant& mutant, const MutantCheck& check,
   uint64_t runs = 0, unexpected = 0, first = search.first_seed;
   std::set<std::string> unexpected_properties;
   // Most mutants fail within a few seeds, so batches start small.
-  for (uint64_t batch = search.jobs; unexpected < kUnexpectedViolationsMax;
-       first += batch, batch = std::min(2 * batch, kSeedBatchMax)) {
+  for (uint64_t batch = search.jobs; unexpected < kMaxUnexpectedViolations;
+       first += batch, batch = std::min(2 * batch, kMaxSeedBatch)) {
     const double remaining = double(search.seconds) - stopwatch.seconds();
     if (remaining <= 0) break;
     const CheckOutput output =
@@ -180,7 +180,8 @@ CheckResult search_seeds(const Mutant& mutant, const MutantCheck& check,
 
 }  // namespace
 
-CheckResult run_check(const Mutant& mutant, const MutantCheck& check, const MutantSearchOptions& search) {
+CheckResult run_check(const Mutant& mutant, const MutantCheck& check,
+                      const MutantSearchOptions& search) {
   return check.kind == MutantCheck::Kind::kScenario ? search_seeds(mutant, check, search)
                                                     : evaluate_fixed_check(check, search);
 }
@@ -188,7 +189,8 @@ CheckResult run_check(const Mutant& mutant, const MutantCheck& check, const Muta
 absl::Status save_golden_script(const Mutant& mutant, const MutantCheck& check,
                                 const CheckResult& kill, const MutantSearchOptions& search,
                                 const std::string& path) {
-  if (kill.property == kAbortProperty) return absl::InternalError("a run that aborts cannot be recorded");
+  if (kill.property == kAbortProperty)
+    return absl::InternalError("a run that aborts cannot be recorded");
   const std::string& program = search.mutant_program;
   const std::string recording = search.work_directory + "/run.rec";
   const std::string shrunk = search.work_directory + "/shrunk.rec";

@@ -28,7 +28,8 @@ struct MutantSearchOptions {
 
 // A scenario check runs consecutive seeds until the first violation of a run is one of
 // `mutant.properties`.
-CheckResult run_check(const Mutant& mutant, const MutantCheck& check, const MutantSearchOptions& search);
+CheckResult run_check(const Mutant& mutant, const MutantCheck& check,
+                      const MutantSearchOptions& search);
 
 // Minimizes the run in which a scenario check killed the mutant and saves it as a golden script (a
 // replayable regression test) that expects the behavior of the baseline. Returns Internal if a step

@@ -53,7 +53,7 @@ const std::string kCanarySim =
 }  // namespace
 
 TEST_CASE("mutant search: a test kills a mutant only if it passes in the baseline") {
-  Harness harness("Red: core_test x*");
+  Harness harness("Check: core_test x*");
   CHECK(harness.run("exit 1", kPass).verdict == MutantVerdict::kKilled);
   CHECK(harness.run("ulimit -c 0; kill -ABRT $$", kPass).verdict == MutantVerdict::kKilled);
   CHECK(harness.run(kPass, kPass).verdict == MutantVerdict::kSurvived);

@@ -31,9 +31,9 @@ using sim::explore::SearchState;
 using sim::explore::SearchStats;
 using sim::explore::VisitedStates;
 
-constexpr uint64_t kSlotsMin = 1 << 20;
+constexpr uint64_t kMinSlots = 1 << 20;
 // The search forks once the frontier has this many states per worker.
-constexpr size_t kStatesPerWorkerMin = 64;
+constexpr size_t kMinStatesPerWorker = 64;
 
 // A zero-initialized array that is shared with processes forked later. Untouched pages use no
 // physical memory.
@@ -58,18 +58,18 @@ class SharedMemory {
   size_t count_;
 };
 
-constexpr size_t kChoicesMax = 4096;
+constexpr size_t kMaxChoices = 4096;
 
 // A fixed-size representation of a counterexample, for shared memory.
 struct SharedCounterexample {
   char violation[1024];
-  uint32_t choices[kChoicesMax];
+  uint32_t choices[kMaxChoices];
   uint64_t count;
   bool then_default;
 
   void set(const sim::explore::Counterexample& counterexample) {
     std::strncpy(violation, counterexample.violation.c_str(), sizeof violation - 1);
-    count = std::min(counterexample.choices.size(), kChoicesMax);
+    count = std::min(counterexample.choices.size(), kMaxChoices);
     std::copy_n(counterexample.choices.begin(), count, choices);
     then_default = counterexample.ends_with_default_schedule;
   }
@@ -119,7 +119,7 @@ class ParallelSearch {
 
   ExploreResult run() {
     while (search_.frontier_size() > 0 && !should_stop()) {
-      if (limits_.jobs > 1 && search_.frontier_size() >= kStatesPerWorkerMin * limits_.jobs)
+      if (limits_.jobs > 1 && search_.frontier_size() >= kMinStatesPerWorker * limits_.jobs)
         return run_in_processes();
       expand(0);
     }
@@ -129,7 +129,7 @@ class ParallelSearch {
  private:
   // At least twice the state limit, because the search may overshoot the limit before it stops.
   static size_t table_size(uint64_t states) {
-    return std::bit_ceil(std::max<uint64_t>(2 * states, kSlotsMin));
+    return std::bit_ceil(std::max<uint64_t>(2 * states, kMinSlots));
   }
 
   bool should_stop() const { return stopped_ || !search_.violation().empty(); }

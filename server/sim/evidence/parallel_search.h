@@ -11,7 +11,7 @@
 
 namespace vordb::server {
 
-inline constexpr uint64_t kStatesMax = 1'000'000'000;
+inline constexpr uint64_t kMaxStates = 1'000'000'000;
 
 struct ExploreLimits {
   uint64_t states = 0;

@@ -17,7 +17,7 @@ namespace vordb::server {
 
 namespace {
 
-constexpr size_t kObservedMax = 300;
+constexpr size_t kMaxObserved = 300;
 
 std::string expected_behavior(const std::string& property) {
   if (const auto named = sim::find_property(property)) return description_of(*named);
@@ -75,7 +75,8 @@ Failure failure_of(const sim::RunResult& result) {
   return failure;
 }
 
-std::string format_failure(const Failure& failure, uint64_t runs, const std::string& replay_command) {
+std::string format_failure(const Failure& failure, uint64_t runs,
+                           const std::string& replay_command) {
   std::string text = "\nFAILURE " + failure.property;
   if (runs > 0) {
     absl::StrAppend(&text, " in ", failure.count, " of ", runs, " runs");
@@ -84,7 +85,7 @@ std::string format_failure(const Failure& failure, uint64_t runs, const std::str
     if (failure.events > 0) absl::StrAppend(&text, ", ", failure.events, " events");
   }
   absl::StrAppend(&text, "\n  expected:  ", failure.expected,
-                  "\n  observed:  ", sim::printable(failure.observed, kObservedMax), "\n");
+                  "\n  observed:  ", sim::printable(failure.observed, kMaxObserved), "\n");
   if (!failure.timeline.empty()) {
     text += "  timeline:\n";
     for (const absl::string_view line : absl::StrSplit(failure.timeline, '\n', absl::SkipEmpty()))

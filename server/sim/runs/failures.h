@@ -31,6 +31,7 @@ std::vector<Failure> failures_of(const SwarmResult& swarm);
 Failure failure_of(const sim::RunResult& result);
 
 // `replay_command` reproduces the run. `runs` is the size of the swarm, or 0 for a single run.
-std::string format_failure(const Failure& failure, uint64_t runs, const std::string& replay_command);
+std::string format_failure(const Failure& failure, uint64_t runs,
+                           const std::string& replay_command);
 
 }  // namespace vordb::server

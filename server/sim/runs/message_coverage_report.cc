@@ -30,7 +30,7 @@ void merge_coverage_json(const Json& json, sim::MessageCoverage& messages) {
     if (it == json.end()) continue;
     for (size_t state = 0; state < kReceiverStates; ++state) {
       messages.record(row, ReceiverState(state),
-                     it->value(to_string(ReceiverState(state)), uint64_t{0}));
+                      it->value(to_string(ReceiverState(state)), uint64_t{0}));
     }
   }
 }
@@ -70,7 +70,8 @@ void append_message_table(std::string& out, const sim::MessageCoverage& messages
     const sim::MessageCoverage::RowCoverage cells = messages.row_coverage(row);
     absl::StrAppendFormat(&out, "%-20s %-11s  %-11s %9u %6u %6u  %s\n", entry.name(),
                           kActorNames[size_t(entry.from)], kActorNames[size_t(entry.to)],
-                          messages.deliveries(row), cells.possible_states, cells.covered_states, unseen_of(messages, row));
+                          messages.deliveries(row), cells.possible_states, cells.covered_states,
+                          unseen_of(messages, row));
     all.possible_states += cells.possible_states;
     all.covered_states += cells.covered_states;
   }

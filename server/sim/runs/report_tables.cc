@@ -26,7 +26,8 @@ void append_cluster_table(std::string& out, const sim::NetworkStats& network,
 }
 
 std::string format_configured_rate(const sim::FaultPlan& plan, sim::FaultKind kind) {
-  if (kind == sim::FaultKind::kTargetedCrash) return absl::StrCat(plan.targeted_crash_per_million, " ppm");
+  if (kind == sim::FaultKind::kTargetedCrash)
+    return absl::StrCat(plan.targeted_crash_per_million, " ppm");
   return absl::StrCat(plan.every_ms[size_t(kind)], " ms");
 }
 
@@ -53,33 +54,34 @@ void append_fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKi
                         hundredths / 100, hundredths % 100, sum.rate.occurrences, sum.hits);
 }
 
-std::vector<FaultPointTotals> sums_of(const sim::SiteStats& sites) {
+std::vector<FaultPointTotals> sums_of(const sim::FaultPointStats& fault_points) {
   std::vector<FaultPointTotals> sums;
-  for (const sim::SiteStats::Count& count : sites.sites)
+  for (const sim::FaultPointStats::Count& count : fault_points.fault_points)
     sums.push_back({count.is_enabled ? 1u : 0u, count.reach_count, count.fire_count});
   return sums;
 }
 
-std::vector<std::string> unfired_sites(const std::vector<FaultPointTotals>& sites) {
+std::vector<std::string> unfired_fault_points(const std::vector<FaultPointTotals>& fault_points) {
   std::vector<std::string> unfired;
   bool any = false;
-  for (size_t site = 0; site < sim::site_count(); ++site) {
-    any |= sites[site].runs > 0;
-    if (sites[site].fire_count == 0) unfired.emplace_back(sim::site_name(site));
+  for (size_t fault_point = 0; fault_point < sim::fault_point_count(); ++fault_point) {
+    any |= fault_points[fault_point].runs > 0;
+    if (fault_points[fault_point].fire_count == 0)
+      unfired.emplace_back(sim::fault_point_name(fault_point));
   }
   return any ? unfired : std::vector<std::string>();
 }
 
-void append_site_table(std::string& out, const std::vector<FaultPointTotals>& sites) {
+void append_fault_point_table(std::string& out, const std::vector<FaultPointTotals>& fault_points) {
   bool has_header = false;
-  for (size_t site = 0; site < sim::site_count(); ++site) {
-    const FaultPointTotals& sum = sites[site];
+  for (size_t fault_point = 0; fault_point < sim::fault_point_count(); ++fault_point) {
+    const FaultPointTotals& sum = fault_points[fault_point];
     if (sum.fire_count == 0) continue;
     if (!std::exchange(has_header, true))
       absl::StrAppendFormat(&out, "\n%-28s %12s %12s %12s\n", "fault point", "runs", "reached",
                             "fired");
-    absl::StrAppendFormat(&out, "%-28s %12u %12u %12u\n", sim::site_name(site), sum.runs,
-                          sum.reach_count, sum.fire_count);
+    absl::StrAppendFormat(&out, "%-28s %12u %12u %12u\n", sim::fault_point_name(fault_point),
+                          sum.runs, sum.reach_count, sum.fire_count);
   }
 }
 

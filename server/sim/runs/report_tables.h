@@ -21,11 +21,11 @@ void append_property_table(std::string& out, const std::vector<sim::PropertyCoun
 void append_fault_header(std::string& out);
 void append_fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
                       const FaultTotals& sum);
-std::vector<FaultPointTotals> sums_of(const sim::SiteStats& sites);
+std::vector<FaultPointTotals> sums_of(const sim::FaultPointStats& fault_points);
 // Lists the fault points (fault injection hooks in the code) that fired.
-void append_site_table(std::string& out, const std::vector<FaultPointTotals>& sites);
+void append_fault_point_table(std::string& out, const std::vector<FaultPointTotals>& fault_points);
 // Returns the names of the fault points that never fired, or nothing if none was enabled.
-std::vector<std::string> unfired_sites(const std::vector<FaultPointTotals>& sites);
+std::vector<std::string> unfired_fault_points(const std::vector<FaultPointTotals>& fault_points);
 void append_cluster_table(std::string& out, const sim::NetworkStats& network,
                           const sim::OperatorStats& operators);
 

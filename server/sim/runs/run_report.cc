@@ -9,8 +9,8 @@
 #include "server/sim/runs/report_tables.h"
 #include "server/sim/runs/stats_json.h"
 #include "sim/checkers/property_description.h"
-#include "sim/replay/signature.h"
 #include "sim/random/pluralize.h"
+#include "sim/replay/signature.h"
 
 namespace vordb::server {
 
@@ -25,15 +25,18 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
   for (const std::string& reason : result.coverage_gaps)
     absl::StrAppend(&out, "under-tested: ", reason, "\n");
   if (result.is_node_lost)
-    out += "the run ended early because a single-node cluster cannot recover from disk corruption\n";
+    out +=
+        "the run ended early because a single-node cluster cannot recover from disk corruption\n";
   absl::StrAppendFormat(
       &out, "%s, %u events (%s/s), %u decisions, %u ms simulated in %u ms, %s, %s\n",
-      sim::pluralize(result.nodes, "node"), result.events, format_rate(result.events, real_ms), result.random_draws,
-      result.simulated_us / 1000, real_ms, sim::pluralize(result.boots, "node start"), result.is_buffered ? "buffered" : "fsync");
+      sim::pluralize(result.nodes, "node"), result.events, format_rate(result.events, real_ms),
+      result.random_draws, result.simulated_us / 1000, real_ms,
+      sim::pluralize(result.boots, "node start"), result.is_buffered ? "buffered" : "fsync");
   const sim::ClientStats& clients = result.clients;
   absl::StrAppendFormat(
       &out, "calls %u: %u mutations acknowledged, %u reads completed, %u rejected, %u unknown, ",
-      clients.calls, clients.acknowledged_mutations, clients.reads, clients.rejected, clients.unknown);
+      clients.calls, clients.acknowledged_mutations, clients.reads, clients.rejected,
+      clients.unknown);
   absl::StrAppendFormat(&out, "%u retries, %u abandoned, %u repeated, ", clients.retries,
                         clients.abandoned, clients.resends);
   absl::StrAppendFormat(&out, "%u pipelined (%u of them ordered after the previous call)\n",
@@ -46,8 +49,9 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
   append_fault_header(out);
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
     if (result.faults.enabled[size_t(kind)])
-      append_fault_row(out, scenario.faults, sim::FaultKind(kind),
-                       {1, result.faults.injections[size_t(kind)], result.faults.rates[size_t(kind)]});
+      append_fault_row(
+          out, scenario.faults, sim::FaultKind(kind),
+          {1, result.faults.injections[size_t(kind)], result.faults.rates[size_t(kind)]});
   }
   absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "crash point", "reached", "crashes");
   for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point)
@@ -61,7 +65,7 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
       absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::DiskFault(fault)),
                             count.injected, count.observed);
   }
-  append_site_table(out, sums_of(result.sites));
+  append_fault_point_table(out, sums_of(result.fault_points));
   if (result.nodes > 1) {
     append_cluster_table(out, result.network, result.operators);
     append_message_table(out, result.messages);
@@ -85,7 +89,7 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
                {"clients", json_of(result.clients)},
                {"properties", json_of(result.findings)},
                {"faults", json_of_faults(result)},
-               {"sites", json_of(result.sites)},
+               {"fault_points", json_of(result.fault_points)},
                {"network", json_of(result.network)},
                {"operators", json_of(result.operators)},
                {"messages", json_of(result.messages)},
@@ -111,17 +115,19 @@ std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds) {
   return json.dump();
 }
 
-std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& exit_description,
-                          const std::string& stderr_text) {
+std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed,
+                          const std::string& exit_description, const std::string& stderr_text) {
   const std::string reason = sim::abort_reason(stderr_text);
-  const std::string text = reason.empty() ? exit_description : absl::StrCat(exit_description, ": ", reason);
+  const std::string text =
+      reason.empty() ? exit_description : absl::StrCat(exit_description, ": ", reason);
   Json json = {{"scenario", scenario.name},
                {"seed", seed},
                {"outcome", to_string(sim::RunOutcome::kViolation)},
                {"aborted", true}};
-  json["violations"] = Json::array({{{"property", "abort"},
-                                     {"text", text},
-                                     {"signature", sim::signature_of_abort(stderr_text, exit_description)}}});
+  json["violations"] =
+      Json::array({{{"property", "abort"},
+                    {"text", text},
+                    {"signature", sim::signature_of_abort(stderr_text, exit_description)}}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

@@ -14,8 +14,8 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
 std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms);
 
 // Describes a run whose process aborted. `exit_description` states how the process ended.
-std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed, const std::string& exit_description,
-                          const std::string& stderr_text);
+std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed,
+                          const std::string& exit_description, const std::string& stderr_text);
 
 // The property name that is reported for a run that exceeded its time limit.
 inline constexpr char kRunTimeout[] = "timeout";

@@ -22,8 +22,8 @@ namespace vordb::server {
 
 namespace {
 
-constexpr size_t kTimelineBytesMax = 1 << 20;
-constexpr size_t kNameMax = 100;
+constexpr size_t kMaxTimelineBytes = 1 << 20;
+constexpr size_t kMaxName = 100;
 
 struct Files {
   std::string recording, shrunk, timeline;
@@ -69,7 +69,7 @@ bool write_failure_files(const sim::Scenario& scenario, uint64_t seed, ShrinkBud
 // Returns a name of bounded length that is safe for file systems and shells. If that changes the
 // name, a digest is appended to keep it unique.
 std::string safe_file_name(const std::string& scenario) {
-  std::string name = scenario.substr(0, kNameMax);
+  std::string name = scenario.substr(0, kMaxName);
   for (char& c : name) {
     const bool is_safe = ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') ||
                          ('0' <= c && c <= '9') || c == '-' || c == '_';
@@ -102,7 +102,7 @@ std::string save_failure(const sim::Scenario& scenario, size_t occurrence, const
   wait_for(process);
   if (std::filesystem::exists(files.recording, error)) failure.recording = files.recording;
   if (std::filesystem::exists(files.shrunk, error)) failure.shrunk_recording = files.shrunk;
-  if (read_bytes(files.timeline, kTimelineBytesMax, &failure.timeline) == 0) return "";
+  if (read_bytes(files.timeline, kMaxTimelineBytes, &failure.timeline) == 0) return "";
   failure.timeline.clear();
   if (failure.recording.empty()) return files.recording + ": cannot be written";
   return failure.aborted ? "" : files.timeline + ": could not be generated";

@@ -27,12 +27,12 @@ bool parse_seeds(std::string_view text, SeedPlan& plan) {
 bool parse_shard(std::string_view text, SeedPlan& plan) {
   const size_t slash = text.find('/');
   return slash != std::string_view::npos &&
-         parse_number(text.substr(slash + 1), 1, kShardsMax, plan.shards) &&
+         parse_number(text.substr(slash + 1), 1, kMaxShards, plan.shards) &&
          parse_number(text.substr(0, slash), 1, plan.shards, plan.shard);
 }
 
-SeedQueue::SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& completed_seeds, uint64_t first,
-                     uint64_t step)
+SeedQueue::SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& completed_seeds,
+                     uint64_t first, uint64_t step)
     : plan_(plan), completed_seeds_(&completed_seeds), index_(first), step_(step) {
   if (first < plan.count()) remaining_ = (plan.count() - first - 1) / step + 1;
   skip_completed();

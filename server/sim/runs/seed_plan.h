@@ -19,7 +19,7 @@ struct SeedPlan {
   bool contains(uint64_t seed) const;
 };
 
-inline constexpr uint64_t kShardsMax = 1'000'000;
+inline constexpr uint64_t kMaxShards = 1'000'000;
 
 // Parse "A..B" with A <= B, and "i/n" with 1 <= i <= n. Return false if `text` is invalid.
 bool parse_seeds(std::string_view text, SeedPlan& plan);
@@ -30,7 +30,8 @@ bool parse_shard(std::string_view text, SeedPlan& plan);
 class SeedQueue {
  public:
   // `completed_seeds` must outlive the queue.
-  SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& completed_seeds, uint64_t first, uint64_t step);
+  SeedQueue(const SeedPlan& plan, const std::set<uint64_t>& completed_seeds, uint64_t first,
+            uint64_t step);
 
   bool empty() const { return remaining_ == 0; }
   uint64_t next() const { return plan_.seed(index_); }

@@ -10,12 +10,13 @@
 namespace vordb::server {
 
 sim::ShrinkResult shrink_with_budget(sim::CandidateRun original, ShrinkBudget budget,
-                                const ShrinkProgress& on_progress) {
+                                     const ShrinkProgress& on_progress) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(budget.seconds);
   const sim::Property property = original.result.findings.violations()[0].property;
   sim::ShrinkOptions options;
   options.has_failure = [property](const sim::RunResult& result) {
-    return !result.findings.has_no_violations() && result.findings.violations()[0].property == property;
+    return !result.findings.has_no_violations() &&
+           result.findings.violations()[0].property == property;
   };
   options.has_time = [end] { return std::chrono::steady_clock::now() < end; };
   options.start_isolated = async_predicate;

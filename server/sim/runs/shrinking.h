@@ -21,7 +21,7 @@ struct ShrinkBudget {
 // `original` must have a violation. Only candidates whose first violation is of the same property
 // are accepted. `on_progress` may be null.
 sim::ShrinkResult shrink_with_budget(sim::CandidateRun original, ShrinkBudget budget,
-                                const ShrinkProgress& on_progress);
+                                     const ShrinkProgress& on_progress);
 
 // Verifies that the recording replays exactly, and writes it to `path`. Returns an error message,
 // or an empty string on success.

@@ -25,8 +25,9 @@ nlohmann::json json_of(const sim::Findings& findings) {
   nlohmann::json json = nlohmann::json::object();
   for (int property = 0; property < sim::kPropertyCount; ++property) {
     const sim::PropertyCount& count = findings.count(sim::Property(property));
-    json[to_string(sim::Property(property))] = {
-        {"evaluated", count.checks}, {"relevant", count.relevant_checks}, {"violated", count.failed_checks}};
+    json[to_string(sim::Property(property))] = {{"evaluated", count.checks},
+                                                {"relevant", count.relevant_checks},
+                                                {"violated", count.failed_checks}};
   }
   return json;
 }
@@ -61,12 +62,13 @@ nlohmann::json json_of_faults(const sim::RunResult& result) {
 }
 
 // Includes only the enabled fault points.
-nlohmann::json json_of(const sim::SiteStats& sites) {
+nlohmann::json json_of(const sim::FaultPointStats& fault_points) {
   nlohmann::json json = nlohmann::json::object();
-  for (size_t site = 0; site < sim::site_count(); ++site) {
-    const sim::SiteStats::Count& count = sites.sites[site];
+  for (size_t fault_point = 0; fault_point < sim::fault_point_count(); ++fault_point) {
+    const sim::FaultPointStats::Count& count = fault_points.fault_points[fault_point];
     if (count.is_enabled)
-      json[sim::site_name(site)] = {{"reached", count.reach_count}, {"fired", count.fire_count}};
+      json[sim::fault_point_name(fault_point)] = {{"reached", count.reach_count},
+                                                  {"fired", count.fire_count}};
   }
   return json;
 }

@@ -12,7 +12,7 @@ nlohmann::json json_of(const sim::Findings& findings);
 nlohmann::json json_of(const sim::FaultRate& rate);
 nlohmann::json json_of(const sim::NetworkStats& network);
 nlohmann::json json_of(const sim::OperatorStats& operators);
-nlohmann::json json_of(const sim::SiteStats& sites);
+nlohmann::json json_of(const sim::FaultPointStats& fault_points);
 // Encodes the statistics of injected faults, including crashes and disk faults.
 nlohmann::json json_of_faults(const sim::RunResult& result);
 

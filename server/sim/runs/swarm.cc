@@ -17,10 +17,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/sim/common/stderr_capture.h"
 #include "server/sim/common/exit_code.h"
 #include "server/sim/common/process.h"
 #include "server/sim/common/progress.h"
+#include "server/sim/common/stderr_capture.h"
 #include "server/sim/common/stopwatch.h"
 #include "server/sim/runs/run_report.h"
 #include "sim/world/world.h"

@@ -19,8 +19,8 @@ struct SwarmOptions {
   uint32_t jobs = 1;
   // A run that takes longer in real time is killed and counts as a failure.
   uint64_t timeout_seconds = 300;
-  bool show_progress = false;  // print progress to standard error
-  SwarmResult previous_results;   // results of earlier runs, which are counted and not repeated
+  bool show_progress = false;    // print progress to standard error
+  SwarmResult previous_results;  // results of earlier runs, which are counted and not repeated
   // Optional. Receives each completed run as a line of JSON; see add_run().
   std::function<void(std::string_view line)> on_run;
 };

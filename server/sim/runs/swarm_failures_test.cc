@@ -126,7 +126,8 @@ TEST_CASE("swarm: no runs, no writes or a fault without effect is UNDER-TESTED")
   check_under_tested(command + "--set operations.put=0 --set operations.get=1", "no writes");
   check_under_tested(kSim + " run " + file + " --set operations={}", "no writes");
   check_under_tested(command + "--set faults.crash_every_ms=1000000", "crash never took effect");
-  check_under_tested(command + "--set faults.aimed_per_million=1", "targeted_crash never took effect");
+  check_under_tested(command + "--set faults.targeted_crash_per_million=1",
+                     "targeted_crash never took effect");
 }
 
 TEST_CASE("swarm state: a resumed swarm reports the same as an uninterrupted one" *

@@ -13,8 +13,8 @@
 #include "server/sim/runs/report_tables.h"
 #include "server/sim/runs/stats_json.h"
 #include "sim/random/fault_point_injector.h"
-#include "sim/replay/printable.h"
 #include "sim/random/pluralize.h"
+#include "sim/replay/printable.h"
 
 namespace vordb::server {
 
@@ -23,7 +23,7 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr uint64_t kSeedsListed = 10;
-constexpr size_t kReasonMax = 300;
+constexpr size_t kMaxReason = 300;
 
 // Appends one line for each of the first seeds with this outcome.
 void append_seeds(std::string& out, const SwarmResult& swarm, sim::RunOutcome outcome) {
@@ -31,7 +31,7 @@ void append_seeds(std::string& out, const SwarmResult& swarm, sim::RunOutcome ou
   for (const SwarmResult::SeedResult& seed : swarm.seeds) {
     if (seed.outcome != outcome || ++found > kSeedsListed) continue;
     absl::StrAppend(&out, "seed ", seed.seed, ": ", to_string(outcome), ": ",
-                    sim::printable(seed.reason, kReasonMax), "\n");
+                    sim::printable(seed.reason, kMaxReason), "\n");
   }
   if (found > kSeedsListed)
     absl::StrAppend(&out, "and ", found - kSeedsListed, " more seeds: ", to_string(outcome), "\n");
@@ -60,7 +60,8 @@ std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
                         scenario.name, verdict(swarm), swarm.runs, swarm.events,
                         format_rate(swarm.events, swarm.real_ms), swarm.simulated_us / 1'000'000,
                         swarm.real_ms);
-  absl::StrAppendFormat(&out, "%u mutations acknowledged, %u with an unknown outcome, %u disks lost\n",
+  absl::StrAppendFormat(&out,
+                        "%u mutations acknowledged, %u with an unknown outcome, %u disks lost\n",
                         swarm.acknowledged_writes, swarm.unknown_outcomes, swarm.nodes_lost);
   append_property_table(out, swarm.properties);
   append_fault_header(out);
@@ -77,10 +78,12 @@ std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
   for (int fault = 0; fault < sim::kDiskFaults; ++fault) {
     if (swarm.disk_faults_injected[size_t(fault)] > 0)
       absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::DiskFault(fault)),
-                            swarm.disk_faults_injected[size_t(fault)], swarm.disk_faults_hit[size_t(fault)]);
+                            swarm.disk_faults_injected[size_t(fault)],
+                            swarm.disk_faults_hit[size_t(fault)]);
   }
-  append_site_table(out, swarm.sites);
-  if (const std::vector<std::string> unfired = unfired_sites(swarm.sites); !unfired.empty())
+  append_fault_point_table(out, swarm.fault_points);
+  if (const std::vector<std::string> unfired = unfired_fault_points(swarm.fault_points);
+      !unfired.empty())
     absl::StrAppend(&out, "never fired: ", absl::StrJoin(unfired, ", "), "\n");
   if (swarm.network.sent > 0) {
     append_cluster_table(out, swarm.network, swarm.operators);
@@ -107,8 +110,9 @@ Json json_of(const SwarmReport& report) {
                {"untested", swarm.coverage_gaps}};
   for (int property = 0; property < sim::kPropertyCount; ++property) {
     const sim::PropertyCount& count = swarm.properties[size_t(property)];
-    json["properties"][to_string(sim::Property(property))] = {
-        {"evaluated", count.checks}, {"relevant", count.relevant_checks}, {"violated", count.failed_checks}};
+    json["properties"][to_string(sim::Property(property))] = {{"evaluated", count.checks},
+                                                              {"relevant", count.relevant_checks},
+                                                              {"violated", count.failed_checks}};
   }
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
     const FaultTotals& sum = swarm.faults[size_t(kind)];
@@ -118,13 +122,13 @@ Json json_of(const SwarmReport& report) {
     entry["runs"] = sum.runs;
     entry["hits"] = sum.hits;
   }
-  json["sites"] = Json::object();
-  for (size_t site = 0; site < sim::site_count(); ++site) {
-    const FaultPointTotals& sum = swarm.sites[site];
-    json["sites"][sim::site_name(site)] = {
+  json["fault_points"] = Json::object();
+  for (size_t fault_point = 0; fault_point < sim::fault_point_count(); ++fault_point) {
+    const FaultPointTotals& sum = swarm.fault_points[fault_point];
+    json["fault_points"][sim::fault_point_name(fault_point)] = {
         {"runs", sum.runs}, {"reached", sum.reach_count}, {"fired", sum.fire_count}};
   }
-  json["unfired_sites"] = unfired_sites(swarm.sites);
+  json["unfired_fault_points"] = unfired_fault_points(swarm.fault_points);
   json["seeds"] = Json::array();
   for (const SwarmResult::SeedResult& seed : swarm.seeds)
     json["seeds"].push_back({{"seed", seed.seed},
@@ -166,8 +170,9 @@ std::string summary_of(const std::vector<SwarmReport>& reports) {
     absl::StrAppendFormat(&out, "%s %-12s %9u %9u %12s\n", padded(report.scenario.name, 24),
                           verdict(report.swarm), report.swarm.runs, report.failures.size(),
                           format_rate(report.swarm.events, report.swarm.real_ms));
-  absl::StrAppendFormat(&out, "%u of %u runs, %s, %u events (%s/s)\n", runs,
- requested, sim::pluralize(failures, "distinct failure"), events, format_rate(events, real_ms));
+  absl::StrAppendFormat(&out, "%u of %u runs, %s, %u events (%s/s)\n", runs, requested,
+                        sim::pluralize(failures, "distinct failure"), events,
+                        format_rate(events, real_ms));
   return out;
 }
 
@@ -188,11 +193,11 @@ int exit_code(const std::vector<SwarmReport>& reports) {
 
 namespace {
 
-constexpr size_t kLineMax = 300;
+constexpr size_t kMaxLine = 300;
 
 // Escapes text from a run, so that it is not interpreted as markup.
 std::string escaped(const std::string& text) {
-  return absl::StrReplaceAll(sim::printable(text, kLineMax), {{"&", "&amp;"},
+  return absl::StrReplaceAll(sim::printable(text, kMaxLine), {{"&", "&amp;"},
                                                               {"<", "&lt;"},
                                                               {">", "&gt;"},
                                                               {"|", "&#124;"},

@@ -47,8 +47,9 @@ bool took_effect(const SwarmResult& swarm, sim::FaultKind kind) {
 void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
   for (int number = 0; number < sim::kFaultKinds; ++number) {
     const auto kind = sim::FaultKind(number);
-    const bool configured = kind == sim::FaultKind::kTargetedCrash ? plan.targeted_crash_per_million > 0
-                                                                : plan.every_ms[size_t(number)] > 0;
+    const bool configured = kind == sim::FaultKind::kTargetedCrash
+                                ? plan.targeted_crash_per_million > 0
+                                : plan.every_ms[size_t(number)] > 0;
     if (!configured || took_effect(swarm, kind)) continue;
     const FaultTotals& sum = swarm.faults[size_t(number)];
     swarm.coverage_gaps.push_back(absl::StrFormat(
@@ -69,8 +70,8 @@ void add_faults(const Json& json, SwarmResult& swarm) {
     for (const sim::FaultRateField& field : sim::kFaultRateFields)
       sum.rate.*field.field += entry["rate"][field.name].get<uint64_t>();
   }
-  for (const auto& [name, count] : json["sites"].items()) {
-    FaultPointTotals& sum = swarm.sites[*sim::find_fault_point(name)];
+  for (const auto& [name, count] : json["fault_points"].items()) {
+    FaultPointTotals& sum = swarm.fault_points[*sim::find_fault_point(name)];
     ++sum.runs;
     sum.reach_count += count["reached"].get<uint64_t>();
     sum.fire_count += count["fired"].get<uint64_t>();
@@ -156,12 +157,13 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
 }
 
 std::string describe_incomplete(const SwarmResult& swarm) {
-  constexpr size_t kReasonsMax = 5;
+  constexpr size_t kMaxReasons = 5;
   std::string text = absl::StrCat(swarm.runs, " of ", swarm.requested_runs, " runs completed");
-  for (size_t i = 0; i < std::min(swarm.run_errors.size(), kReasonsMax); ++i)
+  for (size_t i = 0; i < std::min(swarm.run_errors.size(), kMaxReasons); ++i)
     absl::StrAppend(&text, "\n  ", swarm.run_errors[i]);
-  if (swarm.run_errors.size() > kReasonsMax)
-    absl::StrAppend(&text, "\n  and ", sim::pluralize(swarm.run_errors.size() - kReasonsMax, "more reason"));
+  if (swarm.run_errors.size() > kMaxReasons)
+    absl::StrAppend(&text, "\n  and ",
+                    sim::pluralize(swarm.run_errors.size() - kMaxReasons, "more reason"));
   return text;
 }
 
@@ -173,7 +175,9 @@ int exit_code(const SwarmResult& swarm) {
 
 void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
   std::sort(swarm.seeds.begin(), swarm.seeds.end(),
-            [](const SwarmResult::SeedResult& a, const SwarmResult::SeedResult& b) { return a.seed < b.seed; });
+            [](const SwarmResult::SeedResult& a, const SwarmResult::SeedResult& b) {
+              return a.seed < b.seed;
+            });
   if (swarm.requested_runs == 0) {
     swarm.coverage_gaps.emplace_back("this shard has no seeds: use more --seeds or fewer shards");
     return;
@@ -192,17 +196,19 @@ void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
     if (mean < kMinExpectedCount) continue;
     const std::string fault = absl::StrCat("the fault ", to_string(sim::FaultKind(kind)));
     if (std::abs(double(sum.rate.occurrences) - mean) > kSigmas * std::sqrt(mean))
-      swarm.coverage_gaps.push_back(absl::StrFormat(
-          "%s was due %u times, but %.1f were expected at a configured rate of %s", fault,
-          sum.rate.occurrences, mean, format_configured_rate(scenario.faults, sim::FaultKind(kind))));
+      swarm.coverage_gaps.push_back(
+          absl::StrFormat("%s was due %u times, but %.1f were expected at a configured rate of %s",
+                          fault, sum.rate.occurrences, mean,
+                          format_configured_rate(scenario.faults, sim::FaultKind(kind))));
   }
   double crashes_expected = 0;
   for (const sim::FaultKind kind : {sim::FaultKind::kCrash, sim::FaultKind::kPowerLoss})
     crashes_expected += expected(swarm.faults[size_t(kind)].rate);
   if (crashes_expected >= kMinExpectedCount &&
       swarm.crashes < scenario.minimum.crashes * swarm.crash_runs)
-    swarm.coverage_gaps.push_back(absl::StrCat("only ", sim::pluralize(swarm.crashes, "crash"), " occurred in the ",
-                                          swarm.crash_runs, " runs with crashes enabled"));
+    swarm.coverage_gaps.push_back(absl::StrCat("only ", sim::pluralize(swarm.crashes, "crash"),
+                                               " occurred in the ", swarm.crash_runs,
+                                               " runs with crashes enabled"));
 }
 
 }  // namespace vordb::server

@@ -64,7 +64,8 @@ struct SwarmResult {
   uint64_t real_ms = 0;
   std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kPropertyCount);
   std::vector<FaultTotals> faults = std::vector<FaultTotals>(sim::kFaultKinds);
-  std::vector<FaultPointTotals> sites = std::vector<FaultPointTotals>(sim::site_count());
+  std::vector<FaultPointTotals> fault_points =
+      std::vector<FaultPointTotals>(sim::fault_point_count());
   uint64_t crash_runs = 0;  // runs in which crashes were enabled
   uint64_t crashes = 0;     // total crashes in those runs
   // For each step at which a crash can be injected: times reached, and crashes injected.
@@ -77,7 +78,7 @@ struct SwarmResult {
   sim::MessageCoverage messages;
   std::vector<SeedResult> seeds;
   std::vector<std::string> coverage_gaps;  // why the swarm as a whole is UNDER-TESTED
-  std::vector<std::string> run_errors;   // why some requested runs did not complete
+  std::vector<std::string> run_errors;     // why some requested runs did not complete
   bool interrupted = false;
 
   sim::RunOutcome outcome() const;  // of the completed runs

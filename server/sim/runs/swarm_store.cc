@@ -87,7 +87,11 @@ absl::Status SwarmStore::begin_swarm(const sim::Scenario& scenario, std::string&
       database_.get(),
       "INSERT OR IGNORE INTO swarms(scenario_digest, program_digest, name, scenario) "
       "VALUES(?,?,?,?)");
-  insert.bind_text(digest).bind_text(binary_digest_).bind_text(scenario.name).bind_text(scenario.text).write();
+  insert.bind_text(digest)
+      .bind_text(binary_digest_)
+      .bind_text(scenario.name)
+      .bind_text(scenario.text)
+      .write();
   sim::SqliteStatement current(
       database_.get(), "SELECT id FROM swarms WHERE scenario_digest=? AND program_digest=?");
   current.bind_text(digest).bind_text(binary_digest_);
@@ -99,7 +103,8 @@ absl::Status SwarmStore::begin_swarm(const sim::Scenario& scenario, std::string&
   others.bind_text(digest).bind_text(scenario.name).bind_number(swarm_id_);
   warning.clear();
   while (others.next())
-    absl::StrAppend(&warning, warning.empty() ? "" : " and ", sim::pluralize(others.number_at(1), "run"), " ",
+    absl::StrAppend(&warning, warning.empty() ? "" : " and ",
+                    sim::pluralize(others.number_at(1), "run"), " ",
                     others.number_at(0) != 0 ? "with a different scenario or settings"
                                              : "from a different vordb-sim build");
   if (!warning.empty())
@@ -131,7 +136,8 @@ absl::Status SwarmStore::store(std::string_view line) {
   aborted ? row.bind_null() : row.bind_number(json["events"].get<uint64_t>());
   aborted ? row.bind_null() : row.bind_number(json["real_ms"].get<uint64_t>());
   const nlohmann::json& violations = json["violations"];
-  violations.empty() ? row.bind_null() : row.bind_text(violations[0]["signature"].get<std::string>());
+  violations.empty() ? row.bind_null()
+                     : row.bind_text(violations[0]["signature"].get<std::string>());
   row.bind_text(line).write();
   return row.ok() ? absl::OkStatus() : sqlite_error();
 }

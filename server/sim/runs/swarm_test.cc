@@ -42,8 +42,9 @@ size_t count_of(const std::string& text, const std::string& part) {
 // Disables knob randomization and fault points, which did not exist when these seeds failed.
 void check_legacy_seed(const std::string& arguments,
                        const std::string& scenario = "one-node-crashes") {
-  check_passes(arguments + " --set faults.random_knobs_max=0 --set faults.sites_per_million=0",
-               scenario);
+  check_passes(
+      arguments + " --set faults.max_random_knobs=0 --set faults.fault_points_per_million=0",
+      scenario);
 }
 
 TEST_CASE("swarm: regression seeds in which expired data reappeared" *
@@ -105,9 +106,9 @@ TEST_CASE("swarm: cluster regression seeds") {
   // A departing member received the first batch of its missing data but never the next.
   check_passes("--set duration_ms=4000 --seeds 920000083..920000083", "everything");
   // A member that had joined sent a malformed bootstrap entry.
-  check_passes("--set clients.think_us_max=20000 --seeds 7400059..7400059", "bootstrap-by-seeds");
+  check_passes("--set clients.max_think_us=20000 --seeds 7400059..7400059", "bootstrap-by-seeds");
   // A batch after a handoff rewrote the record of the dropped vnode.
-  check_passes("--set clients.think_us_max=20000 --seeds 7400015..7400015", "membership-churn");
+  check_passes("--set clients.max_think_us=20000 --seeds 7400015..7400015", "membership-churn");
 }
 
 // Sanitized builds are ten times slower and run only ten seeds, too few for full coverage.

@@ -10,7 +10,7 @@ namespace vordb::server {
 
 namespace {
 
-constexpr size_t kLinesMax = 24;
+constexpr size_t kMaxLines = 24;
 
 }  // namespace
 
@@ -27,7 +27,7 @@ TimelineText timeline_text(const sim::Recording& recording, const sim::Scenario&
   const sim::Timeline timeline = build_timeline(recording, scenario);
   const auto load = std::find_if(timeline.events.begin(), timeline.events.end(),
                                  [](const auto& event) { return event.phase == "load"; });
-  return {summarize_timeline(timeline, kLinesMax), uint64_t(timeline.events.end() - load)};
+  return {summarize_timeline(timeline, kMaxLines), uint64_t(timeline.events.end() - load)};
 }
 
 }  // namespace vordb::server
