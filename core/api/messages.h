@@ -4,6 +4,7 @@
 //
 // A placement is a partition with a replication factor. `partition_version` is the version of its
 // owner sets under which the coordinator made the request (C11).
+// Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
 #include <cstdint>

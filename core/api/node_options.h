@@ -1,4 +1,5 @@
 // The configuration options of one node.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // Classifies the state of an actor that receives a message, as far as it affects the handling (see
 // core/wire/message_table.h). Computing the state has no side effects. A placement is a partition
 // with a replication factor, and a generation is one start of a vnode.
+// Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,6 @@
 // The service level of a node: which requests it accepts from clients and peers. Membership sets it
 // for all shards.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

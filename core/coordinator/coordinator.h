@@ -22,6 +22,7 @@
 // - Each request gets exactly one reply. kRejected means that nothing was or will be applied. Once
 //   a mutation has been sent to an owner, a failure is reported as kUnknown unless that owner
 //   rejects it.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

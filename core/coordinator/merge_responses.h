@@ -14,6 +14,7 @@
 // another has seen neither. Both then report the element as absent. `exact_absence` detects this
 // for explicitly requested entries by comparing the clocks, which differ more often than the
 // entries.
+// Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
 #include <memory>

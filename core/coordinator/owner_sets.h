@@ -4,6 +4,7 @@
 //
 // Removed members keep their positions, so that no quorum is lowered, but never count. A node that
 // returns with another disk has a new number, so acknowledgements from its old disk do not count.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

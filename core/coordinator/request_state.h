@@ -1,5 +1,6 @@
 // The coordinator's per-request state. Most requests take one round trip to a local vnode and need
 // only a RequestState. Requests that involve other replicas also have a QuorumState.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <algorithm>

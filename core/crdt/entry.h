@@ -3,6 +3,7 @@
 // entry). It holds the dots (mutation IDs) that are live, that is, still in effect, with their
 // payloads, and a causal context of the other dots that it has merged. Only the part of the context
 // that the vnode clock does not cover is stored.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -2,6 +2,7 @@
 // contiguous base plus ranges of dots above it. A dot enters the clock only after its effect on all
 // of its entries has been merged (D5). Clocks only grow. (Server-wide dotted version vectors:
 // Goncalves, Almeida, Baquero, Fonte, SRDS 2017.)
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,6 @@
 // An Env whose clock returns a fixed, corrected time. A shard uses it for calls during which the
 // machine's wall clock cannot be trusted (C33).
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
 // Per-shard statistics, exported as metrics and by /status.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

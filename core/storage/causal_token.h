@@ -3,6 +3,7 @@
 // had merged when the read began. The token of a mutation covers the request's token and the
 // mutation itself. If a request carries a token, a replica that has not seen all of it reports
 // that, and a removal removes exactly the updates that it covers.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <string>

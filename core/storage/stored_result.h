@@ -1,6 +1,7 @@
 // The stored result of a mutation that had an idempotency key (D17). It is written in the
 // mutation's batch and replicated with its dot (mutation ID), so that another node can take over
 // the deduplication of retries.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <optional>

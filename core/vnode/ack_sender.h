@@ -1,6 +1,7 @@
 // Sends a vnode's replies to request coordinators: the result of a mutation, and the
 // acknowledgement of data replicated from another owner. Both are sent only once the data is
 // durable.
+// Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
 #include <string>

@@ -2,6 +2,7 @@
 // an owner's vnode clock, timestamps and fence (latest replica ID per node), all as of one durable
 // batch (D2). If only the timestamps have changed, the shard sends one digest for all its vnodes
 // instead (core/shard/digest_sender.h).
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <span>

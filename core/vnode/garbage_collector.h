@@ -5,6 +5,7 @@
 // - old stored results of idempotent requests;
 // - dot log (replication log) records that every owner has;
 // - causal contexts that the vnode clock covers.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/component.h"

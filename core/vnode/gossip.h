@@ -1,5 +1,6 @@
 // Gossip, the anti-entropy protocol: sends a peer the mutations that its reported vnode clock
 // lacks, with their dependencies (a causal delta, D3). Its next report is the acknowledgement.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,6 @@
 // Group commit: writes a vnode's accumulated changes (the open commit group) as one batch, and
 // sends the replies and replication messages that depend on it once the batch is durable (D1).
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <vector>

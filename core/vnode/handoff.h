@@ -1,6 +1,7 @@
 // Handoff: the steps by which a vnode joins or leaves the owners of its partition (C17 to C23). A
 // new vnode is activated once it has the fence (latest replica ID per node), and then fetches the
 // existing data. A former owner erases its data once the current owners have all of it.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include "core/vnode/component.h"

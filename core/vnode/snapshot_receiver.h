@@ -1,6 +1,7 @@
 // Requests and merges a snapshot, a full copy of another owner's vnode (D16). A vnode needs one
 // when it lacks mutations that are no longer in the peer's replication log, so that anti-entropy
 // cannot supply them.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/component.h"

@@ -2,6 +2,7 @@
 // maintains the fence, which lists each node's latest replica ID and retires earlier ones (D8); the
 // seals, which close the clock gaps of retired replicas (D9); and the stable time, up to which all
 // mutations are merged (D10).
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/component.h"

@@ -1,5 +1,6 @@
 // The complete state of a vnode (one replica of a partition): its data structures, each defined in
 // its own header, and its work in progress. The components (component.h) read and modify it.
+// Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
 #include <cstdint>

@@ -29,6 +29,7 @@
 //                snapshot_receiver    requests and merges such a copy
 // disk         group_committer      performs group commit
 //                recovery             restores the state at startup
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -38,8 +38,8 @@ bool is_loopback(const boost::asio::ip::tcp::socket& socket) {
 struct HttpConnection::Parser {
   explicit Parser(const HttpServerOptions& options) {
     request.header_limit(options.max_head_bytes);
-    // Stop after the headers so that they are validated before the body is read. accept_head() sets
-    // the body limit.
+    // Stop after the headers so that they are validated before the body is read. validate_head()
+    // sets the body limit.
     request.eager(false);
     request.body_limit(std::numeric_limits<uint64_t>::max());
   }

@@ -2,6 +2,7 @@
 // configurations that its shard used between arrival and response. The oracle evaluates grants and
 // required permissions with its own code, so that it cannot share a bug with the node. Other
 // oracles check that a rejected write has no effect.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <memory>

@@ -2,6 +2,7 @@
 // and the first violations. A check is relevant if the situation that the property covers actually
 // occurred, so that a bug would have been detected. If a required property was never relevant, the
 // run is UNDER-TESTED instead of passing.
+// Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
 #include <array>

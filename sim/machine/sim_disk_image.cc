@@ -397,7 +397,7 @@ void SimDiskImage::crash_with_outcome(CrashKind kind, size_t surviving_groups, b
 }
 
 void SimDiskImage::mark_lost(const Group& group, DiskFault fault) {
-  // A failed write was already counted by write_fails().
+  // A failed write was already counted by should_fail_write().
   if (!fatal_fault_) ++fault_counts_[fault].injected;
   for (const Commit& commit : group) {
     commit.batch.for_each([&](const Batch::Write& write) {

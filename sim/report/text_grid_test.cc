@@ -1,4 +1,4 @@
-// Tests of the exact output of text_grid().
+// Tests of the exact output of render_text_grid().
 #include "sim/report/text_grid.h"
 
 #include <doctest/doctest.h>

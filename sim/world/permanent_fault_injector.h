@@ -4,6 +4,7 @@
 // TigerBeetle's "Simulation Testing For Liveness" (2023).
 //
 // docs/testing/fault-model.md lists the requests that may fail although their quorum is healthy.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,7 @@
 // A run has these phases: the cluster forms; buckets are created; clients apply load while faults
 // are injected; faults stop, and the cluster must settle and converge; an audit reads every key
 // through every node. With `permanent_faults_ms`, two more phases follow the load: membership
-// changes complete, and the load continues under permanent faults (permanent_faults.h).
+// changes complete, and the load continues under permanent faults (permanent_fault_injector.h).
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // The cluster configuration: members, partition owners, buckets and users. Configurations are
 // immutable and form a log, in which entry e+1 is the result of one operation on entry e. A node
 // persists a configuration before it uses it (C1, C6).
+// Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
 #include <array>

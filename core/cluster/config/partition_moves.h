@@ -1,5 +1,6 @@
 // Functions that change partition ownership in a configuration: they begin, retarget, cancel and
 // complete moves (C17 to C20). A move is identified by the epoch at which it began.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,7 @@
 // Configuration operations: pure functions from one configuration to the next. Members propose
 // operations rather than results (C7). If a competing operation is chosen first, the loser is
 // reapplied to the new configuration, where its precondition may no longer hold.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstddef>

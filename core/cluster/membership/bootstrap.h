@@ -7,6 +7,7 @@
 // member binds itself durably and permanently to one disk of the leader, and accepts only an entry
 // that comes from that disk and names its own disk. The entry requires all members to be bound, so
 // a leader that loses its disk cannot bootstrap a second cluster.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

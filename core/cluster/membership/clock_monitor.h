@@ -9,6 +9,7 @@
 // A node without a reachable peer has to use its wall clock unchecked, and stores the resulting
 // timestamps. The monitor therefore also tracks the node's HLC, which a peer must confirm after
 // each start before the node may send data (C35).
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

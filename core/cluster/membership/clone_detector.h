@@ -7,6 +7,7 @@
 // acceptors, including itself, has accepted it; with fewer, a disk and its clone could both vote.
 //
 // Before it serves, a start also waits for its wall clock to pass the stored HLC upper bound (D2).
+// Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
 #include <cstdint>

@@ -2,6 +2,7 @@
 // nodes. Empty nodes bootstrap a cluster only when a distinct empty node with the same settings has
 // responded at every address (C28). An unresponsive address could belong to an existing cluster,
 // and a second one must not be created beside it.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

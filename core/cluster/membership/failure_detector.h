@@ -1,5 +1,6 @@
 // The heartbeat-based failure detector. For each other member it tracks the time of the last
 // message, the epoch in use and the reported health, and derives the set of suspected members.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

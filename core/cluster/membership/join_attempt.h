@@ -1,6 +1,7 @@
 // The state machine for one attempt of this node to join a cluster (C8): it sends join requests to
 // the seeds in turn and processes the replies. A node joins at its first start, at an operator's
 // request, or to rejoin its cluster after discarding its data.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstddef>

@@ -5,6 +5,7 @@
 //
 // Only starts that served are compared. A start that never served has promised nothing, and
 // counting its boot number would misidentify a healthy disk as a clone.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -3,6 +3,7 @@
 // A disk and its clone can run as two processes with the same member number. To avoid counting
 // both, a node accepts one start per member until it ends, and ignores messages from any other
 // (C24).
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // Tracks the progress of partition moves from the members' reports (C19, C22), and decides which
 // cutovers (ownership switches) and completed handoffs to propose. Each report carries the sender's
 // full state and is repeated, so reports may be lost.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // The fence (D8): a table of the latest known replica ID of each node. A vnode gets a new, higher
 // replica ID (a new generation) at every start, which retires the earlier ones. Messages from
 // retired replicas are rejected, however late they arrive. Rows are only added or raised.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <map>

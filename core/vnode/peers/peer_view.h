@@ -1,5 +1,6 @@
 // The replication state that an owner periodically announces to a partition's other owners (D2):
 // its clock of dots (mutation IDs), its timestamps and its fence (latest replica ID per node).
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>

@@ -4,6 +4,7 @@
 // An announcement is current if it was made under the current partition version by a replica that
 // is active (ReplicaStatus::has_fence) and not retired. A retired replica may have lost the data
 // that it announced.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <map>

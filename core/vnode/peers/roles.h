@@ -1,6 +1,7 @@
 // The roles of the nodes in one placement (replicated partition) under one configuration: current
 // owners, pending owners while the placement moves, and former owners that are still handing off
 // their data (C17 to C22).
+// Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
 #include <cstdint>

@@ -2,6 +2,7 @@
 // (D9). All dots (mutation IDs) of a sealed replica count as merged, up to a counter that all
 // owners agree on. Those that no owner has are void: the clock covers them, but no peer may wait
 // for them.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <map>

@@ -8,6 +8,7 @@
 // The caller alternates next_read() and consume(). All reads, including that of the vnode clock,
 // use one disk snapshot, so the clock base (gap-free prefix) sent with an entry is exactly the part
 // that was omitted from the entry's stored causal context.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

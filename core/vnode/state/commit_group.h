@@ -1,6 +1,7 @@
 // A commit group: the mutations and merges that are written to disk in one batch, and the responses
 // and messages that wait for that batch. Nothing derived from a group is sent before its batch is
 // durable (D1).
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -4,6 +4,7 @@
 // expired data) by key (D12).
 //
 // The rows are stored on disk. DotLog only adds their writes to batches and computes key ranges.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

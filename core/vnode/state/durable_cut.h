@@ -1,5 +1,6 @@
 // The durable cut: a vnode's state as of its last durable batch (D1, D2). Outgoing messages are
 // built from it, so they never expose state that a crash could roll back.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

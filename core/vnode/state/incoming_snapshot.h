@@ -8,6 +8,7 @@
 // and the next snapshot merges them again. However, an entry that arrives with dots keeps its full
 // context, and an existing context is never reduced: dots in the clock are never sent again, so
 // their removals must stay in effect.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

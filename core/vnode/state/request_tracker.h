@@ -1,5 +1,6 @@
 // A vnode's bookkeeping for coordinator requests: the IDs of recent mutations from other nodes,
 // which detect network duplicates, and acknowledgements that wait for a newer configuration.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,7 @@
 // Data types of a scrub, which compares two owners' entries range by range using hashes. Vnode
 // clocks reveal missing mutations, but not corrupt records or replication bugs. A scrub only
 // reports mismatches, because it cannot determine which owner is correct.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // Builds one part of a snapshot transfer: a page of entries with their causal deltas (D3), that is,
 // the logged dots (mutation IDs) that touched them and the other entries that those dots touched.
 // The caller alternates next_read() and consume(). All reads use the session's disk snapshot.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

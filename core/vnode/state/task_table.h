@@ -1,6 +1,6 @@
 // The unfinished tasks of a vnode. A started task is queued and runs at the end of the current
 // step. While it waits for the disk, it is parked (suspended) under the operation ID of its read.
-// Tasks on the same key are serialized (key_latches.h).
+// Tasks on the same key are serialized (key_latch_table.h).
 #pragma once
 
 #include <cstddef>

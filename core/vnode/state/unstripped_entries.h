@@ -2,6 +2,7 @@
 // (mutation IDs) that the vnode clock's contiguous base does not cover yet. Once the base covers
 // those dots, they are redundant and can be stripped (removed) from the context. The index is
 // derived from the entries alone, so a strip that failed is found again by the next query.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>
