@@ -78,14 +78,6 @@ struct FieldAccess {
     T::vordb_fields(visit);
   }
 
-  // Whether T has a field with this name.
-  template <typename T>
-  static constexpr bool has_field(std::string_view name) {
-    bool found = false;
-    for_each<T>([&](const char* field, auto) { found = found || name == field; });
-    return found;
-  }
-
   // Whether the table lists every field, that is, whether the field sizes and alignment padding add
   // up to sizeof(T).
   template <typename T>

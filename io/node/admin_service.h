@@ -55,7 +55,6 @@ class AdminService final : public NodeAdmin {
     AdminCallback<AdminOutcome> done;
     std::unique_ptr<boost::asio::steady_timer> timeout_timer;  // null if there is no timeout
   };
-  using NamedStats = std::vector<std::pair<std::string, uint64_t>>;
 
   // On shard 0's thread.
   void submit_change(ClusterChange change, AdminCallback<AdminOutcome> done);

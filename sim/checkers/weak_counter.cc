@@ -90,12 +90,6 @@ bool WeakCounter::may_return(int64_t value, const Sum& floor, bool has_converged
   return issued_sum_.calls > 0 && value >= low && value <= high;
 }
 
-bool WeakCounter::is_certainly_cleared() const {
-  uint64_t taken = 0;
-  for (const Node& node : nodes_) taken += node.cleared_sum.calls;
-  return issued_sum_.calls > 0 && taken == issued_sum_.calls;
-}
-
 void WeakCounter::prune_before(Step horizon) {
   acked_sums_.prune_before(horizon);
   for (Node& node : nodes_) node.acked_sums.prune_before(horizon);

@@ -59,8 +59,6 @@ class WeakCounter {
   bool may_return(int64_t value, const Sum& floor, bool has_converged) const;
   bool may_be_missing(const Sum& floor) const { return floor.calls == 0; }
   bool was_ever_added() const { return issued_sum_.calls > 0; }
-  // Whether resets have cleared every increment.
-  bool is_certainly_cleared() const;
 
   void prune_before(Step horizon);  // discards history that no call since `horizon` needs
 

@@ -162,7 +162,7 @@ void SimNode::boot() {
 }
 
 void SimNode::crash(SimDiskImage::CrashKind kind) {
-  if (is_up_) purged_before_ += std::exchange(keys_purged_, 0);
+  keys_purged_ = 0;
   is_up_ = false;
   ++start_id_;
   shards_.clear();

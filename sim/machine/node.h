@@ -119,9 +119,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   const TelemetryStats& telemetry() const { return telemetry_stats_; }
   const MessageCoverage& message_coverage() const { return message_coverage_; }
   const std::vector<Shard>& shards() const { return shards_; }
-  size_t open_requests() const { return open_requests_.size(); }
   bool is_idle() const;
-  uint64_t keys_purged() const { return purged_before_ + keys_purged_; }
   uint64_t paused_until_us() const { return paused_until_us_; }
   void set_cpu_cost(const CpuCost& cost) { cpu_cost_ = cost; }
   // The CPU time of all processes that have run on this machine.
@@ -250,7 +248,6 @@ class SimNode : public SimNetworkHost, private Buggify {
   uint64_t busy_until_ns_ = 0;
   uint64_t cpu_ns_ = 0;
   uint64_t booted_at_us_ = 0;
-  uint64_t purged_before_ = 0;
   uint64_t keys_purged_ = 0;
   uint64_t boot_count_ = 0;
   uint32_t start_id_ = 0;

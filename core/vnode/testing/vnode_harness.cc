@@ -227,10 +227,6 @@ void VnodeHarness::start_draining(NodeNumber node) {
   partition.partition_version = ++configuration_.epoch;
 }
 
-bool VnodeHarness::has_bucket(NodeNumber node, BucketId bucket) {
-  return at(node).configuration.bucket(bucket) != nullptr;
-}
-
 void VnodeHarness::apply_configuration(NodeNumber node) {
   at(node).configuration = configuration_;
   step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.on_configuration_change(turn); });

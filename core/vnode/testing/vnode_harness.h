@@ -112,7 +112,6 @@ class VnodeHarness {
   // Removes the node from the owners, so that it only hands off its data.
   void start_draining(NodeNumber node);
   void apply_configuration(NodeNumber node);
-  bool has_bucket(NodeNumber node, BucketId bucket);
 
   // ---- network
   std::vector<Packet> packets;
