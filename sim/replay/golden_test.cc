@@ -93,11 +93,12 @@ TEST_CASE("golden scripts: an invalid script is rejected with its line number") 
         "line 4: expected \"seed\" and a number");
   const std::string prefix = header + "  " + scenario + "\nseed 1\ndecisions\n";
   CHECK(parse_error(prefix) == "line 6: expected a decision or \"timeline\"");
-  for (const char* line :
-       {"1 client 5: asks maybe", "1 client 5: asks 3 of 3", "client 5: asks yes",
-        "1 nobody 5: asks yes", "1 client 5: dances yes", "1 fault x: asks yes"})
+  for (const char* line : {"1 client 5: send_request maybe", "1 client 5: send_request 3 of 3",
+                           "client 5: send_request yes", "1 nobody 5: send_request yes",
+                           "1 client 5: dances yes", "1 fault x: send_request yes"})
     CHECK(
         parse_error(prefix + "  " + line + "\ntimeline\n").starts_with("line 6: invalid decision"));
+  CHECK(read_golden(prefix + "  1 client 5: send_request yes\ntimeline\n  something\n").ok());
   CHECK(parse_error(prefix + "timeline\n  something\nelse\n") ==
         "line 8: expected a line of output, indented by two spaces");
   CHECK(read_golden(prefix + "  1 fault crash: enable_fault yes\ntimeline\n  something\n").ok());
