@@ -56,6 +56,29 @@ TEST_CASE("admission: a request that waits too long is rejected and never runs")
   CHECK(harness.count<KeyMutation>() == 0);
 }
 
+TEST_CASE(
+    "admission: under overload, a mutation that expires at its owner is reported as rejected") {
+  Harness harness(1);
+  harness.change_owners({2, 3, 4});
+  ClientRequest put = harness.request(Operation::kPut, "lww 1,1");
+  SUBCASE("with an idempotency key") { put.request_token = "token"; }
+  SUBCASE("without an idempotency key") {}
+  const ClientId client = harness.submit(put);
+  const KeyMutation mutation = harness.take<KeyMutation>(2);
+  harness.put(2);  // waits for admission
+  harness.advance_ms(mutation.timeout_ms);
+  const auto sent_again = [&] {
+    while (harness.count<KeyMutation>(2) > 0) {
+      if (harness.take<KeyMutation>(2).key == mutation.key) return true;
+    }
+    return false;
+  };
+  CHECK_FALSE(sent_again());
+  harness.deliver(harness.rejection(mutation, 2, ErrorCode::kUnavailable));
+  harness.advance_ms(5000);
+  CHECK(harness.has_failed(client, Outcome::kRejected));
+}
+
 TEST_CASE("admission: a flood is rejected at once, and starves neither other clients nor pings") {
   Harness harness(4);
   ClientId last = 0;

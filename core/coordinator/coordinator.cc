@@ -393,6 +393,7 @@ void Coordinator::tick(Turn& turn) {
   load_.limit.adjust(turn.options.max_requests_in_flight, !admission_.empty(), now_us);
   concurrency_limit_ = load_.limit.value(turn.options.max_requests_in_flight);
   if (!admission_.empty()) {
+    load_.overloaded_until_us = now_us + turn.options.write_quorum_timeout_ms * 1000;
     for (const ClientRequest& request : admission_.take_expired(now_us)) shed(request, turn);
     exclude_stuck_requests(turn);
   }
@@ -484,7 +485,10 @@ void Coordinator::retry(OpId op, Turn& turn) {
       return begin_mutation(renew_id(op), turn);
     case Stage::kMutating:
       // An idempotency key makes it safe to resend the mutation, but only to the same owner.
-      if (!quorum.mutation->request_token.empty()) {
+      // Under overload, the reply is probably late rather than lost. A resend would add load, and
+      // would turn the owner's rejection into an unknown outcome.
+      if (!quorum.mutation->request_token.empty() &&
+          turn.env.clock.monotonic_us() >= load_.overloaded_until_us) {
         quorum.was_resent = true;
         quorum.mutation->timeout_ms = apply_timeout_ms(*pending, turn);
         turn.outbox.push_back(to_owner(quorum.mutator, *quorum.mutation, turn));

@@ -125,10 +125,12 @@ class Coordinator {
   struct LoadStats {
     std::map<NodeNumber, uint64_t> last_response_us;
     ConcurrencyLimit limit;
+    uint64_t overloaded_until_us = 0;  // one write timeout after requests last waited for admission
     uint64_t shed_requests = 0;
     uint64_t deferred_retries = 0;
     void add_to(Fingerprint&) const {}
-    VORDB_FIELDS(LoadStats, last_response_us, limit, shed_requests, deferred_retries)
+    VORDB_FIELDS(LoadStats, last_response_us, limit, overloaded_until_us, shed_requests,
+                 deferred_retries)
   };
 
   // ---- coordinator.cc

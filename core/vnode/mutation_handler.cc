@@ -67,6 +67,8 @@ void MutationHandler::begin(KeyMutation&& mutation) {
   task.bucket = mutation.bucket;
   task.hash = mutation.key_hash;
   task.key = mutation.key;
+  // The original may still be queued, and resends must not lengthen the queue of a hot key (I8).
+  if (duplicate && vnode.tasks.is_latched(task)) return;
   MutateTask& mutate = task.action.emplace<MutateTask>();
   if (mutation.timeout_ms != 0)
     mutate.deadline_us = turn.env.clock.monotonic_us() + uint64_t{mutation.timeout_ms} * 1000;

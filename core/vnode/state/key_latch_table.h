@@ -17,6 +17,7 @@ class KeyLatchTable {
  public:
   // If the task's key is latched, moves the task into the key's queue and returns true.
   bool queue_if_latched(KeyTask& task);
+  bool is_latched(const std::string& key) const { return queues_by_key_.contains(key); }
   // Latches a key, identified by its key_begin().
   void acquire(const std::string& key) { queues_by_key_.try_emplace(key); }
   // Call when a task on the key ends. Returns the next queued task, which inherits the latch, or

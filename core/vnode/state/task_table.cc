@@ -31,6 +31,10 @@ Task TaskTable::unpark(OpId read) {
   return task;
 }
 
+bool TaskTable::is_latched(const KeyTask& task) const {
+  return latches_.is_latched(key_begin(task.bucket, task.key));
+}
+
 void TaskTable::latch(const KeyTask& task) { latches_.acquire(key_begin(task.bucket, task.key)); }
 
 std::optional<KeyTask> TaskTable::end(const KeyTask& task) {

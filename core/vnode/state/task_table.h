@@ -40,6 +40,8 @@ class TaskTable {
   // Removes and returns the task parked under `read`.
   Task unpark(OpId read);
 
+  // Whether the task would have to wait for another task on its key.
+  bool is_latched(const KeyTask& task) const;
   // Keeps the key of a multi-step task latched beyond the current step.
   void latch(const KeyTask& task);
   // Ends a task and returns the next one queued for its key, if any.

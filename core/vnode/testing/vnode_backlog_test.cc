@@ -198,4 +198,24 @@ TEST_CASE("deadlines: a mutation that waits for the disk beyond its timeout is n
   CHECK(harness.counter_value(1, "k") == 1);
 }
 
+TEST_CASE("I8: resent mutations do not queue behind a key that waits for the disk") {
+  const auto reads_with = [](int resends) {
+    VnodeHarness harness(2, 0);
+    harness.quiesce();
+    harness.resend_increment(1, "k", "token");
+    harness.quiesce();
+    MemoryDisk& disk = harness.disk(1);
+    disk.async_reads = true;
+    disk.point_reads = disk.range_reads = 0;
+    harness.increment(1, "k", 1);
+    for (int i = 0; i < resends; ++i) harness.resend_increment(1, "k", "token");
+    harness.run_until_idle(1);
+    const uint64_t reads = disk.point_reads + disk.range_reads;
+    disk.async_reads = false;
+    CHECK(harness.counter_value(1, "k") == 2);
+    return reads;
+  };
+  CHECK(reads_with(10) == reads_with(0));
+}
+
 }  // namespace vordb::sim::vnode_backlog_test

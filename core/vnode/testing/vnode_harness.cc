@@ -425,7 +425,7 @@ std::string VnodeHarness::divergence() {
 // The client operations of VnodeHarness.
 
 OpId VnodeHarness::mutate(NodeNumber node, KeyMutation mutation) {
-  mutation.op = next_op_++;
+  if (mutation.op == 0) mutation.op = next_op_++;
   mutation.partition_version = configuration_.partitions[0].partition_version;
   mutation.wants_acks = true;
   mutation.placement = kPlacement;
@@ -498,15 +498,27 @@ OpId VnodeHarness::increment_with_timeout(NodeNumber node, const std::string& ke
   return mutate(node, std::move(m));
 }
 
-OpId VnodeHarness::increment_idempotent(NodeNumber node, const std::string& key,
-                                        const std::string& token) {
+static KeyMutation idempotent_increment(const std::string& key, const std::string& token) {
   KeyMutation m;
   m.bucket = kDefaultCounter;
   m.operation = Operation::kCounterIncrement;
   m.key = key;
   m.amount = 1;
   m.request_token = token;
-  return mutate(node, std::move(m));
+  return m;
+}
+
+OpId VnodeHarness::increment_idempotent(NodeNumber node, const std::string& key,
+                                        const std::string& token) {
+  return mutate(node, idempotent_increment(key, token));
+}
+
+void VnodeHarness::resend_increment(NodeNumber node, const std::string& key,
+                                    const std::string& token) {
+  KeyMutation m = idempotent_increment(key, token);
+  m.from = 2;
+  m.op = OpId{1} << 40;
+  mutate(node, std::move(m));
 }
 
 uint64_t VnodeHarness::ack_timestamp(OpId op) const {

@@ -64,6 +64,9 @@ class VnodeHarness {
   OpId increment_with_timeout(NodeNumber node, const std::string& key, uint32_t timeout_ms);
   // Adds 1 with the idempotency key `token`.
   OpId increment_idempotent(NodeNumber node, const std::string& key, const std::string& token);
+  // Like increment_idempotent(), but from the coordinator on node 2, which always uses the same
+  // operation ID. Calls after the first are therefore resends.
+  void resend_increment(NodeNumber node, const std::string& key, const std::string& token);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.
   uint64_t ack_timestamp(OpId op) const;
   // Whether the replica on `node` has acknowledged the mutation to the coordinator.
