@@ -148,6 +148,7 @@ TEST_CASE("disk space: a compaction that does not fit is aborted, and the store 
   Device device;
   device.fill(0, 10'000, kSmall);
   device.reopen();
+  REQUIRE(device.shrinks_to(12 * kMb));  // the deletion of obsolete files would make room
   device.capacity = device.used() + 5 * kMb;
   CHECK(device.compact().IsCompactionTooLarge());
   CHECK(device.store->stats().aborted_compactions == 1);
