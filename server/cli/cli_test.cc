@@ -129,7 +129,7 @@ TEST_CASE("a refused connection prints a hint and exits with status 5") {
   const CliResult tcp = run({"--tcp-port", port, "get", "k"});
   CHECK(tcp.status == kCliUnreachable);
   CHECK(contains(tcp.err, "127.0.0.1:" + port + ": Connection refused"));
-  CHECK(contains(tcp.err, "Check --host 127.0.0.1 and --tcp-port " + port));
+  CHECK(contains(tcp.err, "at --host 127.0.0.1 and --tcp-port " + port));
   const CliResult http = run({"--http-port", port, "status"});
   CHECK(http.status == kCliUnreachable);
   CHECK(contains(http.err, "--http-port " + port));

@@ -351,7 +351,7 @@ TEST_CASE("a node with seeds reports joining and serves no requests until a seed
   CHECK(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 503);
   CHECK(node.http("GET", "/kv/k").status == 503);
   CHECK(node.http("GET", "/readyz").status == 503);
-  CHECK(response_contains(node, "/readyz", "not yet admitted by any of the seed_nodes"));
+  CHECK(response_contains(node, "/readyz", "not yet been admitted by any of the seed_nodes"));
   CHECK(node.http("GET", "/healthz").status == 200);
   seed.start();
   CHECK(poll_until(20000,

@@ -80,8 +80,8 @@ TEST_CASE("evidence: each coverage gap is listed by name") {
   CHECK(!has_gap("property write_durability: not violated by any mutant"));
   CHECK(has_gap("fault pause: never took effect"));
   CHECK(!has_gap("fault crash: never took effect"));
-  CHECK(has_gap("crash point starting: no crash was injected"));
-  CHECK(!has_gap("crash point durable: no crash was injected"));
+  CHECK(has_gap("crash point startup: no crash was injected"));
+  CHECK(!has_gap("crash point batch_durable: no crash was injected"));
   CHECK(has_gap("fault point duplicate_read: never fired"));
   CHECK(!has_gap("fault point duplicate_ack: never fired"));
   CHECK(!has_gap("mutant early_ack: killed"));
