@@ -58,11 +58,11 @@ int run_job(const PromoteJob& job) {
       kExitPass);
 }
 
-int rewrite(const std::string& file, sim::GoldenScript& golden) {
-  const std::string actual = run_golden(golden);
-  if (actual == golden.expected_output) return print(file + ": unchanged\n", kExitPass);
-  golden.expected_output = actual;
-  if (const std::string error = write_file_atomically(file, write_golden(golden)); !error.empty())
+int rewrite(const std::string& file, const std::string& old_text, sim::GoldenScript& golden) {
+  golden.expected_output = run_golden(golden);
+  const std::string text = write_golden(golden);
+  if (text == old_text) return print(file + ": unchanged\n", kExitPass);
+  if (const std::string error = write_file_atomically(file, text); !error.empty())
     return not_run_error(error);
   return print(file + ": updated; review the changes with `git diff`\n", kExitPass);
 }
@@ -72,7 +72,7 @@ int rewrite(const std::string& file) {
   if (read_bytes(file, kMaxGoldenBytes, &text) != 0) return usage_error(file + ": cannot be read");
   absl::StatusOr<sim::GoldenScript> golden = sim::read_golden(text);
   if (!golden.ok()) return usage_error(absl::StrCat(file, ": ", golden.status().message()));
-  return run_in_subprocess(file, [&] { return rewrite(file, *golden); });
+  return run_in_subprocess(file, [&] { return rewrite(file, text, *golden); });
 }
 
 int promote(const PromoteArguments& arguments) {
