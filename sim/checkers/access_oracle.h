@@ -1,7 +1,7 @@
 // Checks authorization (C31): the response to a request must be consistent with the cluster
-// configurations that its shard used between arrival and response. The oracle evaluates grants and
-// required permissions with its own code, so that it cannot share a bug with the node. Other
-// oracles check that a rejected write has no effect.
+// configurations that the shard used between the request's arrival and the response. The oracle
+// evaluates grants and required permissions with its own code, so it cannot share a bug with the
+// node. Other oracles check that a rejected write has no effect.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 

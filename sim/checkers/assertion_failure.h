@@ -1,5 +1,5 @@
 // Turns a failed assertion in the code under test into an exception that ends the simulated run.
-// The failure is reported, replayed and minimized like any other, and the process survives.
+// The failure is reported, replayed and minimized like any violation, and the simulator survives.
 #pragma once
 
 #include <string>

@@ -1,9 +1,9 @@
 // Checks that every client request (Call) finds a bucket from its creation until its deletion, and
 // at no other time.
 //
-// While a creation or deletion is in flight, one call may observe it and a later call may not. It
-// must be visible to all calls once it is acknowledged, or once another change is rejected because
-// of it.
+// While a creation or deletion is in flight, one call may observe the change and a later call may
+// not. The change must be visible to all calls once it is acknowledged, or once it has caused
+// another change to be rejected.
 //
 // In a cluster, bucket changes are totally ordered, but a node may lag behind. A change must be
 // visible at all nodes only after ten consecutive seconds without faults.
@@ -28,7 +28,7 @@ class BucketOracle {
   void on_rejected(const Call& call, ErrorCode code);
   void on_indeterminate(const Call& call, Step end);
 
-  // Checks that a data operation was allowed to find its bucket present, or absent if `!present`.
+  // Checks that the bucket may have been in the state (`present`) that a data operation observed.
   void check_data_call(const Call& call, bool present);
 
   // Whether the call's bucket may have been deleted and recreated during the call.

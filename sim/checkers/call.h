@@ -50,9 +50,9 @@ struct Call {
   std::string context;               // causal context sent with the call, or empty
   bool is_context_tampered = false;  // the client has altered `context`
   Span context_origin;               // span of the call that returned `context`
-  bool context_covers_key = false;   // that call read the whole key
-  // The elements that this earlier call returned, in ascending order. Null unless it read a whole
-  // set.
+  bool context_covers_key = false;   // the `context_origin` call read the whole key
+  // The elements that the `context_origin` call returned, in ascending order. Null unless that call
+  // read a whole set.
   std::shared_ptr<const std::vector<uint32_t>> context_elements;
   std::shared_ptr<const SessionGuarantee> guarantee;  // implied by `context`; may be null
   std::string request_token;
@@ -60,7 +60,7 @@ struct Call {
   uint32_t r = 0;
   uint32_t attempts = 0;
   bool spans_crash = false;  // a node crashed between two attempts
-  bool is_drained = false;   // got no response, but is no longer queued anywhere
+  bool is_drained = false;   // got no response, and is no longer queued on any node
   Span span;
   ClockBounds clock_bounds;  // `low_ms` at the start of the call, `high_ms` at its end
 

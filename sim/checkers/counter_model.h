@@ -1,18 +1,19 @@
-// Checks the history of one counter in a strict bucket (W + R > N). A value that is read must equal
-// a base, plus all increments that are certainly ordered between the base and the read, plus some
-// subset of the increments that may be: concurrent ones and those with an unknown outcome. A base
-// is the initial state, a reset, an expiry, or a value read while no mutation was in flight.
+// Checks the history of one counter in a strict bucket (W + R > N). A read must return the sum of a
+// base value, all increments known to be ordered between the base and the read, and any subset of
+// the optional increments. An increment is optional if it is concurrent with the base or the read,
+// or if its outcome is unknown. A base is the initial state, a reset, an expiry, or a value that
+// was read while no mutation was in flight.
 //
 // A reset clears each replica's share separately. In a cluster, a concurrent read may therefore see
 // some shares before the reset and others after it, so any subset of the affected increments may be
 // missing.
 //
-// If every explanation of a read includes an increment, that increment took effect. Later reads
-// must include it too, even if it was never acknowledged.
+// If a read's value cannot be reached without a given increment, the increment must have taken
+// effect. Later reads must then include the increment, even if it was never acknowledged.
 //
-// The check is sound: it never rejects a valid history. It is exact for a read that overlaps no
-// mutation, because such a read fixes all earlier outcomes. With more than kMaxSubset uncertain
-// increments, only the range of their sums is checked.
+// The check never rejects a valid history. It is exact for a read that overlaps no mutation,
+// because such a read determines all earlier outcomes. With more than kMaxSubset optional
+// increments, the model checks only that the value is between the lowest and highest possible sums.
 #pragma once
 
 #include <cstdint>
@@ -33,20 +34,21 @@ class CounterModel {
   void on_purge_begin(uint64_t call, Step begin);
   void cancel_purge(uint64_t call);
   void on_acknowledged(uint64_t call, Span span);
-  // The call had no effect and never will. Returns false if a read has already included it.
+  // Records that the call had no effect. Returns false if a read has already included its amount.
   bool on_rejected(uint64_t call);
-  // The call is no longer queued anywhere. If it is a reset, it clears no increment that began
-  // after `end`, but its effect may become visible later.
+  // Records that an unanswered call is no longer queued on any node. A reset then cannot clear
+  // increments that began after `end`, although the reset may become visible later.
   void on_drained(uint64_t call, Step end);
-  void on_indeterminate(uint64_t call, Step end);  // it took effect by `end`, or never
+  void on_indeterminate(uint64_t call, Step end);  // took effect by `end`, or never will
 
-  // The counter was cleared within `span` without a call, such as by expiry; possibly, unless
-  // `is_certain`.
+  // Records that the counter was cleared within `span` without a call, for example by expiry. If
+  // `is_certain` is false, the counter may or may not have been cleared.
   void on_cleared(Span span, bool is_certain);
 
-  // Check a read that returned `value` or found no counter, and record it if it is consistent with
-  // the history. With `allow_partial_reset`, a concurrent reset may be partly visible.
+  // Returns true if a read of `value` is consistent with the history, and if so records the read.
+  // If `allow_partial_reset` is true, a concurrent reset may be partly visible.
   bool check_read(int64_t value, Span span, bool allow_partial_reset = false);
+  // Like check_read(), for a read that found no counter.
   bool check_absent(Span span);
 
   bool may_be_present(Span span) const;
@@ -54,9 +56,9 @@ class CounterModel {
 
   void prune_before(Step horizon);  // discards history that no call since `horizon` needs
 
-  // Whether the latest certain change left the counter present, and no reset can have followed.
+  // Returns true if the counter is known to have existed and no reset can have followed.
   bool is_known_present() const;
-  // Whether the latest certain change is a reset, and no increment can have followed.
+  // Returns true if the counter is known to have been cleared and no increment can have followed.
   bool is_known_absent() const;
   bool has_unknown_outcome() const;
 
@@ -80,7 +82,7 @@ class CounterModel {
     bool exists;
     bool is_certain;
     bool has_ended;
-    bool may_appear_late = false;  // its scope is fixed, but it may become visible later
+    bool may_appear_late = false;  // an unanswered reset that ran by `end` but may show up later
     bool is_purge = false;         // the implicit purge of an expired counter before an increment
   };
   struct IncrementSums {

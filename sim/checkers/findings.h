@@ -1,7 +1,7 @@
 // The properties that the simulator checks, and the results of one run: counts for each property
 // and the first violations. A check is relevant if the situation that the property covers actually
-// occurred, so that a bug would have been detected. If a required property was never relevant, the
-// run is UNDER-TESTED instead of passing.
+// occurred, so that a bug would have been detected. If a required property had no relevant check,
+// the run is reported as UNDER-TESTED instead of passing.
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 

@@ -41,8 +41,8 @@ inline WorkloadKeyspace make_keyspace() {
   return WorkloadKeyspace(plans);
 }
 
-// Issues calls to a cluster, by default of three nodes. A read takes the result to report, and
-// optionally the call `after` whose causal context it sends.
+// Issues calls to a cluster, by default of three nodes. Each read_*() method takes the result that
+// the read reports. If `after` is not null, the read sends the causal context of that call.
 class HistoryBuilder {
  public:
   explicit HistoryBuilder(ClusterShape shape = {3, true})

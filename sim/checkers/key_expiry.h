@@ -1,6 +1,6 @@
 // Tracks bounds on the expiry time of a set or counter in a bucket with a TTL. Each mutation renews
 // the TTL from its HLC timestamp, which a client learns only from the response. Without a response,
-// it is between the slowest wall clock and the highest time that any node can have reached.
+// the timestamp is bounded by the minimum wall clock and the maximum HLC of all nodes.
 #pragma once
 
 #include <algorithm>
@@ -14,12 +14,13 @@ namespace vordb::sim {
 
 class KeyExpiry {
  public:
-  // Record a mutation that certainly or possibly moved the expiry into [`low_ms`, `high_ms`].
+  // Records a mutation that is known to have set the expiry time within [`low_ms`, `high_ms`].
   void on_renewal(Span span, uint64_t low_ms, uint64_t high_ms) {
     low_ms_ = std::max(low_ms_, low_ms);
     possible_high_ms_ = std::max(possible_high_ms_, high_ms);
     last_renewal_step_ = std::max(last_renewal_step_, span.end);
   }
+  // Records a mutation that may have extended the expiry time, up to `high_ms`.
   void on_possible_renewal(Step end, uint64_t high_ms) {
     possible_high_ms_ = std::max(possible_high_ms_, high_ms);
     last_renewal_step_ = std::max(last_renewal_step_, end);
@@ -30,14 +31,13 @@ class KeyExpiry {
     on_possible_renewal(end, high_ms);
   }
   void on_mutation_begin(uint64_t call) { in_flight_.push_back({call, low_ms_, std::nullopt}); }
-  // Like on_mutation_begin(), for a key that has certainly expired.
+  // Like on_mutation_begin(), for a key for which is_certainly_expired() is true.
   void on_mutation_begin_expired(uint64_t call, Step begin) {
     in_flight_.push_back({call, low_ms_, Span{last_renewal_step_ + 1, begin}});
   }
   // If the mutation began on an expired key, returns the span in which the old contents were
-  // cleared. The result applies only if the call was acknowledged: a node that rejected it or
-  // crashed has not exposed its time, and may return the old contents again after its clock is set
-  // back.
+  // cleared. Use the result only if the call was acknowledged. If the call failed, the node may not
+  // have persisted its timestamp, so the key can reappear after a clock rollback.
   std::optional<Span> on_mutation_end(uint64_t call) {
     const auto at = find(call);
     if (at == in_flight_.end()) return std::nullopt;
@@ -46,25 +46,26 @@ class KeyExpiry {
     return clear_span;
   }
 
-  // Whether every possible expiry time has passed and no mutation is in flight.
+  // Returns true if the latest possible expiry time has passed and no mutation is in flight.
   bool is_certainly_expired(ClockBounds now) const {
     return last_renewal_step_ > 0 && in_flight_.empty() && last_renewal_step_ != kNever &&
            possible_high_ms_ < now.low_ms;
   }
-  // Whether the key may have existed, if only through a mutation in flight, and may have expired.
+  // Returns true if the key may have been written (including by in-flight writes) and its earliest
+  // expiry time may have passed.
   bool may_have_expired(ClockBounds now) const {
     return (last_renewal_step_ > 0 || !in_flight_.empty()) && low_ms_ <= now.high_ms;
   }
-  // Whether the in-flight mutation `call` may have found the key expired. Ignores renewals since
-  // the call began, because they may be ordered after it.
+  // Returns true if the in-flight mutation `call` may have found the key expired. Ignores renewals
+  // since the call began, because they may be ordered after the call.
   bool may_have_found_expired(uint64_t call, ClockBounds now) const {
     const auto at = find(call);
     return (last_renewal_step_ > 0 || in_flight_.size() > 1) && at != in_flight_.end() &&
            at->low_ms <= now.high_ms;
   }
 
-  // Whether a renewal is concurrent with `read`. A quorum may then find the key expired although
-  // another owner has just renewed it, and the key reappears for later reads.
+  // Returns true if a renewal is concurrent with `read`. The read quorum may then find the key
+  // expired while another owner has already renewed it, so later reads may see the key again.
   bool has_concurrent_renewal(Span read) const {
     return !in_flight_.empty() || last_renewal_step_ >= read.begin;
   }

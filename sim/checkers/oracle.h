@@ -2,16 +2,16 @@
 // start and end of every call (a request with its retries), and each response is checked
 // immediately against the history so far. The oracles never see the state of a node.
 //
-// A call begins once, regardless of retries, and ends in one of three ways: it succeeds, it is
-// rejected (it certainly had no effect), or it is indeterminate (it took effect before a given
-// step, or never).
+// A call begins once, regardless of retries, and has one of three outcomes: acknowledged, rejected
+// (guaranteed to have had no effect), or indeterminate (either it took effect before a given step,
+// or it never will).
 //
 // The checks depend on the bucket's consistency level:
 // - Strict (W+R > N, or a single node): a read through any node sees every write that was
 //   acknowledged before the read began.
-// - Weak: a read may be stale, but returns only data that was written. It sees the writes covered
-//   by its causal context and those that its node acknowledged. The final audit, which reads all
-//   keys after the replicas have converged, must be up to date.
+// - Weak: a read may be stale, but returns only data that was written. The read sees the writes
+//   covered by its causal context and the writes that the serving node acknowledged. The final
+//   audit, which reads all keys after the replicas have converged, must be up to date.
 #pragma once
 
 #include <memory>
@@ -67,8 +67,8 @@ struct OracleContext {
   uint64_t ttl_ms(const Call& call) const {
     return keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
   }
-  // Returns the node that certainly executed this mutation or served this read from its own
-  // replica, or kNodeUnknown if another node may have.
+  // Returns the node that executed this mutation or served this read from its own replica. Returns
+  // kNodeUnknown if the call may have run on a node other than `call.node`.
   uint32_t executing_node(const Call& call) const;
   // Whether the creation or deletion of the call's bucket may not have reached every node yet.
   bool may_have_stale_table(const Call& call) const {
@@ -97,15 +97,15 @@ class Oracle {
   virtual void on_response(const Call& call, const ClientReply& reply) = 0;
   // The call had no effect and never will.
   virtual void on_rejected(const Call& call) = 0;
-  // The call took effect up to step `end`, or never will.
+  // The outcome is unknown: the call either took effect by step `end` or never will.
   virtual void on_indeterminate(const Call& call, Step end) = 0;
-  // A mutation without a response is no longer queued anywhere. If it was executed, that happened
-  // before `end`, so it affects no later write. Its effect may still be propagating until
-  // on_indeterminate().
+  // A mutation is "drained" when it got no response and is no longer queued on any node. If the
+  // mutation was executed, it ran before `end`, so it cannot affect later writes. Its effect may
+  // still be propagating to other replicas until on_indeterminate() is called.
   virtual void on_drained(const Call& call, Step end) = 0;
 
-  // Returns the guarantee implied by the response's causal context, including the call's own
-  // `guarantee`. Returns null if the regular checks already cover it.
+  // Returns the guarantee implied by the response's causal context, including `call.guarantee`.
+  // Returns null if the oracle's other checks already imply the guarantee.
   virtual std::shared_ptr<const SessionGuarantee> guarantee_of(const Call&, const ClientReply&) {
     return nullptr;
   }
@@ -117,8 +117,9 @@ class Oracle {
   virtual void on_drop_end(const Call& call, bool rejected) = 0;
   virtual void on_drop_indeterminate(const Call& call, Step end) = 0;
 
-  // Whether a complete listing of the bucket within `call`'s span may include, or omit, the key.
+  // Returns true if a listing of all keys in the bucket during `call` may include the key.
   virtual bool may_list(const Call& call, uint32_t key) const = 0;
+  // Returns true if such a listing may omit the key.
   virtual bool may_omit(const Call& call, uint32_t key) const = 0;
 };
 
@@ -147,11 +148,11 @@ class OracleDispatcher {
   // An attempt failed, but the call has not ended: it is retried, or its outcome is unknown.
   void on_attempt_failed(const Call& call, const ClientError& error, const ErrorCauses& causes);
 
-  // A call that was acknowledged with `first` was resent with the same idempotency key and got
-  // `second`.
+  // Checks a resend of an acknowledged call with the same idempotency key. `first` is the original
+  // response and `second` is the response to the resend.
   void on_duplicate(const Call& call, const ClientReply& first, const ClientReply& second);
 
-  // Checks a complete listing of a bucket. `names` holds the keys of all its pages.
+  // Checks a listing of all keys in a bucket. `names` holds the keys from all pages.
   void on_listing(const Call& call, const std::vector<std::string>& names);
 
   void on_crash(Step step);
@@ -163,7 +164,7 @@ class OracleDispatcher {
   // All writes have reached all their replicas, and the final audit begins.
   void on_converged(Step step);
 
-  // Whether a register certainly holds a value: no delete or drop can have followed the latest put.
+  // Returns true if the register was written and no delete or drop can have followed the last put.
   bool is_certainly_present(uint32_t bucket, uint32_t key) const;
 
   // Allows old history to be discarded. No call in flight may have begun before `horizon`.

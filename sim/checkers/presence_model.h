@@ -2,10 +2,11 @@
 // bucket. Writes and observations are given as spans of simulation steps, and each observation must
 // be consistent with a linearizable order.
 //
-// An observation needs a *candidate*, a write of the observed state, with no *evidence* of the
-// opposite state certainly between the two. A write with an unknown outcome is a candidate but
-// never evidence. The check is sound: it never rejects a valid history. It is not complete, because
-// it compares only pairs and may miss a violation that involves three concurrent calls.
+// An observation is valid if there is a *candidate* (a write of the observed state) and no
+// *evidence* (a write or observation of the opposite state) must be ordered between the candidate
+// and the observation. A write with an unknown outcome is a candidate but never evidence. The check
+// never rejects a valid history. It compares only pairs of calls, so it may miss a violation that
+// involves three concurrent calls.
 #pragma once
 
 #include <cstdint>
@@ -20,39 +21,40 @@ class PresenceModel {
   // The item is initially absent.
   PresenceModel();
 
-  // A write of the state `present` began. Until it ends, it may take effect at any later step.
+  // Records the start of a write of the state `present`. Until the write ends, it may take effect
+  // at any step from `begin` on.
   void on_begin(uint64_t call, bool present, Step begin);
 
-  // The write took effect within `span`. A removal with a causal context affects only the adds that
-  // the context covers, so `scope` is the span of the call that returned the context. Otherwise it
-  // equals `span`.
+  // Records that the write took effect within `span`. A removal with a causal context removes only
+  // the adds that the context covers; for such a removal, `scope` is the span of the call that
+  // returned the context. For all other writes, `scope` equals `span`.
   void on_acknowledged(uint64_t call, Span span, Span scope);
   void on_acknowledged(uint64_t call, Span span) { on_acknowledged(call, span, span); }
 
   // The write had no effect and never will.
   void on_rejected(uint64_t call);
 
-  // The call is no longer queued anywhere. If it is a removal, it removes no add that began after
-  // `end`, but its effect may become visible later.
+  // Records that an unanswered call is no longer queued on any node. A removal then cannot remove
+  // adds that began after `end`, although the removal may become visible later.
   void on_drained(uint64_t call, Step end);
 
-  // The write took effect up to step `end`, or never.
+  // Records that the write either took effect by step `end` or never will.
   void on_indeterminate(uint64_t call, Step end);
 
-  // The item was removed within `span` without a call, such as by expiry; possibly, unless
-  // `is_certain`.
+  // Records that the item was removed within `span` without a call, for example by expiry. If
+  // `is_certain` is false, the item may or may not have been removed.
   void on_cleared(Span span, bool is_certain);
 
-  // Both return whether a read within `span` may observe `present`. observe() also records the
-  // observation.
+  // Returns true if a read within `span` may observe the state `present`.
   bool may_observe(bool present, Span span) const;
+  // Like may_observe(), but also records the observation.
   bool observe(bool present, Span span);
 
   // Allows old history to be discarded. No call in flight may have begun before `horizon`.
   void prune_before(Step horizon);
 
-  // Whether the latest certain write or observation is of this state, and no opposite write can
-  // have followed.
+  // Returns true if the item is known to have been in state `present` and no write of the opposite
+  // state can have followed.
   bool is_known_state(bool present) const;
 
   bool has_write_in_flight() const;
@@ -63,8 +65,8 @@ class PresenceModel {
   struct Candidate {
     uint64_t call;
     Step begin;
-    Step end;        // the latest step at which it can take effect
-    Step scope_end;  // writes that began after this survive it
+    Step end;        // the latest step at which the write can take effect
+    Step scope_end;  // writes that began after this step are not overwritten
     bool has_ended;
   };
   struct Evidence {

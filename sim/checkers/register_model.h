@@ -5,9 +5,10 @@
 // history is linearizable if and only if no two clusters u, v have s(u) < f(v) and s(v) < f(u)
 // (Gibbons and Korach, "Testing shared memories", 1997).
 //
-// Each delete, and each read that found nothing, is a cluster by itself. Such a read also needs a
-// cause: a delete, the initial state or an expiry that no value certainly follows. That part
-// compares only pairs, so it is sound but not complete.
+// Each delete, and each read that found nothing, is a cluster by itself. A read that found nothing
+// also needs a cause (a delete, an expiry or the initial state) with no put known to be ordered
+// between the cause and the read. This part of the check compares only pairs of calls, so it never
+// rejects a valid history but may miss a violation.
 #pragma once
 
 #include <cstdint>
@@ -27,8 +28,8 @@ class RegisterModel {
 
   enum class Verdict : uint8_t {
     kOk,
-    kNeverWritten,        // also if rejected, or overwritten and already pruned
-    kStale,               // a later value or an absence certainly intervened
+    kNeverWritten,        // the put is unknown, rejected, or overwritten and pruned
+    kStale,               // the value was overwritten or deleted before the read
     kStaleIndeterminate,  // like kStale, but one of the two writes is indeterminate
     kExpired,
     kMissing,  // not found, although an acknowledged value must exist
@@ -37,31 +38,33 @@ class RegisterModel {
   void on_put_begin(uint64_t call, Step begin, ExpiryBounds expiry);
   void on_delete_begin(uint64_t call, Step begin);
   void on_acknowledged(uint64_t call, Span span, ExpiryBounds expiry);
-  // The write had no effect and never will. Returns false if a read has already returned it.
+  // Records that the write had no effect. Returns false if a read has already returned its value.
   bool on_rejected(uint64_t call);
-  // Fixes the expiry of a put that got no response and is no longer queued anywhere.
+  // Sets the expiry bounds of a put that got no response and is no longer queued on any node.
   void on_drained(uint64_t call, ExpiryBounds expiry);
-  // The write took effect up to step `end`, or never.
+  // Records that the write either took effect by step `end` or never will.
   void on_indeterminate(uint64_t call, Step end, ExpiryBounds expiry);
 
-  // The register's bucket was dropped within `span`; possibly, unless `is_certain`.
+  // Records that the register's bucket was dropped within `span`. If `is_certain` is false, the
+  // drop may or may not have taken effect.
   void on_dropped(Span span, bool is_certain);
 
   Verdict check_read(uint64_t put, Span span, ClockBounds now);
   Verdict check_absent(Span span, ClockBounds now);
 
-  // Whether a listing within `span` may include the key, or may omit it.
+  // Returns true if a listing within `span` may include the key.
   bool may_be_present(Span span, ClockBounds now) const;
+  // Returns true if a listing within `span` may omit the key.
   bool may_be_absent(Span span, ClockBounds now) const;
 
   void prune_before(Step horizon);  // discards history that no call since `horizon` needs
 
-  // Whether the latest certain state is a value (an absence if `has_value` is false), and no
-  // opposite write can have followed.
+  // Returns true if the register's last known state matches `has_value` and no write of the
+  // opposite state can have followed.
   bool is_known_state(bool has_value) const;
   // Whether the retained history includes a put or delete with an unknown outcome.
   bool has_unknown_outcome() const;
-  // Whether the retained history has values and all of them have certainly expired.
+  // Returns true if the retained history has values and all are past their latest expiry time.
   bool is_certainly_expired(ClockBounds now) const;
 
   size_t size() const { return clusters_.size() + absences_.size(); }

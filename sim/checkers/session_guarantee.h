@@ -1,6 +1,6 @@
 // The session guarantee of a causal context: the writes to one key that a read with this context
-// must see. It accumulates over the earlier contexts of the session. The oracles (correctness
-// checkers) create it, and simulated clients keep it with the context.
+// must see, including the writes required by earlier contexts of the session. The oracles
+// (correctness checkers) create the guarantee, and simulated clients store it with the context.
 #pragma once
 
 #include <cstdint>

@@ -44,9 +44,9 @@ class SetOracle : public Oracle {
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   uint64_t ttl_ms(const Call& call) const;
-  // In a cluster, a mutation may find the key expired and clear it first, which may become visible
-  // much later. The mutation therefore counts as an in-flight removal of every element that it does
-  // not list. Calls visit(presence) for each of these elements.
+  // In a cluster, a mutation may find the key expired and clear the old elements first, and the
+  // clearing may become visible much later. The mutation therefore counts as an in-flight removal
+  // of every element that is not in `call.elements`. Calls visit(presence) for each such element.
   template <typename Visitor>
   void for_each_cleared(const Call& call, Key& key, Visitor&& visit);
   void acknowledge(const Call& call, const ClientReply& reply);

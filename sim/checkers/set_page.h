@@ -14,7 +14,7 @@ struct ElementObservation {
 };
 
 // Returns every element in the page's range, in order. Reports a violation if the page exceeds its
-// limit, has unknown names or is out of order; in the last two cases the result is empty.
+// limit. Reports a violation and returns nothing if the page has unknown names or is out of order.
 std::vector<ElementObservation> observations_of(OracleContext& context, const Call& call,
                                                 const ClientReply& reply);
 

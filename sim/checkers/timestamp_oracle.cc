@@ -38,12 +38,12 @@ void TimestampOracle::check_monotonic(const Call& call, const ClientReply& reply
   const bool over_crash =
       context_->last_crash > 0 && last_end > 0 && last_end < context_->last_crash;
   context_->findings->record_check(Property::kTimestampsMonotonic, over_crash);
-  const uint64_t floor = timestamps.max_before(call.span.begin);
-  if (reply.timestamp_ms < floor)
+  const uint64_t min_timestamp_ms = timestamps.max_before(call.span.begin);
+  if (reply.timestamp_ms < min_timestamp_ms)
     context_->findings->record_violation(Property::kTimestampsMonotonic,
                                          name_of(call) + " got timestamp " +
                                              std::to_string(reply.timestamp_ms) + " after " +
-                                             std::to_string(floor));
+                                             std::to_string(min_timestamp_ms));
   timestamps.prune_before(context_->horizon);
   timestamps.record(call.span.end, reply.timestamp_ms);
 }

@@ -1,6 +1,6 @@
-// Checks the timestamps returned for writes. Each must be within the range of the nodes' clocks
-// during its call. Timestamps must also never decrease, despite crashes and clock steps: per key if
-// every write reads the key first, and otherwise per key and executing node.
+// Checks the timestamps returned for writes. Each timestamp must be within the range of the nodes'
+// clocks during the call. Timestamps must also never decrease, despite crashes and clock steps.
+// This order is checked per key if writes read the key first, and otherwise per key and node.
 #pragma once
 
 #include <vector>

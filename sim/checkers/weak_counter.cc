@@ -77,7 +77,7 @@ WeakCounter::Sum WeakCounter::added_before(Step begin, uint32_t node) const {
              : Sum{};
 }
 
-bool WeakCounter::may_return(int64_t value, const Sum& floor, bool has_converged) const {
+bool WeakCounter::may_return(int64_t value, const Sum& required_sum, bool has_converged) const {
   Sum possible = issued_sum_;
   if (has_converged) {
     for (const Node& node : nodes_) {
@@ -85,8 +85,8 @@ bool WeakCounter::may_return(int64_t value, const Sum& floor, bool has_converged
       possible.negative -= node.cleared_sum.negative;
     }
   }
-  const int64_t low = floor.positive + possible.negative;
-  const int64_t high = possible.positive + floor.negative;
+  const int64_t low = required_sum.positive + possible.negative;
+  const int64_t high = possible.positive + required_sum.negative;
   return issued_sum_.calls > 0 && value >= low && value <= high;
 }
 

@@ -1,7 +1,7 @@
 // Checks the history of one counter in a weak bucket (W + R <= N), where reads may be stale. An
-// increment acknowledged after the last reset must eventually be counted exactly once. One that
-// precedes or overlaps a reset may or may not be counted, except that a reset always clears the
-// increments that its own node executed before it.
+// increment acknowledged after the last reset must eventually be counted exactly once. An increment
+// that precedes or overlaps a reset may or may not be counted. However, a reset always clears the
+// earlier increments that were executed on the same node as the reset.
 //
 // Increments are kept as separate positive and negative sums, in constant space.
 #pragma once
@@ -33,7 +33,7 @@ class WeakCounter {
 
   void on_add_begin(int64_t amount);
   void on_add_rejected(int64_t amount);
-  // See WeakElement::on_acknowledged() for `node`, `nodes` and `is_retained`.
+  // See WeakSetElementModel::on_acknowledged() for `node`, `nodes` and `is_retained`.
   void on_add_acknowledged(int64_t amount, Span span, uint32_t node, uint32_t nodes,
                            uint64_t timestamp_ms, bool is_retained);
 
@@ -45,19 +45,21 @@ class WeakCounter {
   // The increments acknowledged up to step `end` may have been lost, with a disk or by expiry.
   void on_possible_loss(Step end);
 
-  // The floor of a read that began at `begin`, that is, the increments that it must include: those
-  // acknowledged earlier, by any node or by `node`. Empty while a reset is in flight.
+  // Returns the sum of the increments acknowledged between the last reset and `begin`. The sum is
+  // empty while a reset is in flight.
   Sum added_before(Step begin) const;
+  // Same as above, but counts only the increments that `node` executed.
   Sum added_before(Step begin, uint32_t node) const;
   // Whether no reset can have cleared an acknowledged increment that began at `begin`.
   bool survives_resets(Step begin) const {
     return resets_in_flight_.empty() && begin > last_reset_end_;
   }
 
-  // Whether a read that must include all of `floor` may return `value`, or find no counter.
+  // Returns true if a read that must include the increments in `required_sum` may return `value`.
   // `has_converged` means that all writes have propagated.
-  bool may_return(int64_t value, const Sum& floor, bool has_converged) const;
-  bool may_be_missing(const Sum& floor) const { return floor.calls == 0; }
+  bool may_return(int64_t value, const Sum& required_sum, bool has_converged) const;
+  // Returns true if such a read may find no counter.
+  bool may_be_missing(const Sum& required_sum) const { return required_sum.calls == 0; }
   bool was_ever_added() const { return issued_sum_.calls > 0; }
 
   void prune_before(Step horizon);  // discards history that no call since `horizon` needs
@@ -72,7 +74,7 @@ class WeakCounter {
   struct Reset {
     uint64_t call;
     uint32_t node;
-    Sum total;  // its node's total when it began
+    Sum total;  // Node::total of `node` when the reset began
   };
 
   Reset take_reset(uint64_t call);

@@ -64,7 +64,7 @@ void WeakCounterOracle::acknowledge(const Call& call, const ClientReply& reply) 
 }
 
 // Sums the increments that the call's causal token covers and that no reset can have cleared.
-Sum WeakCounterOracle::session_floor(const Call& call) const {
+Sum WeakCounterOracle::session_required_sum(const Call& call) const {
   Sum sum;
   const WeakCounter& model = keys_[call.bucket][call.key].model;
   for (const SessionGuarantee::RequiredWrite& part : call.guarantee->required_writes) {
@@ -88,7 +88,7 @@ void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
   const uint32_t node = context_->executing_node(call);
   check(call, reply, key.model.added_before(call.span.begin, node), Property::kNodeReadYourWrites);
   if (call.guarantee != nullptr)
-    check(call, reply, session_floor(call), Property::kSessionReadYourWrites);
+    check(call, reply, session_required_sum(call), Property::kSessionReadYourWrites);
   if (!call.is_audit) return;
   check(call, reply, key.model.added_before(call.span.begin), Property::kFinalNoLostWrites);
   const bool found = reply.kind == ClientReply::Kind::kCounter;
@@ -99,24 +99,25 @@ void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
         "counter: " + name_of(call) + " was returned, but its bucket was dropped");
 }
 
-void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum floor,
+void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum required_sum,
                               Property property) {
   const Key& key = key_of(call);
   const uint64_t ttl = context_->ttl_ms(call);
-  if (ttl > 0 && floor.calls > 0 && floor.oldest_ms + ttl <= call.clock_bounds.high_ms)
-    floor = Sum{};
+  if (ttl > 0 && required_sum.calls > 0 &&
+      required_sum.oldest_ms + ttl <= call.clock_bounds.high_ms)
+    required_sum = Sum{};
   const bool found = reply.kind == ClientReply::Kind::kCounter;
   context_->findings->record_check(
-      property, floor.calls > 0 || (found && property == Property::kWeakNoPhantomValues));
-  const bool fits = found ? key.model.may_return(reply.counter, floor, call.is_audit)
-                          : key.model.may_be_missing(floor);
+      property, required_sum.calls > 0 || (found && property == Property::kWeakNoPhantomValues));
+  const bool fits = found ? key.model.may_return(reply.counter, required_sum, call.is_audit)
+                          : key.model.may_be_missing(required_sum);
   if (fits) return;
   context_->findings->record_violation(
       property, "counter: " + name_of(call) +
                     (found ? " returned " + std::to_string(reply.counter) : " found nothing") +
-                    "; it must include +" + std::to_string(floor.positive) + " and " +
-                    std::to_string(floor.negative) + " from " + std::to_string(floor.calls) +
-                    " acknowledged calls");
+                    "; it must include +" + std::to_string(required_sum.positive) + " and " +
+                    std::to_string(required_sum.negative) + " from " +
+                    std::to_string(required_sum.calls) + " acknowledged calls");
 }
 
 void WeakCounterOracle::on_rejected(const Call& call) {
@@ -168,12 +169,12 @@ void WeakCounterOracle::on_drop_begin(const Call& call) {
   for (Key& key : keys_[call.bucket]) key.model.on_reset_begin(call.id, kNodeUnknown);
 }
 
-void WeakCounterOracle::clear_floors(const Call& call, Step end) {
+void WeakCounterOracle::clear_required_sums(const Call& call, Step end) {
   for (Key& key : keys_[call.bucket]) key.model.on_reset_drained(call.id, end);
 }
 
 void WeakCounterOracle::on_drop_end(const Call& call, bool rejected) {
-  if (!rejected) clear_floors(call, call.span.end);
+  if (!rejected) clear_required_sums(call, call.span.end);
   for (Key& key : keys_[call.bucket]) {
     if (rejected) {
       key.model.on_reset_rejected(call.id);
@@ -184,7 +185,7 @@ void WeakCounterOracle::on_drop_end(const Call& call, bool rejected) {
 }
 
 void WeakCounterOracle::on_drop_indeterminate(const Call& call, Step end) {
-  clear_floors(call, end);
+  clear_required_sums(call, end);
 }
 
 bool WeakCounterOracle::may_list(const Call& call, uint32_t key_index) const {
@@ -194,9 +195,10 @@ bool WeakCounterOracle::may_list(const Call& call, uint32_t key_index) const {
 
 bool WeakCounterOracle::may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
-  const Sum floor = key.model.added_before(call.span.begin);
+  const Sum required_sum = key.model.added_before(call.span.begin);
   const uint64_t ttl = context_->ttl_ms(call);
-  return floor.calls == 0 || (ttl > 0 && floor.oldest_ms + ttl <= call.clock_bounds.high_ms);
+  return required_sum.calls == 0 ||
+         (ttl > 0 && required_sum.oldest_ms + ttl <= call.clock_bounds.high_ms);
 }
 
 }  // namespace vordb::sim

@@ -1,7 +1,8 @@
-// Checks counters in weak buckets (W + R <= N). A value must be within the range of the sums of the
-// increments issued. It must include the increments since the last reset that the causal context
-// covers or that the serving node acknowledged (its *floor*). After the replicas have converged, it
-// must include all acknowledged increments since the last reset, exactly once.
+// Checks counters in weak buckets (W + R <= N). A read must return a value between the lowest and
+// highest possible sums of the issued increments. Of the increments since the last reset, the value
+// must include those that the causal context covers or that the serving node acknowledged. After
+// the replicas have converged, the value must include every acknowledged increment since the last
+// reset exactly once.
 #pragma once
 
 #include <vector>
@@ -45,9 +46,10 @@ class WeakCounterOracle : public Oracle {
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   void acknowledge(const Call& call, const ClientReply& reply);
   void read(const Call& call, const ClientReply& reply);
-  void check(const Call& call, const ClientReply& reply, WeakCounter::Sum floor, Property property);
-  WeakCounter::Sum session_floor(const Call& call) const;
-  void clear_floors(const Call& call, Step end);
+  void check(const Call& call, const ClientReply& reply, WeakCounter::Sum required_sum,
+             Property property);
+  WeakCounter::Sum session_required_sum(const Call& call) const;
+  void clear_required_sums(const Call& call, Step end);
 
   BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;

@@ -55,21 +55,23 @@ void WeakRegister::on_indeterminate(uint64_t call, uint64_t high_ms) {
   end_write(*write, 0, high_ms);
 }
 
-WeakRegister::Verdict WeakRegister::check_read(uint64_t put, uint64_t floor_ms, uint64_t ttl_ms,
-                                               ClockBounds now, bool drops_propagated) {
+WeakRegister::Verdict WeakRegister::check_read(uint64_t put, uint64_t min_timestamp_ms,
+                                               uint64_t ttl_ms, ClockBounds now,
+                                               bool drops_propagated) {
   Write* write = find(put);
   if (write == nullptr || !write->is_put || write->is_rejected) return Verdict::kNeverWritten;
   write->was_observed = true;
   if (drops_propagated && write->end < last_drop_step_) return Verdict::kDropped;
-  if (write->high_ms < floor_ms) return Verdict::kStale;
+  if (write->high_ms < min_timestamp_ms) return Verdict::kStale;
   const bool expires = ttl_ms > 0 && write->high_ms < UINT64_MAX - ttl_ms;
   return expires && write->high_ms + ttl_ms < now.low_ms ? Verdict::kExpired : Verdict::kOk;
 }
 
-WeakRegister::Verdict WeakRegister::check_absent(uint64_t floor_ms, uint64_t ttl_ms,
+WeakRegister::Verdict WeakRegister::check_absent(uint64_t min_timestamp_ms, uint64_t ttl_ms,
                                                  ClockBounds now) const {
-  if (floor_ms == 0 || deletes_in_flight_ > 0 || last_delete_ms_ >= floor_ms) return Verdict::kOk;
-  const bool expired = ttl_ms > 0 && floor_ms + ttl_ms <= now.high_ms;
+  if (min_timestamp_ms == 0 || deletes_in_flight_ > 0 || last_delete_ms_ >= min_timestamp_ms)
+    return Verdict::kOk;
+  const bool expired = ttl_ms > 0 && min_timestamp_ms + ttl_ms <= now.high_ms;
   return expired ? Verdict::kOk : Verdict::kMissing;
 }
 

@@ -3,7 +3,7 @@
 // writes. An acknowledgement includes that timestamp, so comparisons between acknowledged writes
 // are exact under any clock skew.
 //
-// A write with an unknown outcome may have any timestamp up to the clocks' upper bound at its end.
+// A write with an unknown outcome may have any timestamp up to ClockBounds::high_ms of its call.
 #pragma once
 
 #include <cstdint>
@@ -32,17 +32,18 @@ class WeakRegister {
   // The bucket was dropped: the writes acknowledged before `begin` no longer exist.
   void on_dropped(Step begin) { last_drop_step_ = std::max(last_drop_step_, begin); }
 
-  // Check a read that returned the value of `put`, or nothing, and that must reflect a write at
-  // `floor_ms` or later (0 means no constraint). A `ttl_ms` of 0 means that values do not expire.
-  // `drops_propagated` means that every node has applied all bucket drops.
-  Verdict check_read(uint64_t put, uint64_t floor_ms, uint64_t ttl_ms, ClockBounds now,
+  // Checks a read that returned the value of `put`. The read must reflect a write with a timestamp
+  // of at least `min_timestamp_ms` (0 means no constraint). A `ttl_ms` of 0 means that values do
+  // not expire. `drops_propagated` means that every node has applied all bucket drops.
+  Verdict check_read(uint64_t put, uint64_t min_timestamp_ms, uint64_t ttl_ms, ClockBounds now,
                      bool drops_propagated);
-  Verdict check_absent(uint64_t floor_ms, uint64_t ttl_ms, ClockBounds now) const;
+  // Like check_read(), for a read that found no value.
+  Verdict check_absent(uint64_t min_timestamp_ms, uint64_t ttl_ms, ClockBounds now) const;
 
   // Returns the timestamp of an acknowledged write, or 0 if it is unknown.
   uint64_t timestamp_of(uint64_t call) const;
   bool has_unrejected_write() const { return unrejected_writes_ > 0; }
-  // Whether every delete certainly has an earlier timestamp.
+  // Returns true if no delete can have a timestamp of `timestamp_ms` or later.
   bool is_after_all_deletes(uint64_t timestamp_ms) const {
     return deletes_in_flight_ == 0 && last_delete_ms_ < timestamp_ms;
   }

@@ -21,7 +21,7 @@ void WeakRegisterOracle::on_begin(const Call& call) {
 void WeakRegisterOracle::on_response(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   key.acked_writes.prune_before(context_->horizon);
-  for (RunningMax<Floor>& node : key.by_node) node.prune_before(context_->horizon);
+  for (RunningMax<AckedWrite>& node : key.by_node) node.prune_before(context_->horizon);
   if (call.is_mutation()) {
     acknowledge(call, reply);
   } else if (call.operation == Operation::kGet) {
@@ -33,12 +33,12 @@ void WeakRegisterOracle::acknowledge(const Call& call, const ClientReply& reply)
   Key& key = key_of(call);
   key.model.on_acknowledged(call.id, call.span.end, reply.timestamp_ms);
   if (context_->may_be_lost(call)) return;
-  const Floor floor{reply.timestamp_ms, call.operation == Operation::kDelete};
-  key.acked_writes.record(call.span.end, floor);
+  const AckedWrite required_write{reply.timestamp_ms, call.operation == Operation::kDelete};
+  key.acked_writes.record(call.span.end, required_write);
   const uint32_t node = context_->executing_node(call);
   if (node == kNodeUnknown) return;
   if (key.by_node.empty()) key.by_node.resize(context_->shape.nodes);
-  key.by_node[node].record(call.span.end, floor);
+  key.by_node[node].record(call.span.end, required_write);
 }
 
 void WeakRegisterOracle::read(const Call& call, const ClientReply& reply) {
@@ -62,24 +62,25 @@ void WeakRegisterOracle::read(const Call& call, const ClientReply& reply) {
     check(call, writer, key.by_node[node].max_before(call.span.begin),
           Property::kNodeReadYourWrites);
   if (!call.is_audit) return;
-  const Floor newest = key.acked_writes.max_before(call.span.begin);
+  const AckedWrite newest = key.acked_writes.max_before(call.span.begin);
   check(call, writer, newest,
         newest.is_delete ? Property::kFinalNoResurrection : Property::kFinalNoLostWrites);
 }
 
-void WeakRegisterOracle::check(const Call& call, std::optional<uint64_t> writer, Floor floor,
-                               Property property) {
+void WeakRegisterOracle::check(const Call& call, std::optional<uint64_t> writer,
+                               AckedWrite required_write, Property property) {
   Findings& findings = context_->findings;
   Key& key = key_of(call);
   const uint64_t ttl = context_->ttl_ms(call);
   findings.record_check(property, writer.has_value() ? property == Property::kWeakNoPhantomValues ||
-                                                           floor.timestamp_ms > 0
-                                                     : floor.timestamp_ms > 0);
+                                                           required_write.timestamp_ms > 0
+                                                     : required_write.timestamp_ms > 0);
   if (ttl > 0 && writer.has_value()) findings.record_check(Property::kWeakExpiry, true);
   const Verdict verdict =
       writer.has_value()
-          ? key.model.check_read(*writer, floor.timestamp_ms, ttl, call.clock_bounds, call.is_audit)
-          : key.model.check_absent(floor.timestamp_ms, ttl, call.clock_bounds);
+          ? key.model.check_read(*writer, required_write.timestamp_ms, ttl, call.clock_bounds,
+                                 call.is_audit)
+          : key.model.check_absent(required_write.timestamp_ms, ttl, call.clock_bounds);
   if (verdict == Verdict::kOk) return;
   if (verdict == Verdict::kExpired) property = Property::kWeakExpiry;
   if (verdict == Verdict::kDropped) property = Property::kBucketNoResurrection;
@@ -95,7 +96,7 @@ void WeakRegisterOracle::check(const Call& call, std::optional<uint64_t> writer,
                     (writer.has_value() ? "the value of call " + std::to_string(*writer)
                                         : std::string("nothing")) +
                     ", which " + kReasons[int(verdict)] + "; expected a timestamp of at least " +
-                    std::to_string(floor.timestamp_ms));
+                    std::to_string(required_write.timestamp_ms));
 }
 
 void WeakRegisterOracle::on_rejected(const Call& call) {
@@ -125,25 +126,25 @@ std::shared_ptr<const SessionGuarantee> WeakRegisterOracle::guarantee_of(const C
   return guarantee;
 }
 
-void WeakRegisterOracle::clear_floors(uint32_t bucket) {
+void WeakRegisterOracle::clear_acked_writes(uint32_t bucket) {
   for (Key& key : keys_[bucket]) {
     key.acked_writes.clear();
     key.by_node.clear();
   }
 }
 
-void WeakRegisterOracle::on_possible_loss(uint32_t bucket) { clear_floors(bucket); }
+void WeakRegisterOracle::on_possible_loss(uint32_t bucket) { clear_acked_writes(bucket); }
 
 void WeakRegisterOracle::on_drop_begin(const Call&) {}
 
 void WeakRegisterOracle::on_drop_end(const Call& call, bool rejected) {
   if (rejected) return;
-  clear_floors(call.bucket);
+  clear_acked_writes(call.bucket);
   for (Key& key : keys_[call.bucket]) key.model.on_dropped(call.span.begin);
 }
 
 void WeakRegisterOracle::on_drop_indeterminate(const Call& call, Step) {
-  clear_floors(call.bucket);
+  clear_acked_writes(call.bucket);
 }
 
 bool WeakRegisterOracle::may_list(const Call& call, uint32_t key) const {
@@ -152,14 +153,14 @@ bool WeakRegisterOracle::may_list(const Call& call, uint32_t key) const {
 
 bool WeakRegisterOracle::may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
-  const Floor newest = key.acked_writes.max_before(call.span.begin);
+  const AckedWrite newest = key.acked_writes.max_before(call.span.begin);
   return newest.is_delete || key.model.check_absent(newest.timestamp_ms, context_->ttl_ms(call),
                                                     call.clock_bounds) == Verdict::kOk;
 }
 
 bool WeakRegisterOracle::is_certainly_present(uint32_t bucket, uint32_t key_index) const {
   const Key& key = keys_[bucket][key_index];
-  const Floor newest = key.acked_writes.max_before(kNever);
+  const AckedWrite newest = key.acked_writes.max_before(kNever);
   return newest.timestamp_ms > 0 && key.model.is_after_all_deletes(newest.timestamp_ms);
 }
 

@@ -1,7 +1,7 @@
 // Checks registers in weak buckets (W + R <= N). A read may be stale, but its value must have been
-// written and must not have expired. It must be at least as new as the writes that the causal
-// context covers or the serving node acknowledged, and after convergence as every acknowledged
-// write.
+// written and must not have expired. The value must be at least as new as the writes that the
+// causal context covers or that the serving node acknowledged. After the replicas have converged,
+// the value must be at least as new as every acknowledged write.
 #pragma once
 
 #include <optional>
@@ -32,27 +32,28 @@ class WeakRegisterOracle : public Oracle {
   void on_drop_indeterminate(const Call& call, Step end) override;
   bool may_list(const Call& call, uint32_t key) const override;
   bool may_omit(const Call& call, uint32_t key_index) const override;
-  // Whether no delete can have followed the latest acknowledged put.
+  // Returns true if a put was acknowledged and every delete has an earlier timestamp.
   bool is_certainly_present(uint32_t bucket, uint32_t key_index) const;
 
  private:
-  struct Floor {  // an acknowledged write that later reads must reflect
+  struct AckedWrite {  // an acknowledged write that later reads must reflect
     uint64_t timestamp_ms = 0;
     bool is_delete = false;
-    bool operator<(const Floor& other) const { return timestamp_ms < other.timestamp_ms; }
+    bool operator<(const AckedWrite& other) const { return timestamp_ms < other.timestamp_ms; }
   };
   struct Key {
     WeakRegister model;
-    RunningMax<Floor> acked_writes;
-    std::vector<RunningMax<Floor>> by_node;
+    RunningMax<AckedWrite> acked_writes;
+    std::vector<RunningMax<AckedWrite>> by_node;
   };
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   void acknowledge(const Call& call, const ClientReply& reply);
   void read(const Call& call, const ClientReply& reply);
   // `writer` is the call that wrote the returned value, or nullopt if the read found nothing.
-  void check(const Call& call, std::optional<uint64_t> writer, Floor floor, Property property);
-  void clear_floors(uint32_t bucket);
+  void check(const Call& call, std::optional<uint64_t> writer, AckedWrite required_write,
+             Property property);
+  void clear_acked_writes(uint32_t bucket);
 
   BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;  // by bucket and key; empty for other types

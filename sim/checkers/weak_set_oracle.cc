@@ -19,7 +19,7 @@ void WeakSetOracle::on_begin(const Call& call) {
   Key& key = key_of(call);
   key.expiry.on_mutation_begin(call.id);
   const bool adds = call.operation == Operation::kSetAdd;
-  for_each_affected(call, key.elements, [&](WeakElement& element) {
+  for_each_affected(call, key.elements, [&](WeakSetElementModel& element) {
     element.on_begin(call.id, adds, call.span.begin);
   });
 }
@@ -41,7 +41,7 @@ void WeakSetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   const Step reach = by_context ? std::min(call.span.end, call.context_origin.end) : call.span.end;
   const uint32_t node = context_->executing_node(call);
   const bool retained = !context_->may_be_lost(call);
-  for_each_affected(call, key.elements, [&](WeakElement& element) {
+  for_each_affected(call, key.elements, [&](WeakSetElementModel& element) {
     element.prune_before(context_->horizon);
     element.on_acknowledged(call.id, adds, call.span, reach, node, context_->shape.nodes,
                             reply.timestamp_ms, retained);
@@ -51,7 +51,7 @@ void WeakSetOracle::acknowledge(const Call& call, const ClientReply& reply) {
 }
 
 void WeakSetOracle::observe(const Call& call, uint32_t element_index, bool present) {
-  WeakElement& element = key_of(call).elements[element_index];
+  WeakSetElementModel& element = key_of(call).elements[element_index];
   element.prune_before(context_->horizon);
   if (present) return check_present(call, element_index);
   const uint32_t node = context_->executing_node(call);
@@ -71,7 +71,7 @@ void WeakSetOracle::observe(const Call& call, uint32_t element_index, bool prese
 void WeakSetOracle::check_present(const Call& call, uint32_t element_index) {
   Findings& findings = context_->findings;
   const Key& key = key_of(call);
-  const WeakElement& element = key.elements[element_index];
+  const WeakSetElementModel& element = key.elements[element_index];
   const std::string name = name_of_element(call, element_index);
   findings.record_check(Property::kWeakNoPhantomValues, true);
   if (!element.may_be_present())
@@ -101,13 +101,13 @@ void WeakSetOracle::check_present(const Call& call, uint32_t element_index) {
 }
 
 void WeakSetOracle::check_missing(const Call& call, uint32_t element_index,
-                                  const WeakElement::Add& floor, Property property) {
-  context_->findings->record_check(property, floor.begin > 0);
-  const WeakElement& element = key_of(call).elements[element_index];
-  if (element.may_be_missing(floor, context_->ttl_ms(call), call.clock_bounds)) return;
+                                  const WeakSetElementModel::Add& required_add, Property property) {
+  context_->findings->record_check(property, required_add.begin > 0);
+  const WeakSetElementModel& element = key_of(call).elements[element_index];
+  if (element.may_be_missing(required_add, context_->ttl_ms(call), call.clock_bounds)) return;
   context_->findings->record_violation(
       property, name_of_element(call, element_index) + " is missing, but it was added at step " +
-                    std::to_string(floor.begin) + " and not removed since");
+                    std::to_string(required_add.begin) + " and not removed since");
 }
 
 void WeakSetOracle::on_rejected(const Call& call) {
@@ -116,7 +116,7 @@ void WeakSetOracle::on_rejected(const Call& call) {
   key.expiry.on_mutation_end(call.id);
   const bool adds = call.operation == Operation::kSetAdd;
   for_each_affected(call, key.elements,
-                    [&](WeakElement& element) { element.on_rejected(call.id, adds); });
+                    [&](WeakSetElementModel& element) { element.on_rejected(call.id, adds); });
 }
 
 void WeakSetOracle::on_indeterminate(const Call& call, Step end) {
@@ -125,8 +125,9 @@ void WeakSetOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_drained)
     key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
   const bool adds = call.operation == Operation::kSetAdd;
-  for_each_affected(call, key.elements,
-                    [&](WeakElement& element) { element.on_indeterminate(call.id, adds, end); });
+  for_each_affected(call, key.elements, [&](WeakSetElementModel& element) {
+    element.on_indeterminate(call.id, adds, end);
+  });
 }
 
 void WeakSetOracle::on_drained(const Call& call, Step end) {
@@ -135,7 +136,7 @@ void WeakSetOracle::on_drained(const Call& call, Step end) {
   key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
   const bool adds = call.operation == Operation::kSetAdd;
   for_each_affected(call, key.elements,
-                    [&](WeakElement& element) { element.on_drained(call.id, adds, end); });
+                    [&](WeakSetElementModel& element) { element.on_drained(call.id, adds, end); });
 }
 
 // A session must see its own adds until it removes them.
@@ -160,7 +161,7 @@ std::shared_ptr<const SessionGuarantee> WeakSetOracle::guarantee_of(const Call& 
 
 void WeakSetOracle::on_possible_loss(uint32_t bucket) {
   for (Key& key : keys_[bucket]) {
-    for (WeakElement& element : key.elements) element.on_possible_loss();
+    for (WeakSetElementModel& element : key.elements) element.on_possible_loss();
   }
 }
 
@@ -169,7 +170,7 @@ void WeakSetOracle::on_drop_begin(const Call&) {}
 void WeakSetOracle::on_drop_end(const Call& call, bool rejected) {
   if (rejected) return;
   for (Key& key : keys_[call.bucket]) {
-    for (WeakElement& element : key.elements) element.on_dropped(call.span.begin);
+    for (WeakSetElementModel& element : key.elements) element.on_dropped(call.span.begin);
   }
 }
 
@@ -179,15 +180,16 @@ bool WeakSetOracle::may_list(const Call& call, uint32_t key_index) const {
   if (key_index >= keys_[call.bucket].size()) return false;
   const Key& key = keys_[call.bucket][key_index];
   return std::any_of(key.elements.begin(), key.elements.end(),
-                     [](const WeakElement& element) { return element.may_be_present(); });
+                     [](const WeakSetElementModel& element) { return element.may_be_present(); });
 }
 
 bool WeakSetOracle::may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
-  return std::all_of(key.elements.begin(), key.elements.end(), [&](const WeakElement& element) {
-    return element.may_be_missing(element.added_before(call.span.begin), context_->ttl_ms(call),
-                                  call.clock_bounds);
-  });
+  return std::all_of(key.elements.begin(), key.elements.end(),
+                     [&](const WeakSetElementModel& element) {
+                       return element.may_be_missing(element.added_before(call.span.begin),
+                                                     context_->ttl_ms(call), call.clock_bounds);
+                     });
 }
 
 }  // namespace vordb::sim

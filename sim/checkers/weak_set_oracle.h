@@ -1,14 +1,14 @@
 // Checks sets in weak buckets (W + R <= N). A returned element must have been added and must not
 // have expired. An add that the causal context covers or that the serving node acknowledged must be
-// visible unless it may have been removed. After the replicas have converged, this applies to every
-// acknowledged add, and elements that were certainly removed must be absent.
+// visible unless it may have been removed. After the replicas have converged, the same holds for
+// every acknowledged add, and an element must be absent if removes observed all of its adds.
 #pragma once
 
 #include <vector>
 
 #include "sim/checkers/key_expiry.h"
 #include "sim/checkers/oracle.h"
-#include "sim/checkers/weak_element.h"
+#include "sim/checkers/weak_set_element_model.h"
 #include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
@@ -34,7 +34,7 @@ class WeakSetOracle : public Oracle {
 
  private:
   struct Key {
-    std::vector<WeakElement> elements;
+    std::vector<WeakSetElementModel> elements;
     KeyExpiry expiry;
   };
 
@@ -42,8 +42,8 @@ class WeakSetOracle : public Oracle {
   void acknowledge(const Call& call, const ClientReply& reply);
   void observe(const Call& call, uint32_t element_index, bool present);
   void check_present(const Call& call, uint32_t element_index);
-  void check_missing(const Call& call, uint32_t element_index, const WeakElement::Add& floor,
-                     Property property);
+  void check_missing(const Call& call, uint32_t element_index,
+                     const WeakSetElementModel::Add& required_add, Property property);
 
   BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;

@@ -41,9 +41,9 @@ class WorkloadKeyspace {
   static std::optional<uint32_t> key_index(std::string_view name);
   static std::optional<uint32_t> element_index(std::string_view name);
 
-  // value_of() returns the value that call `id` writes to this key. writer_of() is its inverse, and
-  // returns nullopt if `value` is corrupt or belongs to another key.
+  // Returns the value that call `id` writes to this key.
   std::string value_of(uint32_t bucket, uint32_t key, uint64_t id) const;
+  // The inverse of value_of(). Returns nullopt if `value` is corrupt or belongs to another key.
   std::optional<uint64_t> writer_of(uint32_t bucket, uint32_t key, std::string_view value) const;
 
  private:

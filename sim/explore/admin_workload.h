@@ -30,7 +30,7 @@ class AdminWorkload {
 
   bool has_commands() const { return issued_commands_.size() < commands_->size(); }
   const AdminCommand& next() const { return (*commands_)[issued_commands_.size()]; }
-  // Issues the next command. It is dropped if the target member is down.
+  // Issues the next command, or drops the command if its receiver is down.
   void issue_next(SmallCluster& cluster, PathReport& report);
   // Checks the responses that have arrived and the configurations that the members use.
   void poll(SmallCluster& cluster, PathReport& report);

@@ -29,7 +29,7 @@ class ClientWorkload {
   // Checks that a read returns all acknowledged or observed elements, regardless of the quorums.
   // Advances time until the read completes.
   void final_read(size_t node, SmallCluster& cluster, PathReport& report);
-  // Checks the responses that have arrived. `latest_epoch` is that of the newest configuration.
+  // Checks the responses that have arrived. `latest_epoch` is the newest configuration's epoch.
   void poll(SmallCluster& cluster, uint64_t latest_epoch, PathReport& report);
 
   // Stops waiting for the requests submitted through `node`, which has crashed.
@@ -41,10 +41,11 @@ class ClientWorkload {
   size_t writes() const { return writes_; }
   size_t reads() const { return reads_; }
   size_t acknowledged_writes() const { return acknowledged_writes_; }
-  // Coverage counters: successful reads; those that had to return at least one element; and those
-  // coordinated by a node with a stale configuration.
+  // Coverage counter: the number of successful reads.
   size_t completed_reads() const { return completed_reads_; }
+  // The number of successful reads that had to return at least one element.
   size_t checked_reads() const { return checked_reads_; }
+  // The number of successful reads whose coordinator had a stale configuration.
   size_t stale_config_reads() const { return stale_config_reads_; }
 
   void add_to(Fingerprint& fingerprint) const;

@@ -1,6 +1,6 @@
 // A log of cluster configurations that the model checker controls in place of the nodes' Paxos.
-// Entries are appended in a predefined order, each once the cluster's rules allow it. A node
-// receives a new configuration only through an explicit step.
+// Entries are appended in a predefined order, as soon as the cluster's rules allow each entry. A
+// node receives a new configuration only through an explicit step.
 #pragma once
 
 #include <cstddef>

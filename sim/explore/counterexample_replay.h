@@ -34,9 +34,9 @@ class CounterexampleReplay {
   // Takes one step. Returns false after a violation, in a terminal state, or if the chooser's
   // recording does not match the enabled steps.
   bool advance();
-  // Overrides the chooser's next decision: take the enabled step with index `choice`, or follow the
-  // default schedule from now on.
+  // Overrides the chooser's next decision to take the enabled step with index `choice`.
   void choose(uint64_t choice) { chooser_.force_next(Decision::kModelCheckerStep, choice); }
+  // Overrides the chooser's next decision to follow the default schedule from now on.
   void choose_default_schedule();
 
   // A human-readable description of the last step.
@@ -77,8 +77,7 @@ class CounterexampleReplay {
   uint64_t now_us_ = 0;
   std::map<size_t, uint64_t> last_event_;  // per node: its last event
   uint64_t last_config_event_ = 0;         // the event that last changed the configuration
-  // The event that sent each message. The key keeps the message alive so that its address is not
-  // reused.
+  // The event that sent each message. The map key keeps the message alive to prevent address reuse.
   std::map<std::shared_ptr<const pb::PeerMessage>, uint64_t> send_events_;
 };
 

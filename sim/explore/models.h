@@ -1,8 +1,8 @@
 // The models (cluster layouts with a workload) for the model checker and for random walks. Each has
 // a few nodes and a single partition, so that its replicas (owners) interact within a few steps.
 // The partition moves, owners fail or leave, and clients write and read through nodes with current
-// and stale configurations. Each model exposes the failure that some protocol rule prevents
-// (docs/internals/membership.md).
+// and stale configurations. Each model fails if a particular protocol rule is violated (see
+// docs/internals/membership.md).
 #pragma once
 
 #include <cstddef>

@@ -17,7 +17,7 @@ namespace vordb::sim::explore {
 struct RandomWalkResult : PathReport {
   size_t acknowledged_writes = 0;
   size_t completed_reads = 0;     // reads that succeeded
-  size_t stale_config_reads = 0;  // of those, reads via a node with a stale configuration
+  size_t stale_config_reads = 0;  // successful reads via a node with a stale configuration
 };
 
 class RandomWalk {

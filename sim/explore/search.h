@@ -15,7 +15,7 @@
 
 namespace vordb::sim::explore {
 
-// Search statistics. Those of several worker processes can be summed.
+// Search statistics. The statistics of several worker processes can be summed.
 struct SearchStats {
   uint64_t states = 0;
   uint64_t steps = 0;

@@ -1,11 +1,11 @@
-// A copyable cluster of a few complete nodes with one partition, on which the model checker runs.
-// It is fully passive: the caller delivers messages, makes batches durable, advances time and
-// distributes configurations, one step at a time and in any order. A copy evolves independently of
-// the original.
+// A copyable cluster of a few nodes with one partition, on which the model checker runs. The nodes
+// run the real shard code, but do nothing by themselves: the caller delivers messages, makes
+// batches durable, advances time and distributes configurations, one step at a time and in any
+// order. A copy evolves independently of the original.
 //
 // By default the nodes agree on configurations with Paxos. With an external ConfigLog, a node
-// learns of a configuration only through send_config(), so the caller can keep it stale
-// indefinitely.
+// learns of a configuration only through send_config(), so the caller can keep a node's
+// configuration stale indefinitely.
 #pragma once
 
 #include <algorithm>
@@ -73,8 +73,8 @@ class SmallCluster {
   void tick();
   // Delivers a configuration as if a member had sent it. The node persists it before using it.
   void send_config(size_t node, const Configuration& configuration);
-  // Crashes the process and restarts it from its durable state. The oldest `surviving_batches`
-  // pending batches are kept. If `loses_packets`, in-flight messages to and from it are dropped.
+  // Crashes the node and restarts it from its durable state, keeping the oldest `surviving_batches`
+  // pending batches. If `loses_packets`, drops the in-flight messages to and from the node.
   void restart(size_t node, size_t surviving_batches = 0, bool loses_packets = false);
   // Permanently stops the node and wipes its disk.
   void destroy(size_t node);
@@ -95,9 +95,9 @@ class SmallCluster {
   // Like reply(), but first runs for up to `ticks` ticks.
   const ClientReply* await(ClientId client, int ticks);
   void forget_reply(ClientId client) { replies_.erase(client); }
-  // Submits an admin request and returns its ID. change_result() returns null while the request is
-  // pending, and afterwards a pointer to its error (nullopt on success).
+  // Submits an admin request and returns its ID.
   uint64_t submit_change(size_t node, ClusterChange change);
+  // Returns null while the request is pending, and then its error (nullopt on success).
   const std::optional<ClientError>* change_result(uint64_t request) const;
 
   const std::map<size_t, pb::MoveReport>& move_reports() const { return *move_reports_; }

@@ -17,10 +17,11 @@
 
 namespace vordb::sim::explore {
 
-// The time limit for committing all entries of a model and for the owners to converge. It is 40
-// seconds because a node may wait 30 seconds for a response from a peer (see VnodeKnobs).
+// The time limit for committing all entries of a model and for the owners to converge. 800 ticks of
+// 50 ms are 40 seconds, which exceeds the 30 seconds that a node may wait for a response from a
+// peer (see VnodeKnobs).
 inline constexpr int kMaxTicksToFinish = 800;
-// The time allowed for a change to propagate to all nodes.
+// The time allowed for a change to propagate to all nodes: 40 ticks of 50 ms, or 2 seconds.
 inline constexpr int kPropagationTicks = 40;
 
 struct Step {
@@ -86,7 +87,7 @@ class SystemState {
 
   // Returns false, without changing the state, if the step is not enabled.
   bool take(const Step& step, PathReport& report);
-  // The number of the model's entries committed so far, and whether any remain.
+  // Returns the number of the model's entries committed so far.
   size_t committed_entries() const { return committed_entries_; }
   bool has_remaining_entries() const { return committed_entries_ < model_->entries.size(); }
   // The next configuration step of a fault-free run: committing an entry or sending it to a node.

@@ -1,7 +1,6 @@
-// A test harness for a cluster of complete nodes, each with several shards on an in-memory disk.
-// All nodes share one clock, and the network drops only the messages that a test selects. Every
-// peer message is recorded in its encoded form, and a test can inject arbitrary messages into any
-// node.
+// A test harness for a cluster of nodes, each with several real shards on an in-memory disk. All
+// nodes share one clock, and the network drops only the messages that a test selects. Every peer
+// message is recorded in its encoded form, and a test can inject arbitrary messages into any node.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +29,7 @@ class ClusterHarness {
   // background intervals default to short values.
   NodeOptions options;
 
-  // Adds a node. The first bootstraps the cluster, and each later one joins via the previous one.
+  // Adds a node. The first node bootstraps the cluster; later nodes join via the previous node.
   void add_node();
   size_t nodes() const { return nodes_.size(); }
   NodeNumber number(size_t node) const { return NodeNumber(node + 1); }
@@ -67,8 +66,9 @@ class ClusterHarness {
   bool inject(size_t node, const pb::PeerMessage& message) {
     return inject(node, number(node), message);
   }
-  // The number of messages rejected as malformed, over all shards, and the latest error text.
+  // Returns the number of messages that the node's shards rejected as malformed.
   uint64_t rejected_messages(size_t node) const;
+  // Returns the error text of the latest rejection.
   const std::string& last_rejection(size_t node) const;
 
   // ---- time

@@ -28,14 +28,14 @@ enum class HistoryAction : uint8_t {
   kAdvance,            // advances time briefly and ticks one owner
   kAdvancePastTtl,     // advances time past the TTL
   kStepClock,          // steps one owner's clock by seconds
-  kStepClockFar,       // steps it by up to an hour
-  kRestart,            // may lose pending batches
+  kStepClockFar,       // steps one owner's clock by up to an hour
+  kRestart,            // restarts one owner, which may lose pending batches
   kRepair,             // sends one key from one owner to another
   kSync,               // all owners synchronize and collect garbage
-  kSyncWithSlowOwner,  // likewise, but one misses messages or has a slow disk
+  kSyncWithSlowOwner,  // like kSync, but one owner misses messages or has a slow disk
   kSweep,              // one owner collects garbage
   kPurge,              // one owner removes expired keys once its writes are durable
-  kPurgeAlone,         // likewise, repeatedly, while the others do not
+  kPurgeAlone,         // like kPurge, repeatedly, while the other owners do not purge
   kSlowReads,
   kFailReads,
   kWipe,     // erases one disk, if both other owners are healthy
@@ -97,7 +97,7 @@ struct HistoryStats {
   uint64_t snapshots = 0;
   uint64_t dropped_buckets = 0;
   uint64_t late_messages = 0;    // saved messages that were delivered
-  uint64_t fuzzed_messages = 0;  // of those, the fuzzed ones
+  uint64_t fuzzed_messages = 0;  // late messages that were also fuzzed
   uint64_t renewals = 0;         // writes to expired sets
 };
 
@@ -195,7 +195,7 @@ class VnodeHistory {
   std::vector<SavedContext> contexts_;
   // Per element: the register value that the client had observed when it added the element.
   std::map<std::string, std::string> observed_values_;
-  // Per node: the expired elements of the kRenewedSet target that it has removed since it started.
+  // Per node: the expired kRenewedSet elements that the node's current process has removed.
   std::map<NodeNumber, std::set<std::string>> purged_elements_;
   std::vector<BucketId> buckets_;  // created and not dropped
   std::vector<BucketId> dropped_buckets_;

@@ -1,9 +1,10 @@
 // Checks invariants of durable state by reading the simulated disks directly, bypassing the nodes.
 //
 // Every inspection checks that records have valid checksums, that each dot (mutation ID) belongs to
-// one key across all nodes, and that a vnode's clock (its set of merged dots) contains the dots it
-// issued and never shrinks. For every acknowledged put, the value or a later one must be on a write
-// quorum of disks. Deliberately corrupted records and the sums of counters are not checked.
+// one key across all nodes, and that a vnode's clock (its set of merged dots) never shrinks and
+// contains all dots that the vnode issued. For every acknowledged put, a write quorum of disks must
+// hold that value or a newer value. Deliberately corrupted records and the sums of counters are not
+// checked.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +47,7 @@ class DiskOracle {
     uint64_t generation = 0;
     bool is_synced = false;
     bool is_dropped = false;
-    bool is_clock_stale = false;  // the stored clock is corrupt, so `clock` is an earlier one
+    bool is_clock_stale = false;  // the stored clock is corrupt; `clock` is the last valid clock
   };
 
   void check_states(uint32_t node, const SimDiskImage& disk);

@@ -44,9 +44,9 @@ struct Event {
   uint64_t sequence = 0;
   uint64_t digest = 0;    // of the payload; part of the trace hash
   uint64_t payload = 0;   // a pool slot or a plain number, depending on the kind
-  uint64_t cause = 0;     // the number of the event that scheduled it; 0: the start of the run
+  uint64_t cause = 0;     // the event that scheduled this event; 0: the start of the run
   uint32_t actor = 0;     // a node or a client, by kind
-  uint32_t start_id = 0;  // identifies the node's process; events for an earlier one are dropped
+  uint32_t start_id = 0;  // identifies the node's process; events for earlier processes are dropped
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
 };

@@ -95,8 +95,8 @@ class LinkMatrix {
     std::array<uint64_t, 2> arrival_us{};
   };
   SendResult send(uint32_t from, uint32_t to, uint64_t bytes);
-  // Removes one copy from the link at its arrival time. Returns kResetInFlight if its connection
-  // has been reset since it was sent.
+  // Removes one copy of a message from the link at its arrival time. Returns kResetInFlight if the
+  // connection has been reset since the message was sent.
   DeliveryResult deliver(uint32_t from, uint32_t to, uint32_t connection);
 
   // Cuts one direction. Messages are held until `until_us`, or dropped if it is 0.

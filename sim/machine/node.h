@@ -49,7 +49,7 @@ class NodeHost {
   virtual Findings& findings() = 0;
   virtual void schedule(Event event) = 0;
   virtual void send_to_client(uint32_t node, uint32_t client, std::string bytes) = 0;
-  // Reports that a shard has switched to `configuration` from the one of `previous_epoch`.
+  // Reports that a shard has switched from epoch `previous_epoch` to `configuration`.
   virtual void on_configuration_change(uint32_t node, uint64_t previous_epoch,
                                        const Configuration& configuration) = 0;
   virtual void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) = 0;
@@ -77,7 +77,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   void boot();
   // Ends the process and drops its pending events. `kind` determines which writes survive.
   void crash(SimDiskImage::CrashKind kind);
-  // Suspends the process. Never shortens a pause, or new events would overtake the deferred ones.
+  // Suspends the process. A pause is never shortened, so new events cannot overtake deferred ones.
   void pause(uint64_t until_us) { paused_until_us_ = std::max(paused_until_us_, until_us); }
 
   // Handles an event of kind kBoot to kRequest, or kCpuFree, that is addressed to this node.
@@ -105,15 +105,15 @@ class SimNode : public SimNetworkHost, private Buggify {
   const NodeOptions& options() const { return options_; }
   const Knobs& knobs() const { return *knobs_; }
   void set_knobs(std::shared_ptr<const Knobs> knobs) { knobs_ = std::move(knobs); }
-  // Takes effect at the next start on an empty disk.
+  // Takes effect when the next process starts on an empty disk.
   void set_seeds(std::vector<std::string> seeds) {
     options_.seed_nodes = std::move(seeds);
     options_.initial_members.clear();
   }
-  // These take effect at the next start.
+  // These setters take effect when the next process starts.
   void set_address(std::string address) { options_.address = std::move(address); }
   void set_node_id(std::string node_id) { options_.node_id = std::move(node_id); }
-  // True if the node runs the previous release. upgrade() takes effect at the next start.
+  // Returns true if the node runs the previous release. upgrade() applies to the next process.
   bool is_old_version() const { return options_.features != supported_features(); }
   void upgrade() { options_.features = supported_features(); }
   const TelemetryStats& telemetry() const { return telemetry_stats_; }
@@ -226,7 +226,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   SimDiskImage disk_;
   TelemetryStats telemetry_stats_;
   MessageCoverage message_coverage_;
-  // Stateless between calls, so copies on one thread can share it.
+  // The codec is stateless between calls, so copies of the node on one thread can share it.
   std::shared_ptr<ClientCodec> codec_ = std::make_shared<ClientCodec>();
   std::vector<ShardInterfaces> interfaces_;
   std::vector<Shard> shards_;

@@ -48,8 +48,9 @@ class NodeTime {
   }
   uint32_t step_count() const { return step_count_; }
 
-  // Injects a clock error beyond max_clock_drift_ms. SimClock includes it, but wall_ms(), which the
-  // checkers use, does not: the node must keep it out of timestamps and expiry times (C33).
+  // Injects a clock error beyond max_clock_drift_ms. SimClock includes the error. wall_ms(), which
+  // the checkers use, excludes it, because the node must keep the error out of timestamps and
+  // expiry times (C33).
   void set_error_ms(int64_t error_ms) { error_ms_ = error_ms; }
   int64_t error_ms() const { return error_ms_; }
 

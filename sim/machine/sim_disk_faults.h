@@ -31,8 +31,8 @@ inline constexpr int kDiskFaults = int(DiskFault::kOpenCorruption) + 1;
 // The name of a fault in reports, such as "lost_group".
 const char* to_string(DiskFault fault);
 
-// `injected` counts occurrences of the fault. `observed` counts how often it affected the result of
-// an operation (kStall: its completion time).
+// `injected` counts occurrences of the fault. `observed` counts how often the fault affected the
+// result of an operation or, for kStall, the operation's completion time.
 struct DiskFaultCount {
   uint64_t injected = 0;
   uint64_t observed = 0;
@@ -62,7 +62,7 @@ struct SimDiskKnobs {
 
   uint32_t async_reads = 100'000;        // reads that complete asynchronously
   uint32_t read_errors = 0;              // reads that fail
-  uint32_t sync_failures = 0;            // groups (`buffered`: and syncs) that fail
+  uint32_t sync_failures = 0;            // groups that fail; in `buffered` mode also syncs
   uint32_t corruptions = 0;              // groups after which a durable record is corrupted
   uint32_t silent_corruptions = 10'000;  // corruptions that the disk's checksum misses
   uint32_t stalls = 0;                   // groups and asynchronous reads that stall

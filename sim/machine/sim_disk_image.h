@@ -78,8 +78,9 @@ class SimDiskImage {
   // Completes all operations that are due. Returns false if a write or sync failed: the driver must
   // then call crash(kKill) immediately and discard `events`.
   [[nodiscard]] bool advance(std::vector<SimDiskEvent>& events);
-  // For the model checker, which does not model time: finish_write() completes the write in flight
-  // and returns like advance(). finish_read() completes the oldest asynchronous read.
+  // The model checker does not model time, so it uses these methods instead of advance().
+  // finish_write() completes the write in flight, and has the same result as advance().
+  // finish_read() completes the oldest asynchronous read.
   bool is_writing() const { return !in_flight_.empty(); }
   [[nodiscard]] bool finish_write(std::vector<SimDiskEvent>& events);
   bool is_reading() const { return !async_reads_.empty(); }
@@ -93,9 +94,10 @@ class SimDiskImage {
   // Ends the process. A random prefix of the groups at risk (in flight or, on power loss, unsynced)
   // survives. A clean shutdown is a kKill with nothing in flight.
   void crash(CrashKind kind);
-  // crash() with an explicit outcome: the first `surviving_groups` of the groups at risk survive,
-  // in log order. If `is_torn`, the next one is partly written.
+  // Returns the number of groups that a crash of this kind may lose.
   size_t groups_at_risk(CrashKind kind) const;
+  // Like crash(), but exactly the first `surviving_groups` of the groups at risk survive, in log
+  // order. If `is_torn`, the following group is partly written.
   void crash_with_outcome(CrashKind kind, size_t surviving_groups, bool is_torn);
   uint64_t start_id() const { return start_id_; }
 
@@ -106,12 +108,12 @@ class SimDiskImage {
   // No write or asynchronous read completes before `until_us`.
   void stall(uint64_t until_us);
   // Corrupts durable data at a random position in `from_family` or a later family. If
-  // `is_detectable`, reads of it fail their checksum. Returns false if there are no records.
+  // `is_detectable`, reads of the data fail their checksum. Returns false if there are no records.
   bool inject_corruption(bool is_detectable, Family from_family = kMetaFamily);
   bool has_corrupt_record() const;
   // True if the store has detected corruption by itself; the value of Disk::has_corruption().
   bool corruption_detected() const { return corruption_detected_; }
-  // The next group (`buffered`: or sync) fails.
+  // Makes the next group write fail or, in `buffered` mode, the next group write or sync.
   void fail_next_write() { fail_next_write_ = true; }
   // The next read that needs the device fails.
   void fail_next_read() { fail_next_read_ = true; }
@@ -126,7 +128,7 @@ class SimDiskImage {
   // ---- For invariant checkers. These bypass the node and do not count as reads.
   const SimRecordStore& records() const { return records_; }
   DiskBacklog backlog() const;
-  // The total over all of the node's processes. A read without a result counts as one.
+  // Returns the number of records read by all of the node's processes. An empty read counts as one.
   uint64_t records_read() const { return records_read_; }
   size_t pending_operations() const {
     return queue_.size() + in_flight_.size() + async_reads_.size();
@@ -213,7 +215,7 @@ class SimDiskImage {
   bool corruption_detected_ = false;      // detected by the store itself
   std::optional<DiskFault> fatal_fault_;  // the failed write that causes the next crash
 
-  // Records that a fault changed and the node has not read since, to count observed faults.
+  // Records changed by a fault and not yet read by the node. Used to count observed faults.
   absl::btree_map<std::pair<Family, std::string>, DiskFault> unobserved_faults_;
 };
 

@@ -65,7 +65,7 @@ class SimNetwork : public Network {
   uint32_t stream_;
   std::vector<uint64_t> last_arrival_us_;  // by receiving shard
   std::map<NodeNumber, std::string> addresses_;
-  uint64_t start_id_ = 0;  // identifies the current run of the node's process
+  uint64_t start_id_ = 0;  // identifies the node's current process
 };
 
 }  // namespace vordb::sim

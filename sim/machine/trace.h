@@ -34,7 +34,7 @@ struct EventSource {
   std::string text() const;
 };
 
-// EventSource::name of a node that starts or stops. It is empty in a node's other trace lines.
+// Values of EventSource::name for a node that starts or stops. Other node events have no name.
 inline constexpr const char* kNodeStart = "starts";
 inline constexpr const char* kNodeStop = "stops";
 

@@ -40,13 +40,14 @@ class DecisionSink {
 // Recorded decisions to replay, by stream.
 struct Script {
   std::map<Stream, std::vector<Draw>> streams;
-  // True if the script has all decisions of its run. Otherwise the generators take over at its end.
+  // True if the script has all decisions of its run. If false, later draws use the generators.
   bool is_complete = true;
   // Enables approximate matching, for replaying a run from which decisions were removed. A draw is
   // matched by name against the next few decisions of its stream, regardless of the bound. A
-  // decision made at the same virtual time is preferred, and shared streams such as links require a
-  // close time. Without a match, a yes/no decision is no (but an arriving message is delivered), a
-  // delay is minimal, a 64-bit value is fresh, and any other value comes from the generator.
+  // decision made at the same virtual time is preferred; in shared streams such as links, the times
+  // must be close. If nothing matches, a yes/no decision is no (but an arriving message is
+  // delivered), a delay is minimal, a 64-bit value is fresh, and any other value comes from the
+  // generator.
   bool is_approximate = false;
 };
 
@@ -64,11 +65,11 @@ class Chooser {
  public:
   explicit Chooser(uint64_t seed);
 
-  // Returns a value below `bound`, or 64 random bits if it is 0. Draw at most once per expression,
-  // because the evaluation order of arguments depends on the compiler.
+  // Returns a value below `bound`, or 64 random bits if `bound` is 0. Draw at most once per
+  // expression, because the evaluation order of arguments depends on the compiler.
   uint64_t draw(Stream stream, Decision decision, uint64_t bound);
   bool draw_chance(Stream stream, Decision decision, uint32_t per_million);
-  // True unless a script overrides it. Lets an edited recording skip an action.
+  // Returns true unless a script overrides the decision. Lets an edited recording skip an action.
   bool draw_yes(Stream stream, Decision decision);
   // Forces the value of the next draw of `decision` in any stream. Takes precedence over a script.
   void force_next(Decision decision, uint64_t value) { forced_draw_ = {decision, value}; }
@@ -98,7 +99,7 @@ class Chooser {
   const std::optional<Divergence>& divergence() const { return divergence_; }
   // The number of scripted decisions that have not been consumed.
   uint64_t unused_decisions() const;
-  // Restarts all streams from `seed`. The decisions of `prefix`, an incomplete script, come first.
+  // Restarts all streams from `seed`. If `prefix` is not null, its decisions are replayed first.
   void reseed(uint64_t seed, std::shared_ptr<const Script> prefix = nullptr);
 
  private:

@@ -1,7 +1,7 @@
-// Identifies the random decisions of a simulation. Each belongs to a stream (the component that
-// draws it) and has a name (its purpose). Every stream has its own generator, so an extra or
-// missing draw in one stream does not shift the others. A fault or a client request can therefore
-// be removed from a run without changing the remaining decisions.
+// Identifies the random decisions of a simulation. Each decision has a name (its purpose) and
+// belongs to a stream (the component that draws it). Every stream has its own generator, so an
+// extra or missing draw in one stream does not shift the others. A fault or a client request can
+// therefore be removed from a run without changing the remaining decisions.
 #pragma once
 
 #include <compare>
@@ -13,8 +13,8 @@
 
 namespace vordb::sim {
 
-// The string name of a kind (decision.cc) seeds its streams, so changing it changes every run. The
-// order of this list does not matter.
+// The string name of a kind (decision.cc) seeds its streams, so renaming a kind changes every run.
+// The order of this list does not matter.
 enum class StreamKind : uint8_t {
   kUnnamed,     // tests and harnesses only
   kWorld,       // run-wide settings and start times
@@ -188,7 +188,7 @@ std::optional<Decision> decision_of(std::string_view name);
 
 struct Draw {
   uint64_t number = 0;  // the index among all draws of the run, from 0
-  uint64_t event = 0;   // the number of the event during which it was made
+  uint64_t event = 0;   // the number of the event during which the draw was made
   Stream stream;
   Decision decision = Decision::kUnnamed;
   uint64_t bound = 0;  // exclusive upper bound of `value`; 0: any 64 bits

@@ -1,11 +1,11 @@
-// Verifies the fault injector: compares how often each fault occurred with the number expected for
-// the time in which it was armed (able to occur).
+// Verifies the fault injector: compares how often each fault occurred with the count expected for
+// the time during which the fault was armed (able to occur).
 //
 // The wait for a fault is uniform in (0, longest], where longest is twice the mean. After waiting
-// for `age`, the hazard rate is therefore 1 / (longest - age). Its integral over the time waited is
-// the exact expected count, however early a run ends, and the observed count deviates from it like
-// a Poisson variable. The wait is measured independently of the scheduler, so that an injector that
-// has stopped scheduling is detected.
+// for `age`, the hazard rate is therefore 1 / (longest - age). The integral of this rate over the
+// time waited is the exact expected count, even if a run ends early. The observed count varies
+// around the expected count like a Poisson variable. The wait is measured independently of the
+// scheduler, in order to detect an injector that has stopped scheduling faults.
 #pragma once
 
 #include <array>
@@ -17,9 +17,9 @@
 namespace vordb::sim {
 
 struct FaultRate {
-  uint64_t occurrences = 0;  // times it was due, even if it could not be injected
+  uint64_t occurrences = 0;  // times the fault was due, even if it could not be injected
   uint64_t expected_millionths = 0;
-  uint64_t waited_us = 0;   // the time for which it was armed
+  uint64_t waited_us = 0;   // the time for which the fault was armed
   uint64_t overdue_us = 0;  // time beyond the longest wait; nonzero if scheduling has stopped
 };
 
@@ -46,7 +46,7 @@ class FaultRateTracker {
   void record_trial(FaultKind kind, uint64_t per_million) {
     rates_[size_t(kind)].expected_millionths += per_million;
   }
-  // Counts an occurrence at such an opportunity.
+  // Counts an occurrence at an opportunity that was recorded with record_trial().
   void record_hit(FaultKind kind) { ++rates_[size_t(kind)].occurrences; }
   // Ends all waits.
   void disarm_all(uint64_t now_us);

@@ -40,7 +40,7 @@ struct BlamePoint {
 struct BlameJump {
   BlamePoint before;
   BlamePoint after;
-  Draw last_decision;  // the last decision between the points; the only one if the jump is exact
+  Draw last_decision;  // the last decision between the points; the only such decision if is_exact()
   bool is_exact() const { return before.prefix_length + 1 == after.prefix_length; }
   uint32_t rise() const { return after.failed_forks - before.failed_forks; }
 };

@@ -18,9 +18,9 @@ struct Chunk {
 struct DdminList {
   // Returns the current number of items. Removing a chunk may also remove other items.
   std::function<size_t()> count;
-  // Removes the first of `chunks` that the failure does not need and returns its index, or
-  // chunks.size() if all are needed. It must preserve the order of the remaining items, and only
-  // finitely many calls may succeed.
+  // Removes the first of `chunks` without which the failure still reproduces, and returns its
+  // index. Returns chunks.size() if there is no such chunk. The function must preserve the order of
+  // the remaining items, and only finitely many calls may succeed.
   std::function<size_t(std::span<const Chunk> chunks)> remove_one;
   // Returns false once the time budget is exhausted.
   std::function<bool()> has_time;

@@ -29,8 +29,9 @@ class HistoryChecker {
   // Records that the put or delete `op` was issued by a client that had read `observed`.
   void record_overwrite(const Key& key, OpId op, const std::string& observed);
   void record_add(const Key& key, const std::string& element, OpId op);
-  // Record the removal of an element, or of the whole set, by a client that read it at `read_time`.
+  // Records that a client removed an element after reading the set at `read_time`.
   void record_remove(const Key& key, const std::string& element, uint64_t read_time);
+  // Records that a client deleted the whole set after reading it at `read_time`.
   void record_set_delete(const Key& key, uint64_t read_time);
   // Records that `op` removes the element `observed`, which its client had read.
   void record_observed_removal(const Key& key, OpId op, const std::string& observed);
@@ -42,12 +43,13 @@ class HistoryChecker {
   void record_renewal(const std::string& element, std::vector<std::string> expired);
 
   // Checks that no expired element coexists with the element that renewed its set.
-  // `stored_elements` is the set on one replica, including hidden elements. Like the checks below,
-  // it returns a description of the violation, or an empty string.
+  // `stored_elements` is the set on one replica, including hidden elements. All check_*() methods
+  // return a description of the violation, or an empty string.
   std::string check_expiry(const std::set<std::string>& stored_elements) const;
 
-  // These checks detect data that was never written. check_register() and check_set() detect lost
-  // or resurrected data only if `disks_intact` (no disk lost data); the counter checks assume it.
+  // The following checks detect data that was never written. check_register() and check_set() also
+  // detect lost or resurrected data if `disks_intact` is true (no disk lost data). The counter
+  // checks require intact disks.
   std::string check_register(const Key& key, const std::string* value, bool disks_intact,
                              const AckTimestampFn& ack_timestamp) const;
   std::string check_set(const Key& key, const std::set<std::string>& elements, bool disks_intact,

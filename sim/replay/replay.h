@@ -36,7 +36,7 @@ class Replay {
     bool is_match = false;  // with the recording, so far
     std::string text;       // describes the match or the divergence
   };
-  // Compares the events handled so far with the recording; after result(), the whole run.
+  // Compares the events handled so far with the recording. After result(), compares the whole run.
   Verdict verdict() const;
 
  private:

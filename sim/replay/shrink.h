@@ -34,8 +34,8 @@ struct ShrinkOptions {
 struct ShrinkResult {
   CandidateRun attempt;
   uint64_t runs = 0;
-  // Whether shrinking finished. If so, removing any single fault or call loses the failure or makes
-  // the run more than an eighth longer.
+  // True if shrinking finished. In that case, removing any single fault or call either makes the
+  // failure disappear or makes the run more than an eighth longer.
   bool is_minimal = false;
 };
 

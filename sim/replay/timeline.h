@@ -56,7 +56,7 @@ struct TimelineEvent {
   uint64_t draws = 0;   // number of random decisions made before this event
   uint64_t digest = 0;  // hash of the event's payload
   Lane lane;
-  uint32_t start_id = 0;  // distinguishes the restarts of a node
+  uint32_t start_id = 0;  // identifies the node's process; changes with each restart
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
   std::string phase;                               // such as "load"
@@ -78,7 +78,7 @@ struct TimelineFault {
 struct TimelineDowntime {
   uint32_t node = 0;
   std::string reason;  // empty: the node had not been started yet
-  uint64_t event = 0;  // the event during which it stopped; 0: down from the start
+  uint64_t event = 0;  // the event during which the node stopped; 0: down from the start
   uint64_t begin_us = 0;
   uint64_t end_us = UINT64_MAX;  // UINT64_MAX: never restarted
 };

@@ -1,10 +1,10 @@
-// A simulated client. It has one call (an operation, including its retries) in flight at a time,
-// occasionally with a second one pipelined on the same connection, and retries with its idempotency
-// key after an unknown outcome. It also sometimes disconnects before the response, or resends an
-// acknowledged request. Sticky clients stay with one node; the others switch after an error or a
-// timeout, or at random.
+// A simulated client. The client has one call (an operation, including its retries) in flight at a
+// time, and occasionally pipelines a second call on the same connection. After an unknown outcome,
+// the client retries with the same idempotency key. It also sometimes disconnects before the
+// response, or resends an acknowledged request. Sticky clients stay with one node; other clients
+// switch nodes after an error or a timeout, or at random.
 //
-// A call with an uncertain outcome stays open for the oracles (checkers) until on_settled().
+// The oracles (checkers) treat a call with an unknown outcome as in flight until on_settled().
 #pragma once
 
 #include <cstdint>
@@ -41,9 +41,9 @@ class ClientHost {
   virtual uint64_t next_call_id() = 0;
   virtual Step step() const = 0;
   virtual const uint64_t& now_us() const = 0;
-  // The clock bounds for a call that begins (low) or ends (high) now, and the total number of
-  // wall-clock steps on all nodes.
+  // Returns `low_ms` for a call that begins now, and `high_ms` for a call that ends now.
   virtual ClockBounds clock_bounds() const = 0;
+  // Returns the total number of wall-clock steps on all nodes.
   virtual uint32_t clock_steps() const = 0;
   // The conditions that could justify an error from `node` for a request sent at or after
   // `since_us`.
@@ -110,7 +110,7 @@ class SimClient {
 
   // Performs the client's next action: a retry or a new call.
   void on_wakeup();
-  // Handles a response. `before_crash` means that the node has crashed since it sent it.
+  // Handles a response. `before_crash` means that the node crashed after sending the response.
   void on_response(std::string_view bytes, bool before_crash);
   // Whether this response must be delivered without delay, because it starts a pipelined call.
   bool needs_immediate_delivery(std::string_view bytes) const;
@@ -140,7 +140,7 @@ class SimClient {
     uint32_t key;
     std::string context;
     Span origin;
-    bool covers_whole_key;  // that call read the whole key
+    bool covers_whole_key;  // the `origin` call read the whole key
     std::shared_ptr<const std::vector<uint32_t>> elements;
     std::shared_ptr<const SessionGuarantee> guarantee;
   };
@@ -154,13 +154,13 @@ class SimClient {
     ClientReply first_reply;
   };
 
-  // A call that was sent on the same connection before the response to `current_`.
+  // A call that was sent on the same connection before the response to `current_call_`.
   struct PipelinedCall {
     Call call;
     uint32_t request_id = 0;
     bool has_begun = false;  // reported to the oracles
     std::optional<std::string>
-        early_response;  // its response, if it arrived before that of `current_`
+        early_response;  // set if it arrived before the response to `current_call_`
   };
 
   void schedule_next_call();
@@ -201,8 +201,8 @@ class SimClient {
   Mode mode_ = Mode::kIdle;
   std::optional<Call> current_call_;
   std::optional<PipelinedCall> pipelined_call_;
-  std::optional<std::string> early_response_;  // for `current_`; handled next
-  std::optional<ResentCall> current_resend_;   // set while `current_` is being resent
+  std::optional<std::string> early_response_;  // for `current_call_`; handled next
+  std::optional<ResentCall> current_resend_;   // set while `current_call_` is resent
   std::optional<ResentCall> next_resend_;
   std::vector<AbandonedCall> abandoned_calls_;
   std::vector<SavedContext> contexts_;

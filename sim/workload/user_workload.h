@@ -20,13 +20,13 @@ class UserWorkload {
  public:
   explicit UserWorkload(const WorkloadPlan& plan) : plan_(plan) {}
 
-  // Records that some shard uses `configuration`. Clients start to use its users immediately,
-  // possibly before it reaches other nodes.
+  // Records that some shard uses `configuration`. Clients start to act as its users immediately,
+  // possibly before the configuration reaches other nodes.
   void on_configuration(const Configuration& configuration);
   // Returns admin, a user of the newest configuration, or occasionally a deleted user or kNoUser.
   UserId pick_user(const ChoiceStream& choices) const;
-  // Returns a change that is valid in `configuration`. It may still be rejected, if it conflicts
-  // with a concurrent change or `configuration` is stale.
+  // Returns a change that is valid in `configuration`. The cluster may still reject the change if
+  // it conflicts with a concurrent change or if `configuration` is stale.
   ClusterChange next_change(const Configuration& configuration, const ChoiceStream& choices);
 
  private:

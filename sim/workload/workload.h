@@ -28,11 +28,10 @@ struct WorkloadPlan {
   // Acknowledged calls with an idempotency key that are resent.
   uint32_t resend_per_million = 50'000;
   uint64_t response_deadline_ms = 13'000;  // a slower response is a violation
-  // Clusters only: the share of clients that stay with one node, of the other clients' calls that
-  // switch to a random node, and of calls that are abandoned after timeout_ms.
+  // Clusters only: the share of clients that stay with one node.
   uint32_t sticky_per_million = 400'000;
-  uint32_t switch_node_per_million = 100'000;
-  uint32_t timeout_per_million = 100'000;
+  uint32_t switch_node_per_million = 100'000;  // calls of other clients that switch nodes
+  uint32_t timeout_per_million = 100'000;      // calls that are abandoned after timeout_ms
   uint64_t timeout_ms = 1'000;
   uint32_t users = 0;  // user names that are created, changed and deleted (user_workload.h)
   uint32_t malicious_clients = 0;  // see malicious_client.h

@@ -21,11 +21,12 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes);
 std::string why_not_connected(const std::vector<const SimNode*>& nodes);
 
 // Converged: the owners of each placement (partition and replication factor) have durably merged
-// the same mutations into identical entries, and no other node has any. Requires a settled cluster.
+// the same mutations into identical entries, and no other node stores entries of the placement.
+// Requires a settled cluster.
 std::string why_not_converged(const std::vector<const SimNode*>& nodes,
                               const Configuration& configuration);
 
-// The highest upper bound of the hybrid logical clock on the disk; a restart resumes from it.
+// Returns the highest HLC upper bound stored on the disk. A restarted node resumes its HLC there.
 uint64_t highest_upper_bound_ms(const SimDiskImage& disk);
 
 }  // namespace vordb::sim

@@ -51,8 +51,8 @@ class FaultHost {
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
   // Restarts the machine with the current version.
   virtual void upgrade(uint32_t machine) = 0;
-  // Starts a fault that affects a disk, the membership or addresses. Returns false if that is not
-  // possible now.
+  // Starts a fault that affects a disk, the membership or addresses. Returns false if the fault
+  // cannot be injected now.
   virtual bool change_membership(FaultKind kind) = 0;
   // Writes the fault to the trace. `duration_us` is 0 if it is instantaneous or of unknown length.
   virtual void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) = 0;

@@ -23,7 +23,7 @@ class NetworkFaultInjector {
     chooser_.bind(chooser);
   }
 
-  // Starts a fault among `machines`. It lasts until end(kind), and held messages are released at
+  // Starts a fault among `machines` that lasts until end(kind). Held messages are released at
   // `until_us`. Returns a description, or an empty string if there are too few machines.
   std::string begin(FaultKind kind, std::vector<uint32_t> machines, uint64_t until_us);
   void end(FaultKind kind);

@@ -38,12 +38,12 @@ class PermanentFaultInjector {
   bool is_dead(uint32_t machine) const {
     return is_active_ && nodes_[machine].fault == Fault::kDead;
   }
-  // The error that a wrong clock can cause in the cluster time (the median clock); 0 if there is
-  // none.
+  // Returns the maximum error that a wrong clock can cause in the cluster time (the median clock),
+  // or 0 if no clock is wrong.
   uint64_t clock_tolerance_ms() const { return clock_tolerance_ms_; }
-  // The start of the phase, and the time by which all delayed disk operations are complete. Both
-  // are 0 before the phase.
+  // Returns the time at which the phase began, or 0 before the phase.
   uint64_t started_us() const { return started_us_; }
+  // Returns the time by which all delayed disk operations have finished, or 0 before the phase.
   uint64_t disks_drained_us() const { return disks_drained_us_; }
 
  private:

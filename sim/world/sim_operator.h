@@ -47,7 +47,7 @@ class OperatorHost {
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;
   // Replaces the disk of a stopped machine with `backup`, or with an empty one if that is null.
-  // `loses_replica` is true if the cluster relied on its contents.
+  // `loses_replica` is true if the cluster relied on the contents of the old disk.
   virtual void change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) = 0;
   // Marks the machine's disk as corrupt, or as repaired.
   virtual void set_disk_corrupt(uint32_t machine, bool corrupt) = 0;
@@ -80,8 +80,8 @@ class SimOperator {
   void on_crash(uint32_t machine);
 
   MachineRole role(uint32_t machine) const { return machines_[machine].role; }
-  // False for a machine with a pending join command. Until it has joined it is a separate cluster,
-  // so its writes would not reach this one.
+  // Returns false for a machine with a pending join command. Until the machine has joined, it forms
+  // a separate cluster, so writes sent to it would not reach the cluster under test.
   bool accepts_clients(uint32_t machine) const;
   // Members, including those that are joining or leaving.
   std::vector<uint32_t> machines_in_service() const;

@@ -44,8 +44,8 @@ class World : public ClientHost,
   World(const Scenario& scenario, Chooser chooser, Trace::Sink sink = nullptr);
   World(const Scenario&&, uint64_t, Trace::Sink = nullptr) = delete;
   World(const Scenario&&, Chooser, Trace::Sink = nullptr) = delete;
-  // A copy continues exactly as the original would, and is independent of it. It writes no trace
-  // until it is given a sink.
+  // A copy is independent of the original and continues exactly as the original would. The copy
+  // writes no trace until set_sink() is called.
   World(const World& other);
   World& operator=(const World&) = delete;
   ~World() override;
@@ -72,8 +72,9 @@ class World : public ClientHost,
   const char* phase() const;
   const Event& last_event() const { return last_event_; }
   const Event* next_event() const { return queue_.next(); }
-  // The pending events in order, and a description of the payload of one (empty if it has none).
+  // Returns the pending events in delivery order.
   std::vector<Event> pending_events() const { return queue_.pending(); }
+  // Describes the payload of a pending event. Returns an empty string if there is no payload.
   std::string describe_payload(const Event& event) const;
   const SimNode& node(uint32_t index) const { return *machines_[index].node; }
   const std::vector<Violation>& violations() const { return findings_.violations(); }

@@ -1,5 +1,5 @@
-// The complete state of a simulation (World), as a copyable value. Components refer to each other
-// through BoundRef, and the World that owns a copy rebinds them.
+// The entire state of a simulation (World), as a copyable value. Components refer to each other
+// through BoundRef, and the World that owns a copy rebinds these references.
 #pragma once
 
 #include <cstdint>

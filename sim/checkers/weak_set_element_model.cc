@@ -1,4 +1,4 @@
-#include "sim/checkers/weak_element.h"
+#include "sim/checkers/weak_set_element_model.h"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@
 
 namespace vordb::sim {
 
-void WeakElement::on_begin(uint64_t call, bool is_add, Step) {
+void WeakSetElementModel::on_begin(uint64_t call, bool is_add, Step) {
   if (is_add) {
     ++unrejected_adds_;
     ++adds_in_flight_;
@@ -16,16 +16,16 @@ void WeakElement::on_begin(uint64_t call, bool is_add, Step) {
 }
 
 // Returns whether the remove was still open.
-bool WeakElement::end_remove(uint64_t call) {
+bool WeakSetElementModel::end_remove(uint64_t call) {
   const auto found = std::find(removes_in_flight_.begin(), removes_in_flight_.end(), call);
   if (found == removes_in_flight_.end()) return false;
   removes_in_flight_.erase(found);
   return true;
 }
 
-void WeakElement::on_acknowledged(uint64_t call, bool is_add, Span span, Step scope_end,
-                                  uint32_t node, uint32_t nodes, uint64_t timestamp_ms,
-                                  bool is_retained) {
+void WeakSetElementModel::on_acknowledged(uint64_t call, bool is_add, Span span, Step scope_end,
+                                          uint32_t node, uint32_t nodes, uint64_t timestamp_ms,
+                                          bool is_retained) {
   const bool node_known = node < nodes;
   if (node_known && nodes_.empty()) nodes_.resize(nodes);
   if (!is_add) {
@@ -47,7 +47,7 @@ void WeakElement::on_acknowledged(uint64_t call, bool is_add, Span span, Step sc
   if (is_retained) nodes_[node].acked_adds.record(span.end, add);
 }
 
-void WeakElement::on_rejected(uint64_t call, bool is_add) {
+void WeakSetElementModel::on_rejected(uint64_t call, bool is_add) {
   if (!is_add) {
     end_remove(call);
     return;
@@ -57,52 +57,54 @@ void WeakElement::on_rejected(uint64_t call, bool is_add) {
   --adds_in_flight_;
 }
 
-void WeakElement::on_drained(uint64_t call, bool is_add, Step end) {
+void WeakSetElementModel::on_drained(uint64_t call, bool is_add, Step end) {
   if (!is_add && end_remove(call)) last_remove_end_ = std::max(last_remove_end_, end);
 }
 
-void WeakElement::on_indeterminate(uint64_t call, bool is_add, Step end) {
+void WeakSetElementModel::on_indeterminate(uint64_t call, bool is_add, Step end) {
   if (!is_add) return on_drained(call, is_add, end);
   // The add may have taken effect as late as `end`, and is not attributed to a node.
   --adds_in_flight_;
   last_add_end_ = std::max(last_add_end_, end);
 }
 
-void WeakElement::on_dropped(Step begin) {
+void WeakSetElementModel::on_dropped(Step begin) {
   last_drop_step_ = std::max(last_drop_step_, begin);
   on_possible_loss();
 }
 
-void WeakElement::on_possible_loss() {
+void WeakSetElementModel::on_possible_loss() {
   acked_adds_.clear();
   for (Node& node : nodes_) node.acked_adds.clear();
 }
 
-WeakElement::Add WeakElement::added_before(Step begin, uint32_t node) const {
+WeakSetElementModel::Add WeakSetElementModel::added_before(Step begin, uint32_t node) const {
   return node < nodes_.size() ? nodes_[node].acked_adds.max_before(begin) : Add{};
 }
 
-bool WeakElement::may_be_missing(const Add& floor, uint64_t ttl_ms, ClockBounds now) const {
-  if (floor.begin == 0 || !removes_in_flight_.empty() || last_remove_end_ >= floor.begin)
+bool WeakSetElementModel::may_be_missing(const Add& required_add, uint64_t ttl_ms,
+                                         ClockBounds now) const {
+  if (required_add.begin == 0 || !removes_in_flight_.empty() ||
+      last_remove_end_ >= required_add.begin)
     return true;
-  return ttl_ms > 0 && floor.timestamp_ms + ttl_ms <= now.high_ms;
+  return ttl_ms > 0 && required_add.timestamp_ms + ttl_ms <= now.high_ms;
 }
 
-bool WeakElement::may_be_present_at_end() const {
+bool WeakSetElementModel::may_be_present_at_end() const {
   if (unrejected_adds_ > attributed_adds_) return true;
   return std::any_of(nodes_.begin(), nodes_.end(), [](const Node& node) {
     return node.adds > 0 && node.last_add_end >= node.last_remove_begin;
   });
 }
 
-bool WeakElement::may_be_present(Step begin, uint32_t node) const {
+bool WeakSetElementModel::may_be_present(Step begin, uint32_t node) const {
   if (node >= nodes_.size()) return unrejected_adds_ > 0;
   const Node& own = nodes_[node];
   return unrejected_adds_ > own.adds ||
          (own.adds > 0 && own.last_add_end >= own.remove_steps.max_before(begin));
 }
 
-void WeakElement::prune_before(Step horizon) {
+void WeakSetElementModel::prune_before(Step horizon) {
   acked_adds_.prune_before(horizon);
   for (Node& node : nodes_) {
     node.acked_adds.prune_before(horizon);
