@@ -1,5 +1,5 @@
 // Addressing information for messages between nodes: the member that a message is intended for, and
-// the process start that sent it (C24, C27).
+// the process that sent it (C24, C27).
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -14,7 +14,7 @@ namespace vordb {
 // The addressing of a message received from another node.
 struct Addressing {
   NodeNumber to = 0;      // the intended member; 0: any node at the address
-  uint64_t start_id = 0;  // random ID of the sender's process start; 0: not sent
+  uint64_t start_id = 0;  // random ID of the sender's process; 0: not sent
   VORDB_FIELDS(Addressing, to, start_id)
 };
 

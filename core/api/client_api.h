@@ -84,8 +84,9 @@ enum class ErrorCode : uint8_t {
   kUnauthenticated,  // credentials are missing or wrong; never sent between nodes
 };
 
-// Return the error's name in the binary protocol ("BAD_REQUEST") and in HTTP ("bad_request").
+// Returns the error's name in the binary protocol, such as "BAD_REQUEST".
 const char* tcp_code(ErrorCode code);
+// Returns the error's name in HTTP, such as "bad_request".
 const char* http_error_code(ErrorCode code);
 
 struct ClientError {

@@ -16,8 +16,9 @@ using Features = std::vector<std::string>;  // sorted
 // The configuration holds users (core/cluster/access/user_changes.h).
 inline constexpr std::string_view kUsers = "users";
 
-// The features of this binary, and the subset without kUsers from which upgrade tests start.
+// The features of this binary.
 Features supported_features();
+// The supported features without kUsers. Upgrade tests start from this set.
 Features previous_version_features();
 
 bool has_feature(const Features& features, std::string_view name);

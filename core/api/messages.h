@@ -244,7 +244,7 @@ struct ShardReport {
     VORDB_FIELDS(CaughtUpVnode, placement, move)
   };
   std::vector<CaughtUpVnode> caught_up_vnodes;  // pending owners that are caught up for their move
-  // Partitions that list this node as draining and have no data left on it.
+  // Partitions that this node has handed off: it is listed as a former owner and has no data left.
   std::vector<uint16_t> drained_partitions;
   bool has_data = false;        // some vnode holds a live entry
   bool has_corruption = false;  // a vnode or the disk has detected corruption

@@ -1,6 +1,6 @@
 // Classifies the state of an actor that receives a message, as far as it affects the handling (see
 // core/wire/message_table.h). Computing the state has no side effects. A placement is a partition
-// with a replication factor, and a generation is one start of a vnode.
+// with a replication factor, and a generation lasts until the vnode restarts.
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -42,7 +42,7 @@ enum class ReceiverState : uint8_t {
   kShard,  // the message is for all vnodes of the shard
 
   // ---- coordinator states: the stage of the operation that the message refers to
-  kNoOperation,     // the operation has ended, or belongs to an earlier start
+  kNoOperation,     // the operation has ended, or belongs to an earlier process
   kLocalOperation,  // waits for a reply from a local actor
   kListing,         // waits for the keys of one partition
   kReadingOne,      // this and the following values mirror coordinator::Stage

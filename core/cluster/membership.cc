@@ -364,7 +364,7 @@ void Membership::check() const {
   const StartHistory& history = clone_detector_.history();
   VORDB_ASSERT(
       !paxos_ || !clone_detector_.is_serving() || history.last_serving.id == history.current.id,
-      "a serving node has not recorded its start as the last serving one");
+      "a serving node has not recorded this process as the last to serve");
 }
 
 }  // namespace vordb::cluster

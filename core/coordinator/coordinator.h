@@ -72,8 +72,8 @@ struct Turn {
 
 class Coordinator {
  public:
-  // `first_op` must be random, so that responses meant for an earlier start of the node do not
-  // match an operation of this one.
+  // `first_op` must be random, so that responses meant for an earlier process of the node do not
+  // match an operation of this process.
   Coordinator(uint16_t shard, uint64_t first_op) : shard_(shard), pending_ops_(first_op) {}
 
   void submit(ClientRequest&& request, Turn& turn);

@@ -1,5 +1,5 @@
 // Dots: unique identifiers of mutations, each a replica ID and a counter. A vnode gets a new
-// replica ID at every start, so no dot is issued twice, even after a crash, a lost log tail, a
+// replica ID whenever it starts, so no dot is issued twice, even after a crash, a lost log tail, a
 // restored backup or a cloned disk (D7).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
@@ -12,7 +12,8 @@
 
 namespace vordb::crdt {
 
-// Identifies one generation (start) of one vnode on one disk. Ordered by node, then oldest first.
+// Identifies one generation (lifetime) of one vnode on one disk. Ordered by node, then oldest
+// first.
 struct ReplicaId {
   NodeNumber node = 0;
   Number incarnation = 0;  // identifies the disk: the configuration epoch that admitted it
@@ -21,8 +22,8 @@ struct ReplicaId {
   VORDB_FIELDS(ReplicaId, node, incarnation, generation)
 };
 
-// A generation consists of a 32-bit boot number, which is durably incremented at each start; 16
-// bits that count the creations of the vnode within that boot; and 16 random bits, which
+// A generation consists of a 32-bit boot number, which is durably incremented at process startup;
+// 16 bits that count the creations of the vnode within that boot; and 16 random bits, which
 // distinguish clones of a disk. Later generations compare higher.
 constexpr Number make_generation(Number boot, Number creation, Number random) {
   return boot << 32 | (creation & 0xffff) << 16 | (random & 0xffff);

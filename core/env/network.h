@@ -30,7 +30,7 @@ struct PeerDirectory {
   uint64_t epoch = 0;
   NodeNumber self = 0;
   uint64_t incarnation = 0;  // the epoch at which this disk was admitted
-  uint64_t start_id = 0;     // random ID of this process start
+  uint64_t start_id = 0;     // random ID of this process
   // Includes removed members, which must be notified of their removal and may still have data to
   // hand off.
   std::map<NodeNumber, std::string> addresses;

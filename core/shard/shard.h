@@ -78,9 +78,8 @@ class Shard {
 
   // Returns the shard's stats. `now_ms` is the wall time against which lag is measured.
   ShardStats stats(uint64_t now_ms) const;
-  // Cheap accessors for two stats that the simulator reads often.
-  uint64_t keys_purged() const;
-  const vnode::ScrubStats& scrub_stats() const;
+  uint64_t keys_purged() const;                  // cheaper than stats(), for the simulator
+  const vnode::ScrubStats& scrub_stats() const;  // cheaper than stats(), for the simulator
   // The configuration in use on this shard. Its epoch is 0 until the node has joined a cluster.
   std::shared_ptr<const Configuration> configuration() const;
 

@@ -1,6 +1,7 @@
 // The vnodes of one shard. VnodeSet creates them on demand, looks them up by placement (partition
 // and replication factor), runs their periodic work, and aggregates their state for membership
-// reports and stats. Copies share vnodes copy-on-write.
+// reports and stats. Copies of the set share vnodes copy-on-write. The vnode::Turn argument is the
+// context of the current event loop iteration: the Env, the configuration and the shard's outbox.
 #pragma once
 
 #include <cstdint>
@@ -29,10 +30,10 @@ class VnodeSet {
   // upper bound. Returns DataLoss for a corrupt record, or the error of a failed read.
   absl::Status recover(Hlc hlc_bound, vnode::Turn& turn);
 
-  // Returns the vnode for modification, unsharing it from copies of this set. Null means that this
-  // node has no vnode, and hence no data, for the placement.
+  // Returns the vnode for modification, copying it first if a copy of this set shares it. Null
+  // means that this node has no vnode, and hence no data, for the placement.
   vnode::Vnode* find(PlacementId id);
-  // Like find(), but read-only.
+  // Like find(), but read-only, so it never copies the vnode.
   const vnode::Vnode* peek(PlacementId id) const;
   // Whether this node is an owner or a pending owner of the placement.
   bool serves(PlacementId id, const Configuration& configuration) const;
@@ -50,6 +51,7 @@ class VnodeSet {
   void scrub_all(vnode::Turn& turn);     // every vnode starts comparing its entries with them
   void on_digest(const pb::PeerMessage& message, vnode::Turn& turn);
 
+  // Calls visit(in_other, in_this) with the VnodeTable::Slot of each vnode that both sets have.
   template <typename Visitor>
   void for_each_pair(const VnodeSet& other, Visitor&& visit) const {
     vnodes_.for_each_pair(other.vnodes_, std::forward<Visitor>(visit));
@@ -61,8 +63,11 @@ class VnodeSet {
   }
 
   bool is_idle() const;
+  // Adds the progress that the membership actor needs: which vnodes have caught up in a move, which
+  // partitions have been handed off, and whether any vnode has data or corruption.
   void add_to(ShardReport& report, const Configuration& configuration) const;
-  // The lag of a vnode that has never been in sync with its peers is reported as `initial_lag_ms`.
+  // Fills in the vnode and replication metrics. The lag of a vnode that has never been in sync with
+  // its peers is reported as `initial_lag_ms`.
   void add_to(ShardStats& stats, const Configuration& configuration, uint64_t now_ms,
               uint64_t initial_lag_ms) const;
 

@@ -32,7 +32,7 @@ std::string node_record_key();
 std::string configuration_record_key();
 std::string acceptor_record_key();
 std::string corruption_record_key();
-std::string start_history_key();  // the history of the node's starts
+std::string start_history_key();  // the history of the node's processes
 std::string vnode_state_key(PlacementId id);
 // The key of one replica's row of a vnode clock. These rows directly follow the vnode's state
 // record.

@@ -28,7 +28,7 @@ class AnnouncementHandler : Component {
   void continue_catch_up();
   // Called every sync interval. Announces if anything but the timestamps has changed.
   void tick();
-  // Announces immediately after a start or a change of owners.
+  // Announces immediately after the vnode starts or the owners change.
   void announce_if_urgent();
   // Announces to all peers and requests their announcements.
   void announce_to_all();

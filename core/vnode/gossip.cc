@@ -69,7 +69,8 @@ void Gossip::finish(const GossipRound& round, const CausalDelta& causal_delta, b
   if (causal_delta.included_dots().empty() && round.last)
     vnode.progress.skip_through(round.to, *round.last);
   if (causal_delta.empty()) return;
-  VORDB_ASSERT(vnode.durable.status.is_complete, "only a complete owner may send gossip");
+  VORDB_ASSERT(vnode.durable.status.is_complete,
+               "only a replica with a full copy of the partition may send gossip");
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_gossip());
   message.mutable_gossip()->set_unlogged(causal_delta.first_unlogged_dot().has_value());

@@ -10,9 +10,9 @@
 namespace vordb::vnode {
 
 struct ReplicationStats {
-  uint64_t received_bytes = 0;  // snapshots only, like the next two
-  uint64_t sent_bytes = 0;
-  uint64_t received_entries = 0;
+  uint64_t received_bytes = 0;      // snapshots only
+  uint64_t sent_bytes = 0;          // snapshots only
+  uint64_t received_entries = 0;    // snapshots only
   uint64_t received_snapshots = 0;  // completed transfers
   uint64_t delta_messages = 0;      // sent
   uint64_t delta_keys = 0;

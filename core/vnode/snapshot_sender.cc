@@ -114,7 +114,8 @@ absl::Status SnapshotSender::consume_clock(NodeNumber to, const ReadResult& resu
 }
 
 void SnapshotSender::send_part(const SnapshotSendTask& task, const ReadResult& rows) {
-  VORDB_ASSERT(vnode.durable.status.is_complete, "only a complete owner may send a snapshot");
+  VORDB_ASSERT(vnode.durable.status.is_complete,
+               "only a replica with a full copy of the partition may send a snapshot");
   const SnapshotSession& session = vnode.snapshot_sessions.get(task.to);
   pb::PeerMessage message;
   pb::SnapshotPart* part = message.mutable_snapshot_part();

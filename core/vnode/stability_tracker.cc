@@ -30,7 +30,7 @@ void StabilityTracker::merge_fence(const Fence& fence) {
   mutable_status().has_fence = false;
   turn.env.telemetry.log(
       LogLevel::kError,
-      "peers report a later start of this node, so its disk is a clone or backup; "
+      "peers report a newer process of this node, so its disk is a clone or backup; "
       "deactivating this vnode");
 }
 

@@ -43,7 +43,7 @@ struct VnodeInit {
   uint64_t incarnation = 0;
   uint64_t generation = 0;
   OpId first_op = 1;  // earlier vnodes of this partition used lower operation IDs
-  Hlc hlc_floor;      // upper bound on the timestamps before this start
+  Hlc hlc_floor;      // upper bound on the timestamps of earlier generations
   VORDB_FIELDS(VnodeInit, node, incarnation, generation, first_op, hlc_floor)
 };
 

@@ -8,27 +8,27 @@
 //
 // The state is defined in state.h. The behavior is divided among stateless components:
 //
-//   tasks        task_runner          plans, loads and applies tasks
-// key_loader           reads the state that a key task needs
-// change_writer        adds changes to the open commit group
-// clients      mutation_handler     admits a mutation and plans its reads
-//                mutation_applier     applies it to its key
-// read_handler         serves reads and key listings
-// ack_sender           replies to coordinators once data is durable
-// replication  delta_sender         pushes durable mutations and read repairs
-//                gossip               sends the mutations that a peer lacks
-// causal_delta_reader  reads mutations with their dependencies for these two
-//                catch_up             requests a large backlog from one peer
-// update_merger        merges entries from other owners
-// announcement_handler exchanges announcements (clock reports) with other owners
-// stability_tracker    determines which mutations can still arrive
-//                scrubber             compares entry hashes with other owners
-//   cleanup      garbage_collector    deletes data that no owner needs any more
-//   moves        handoff              joins and leaves the placement's owners
-//                snapshot_sender      sends a full copy where gossip is insufficient
-//                snapshot_receiver    requests and merges such a copy
-// disk         group_committer      performs group commit
-//                recovery             restores the state at startup
+//   tasks        task_runner           plans, loads and applies tasks
+//                key_loader            reads the state that a key task needs
+//                change_writer         adds changes to the open commit group
+//   clients      mutation_handler      admits a mutation and plans its reads
+//                mutation_applier      applies it to its key
+//                read_handler          serves reads and key listings
+//                ack_sender            replies to coordinators once data is durable
+//   replication  delta_sender          pushes durable mutations and read repairs
+//                gossip                sends the mutations that a peer lacks
+//                causal_delta_reader   reads mutations with their dependencies
+//                catch_up              requests a large backlog from one peer
+//                update_merger         merges entries from other owners
+//                announcement_handler  exchanges announcements (clock reports) with other owners
+//                stability_tracker     determines which mutations can still arrive
+//                scrubber              compares entry hashes with other owners
+//   cleanup      garbage_collector     deletes data that no owner needs any more
+//   moves        handoff               joins and leaves the placement's owners
+//                snapshot_sender       sends a full copy where gossip is insufficient
+//                snapshot_receiver     requests and merges such a copy
+//   disk         group_committer       performs group commit
+//                recovery              restores the state at startup
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 

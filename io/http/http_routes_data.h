@@ -19,7 +19,7 @@ struct DataTarget {
 HttpRoute route_data(DataTarget target, HttpRequest& request, ClientCodec& codec);
 HttpRoute route_create_bucket(HttpRequest& request, ClientCodec& codec);
 
-// Returns a route that sends `response` without contacting the backend or the node.
+// Returns a route that sends `response` directly, without a data operation or an admin call.
 HttpRoute immediate_response(HttpResponse response);
 
 // Returns an error message if the target has a query parameter that is repeated or not in

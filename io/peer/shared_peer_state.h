@@ -50,7 +50,7 @@ struct PeerIdentity {
   uint64_t epoch = 0;    // version of the cluster configuration
   NodeNumber node = 0;
   uint64_t incarnation = 0;  // identifies the node's disk
-  uint64_t start_id = 0;     // changes with every process start
+  uint64_t start_id = 0;     // random ID of the process
   std::string node_id;
 };
 

@@ -19,7 +19,7 @@ namespace vordb::io {
 std::shared_ptr<rocksdb::Statistics> new_read_failure_statistics();
 
 // Observes the calling thread from construction on. The reads must use kReadAllTier and fill_cache,
-// or a plain cache miss counts as a failure. Detects nothing without the statistics above.
+// or a plain cache miss counts as a failure. Detects nothing without new_read_failure_statistics().
 class ReadFailureDetector {
  public:
   ReadFailureDetector();

@@ -238,9 +238,10 @@ void SimNode::on_send(const pb::PeerMessage& message) {
     return is_waiting_to_serve(shard.service());
   });
   if (held && !message.has_cluster_message())
-    host_->findings().record_violation(
-        Property::kCloneRejected,
-        name_ + " sent a data message before its peers confirmed its start");
+    host_->findings().record_violation(Property::kCloneRejected,
+                                       name_ +
+                                           " sent a data message before passing the startup checks "
+                                           "(clone detection, clock check)");
   if (const std::optional<CrashPoint> point = crash_point_of(message))
     host_->on_crash_point(number_, *point);
 }

@@ -43,8 +43,9 @@ struct Bucket {
 enum class MemberStatus : uint8_t { kJoining, kUp, kLeaving, kDown, kRemoved };
 const char* to_string(MemberStatus status);
 
-// A member is one disk that was admitted once. A node that returns with a different disk is a new
-// member with a new number, so its replica IDs, votes and acknowledgements are distinct (C3, C23).
+// A member's identity is tied to its data directory (disk). A node that returns with a different
+// disk is a new member with a new number, so its replica IDs, votes and acknowledgements are
+// distinct (C3, C23).
 struct Member {
   NodeNumber node = 0;
   std::string node_id;
@@ -68,8 +69,9 @@ struct Partition {
   uint64_t move_epoch = 0;  // epoch at which the current move began; 0: not moving
   std::vector<NodeNumber> owners;
   std::vector<NodeNumber> next_owners;
-  // Former owners that have not yet reported a complete handoff. They are not part of any quorum,
-  // but garbage collection waits for them, because they may hold data that no other node has.
+  // Former owners that have not yet reported that they have handed off all their data. They are not
+  // part of any quorum, but garbage collection waits for them, because they may hold data that no
+  // other node has.
   std::vector<NodeNumber> draining_owners;  // ascending
   // The epoch at which the idempotency owner last changed; 0: never.
   uint64_t idempotency_owner_since = 0;
@@ -160,12 +162,12 @@ Features features_to_enable(const Configuration& configuration);
 // Validates the settings of a new bucket. Returns InvalidArgument with the valid range.
 absl::Status check_bucket_config(const BucketConfig& config);
 
-// Both return the next configuration. create_bucket() fails with InvalidArgument or AlreadyExists;
-// delete_bucket() with NotFound, or PermissionDenied for a default bucket.
+// Returns the next configuration, or InvalidArgument or AlreadyExists.
 absl::StatusOr<Configuration> create_bucket(const Configuration& current, BucketConfig config);
+// Returns the next configuration, or NotFound, or PermissionDenied for a default bucket.
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name);
 
-// Both return InvalidArgument with the violated rule.
+// The check_user functions return InvalidArgument with the violated rule.
 absl::Status check_user_name(std::string_view name);
 absl::Status check_user(const User& user);
 

@@ -21,8 +21,8 @@ class Ballot;
 
 namespace cluster {
 
-// Ballots are unique: a node number belongs to one disk, and `boot` is incremented durably at every
-// start.
+// Ballots are unique: a node number belongs to one disk, and `boot` is incremented durably whenever
+// the process starts.
 struct Ballot {
   uint64_t round = 0;  // 0: none
   NodeNumber node = 0;

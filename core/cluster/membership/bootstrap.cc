@@ -202,7 +202,7 @@ void Bootstrap::receive_hello(const pb::BootstrapHello& hello, BootstrapEffects&
       if (member && member->disk_id == hello.disk_id()) return;
       return reject(
           absl::StrCat("bootstrap: ", hello.node_id(),
-                       " is in the initial configuration with a disk that has been lost; replace "
+                       " is in the initial configuration with a different disk ID; replace "
                        "the member once the cluster is serving. If it never serves, empty the data "
                        "directories of all initial members and restart them"));
     }
@@ -326,7 +326,7 @@ pb::ClusterMessage respond_to_hello(const pb::BootstrapHello& hello, const Confi
   if (member_by_id(current, hello.node_id())) {
     return make_bootstrap_rejection(
         hello, absl::StrCat("bootstrap: ", hello.node_id(),
-                            " is a member with a disk that has been lost; replace the "
+                            " is already a member with a different disk ID; replace the "
                             "member, or join this node through seed_nodes"));
   }
   return make_bootstrap_rejection(

@@ -4,9 +4,10 @@
 // a pure state machine that returns the messages to send and the state to persist.
 //
 // The initial member with the lowest node ID is the leader and creates the entry. Every other
-// member binds itself durably and permanently to one disk of the leader, and accepts only an entry
-// that comes from that disk and names its own disk. The entry requires all members to be bound, so
-// a leader that loses its disk cannot bootstrap a second cluster.
+// member persists the leader's disk ID and never changes it; the member is then called bound. A
+// member accepts only an entry that carries this ID and lists the member's own disk ID. The entry
+// requires all members to be bound, so a leader that loses its disk cannot bootstrap a second
+// cluster.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -52,7 +53,7 @@ uint64_t nonce_of(std::string_view disk_id);
 // The persistent bootstrap state of a node.
 struct BootstrapRecord {
   std::string disk_id;
-  std::string leader_disk_id;                  // the leader's disk that this node is bound to
+  std::string leader_disk_id;                  // as persisted by this node; never replaced
   std::shared_ptr<const Configuration> entry;  // on the leader only
   VORDB_FIELDS(BootstrapRecord, disk_id, leader_disk_id, entry)
 };
@@ -90,7 +91,7 @@ class Bootstrap {
   };
 
   bool is_leader() const;
-  // The leader's disk that this node is bound to; on the leader, its own disk.
+  // The leader's disk ID as persisted by this node; on the leader, its own disk ID.
   const std::string& leader_disk_id() const {
     return is_leader() ? record_.disk_id : record_.leader_disk_id;
   }

@@ -7,8 +7,8 @@
 // by a measured round trip (Cristian, "Probabilistic clock synchronization", 1989).
 //
 // A node without a reachable peer has to use its wall clock unchecked, and stores the resulting
-// timestamps. The monitor therefore also tracks the node's HLC, which a peer must confirm after
-// each start before the node may send data (C35).
+// timestamps. The monitor therefore also tracks the node's HLC, which a peer must confirm whenever
+// the process starts, before the node may send data (C35).
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -35,7 +35,7 @@ class ClockMonitor {
   enum class Verdict : uint8_t {
     kUnconfirmed,  // no reachable peer confirms or contradicts it
     kQuarantined,  // it is ahead of all reachable peers
-    kConfirmed,    // final until the next start or reset_history()
+    kConfirmed,    // final until a restart or reset_history()
   };
 
   // `stored_ms`: the latest wall time on this node's disk; 0: none.
@@ -68,7 +68,7 @@ class ClockMonitor {
     kAhead,         // of the cluster time, by more than the allowed drift
     kBehind,        // likewise
     kUnverified,    // the wall clock has stepped, and no peer is reachable
-    kAwaitingPeer,  // no peer has been reachable since the start
+    kAwaitingPeer,  // no peer has been reachable since startup
   };
   // Recomputes the estimate from recent readings of `peers`, the other members. Returns true if
   // state(), cluster_offset_ms() or verdict() has changed.
@@ -78,7 +78,7 @@ class ClockMonitor {
   // kAwaitingPeer, the cluster time follows the local wall clock.
   std::optional<int64_t> cluster_offset_ms() const { return cluster_offset_ms_; }
 
-  // An upper bound of the node's HLCs, to within the allowed drift: it covers the stored time,
+  // An upper bound of the node's HLCs, to within the allowed drift: it is at least the stored time,
   // every estimate of the cluster time, and the HLCs of confirmed peers.
   uint64_t hlc_ms(uint64_t now_us) const { return hlc_.at({0, now_us}).ms(); }
   Verdict verdict() const { return verdict_; }

@@ -1,12 +1,14 @@
-// Clone detection: decides whether this start (process lifetime) of the node may serve, or its disk
-// is a stale clone, such as a restored backup or a copy of a running machine (C24). The decision is
-// based on the other members' reports of which start of this node they accept (see StartTracker).
+// Clone detection: decides whether this process may serve requests, or its disk is a stale clone,
+// such as a restored backup or a copy of a running machine (C24). The decision is based on the
+// other members' reports of which process of this node they accept (see StartTracker).
 //
-// A start serves once all other members accept it. Members that respond to no handshake within the
-// timeout are skipped, even if their heartbeats arrive. A start votes only after a majority of the
-// acceptors, including itself, has accepted it; with fewer, a disk and its clone could both vote.
+// A restarted process serves once all other members accept it. Members that respond to no handshake
+// within the timeout are skipped, even if their heartbeats arrive. The process votes only after a
+// majority of the acceptors, including itself, has accepted it; with fewer, a disk and its clone
+// could both vote.
 //
-// Before it serves, a start also waits for its wall clock to pass the stored HLC upper bound (D2).
+// Before it serves, the process also waits for its wall clock to pass the stored HLC upper bound
+// (D2).
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -33,7 +35,7 @@ struct Timeouts {
 
 class CloneDetector {
  public:
-  // `hlc_bound_ms`: an upper bound of all timestamps that the node issued before this start.
+  // `hlc_bound_ms`: an upper bound of all timestamps that the node issued in earlier processes.
   CloneDetector(const StartHistory& history, ServiceLevel service, uint64_t hlc_bound_ms)
       : history_(history),
         service_(service),
@@ -43,14 +45,14 @@ class CloneDetector {
   const StartHistory& history() const { return history_; }
   ServiceLevel service() const { return service_; }
   bool is_serving() const { return !is_waiting_to_serve(service_) && !has_no_vnodes(service_); }
-  // Whether a majority of the acceptors has accepted this start. It never reverts to false.
+  // Whether a majority of the acceptors has accepted this process. Never reverts to false.
   bool has_majority() const { return has_majority_; }
   bool can_vote() const { return has_majority_ && is_serving(); }
-  // The members that must still accept this start before it serves.
+  // The members that must still accept this process before it serves.
   const std::vector<NodeNumber>& awaited_members() const { return awaited_members_; }
 
   void set_service(ServiceLevel service) { service_ = service; }
-  // Makes this the last serving start. The caller must persist history().
+  // Records this process as the last to serve. The caller must persist history().
   void mark_serving() { history_.last_serving = history_.current; }
 
   // The action that the caller must take.
@@ -67,7 +69,7 @@ class CloneDetector {
                   const Inputs& inputs);
 
   enum class Verdict {
-    kWait,              // for reachable members that have not accepted this start
+    kWait,              // for reachable members that have not accepted this process
     kServeWithoutVote,  // no majority accepts it, and the other members are unresponsive
     kServe,
     kClone,
@@ -80,14 +82,14 @@ class CloneDetector {
   // Waits for acceptance again, as if the node had just started.
   void restart_wait(uint64_t now_us);
 
-  // Records a handshake response from the member, whichever start it accepts.
+  // Records a handshake response from the member, whichever process it accepts.
   void record_response(NodeNumber node, uint64_t now_us) { peers_[node].responded_us = now_us; }
   // Records a member's handshake. `nonce_sent_us`: when this node sent the nonce that it echoes;
   // nullopt if it echoes none.
   void record_handshake(NodeNumber from, NodeNumber self, const pb::Handshake& handshake,
                         std::optional<uint64_t> nonce_sent_us, uint64_t now_us);
-  // A member's report on this node: the start that it accepts, and the last one that it saw
-  // serving.
+  // A member's report on this node: the process that the member accepts, and the last process that
+  // it saw serving.
   struct PeerReport {
     uint64_t accepted_id = 0;
     StartPoint last_serving;
@@ -96,19 +98,21 @@ class CloneDetector {
     VORDB_FIELDS(PeerReport, accepted_id, last_serving, serving_address, received_us)
   };
   void record_report(NodeNumber node, PeerReport report);
-  // Records that the member accepted this start in response to a nonce sent at `nonce_sent_us`.
+  // Records that the member accepted this process in response to a nonce sent at `nonce_sent_us`.
   void record_acceptance(NodeNumber node, uint64_t nonce_sent_us);
   bool is_accepted_by(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
 
-  // One conflicting report marks a waiting start as a clone. A serving start requires a majority.
+  // One conflicting report marks a waiting process as a clone. Once the process is serving, it
+  // takes conflicting reports from a majority.
   Verdict verdict(const Configuration& configuration, NodeNumber self, uint64_t now_us,
                   const Timeouts& timeouts) const;
-  // Returns the recent report with the latest start that this disk lacks; null if there is none.
+  // Among the recent reports of writes that this disk lacks, returns the report on the latest
+  // process; null if there is none.
   const PeerReport* find_conflict(uint64_t now_us, const Timeouts& timeouts) const;
 
   // Called periodically on a clone. Returns true if the disk is a backup that was restored in place
-  // of the original: all members that know the last serving start locate it at `address`, and it
-  // has not been seen for `timeouts.wait_us`.
+  // of the original: all members that know the last serving process locate it at `address`, and
+  // that process has not been seen for `timeouts.wait_us`.
   bool is_restored_backup(const std::string& address, uint64_t now_us, const Timeouts& timeouts);
   // Records a handshake from another process with this node's member number.
   void record_duplicate(uint64_t now_us) { duplicate_seen_us_ = now_us; }

@@ -1,5 +1,5 @@
 // The state machine for one attempt of this node to join a cluster (C8): it sends join requests to
-// the seeds in turn and processes the replies. A node joins at its first start, at an operator's
+// the seeds in turn and processes the replies. A node joins when it first starts, at an operator's
 // request, or to rejoin its cluster after discarding its data.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
@@ -48,7 +48,7 @@ class JoinAttempt {
     const MembershipKnobs& knobs;
   };
 
-  // For a first start: tries seed_nodes until one admits the node. `nonce` identifies the disk.
+  // For a new node: tries seed_nodes until one admits the node. `nonce` identifies the disk.
   static JoinAttempt for_first_start(const NodeOptions& options, uint64_t nonce);
   // For a node that discards its data and rejoins its cluster through these member addresses.
   static JoinAttempt for_rejoin(const NodeOptions& options, std::vector<std::string> members,
@@ -83,7 +83,7 @@ class JoinAttempt {
   bool is_confirming() const { return phase_ == Phase::kConfirming; }
   // Whether the attempt can still be abandoned by restoring the service level.
   bool is_undecided() const { return phase_ == Phase::kPausing || phase_ == Phase::kRequesting; }
-  // Whether this is a first start that no seed has admitted yet.
+  // Whether this is a new node that no seed has admitted yet.
   bool is_first_join(const Configuration& current) const {
     return !request_ && current.epoch == 0 && phase_ == Phase::kRequesting;
   }

@@ -30,7 +30,7 @@ struct StartState {
   uint64_t nonce = 0;                 // identifies this disk in join requests
   uint16_t column_families = 0;
   ServiceLevel service = ServiceLevel::kFull;  // initial service level
-  Hlc hlc_upper_bound;                         // above all timestamps issued before this start
+  Hlc hlc_upper_bound;                         // above all timestamps of earlier processes
   bool has_corruption = false;                 // corruption was recorded: the node must rebuild
   cluster::AcceptorState votes;
   cluster::BootstrapRecord bootstrap;  // empty unless started with initial_members or seed_nodes
@@ -43,8 +43,8 @@ pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t n
 
 // The put_ functions add a record to `batch`.
 void put_node(const pb::NodeRecord& node, Batch* batch);
-// Records this disk's process starts and those accepted from other members. The current start is
-// marked as serving if it is also `history.last_serving`.
+// Records the processes that ran on this disk and the accepted process of each other member. The
+// current process is marked as serving if it is also `history.last_serving`.
 void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& peer_starts,
                 Batch* batch);
 void put_configuration(const Configuration& configuration, Batch* batch);

@@ -1,10 +1,10 @@
-// The start history of a disk, used to tell a disk from a stale clone of it (C24). Every process
-// start gets a random start ID. A clone lacks the promises and writes that the original made after
-// it was copied, which other members detect by comparing its history with the last start that they
-// saw serving.
+// The history of the processes that ran on a disk, used to tell a disk from a stale clone of it
+// (C24). Every process gets a random start ID. A clone lacks the promises and writes that the
+// original made after it was copied, which other members detect by comparing its history with the
+// last process that they saw serving.
 //
-// Only starts that served are compared. A start that never served has promised nothing, and
-// counting its boot number would misidentify a healthy disk as a clone.
+// Only processes that served requests are compared. A process that never served has promised
+// nothing, and counting its boot number would misidentify a healthy disk as a clone.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -14,10 +14,10 @@
 
 namespace vordb::cluster {
 
-// Identifies a start and how far its disk has advanced.
+// Identifies a process and the write position of its disk.
 struct StartPoint {
   uint64_t id = 0;        // random start ID; 0: none, or a version without start IDs
-  uint64_t boot = 0;      // incremented durably at every start
+  uint64_t boot = 0;      // incremented durably whenever a process starts
   uint64_t position = 0;  // highest known Disk::position()
   bool operator==(const StartPoint&) const = default;
   VORDB_FIELDS(StartPoint, id, boot, position)
@@ -25,7 +25,7 @@ struct StartPoint {
 
 struct StartHistory {
   StartPoint current;
-  StartPoint last_serving;  // last start that served, with its final position
+  StartPoint last_serving;  // last process that served, with its final position
   VORDB_FIELDS(StartHistory, current, last_serving)
 };
 

@@ -1,8 +1,9 @@
-// Tracks which start (process lifetime) of each other member this node accepts, and its address.
+// Tracks which process of each other member this node accepts, and that process's address. A
+// process is identified by its random start ID.
 //
 // A disk and its clone can run as two processes with the same member number. To avoid counting
-// both, a node accepts one start per member until it ends, and ignores messages from any other
-// (C24).
+// both, a node accepts one process per member until that process ends, and ignores messages from
+// any other (C24).
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -21,7 +22,7 @@ namespace vordb::cluster {
 struct AcceptedStart {
   uint64_t id = 0;  // random start ID
   std::string address;
-  StartPoint last_serving;  // last start seen serving
+  StartPoint last_serving;  // last process seen serving
   std::string serving_address;
   bool has_ended = false;
   VORDB_FIELDS(AcceptedStart, id, address, last_serving, serving_address, has_ended)
@@ -34,10 +35,10 @@ class StartTracker {
   // Serializes the state that must be durable before a member is notified of its acceptance.
   void add_to(pb::StartsRecord& record) const;
 
-  // Whether messages from this start are accepted. Also true if no start of the member is known, or
-  // if `start_id` is 0 (a version without start IDs).
+  // Whether messages from this process are accepted. Also true if no process of the member is
+  // known, or if `start_id` is 0 (a version without start IDs).
   bool accepts(NodeNumber node, uint64_t start_id) const;
-  // Returns null if no start of the member is known.
+  // Returns null if no process of the member is known.
   const AcceptedStart* find(NodeNumber node) const;
   std::map<NodeNumber, MemberEndpoint> endpoints() const;
 
@@ -46,18 +47,18 @@ class StartTracker {
     StartHistory history;
     std::string address;
     bool is_serving = false;
-    bool is_accepted_unresponsive = false;  // the accepted start has sent nothing recently
+    bool is_accepted_unresponsive = false;  // the accepted process has sent nothing recently
   };
-  // Considers a start whose address has been verified. It replaces the accepted start if that one
-  // has ended and the candidate's disk descends from the last start seen serving. After kUpdated,
-  // the state must be persisted.
+  // Considers a process whose address has been verified. The candidate is accepted if the
+  // previously accepted process has ended and the candidate's disk has all writes that the last
+  // serving process reported. After kUpdated, the state must be persisted.
   enum class Verdict { kUnchanged, kUpdated, kRejected };
   Verdict consider(const Candidate& candidate);
-  // Records a heartbeat of the accepted start. Returns true if it is seen serving for the first
-  // time.
+  // Records a heartbeat of the accepted process. Returns true if the process is seen serving for
+  // the first time.
   bool record_heartbeat(NodeNumber node, const StartPoint& start, bool is_serving);
-  // Records that a start has identified its disk as a clone. If it was the accepted start, reverts
-  // to the last start seen serving and returns true.
+  // Records that a process has identified its disk as a clone. If that process was accepted,
+  // reverts to the last process seen serving and returns true.
   bool record_clone(NodeNumber node, uint64_t start_id);
 
  private:

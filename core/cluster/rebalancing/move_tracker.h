@@ -60,7 +60,7 @@ class MoveTracker {
   struct MemberReport {
     uint64_t epoch = 0;                                        // lowest epoch among its shards
     std::vector<ShardReport::CaughtUpVnode> caught_up_vnodes;  // sorted by placement
-    std::vector<uint16_t> drained_partitions;
+    std::vector<uint16_t> drained_partitions;                  // handed off and deleted
     bool operator==(const MemberReport&) const = default;
     VORDB_FIELDS(MemberReport, epoch, caught_up_vnodes, drained_partitions)
   };

@@ -27,7 +27,7 @@ class RebuildController {
     bool has_other_members = false;
   };
 
-  // `has_corruption`: an earlier start of the node has recorded corruption.
+  // `has_corruption`: an earlier process of the node has recorded corruption.
   explicit RebuildController(bool has_corruption)
       : is_corrupt_(has_corruption), is_leaving_(has_corruption) {}
 

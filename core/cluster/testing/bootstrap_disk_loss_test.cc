@@ -57,7 +57,7 @@ TEST_CASE("bootstrap: a member wiped after the entry names its disk must be repl
     CHECK(is_serving(harness, 0));
     CHECK(is_serving(harness, 2));
     CHECK_FALSE(is_serving(harness, 1));
-    CHECK(has_logged(harness, 1, "n2 is a member with a disk that has been lost; replace"));
+    CHECK(has_logged(harness, 1, "n2 is already a member with a different disk ID; replace"));
     const uint64_t join = harness.submit_change(1, ClusterChange::Kind::kJoin, harness.address(2));
     REQUIRE(harness.run_until(20'000, [&] { return harness.has_response(join); }));
     CHECK(harness.has_succeeded(join));
@@ -114,7 +114,7 @@ TEST_CASE("bootstrap: a leader wiped after another member stores the entry must 
   CHECK(is_serving(harness, 1));
   CHECK(is_serving(harness, 2));  // bound to the lost disk; got the entry from n2
   CHECK_FALSE(is_serving(harness, 0));
-  CHECK(has_logged(harness, 0, "n1 is a member with a disk that has been lost; replace"));
+  CHECK(has_logged(harness, 0, "n1 is already a member with a different disk ID; replace"));
   const uint64_t join = harness.submit_change(0, ClusterChange::Kind::kJoin, harness.address(1));
   REQUIRE(harness.run_until(20'000,
                             [&] { return harness.has_response(join) && harness.is_settled(); }));

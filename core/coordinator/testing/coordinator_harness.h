@@ -22,7 +22,7 @@ namespace vordb::coordinator {
 class CoordinatorHarness {
  public:
   // The harness creates buckets with N=3, named "<type> <w>,<r>[ ttl]", such as "lww 2,2" and
-  // "orswot 1,1 ttl". This is the TTL of the latter.
+  // "orswot 1,1 ttl". This is the TTL of the "ttl" buckets.
   static constexpr uint64_t kTtlSeconds = 60;
 
   explicit CoordinatorHarness(std::vector<NodeNumber> owners, NodeNumber self = 1) : node_(self) {

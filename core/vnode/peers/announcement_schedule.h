@@ -13,8 +13,8 @@ namespace vordb::vnode {
 
 class AnnouncementSchedule {
  public:
-  // After a start or a change of owners, the next announcement is urgent: it is sent immediately
-  // and requests the peers' announcements in return.
+  // After the vnode starts or the owners change, the next announcement is urgent: it is sent
+  // immediately and requests the peers' announcements in return.
   void mark_urgent() { is_urgent_ = true; }
   bool is_urgent() const { return is_urgent_; }
   void clear_urgent() { is_urgent_ = false; }

@@ -1,5 +1,5 @@
 // The fence (D8): a table of the latest known replica ID of each node. A vnode gets a new, higher
-// replica ID (a new generation) at every start, which retires the earlier ones. Messages from
+// replica ID (a new generation) whenever it starts, which retires its earlier IDs. Messages from
 // retired replicas are rejected, however late they arrive. Rows are only added or raised.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
@@ -18,7 +18,7 @@ class Fence {
   const crdt::ReplicaId* latest(NodeNumber node) const;
   // Whether a newer generation of the same node is known.
   bool is_retired(const crdt::ReplicaId& id) const;
-  // Both return true if the table changed.
+  // raise() and join() return true if the table changed.
   bool raise(const crdt::ReplicaId& id);
   bool join(const Fence& other);
 

@@ -30,9 +30,10 @@ struct ReplicaStatus {
   // True once the vnode has learned the fence from its peers. Until then it is inactive: it accepts
   // no data and serves no requests (D8).
   bool has_fence = false;
-  // True if the vnode existed before any data was written, has merged a complete owner's snapshot,
-  // or has merged everything that a complete owner reported after learning of this start. Only a
-  // complete owner sends anti-entropy data and snapshots (D16).
+  // Whether the vnode has a full copy of the partition: it existed before any data was written, has
+  // merged a complete owner's snapshot, or has merged everything that a complete owner reported
+  // after learning of this vnode's generation. Only a complete owner sends anti-entropy data and
+  // snapshots (D16).
   bool is_complete = false;
   bool is_synced = false;         // has enough data to serve reads alone
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
@@ -47,7 +48,7 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);
 
 struct DurableCut {
-  bool has_batch = false;  // a batch has become durable since this start
+  bool has_batch = false;  // a batch has become durable since the vnode started
   crdt::VnodeClock clock;
   ReplicaStatus status;
   crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest_counters()

@@ -161,7 +161,7 @@ class VnodeHarness {
   size_t bucket_entry_count(NodeNumber node, BucketId bucket);
   // Whether the node has durably recorded a newer replica ID that supersedes `replica`.
   bool is_retired_at(NodeNumber node, const crdt::ReplicaId& replica);
-  // The number of snapshots that the vnode has received since its last start.
+  // The number of snapshots that the vnode has received since it last started.
   uint64_t snapshots_received(NodeNumber node);
   const vnode::ScrubStats& scrub_stats(NodeNumber node);
   // The number of peer messages that the node has rejected as invalid.

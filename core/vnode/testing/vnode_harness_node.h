@@ -84,7 +84,7 @@ struct VnodeHarness::Node {
   vnode::HlcUpperBound hlc_upper_bound;
   uint32_t incoming_snapshots = 0;
   vnode::BackgroundLimits background_limits;
-  vnode::VnodeMetrics metrics;  // since the last start
+  vnode::VnodeMetrics metrics;  // since the vnode last started
   Configuration configuration;  // the last one that this node applied
   std::optional<vnode::Vnode> vnode;
 
