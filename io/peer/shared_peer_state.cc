@@ -32,7 +32,7 @@ std::string peer_name(const pb::PeerHello& hello) {
   for (char& c : name) {
     if (uint8_t(c) < 0x20 || uint8_t(c) > 0x7e) c = '?';
   }
-  return absl::StrCat(name, " (member ", hello.node(), ")");
+  return hello.node() == 0 ? name : absl::StrCat(name, " (member ", hello.node(), ")");
 }
 
 uint32_t common_version(const pb::PeerHello& hello) {
