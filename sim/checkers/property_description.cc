@@ -132,8 +132,8 @@ const char* description_of(Property property) {
       return "Within recovery_ms after a disturbance, at least 90% of a fixed-rate load succeeds "
              "again.";
     case Property::kLoadShedding:
-      return "During a load spike, successful throughput stays at or above the normal rate, and no "
-             "request has an unknown outcome.";
+      return "During a load spike, successful throughput stays at or above the normal rate, and at "
+             "most one request per dropped message has an unknown outcome.";
     case Property::kLogBounded:
       return "While all replicas are up, the replication log (dot log) holds at most four sync "
              "intervals of writes.";

@@ -169,10 +169,13 @@ void OpenLoopLoad::check_window(FaultHost& host, Findings& findings, uint64_t no
 
   if (has_triggered_ && trigger_ == Trigger::kSpike) {
     const bool spikes = now_us <= trigger_end_us();
-    check(
-        Property::kLoadShedding, spikes,
-        window.unknown == 0 && (!spikes || window.acknowledged >= plan().rate),
-        absl::StrCat(goodput, " under overload, and ", window.unknown, " had an unknown outcome"));
+    // A forwarded write times out if a full link drops it or its reply.
+    unknown_outcomes_ += window.unknown;
+    const uint64_t drops = host.links().stats().queue_full_drops;
+    check(Property::kLoadShedding, spikes,
+          unknown_outcomes_ <= drops && (!spikes || window.acknowledged >= plan().rate),
+          absl::StrCat(goodput, " under overload; so far, ", unknown_outcomes_,
+                       " had an unknown outcome and ", drops, " messages were dropped"));
   }
   check(Property::kQueuesBounded, has_triggered_, delay_us <= kMaxRunQueueDelayUs,
         absl::StrCat("an event has waited ", delay_us / 1000, " ms for the CPU"));

@@ -77,7 +77,8 @@ class OpenLoopLoad {
   std::map<uint32_t, uint32_t> in_flight_;  // request ID -> key
   std::vector<uint32_t> pipeline_depth_;    // requests in flight, by connection
   WriteCounts window_;
-  WriteCounts hot_key_counts_;  // of the whole run
+  WriteCounts hot_key_counts_;     // of the whole run
+  uint64_t unknown_outcomes_ = 0;  // since the spike began
   uint64_t window_end_us_ = 0;
   uint64_t cpu_us_ = 0;            // of all nodes, at the start of the window
   uint64_t baseline_cost_us_ = 0;  // per acknowledged write, in the last window of the warm-up
