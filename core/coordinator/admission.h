@@ -71,7 +71,7 @@ class ConcurrencyLimit {
 };
 
 // Limits retries that make a replica read and send data to a fraction of the requests, so that
-// they cannot amplify an overload. See "Handling Overload" in FaultPoint Reliability Engineering
+// they cannot amplify an overload. See "Handling Overload" in Site Reliability Engineering
 // (2016).
 class RetryBudget {
  public:

@@ -45,11 +45,11 @@ string_view without_default_port(string_view host, string_view scheme) {
 
 // Whether the request is same-origin, comes from an allowed host, or does not come from a web page.
 bool is_trusted_origin(const HttpHead& head, const HostNames& names) {
-  const string_view site = head["Sec-Fetch-FaultPoint"];
+  const string_view site = head["Sec-Fetch-Site"];
   if (site == "same-origin" || site == "none") return true;
   const string_view origin = head[http::field::origin];
   const size_t scheme_end = origin.find("://");
-  // Without Origin, the request is not from a page unless Sec-Fetch-FaultPoint is set. The origin
+  // Without Origin, the request is not from a page unless Sec-Fetch-Site is set. The origin
   // "null" is opaque and not trusted.
   if (scheme_end == string_view::npos) return site.empty() && origin.empty();
   const string_view scheme = origin.substr(0, scheme_end);

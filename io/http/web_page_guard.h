@@ -2,7 +2,7 @@
 // browser send requests to any address, including localhost. A page could thus send commands to a
 // developer's node and, by resolving its own host name to 127.0.0.1, read its data.
 //
-// Browsers identify the requesting page in Origin (RFC 6454) and Sec-Fetch-FaultPoint (W3C Fetch
+// Browsers identify the requesting page in Origin (RFC 6454) and Sec-Fetch-Site (W3C Fetch
 // Metadata). Other clients send neither header and pass the cross-site check.
 #pragma once
 

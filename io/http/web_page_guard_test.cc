@@ -34,9 +34,9 @@ TEST_CASE("web pages: non-browser clients, probes and browser navigation are acc
         "node.example.com:4001", "proxy.example.com:8443"}) {
     CHECK_MESSAGE(rejection_code({{"Host", host}}) == "", host);
   }
-  CHECK(rejection_code({{"Host", "localhost"}, {"Sec-Fetch-FaultPoint", "none"}}) == "");
+  CHECK(rejection_code({{"Host", "localhost"}, {"Sec-Fetch-Site", "none"}}) == "");
   CHECK(rejection_code({{"Host", "localhost"},
-                        {"Sec-Fetch-FaultPoint", "cross-site"},
+                        {"Sec-Fetch-Site", "cross-site"},
                         {"Sec-Fetch-Mode", "navigate"}}) == "");
 }
 
@@ -63,16 +63,15 @@ TEST_CASE("web pages: only same-origin pages and allowed hosts may send requests
   CHECK(page("https://db.example.com:9000", "127.0.0.1:4001") == "cross_site");
   CHECK(page("null", "localhost:4001") == "cross_site");
   for (const char* site : {"cross-site", "same-site"}) {
-    CHECK(rejection_code({{"Host", "localhost"}, {"Sec-Fetch-FaultPoint", site}}) == "cross_site");
-    CHECK(rejection_code({{"Sec-Fetch-FaultPoint", site}, {"Sec-Fetch-Mode", "navigate"}}, true,
+    CHECK(rejection_code({{"Host", "localhost"}, {"Sec-Fetch-Site", site}}) == "cross_site");
+    CHECK(rejection_code({{"Sec-Fetch-Site", site}, {"Sec-Fetch-Mode", "navigate"}}, true,
                          boost::beast::http::verb::post) == "cross_site");
   }
   CHECK(rejection_code(
-            {{"Host", "a"}, {"Origin", "http://b"}, {"Sec-Fetch-FaultPoint", "same-origin"}}) ==
-        "");
+            {{"Host", "a"}, {"Origin", "http://b"}, {"Sec-Fetch-Site", "same-origin"}}) == "");
   CHECK(rejection_code({{"Host", "a"},
                         {"Origin", "https://db.example.com"},
-                        {"Sec-Fetch-FaultPoint", "same-site"}}) == "");
+                        {"Sec-Fetch-Site", "same-site"}}) == "");
 }
 
 TEST_CASE("web pages: an unknown public host name is rejected on loopback") {
