@@ -1,6 +1,7 @@
 // The coordinator executes client requests against the cluster. It resolves the bucket, the
-// placement (partition and replication factor) and its owners (replicas), waits for a quorum, and
-// builds the reply. Each shard has one coordinator for the requests of its own connections.
+// placement (a partition combined with a replication factor) and its owners (replicas), waits for a
+// quorum, and builds the reply. Each shard has one coordinator for the requests of its own
+// connections.
 //
 //   admission.h     the queue of requests that exceed the concurrency limit
 //   lock_table.h    locks that order the requests of a connection
@@ -187,6 +188,7 @@ class Coordinator {
   void handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn);
   void merge_reads(OpId op, Turn& turn);
   void complete_read(OpId op, const MergedResponses& merged, Turn& turn);
+  // After an empty page of a set, starts a read to check if the set exists. Returns true if it did.
   bool probe_set(OpId op, ClientReply& reply, Turn& turn);
   void read_repair(const RequestState& pending, const MergedResponses& merged, Turn& turn);
   void prepare_mutation(OpId op, const MergedResponses& merged, Turn& turn);
@@ -198,6 +200,7 @@ class Coordinator {
   void send_mutation(OpId op, Turn& turn);
   void handle_rejection(OpId op, ClientError error, Turn& turn);
   void check_write_quorum(OpId op, Turn& turn);
+  // Brings W owners up to date on entries that the reply describes but the mutation did not touch.
   void write_back_unmodified(OpId op, Turn& turn);
   void handle_local_reply(KeyMutationReply&& reply, Turn& turn);
 

@@ -1,14 +1,15 @@
 // Merges the responses of several owners to a read of one key, and determines which of them already
 // hold the result.
 //
-// A response consists of an owner's durable entries and the contiguous base of its clock (D6). A
-// missing entry means that no dot (mutation ID) is live, or still in effect, in it as of that base.
+// A response consists of an owner's durable entries and the base of its clock: per replica, the
+// counter up to which it has merged all dots (mutation IDs). A dot is live while its value is still
+// in effect. If an entry is missing, none of the dots within the base is live in it (D6).
 //
-// An owner holds a merged entry if it has the same live dots and baseline, and has seen every dot
-// that is live in another response but not in the result. Merging its entry with any other response
-// then yields the result again. So if a read completes only once W owners hold the result, or have
-// durably merged it from an owner that does, no later read returns an older state. Write-back (C15)
-// establishes this condition.
+// An owner holds a merged entry if it has the same live dots and baseline (the counter totals that
+// deletions have cancelled), and has seen every dot that is live in another response but not in the
+// result. Merging its entry with any other response then yields the result again. So if a read
+// completes only once W owners hold the result, or have durably merged it from an owner that does,
+// no later read returns an older state. Write-back (C15) establishes this condition.
 //
 // One case goes undetected: an element was added and removed, and one owner has seen both while
 // another has seen neither. Both then report the element as absent. `exact_absence` detects this

@@ -1,9 +1,10 @@
-// Quorum counting over the owner sets of one placement (a partition and replication factor) under
-// one configuration (C11, C13, C14). A quorum consists of distinct owners. While the placement
-// moves, it must be reached in both the current and the next owner set.
+// Quorum counting over the owner sets of one placement (a partition combined with a replication
+// factor) under one configuration (C11, C13, C14). A quorum consists of distinct owners. While the
+// placement moves, it must be reached in both the current and the next owner set.
 //
 // Removed members keep their positions, so that no quorum is lowered, but never count. A node that
-// returns with another disk has a new number, so acknowledgements from its old disk do not count.
+// returns with another disk joins under a new node number, so acknowledgements from its old disk do
+// not count.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 

@@ -43,7 +43,7 @@ struct QuorumState {
 
   KeyRead read;  // the read that is sent to owners
   std::shared_ptr<const CausalToken>
-      causal_context;  // the result must cover this token; may be null
+      causal_context;  // the result must include these updates; may be null
   Box<KeyMutation> mutation;
 
   // The largest quorum that any stage of the request needs.
@@ -65,20 +65,26 @@ struct QuorumState {
     merged_token = CausalToken{read.placement, {}, {}};
   }
 
-  // ---- read repair and write-back: `senders` push the entries in `subkeys`. An owner holds them
-  // if it did before, or has acknowledged the pushes of all senders.
+  // ---- read repair and write-back: `senders` push the entries in `subkeys`. An owner counts as
+  // storing their merged state if its read response already had that state, or once it has
+  // acknowledged the push of every sender.
   std::vector<std::string> subkeys;
   OwnerMask senders = 0;
-  OwnerMask holders = 0;  // owners that held `subkeys` before any push, or acknowledged the dot
+  // The owners that need no push: their response had the merged state of `subkeys` or, after the
+  // mutation, they have acknowledged its dot.
+  OwnerMask holders = 0;
   std::vector<OwnerMask> acked_senders;  // per owner: the senders whose pushes it acknowledged
 
   // ---- the mutation
-  NodeNumber mutator = 0;
+  NodeNumber mutator = 0;    // the owner that executes the mutation
   bool was_resent = false;   // if so, a rejection does not prove that nothing was applied
   bool ignore_acks = false;  // the partition version changed after the mutation was sent
-  // For the deletion of a set or counter: all entries that any owner reported, and those among them
-  // that the mutation's dot may not cover although other owners still have them.
+  // For the deletion of a set or counter: all entries that any owner reported in the read.
   std::vector<std::string> reported_subkeys;
+  // The reported entries that the deletion may not touch, although some owners still have them. The
+  // coordinator copies their state to W owners before it replies. There are two cases:
+  // - The entry is present in the merged result, but `mutator` did not have that state.
+  // - The entry is already removed in the merged result, but fewer than W owners had the removal.
   std::vector<std::string> uncovered_subkeys;
   crdt::Dot dot;
   bool is_applied() const { return dot.counter != 0; }  // false for a no-op

@@ -31,6 +31,7 @@ class CausalPast {
   bool operator==(const CausalPast&) const = default;
 
  private:
+  // Whether `replica` is below its node's generation bound, so that all its dots are included.
   bool is_fully_covered(const ReplicaId& replica) const;
 
   VnodeClock clock_;  // omits generations that are fully covered

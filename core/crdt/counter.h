@@ -1,8 +1,8 @@
 // The PN-counter (pn_counter). It has one entry per replica ID, which holds cumulative totals of
 // increments (p) and decrements (n) that only this replica raises. Any owner may reset the counter
-// by raising each entry's baseline to the totals that it has observed. The baseline is stored
-// separately from the totals (D13), so a concurrent increment survives the reset and an observed
-// one does not reappear.
+// by raising each entry's baseline, the amount that reads subtract, to the totals that it has
+// observed. The baseline is stored separately from the totals (D13), so a concurrent increment
+// survives the reset and an observed one does not reappear.
 //
 // An entry that was dropped and is written again starts a new counter epoch, with totals from zero.
 // A baseline applies only to the totals of its own counter epoch.

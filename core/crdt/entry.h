@@ -1,8 +1,8 @@
 // An entry is the unit of storage, replication, merge and repair: a register's value, one set
 // element, one replica's share of a counter, or the expiration time of a set or counter (its "meta"
 // entry). It holds the dots (mutation IDs) that are live, that is, still in effect, with their
-// payloads, and a causal context of the other dots that it has merged. Only the part of the context
-// that the vnode clock does not cover is stored.
+// payloads, and a causal context of the other dots that it has merged. Storage omits the part of
+// the context that follows from the vnode clock, the set of all dots that the vnode has merged.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -60,7 +60,7 @@ struct Entry {
   // Whether the entry is equivalent to an absent one and need not be stored.
   bool is_empty() const { return live.empty() && context.empty() && baseline == Baseline{}; }
   const LiveDot* find(const Dot& dot) const;
-  // Returns the context for a mutation that has observed this entry. It covers every live dot.
+  // Returns the context for a mutation that has observed this entry. It includes every live dot.
   VersionVector full_context() const;
   // Returns the highest timestamp in the entry. A receiver must advance its HLC to it (D4).
   Hlc highest_hlc() const;

@@ -1,6 +1,6 @@
 // The CRDT merge of two replicas of an entry, which is the only way replicated state changes. A dot
-// (mutation ID) stays live if it is live on both sides, or if it is live on one side and the other
-// has not seen it. The merge is commutative, associative and idempotent.
+// (mutation ID) stays live (in effect) if it is live on both sides, or if it is live on one side
+// and the other has not seen it. The merge is commutative, associative and idempotent.
 // docs/internals/replication.md has an example, and defines the numbered rules that comments cite
 // (such as D6).
 #pragma once
@@ -19,8 +19,8 @@ struct EntryWithBase {
   bool has_seen(const Dot& dot) const { return entry.context.covers(dot) || base.covers(dot); }
 };
 
-// Returns the join of both sides. Its context covers both entries' contexts and `remote.base`; the
-// caller removes the part that its own base covers.
+// Returns the join of both sides. Its context includes both entries' contexts and `remote.base`.
+// The caller removes the dots that are within its own base.
 Entry merge(EntryKind kind, const EntryWithBase& local, const EntryWithBase& remote);
 
 }  // namespace vordb::crdt

@@ -10,7 +10,8 @@
 
 namespace vordb::crdt {
 
-// Returns the delta of an addition: `dot` (its mutation ID) replaces all live dots of `current`.
+// Returns the delta of an addition: `dot` (its mutation ID) replaces all live dots (additions still
+// in effect) of `current`.
 Entry element_add(const Entry& current, const Dot& dot);
 
 // Returns the delta that removes all live dots of `current`.

@@ -1,5 +1,6 @@
-// A version vector: for each replica, the counter up to which all dots (mutation IDs) are covered.
-// Components are sorted and never zero, so equal vectors have equal encodings.
+// A version vector: for each replica, the counter up to which all dots (mutation IDs) are included.
+// The vector "covers" those dots. Components are sorted and never zero, so equal vectors have equal
+// encodings.
 #pragma once
 
 #include <vector>

@@ -1,7 +1,7 @@
 // The vnode clock: the set of dots (mutation IDs) that a vnode has merged, stored per replica as a
-// contiguous base plus ranges of dots above it. A dot enters the clock only after its effect on all
-// of its entries has been merged (D5). Clocks only grow. (Server-wide dotted version vectors:
-// Goncalves, Almeida, Baquero, Fonte, SRDS 2017.)
+// base, the counter up to which no dot is missing, plus ranges of dots above it. A dot enters the
+// clock only after its effect on all of its entries has been merged (D5). Clocks only grow.
+// (Server-wide dotted version vectors: Goncalves, Almeida, Baquero, Fonte, SRDS 2017.)
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -50,6 +50,7 @@ class VnodeClock {
   // The highest counter of `id` in this clock, base or above.
   Number highest_of(const ReplicaId& id) const;
   VersionVector base() const;
+  // Whether this clock contains every dot of the argument.
   bool covers(const VnodeClock& other) const;
   bool covers(const Replica& remote) const;
 

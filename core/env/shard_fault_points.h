@@ -8,7 +8,7 @@ namespace vordb {
 enum class ShardFaultPoint : uint8_t {
   kResendDigest,       // an unchanged anti-entropy digest is sent early
   kRepeatShardReport,  // an unchanged report is sent to membership
-  kDelayShardReport,
+  kDelayShardReport,   // a report to membership is skipped, even if it is due or has changed
 };
 
 }  // namespace vordb

@@ -1,8 +1,9 @@
 // The causal token (the `context` of the client API) records which updates of one placement
-// (replicated partition) a client has seen. The token of a read covers everything that the vnode
-// had merged when the read began. The token of a mutation covers the request's token and the
-// mutation itself. If a request carries a token, a replica that has not seen all of it reports
-// that, and a removal removes exactly the updates that it covers.
+// (a partition combined with a replication factor) a client has seen.
+// - The token of a read includes everything that the vnode had merged when the read began.
+// - The token of a mutation includes the request's token and the mutation itself.
+// - A replica rejects a request if it lacks any update in the request's token.
+// - A removal that carries a token removes exactly the updates in that token.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -31,8 +32,8 @@ struct ReadToken {
   VORDB_FIELDS(ReadToken, decoded, encoded)
 };
 
-// The maximum number of ranges of dots (mutation IDs) after a gap that an encoded token keeps. Each
-// replica's newest ranges are kept.
+// An encoded token lists each replica's dots (mutation IDs) as a gap-free prefix plus ranges after
+// it. This limits the total number of ranges, not of dots. A replica loses its oldest ranges first.
 inline constexpr size_t kMaxTokenDots = 64;
 
 // Larger tokens are not returned to clients, because a request could not carry them.

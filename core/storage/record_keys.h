@@ -1,8 +1,8 @@
 // The layout of record keys. The key of a vnode's data record consists of the placement
-// (replication factor and partition), a table byte, and a name within the table. An entry's name
-// consists of the bucket ID, the length-prefixed key and the subkey. The entries of a key, the keys
-// of a bucket within a vnode, and the records of a vnode therefore each form one contiguous range.
-// Integers are big-endian.
+// (a partition combined with a replication factor), a table byte, and a name within the table. An
+// entry's name consists of the bucket ID, the length-prefixed key and the subkey. The entries of a
+// key, the keys of a bucket within a vnode, and the records of a vnode therefore each form one
+// contiguous range. Integers are big-endian.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 

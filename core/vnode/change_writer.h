@@ -21,12 +21,12 @@ class ChangeWriter : Component {
                           const crdt::Entry* old_entry, crdt::Entry new_entry);
   // Assigns this vnode's next dot to a mutation with timestamp `hlc`.
   crdt::Dot assign_dot(KeyTask& task, Hlc hlc);
-  // Logs one of this vnode's dots and queues its delta for the other owners. `is_purge` is stored
-  // as LoggedDot::is_purge.
+  // Logs one of this vnode's dots and queues its delta for the other owners. `is_purge`: the
+  // mutation removed expired data, or is a non-final step of a deletion.
   void log_dot(const KeyTask& task, const crdt::Dot& dot, std::vector<std::string> affected_subkeys,
                bool is_purge);
   void add_remote_dot(const crdt::Dot& dot);
-  // Adds and logs a void dot, for which no owner has entries.
+  // Adds to the clock, and logs, a void dot: one without effect because its bucket was dropped.
   void add_void_dot(const crdt::Dot& dot);
   // Writes the log record of a local or remote dot.
   void write_log(const KeyTask& task, const LoggedDot& logged_dot);
@@ -35,6 +35,7 @@ class ChangeWriter : Component {
 
  private:
   void register_bucket(BucketId bucket);
+  // Updates the index of the entries that still store a causal context.
   void index_unstripped(const std::string& name, const crdt::Entry& new_entry);
 };
 

@@ -29,6 +29,7 @@ class DeltaSender : Component {
 
  private:
   std::optional<Origin> origin_of(const Delta& delta) const;
+  // Begins collecting the mutations that `deltas` depend on, to send them in the same message.
   void begin_closed_delta(std::span<const Delta* const> deltas);
 };
 

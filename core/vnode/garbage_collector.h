@@ -4,7 +4,7 @@
 // - counter entries that were reset, once every owner has the reset;
 // - old stored results of idempotent requests;
 // - dot log (replication log) records that every owner has;
-// - causal contexts that the vnode clock covers.
+// - the parts of entries' causal contexts that the vnode clock makes redundant.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -32,8 +32,8 @@ class GarbageCollector : Component {
   bool sweep(KeyTask& task);
 
   // Starts a limited number of tasks that strip entries, that is, remove the parts of their causal
-  // contexts that the vnode clock now covers (D6). Called whenever the clock's contiguous base
-  // grows, and periodically to pick up entries left over by the limit or by a failed read.
+  // contexts that lie within the base (gap-free prefix) of the vnode clock (D6). Called whenever
+  // the base grows, and periodically to pick up entries left over by the limit or by a failed read.
   void begin_strips();
   // Strips a loaded entry. This removes only redundant data, so it need not be atomic with the
   // batch that raised the base.
@@ -46,8 +46,12 @@ class GarbageCollector : Component {
   void start_sweeps(const ReadResult& result);
   void expire_results(const ReadResult& result);
   void trim_log(const crdt::Dot& last, const ReadResult& result);
+  // Whether the clock lacks a mutation of a replica ID that is no longer in use, and the owners
+  // have not yet agreed that it is lost (D9).
   bool has_unsealed_gaps() const;
   bool purge(KeyTask& task);
+  // Whether this vnode has every acknowledged write that could have extended the TTL beyond
+  // `expiry`. Always true if read and write quorums do not overlap (D12).
   bool has_all_renewals(const Bucket& bucket, Hlc expiry) const;
 };
 

@@ -19,8 +19,13 @@ class Handoff : Component {
 
  private:
   void activate(Hlc min_hlc);
+  // Counts the owners, including this one, whose announced mutations are all durable here.
   size_t count_covered_owners() const;
+  // Whether this vnode durably has all mutations that an owner with a full copy announced when it
+  // already knew this vnode's current replica ID.
   bool covers_complete_owner() const;
+  // If this owner has taken over the deduplication of retries, records when it has received all
+  // results that the other owners stored.
   void update_results_since();
   void fetch_snapshot();
   bool is_handed_off() const;

@@ -1,7 +1,10 @@
 // Derives from the clocks that a partition's owners report which mutations can still arrive. It
-// maintains the fence, which lists each node's latest replica ID and retires earlier ones (D8); the
-// seals, which close the clock gaps of retired replicas (D9); and the stable time, up to which all
-// mutations are merged (D10).
+// maintains:
+// - The fence, a table of each node's latest replica ID. Earlier IDs and those of removed nodes are
+//   retired: their messages are rejected (D8).
+// - The seals. Once a retired ID is sealed, all its mutations up to an agreed counter count as
+//   merged, so that lost ones leave no gap in the clock (D9).
+// - The stable time, the timestamp up to which all mutations are merged (D10).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -20,7 +23,7 @@ class StabilityTracker : Component {
   // Once all owners agree, seals each retired replica up to the highest counter in any owner's
   // clock, seals or stored causal contexts, so that all owners choose the same counter.
   void seal_retired_replicas();
-  // Fills the clock up to `sealed_counters`. Missing mutations are then treated as no-ops.
+  // Adds all mutation IDs up to `sealed_counters` to the clock. Missing mutations count as no-ops.
   void apply_seals(const crdt::VersionVector& sealed_counters);
   // Advances the local and global stable times. For a sole owner, all durable data is stable.
   void update_stable_time();

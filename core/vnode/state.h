@@ -19,7 +19,7 @@
 #include "core/vnode/peers/stable_time.h"
 #include "core/vnode/peers/vnode_time.h"
 #include "core/vnode/state/dot_log.h"
-#include "core/vnode/state/durable_cut.h"
+#include "core/vnode/state/durable_state.h"
 #include "core/vnode/state/hlc_upper_bound.h"
 #include "core/vnode/state/incoming_snapshot.h"
 #include "core/vnode/state/lifecycle.h"
@@ -62,7 +62,7 @@ struct State {
   DotLog log;
   Lifecycle lifecycle;
   // The durable part of that state. Clients and other nodes see only this (D1).
-  DurableCut durable;
+  DurableState durable;
 
   // Replication with the other owners.
   PeerViewTable peers;
@@ -82,7 +82,8 @@ struct State {
 
   ScrubProgress scrub;
 
-  // Whether this former owner needs a snapshot before it can hand off its data (C22).
+  // Whether this former owner lacks a full copy, and so needs a snapshot before it can hand off its
+  // data (C22).
   bool needs_snapshot_to_drain() const { return roles.is_draining && !status.is_complete; }
   // Whether the data has been or is being erased. The vnode then ignores all events.
   bool is_erased() const { return lifecycle.is_dropping() || lifecycle.is_dropped(); }

@@ -1,5 +1,5 @@
-// A vnode (virtual node) is one node's replica of a placement: a partition of the buckets that
-// share a replication factor. It applies mutations, serves reads, replicates and collects garbage
+// A vnode (virtual node) is one node's replica of a placement (a partition combined with a
+// replication factor). It applies mutations, serves reads, replicates and collects garbage
 // according to rules D1 to D18 of docs/internals/replication.md.
 //
 // A vnode is a deterministic state machine with value semantics: it can be copied and hashed, and
@@ -116,8 +116,10 @@ class Vnode {
   Hlc highest_hlc() const { return state_.time.last(); }
   Hlc stable_time() const { return state_.stable_time.local; }  // all mutations up to it are merged
   bool is_corrupt() const { return state_.is_corrupt(); }
-  bool has_fence() const { return state_.status.has_fence; }  // knows the retired replica IDs (D8)
+  // Whether the vnode has learned each node's latest replica ID, and so may accept data (D8).
+  bool has_fence() const { return state_.status.has_fence; }
   bool is_synced() const { return state_.status.is_synced; }  // may serve reads alone
+  // The number of entries that still store a causal context (D6).
   size_t unstripped_entries() const { return state_.unstripped_entries.size(); }
   size_t pending_count() const { return state_.pending_count(); }
   // Whether all owners have announced the same data and none is waiting for a later timestamp.

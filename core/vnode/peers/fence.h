@@ -30,6 +30,7 @@ class Fence {
   bool operator==(const Fence&) const = default;
 
  private:
+  // Whether this fence has the same row as `other` for every member that `other` lists.
   bool covers_members(const Fence& other, const Configuration& configuration) const;
 
   std::map<NodeNumber, crdt::ReplicaId> rows_;

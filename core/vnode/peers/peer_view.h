@@ -1,5 +1,8 @@
 // The replication state that an owner periodically announces to a partition's other owners (D2):
 // its clock of dots (mutation IDs), its timestamps and its fence (latest replica ID per node).
+//
+// A replica ID is retired once its node has a later one or has left. The owners then seal it: all
+// its dots up to an agreed counter count as merged, even those that were lost with a disk (D9).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -17,22 +20,24 @@ namespace vordb::vnode {
 // The latest announcement of one owner.
 struct PeerView {
   crdt::ReplicaId replica;
-  crdt::VnodeClock clock;  // durable dots, excluding sealed gaps
-  crdt::VersionVector
-      sealed_counters;  // retired replicas' counters up to which gaps are closed (D9)
-  Hlc hlc;              // all mutations of the owner up to this time are in `clock`
-  Hlc stable_time;      // the owner has all owners' mutations up to this time
+  crdt::VnodeClock clock;  // the durable dots, without the lost ones that only count as merged
+  // For each sealed replica, the counter up to which all its dots count as merged.
+  crdt::VersionVector sealed_counters;
+  Hlc hlc;          // all mutations of the owner up to this time are in `clock`
+  Hlc stable_time;  // the owner has all owners' mutations up to this time
   Fence fence;
-  crdt::VersionVector retired_contexts;  // retired replicas' highest counters in entry contexts
-  uint64_t epoch = 0;                    // configuration epoch at the sender
-  uint64_t partition_version = 0;        // in that configuration
-  bool has_fence = false;                // the owner has learned the fence and is active
-  bool is_complete = false;              // the owner may send gossip and snapshots (D16)
-  uint32_t content_hash = 0;             // announcement_hash()
+  // For each retired replica, the highest counter in any entry's stored causal context.
+  crdt::VersionVector retired_contexts;
+  uint64_t epoch = 0;              // configuration epoch at the sender
+  uint64_t partition_version = 0;  // in that configuration
+  bool has_fence = false;          // the owner has learned the fence and is active
+  bool is_complete = false;        // the owner has a full copy of the partition (D16)
+  uint32_t content_hash = 0;       // announcement_hash()
   bool operator==(const PeerView&) const = default;
 
   // The dots that need not be sent to the owner: those it has, and those it has sealed.
   crdt::VnodeClock covered_dots() const;
+  // The counter up to which covered_dots() has every dot of `id`.
   uint64_t covered_base(const crdt::ReplicaId& id) const {
     return std::max(clock.base_of(id), sealed_counters.get(id));
   }

@@ -1,9 +1,11 @@
 // Stores the latest announcement (clock and status) of each other owner of a partition, and derives
 // whether all owners have a dot (mutation ID) and agree on which replica IDs are retired.
 //
-// An announcement is current if it was made under the current partition version by a replica that
-// is active (ReplicaStatus::has_fence) and not retired. A retired replica may have lost the data
-// that it announced.
+// An announcement is current if all of these hold:
+// - It was made under the current partition version (the last change of the owners).
+// - Its sender was active, that is, had learned each node's latest replica ID (the fence).
+// - Its sender's replica ID is not retired. An ID is retired once its node has a later one or has
+//   left the cluster, and the data announced under it may then be lost.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 

@@ -1,6 +1,6 @@
-// The roles of the nodes in one placement (replicated partition) under one configuration: current
-// owners, pending owners while the placement moves, and former owners that are still handing off
-// their data (C17 to C22).
+// The roles of the nodes in one placement (a partition combined with a replication factor) under
+// one configuration: current owners, pending owners while the placement moves, and former owners
+// that are still handing off their data (C17 to C22).
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -23,8 +23,8 @@ struct Roles {
   std::vector<NodeNumber> next_owners;
   // The other nodes that must store all data. All mutations are replicated to them.
   std::vector<NodeNumber> receivers;
-  // The receivers plus the draining nodes: all other nodes that may have data that this vnode
-  // lacks. Garbage collection waits for them.
+  // The receivers plus the former owners that are still handing off: all other nodes that may have
+  // data that this vnode lacks. Garbage collection waits for them.
   std::vector<NodeNumber> peers;
   bool is_idempotency_owner = false;     // this node deduplicates requests by idempotency key (D17)
   uint64_t idempotency_owner_since = 0;  // epoch at which that role last moved to another node

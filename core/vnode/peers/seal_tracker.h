@@ -1,7 +1,8 @@
-// Seals close the gaps that retired replica IDs (from before a restart) leave in a vnode clock
-// (D9). All dots (mutation IDs) of a sealed replica count as merged, up to a counter that all
-// owners agree on. Those that no owner has are void: the clock covers them, but no peer may wait
-// for them.
+// Tracks which replica IDs are sealed (D9). A replica ID is retired once its node has restarted
+// under a later one or has left the cluster. Its dots (mutation IDs) that were lost with a disk
+// would leave permanent gaps in the vnode clock, the set of merged dots. The owners therefore seal
+// the ID: all its dots up to an agreed counter count as merged. A sealed dot that no owner has is
+// void: the clock contains it, but no peer may wait for it.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -22,8 +23,8 @@ class SealTracker {
   void add(const crdt::VnodeClock::Replica& pre_seal_clock) {
     pre_seal_clocks_.try_emplace(pre_seal_clock.id, pre_seal_clock);
   }
-  // Whether all retired replicas are sealed: every replica ID before a node's latest in `fence`,
-  // and all those of non-members.
+  // Whether all retired replicas are sealed: every replica ID before a node's latest, which `fence`
+  // lists, and all those of non-members.
   bool all_sealed(const Fence& fence, const Configuration& configuration) const;
   void mark_all_sealed(const Fence& fence, const Configuration& configuration);
 

@@ -20,8 +20,9 @@ struct StableTime {
   bool is_limited_locally = true;
 
   // Advances both times. All mutations of this vnode up to `own_hlc`, including future ones, must
-  // be in `durable_clock`. `views` are the latest reports of all peers, which must agree on the
-  // retired replicas. Has no effect while a peer has mutations that `durable_clock` lacks.
+  // be in `durable_clock`. `views` are the latest reports of all peers, which must agree on which
+  // replica IDs are still in use. Has no effect while a peer has mutations that `durable_clock`
+  // lacks.
   void advance(Hlc own_hlc, const crdt::VnodeClock& durable_clock,
                const std::vector<const PeerView*>& views);
 

@@ -14,7 +14,7 @@ struct VnodeKnobs;
 namespace vordb::vnode {
 
 // A body ends after the key that reaches a limit. The update of one key is never split, because its
-// entries reflect all of its dots, or mutation IDs (D3).
+// entries reflect all of its dots (mutation IDs; D3).
 struct BodyLimits {
   static BodyLimits of(const VnodeKnobs& knobs);
 

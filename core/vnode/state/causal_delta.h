@@ -1,9 +1,11 @@
 // Collects a causal delta: the dots (mutation IDs) and entries that must be replicated in the same
-// message (D3). It is a transitive closure. A dot requires the entries that it modified, an entry
-// requires the logged dots that modified it and that the receiver lacks, and both require the key's
-// expiration time. A hot entry may have millions of such dots, so only the oldest few and the
-// newest of each replica are included, plus the key's purges (removals of expired data). The cost
-// therefore does not grow with the backlog.
+// message (D3). It is the transitive closure of these rules:
+// - A dot requires the entries that it modified.
+// - An entry requires the logged dots that modified it and that the receiver lacks.
+// - Both require the key's expiration time.
+// A hot entry may have millions of logged dots, so only the oldest few and the newest of each
+// replica are included, plus the key's purges (removals of expired data). The cost therefore does
+// not grow with the backlog.
 //
 // The caller alternates next_read() and consume(). All reads, including that of the vnode clock,
 // use one disk snapshot, so the clock base (gap-free prefix) sent with an entry is exactly the part
@@ -145,7 +147,7 @@ class CausalDelta {
   std::vector<Key> finished_keys_;
   BodySize size_;                             // size of `finished_keys_`
   absl::btree_set<crdt::Dot> included_dots_;  // dots of `finished_keys_`, and `void_dots_`
-  std::vector<crdt::Dot> void_dots_;
+  std::vector<crdt::Dot> void_dots_;          // dots without effect: their bucket was dropped
   std::optional<crdt::Dot> first_unlogged_dot_;
   VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_dots_, requested_size_, run_length_,
                dot_, subkey_, pending_keys_, index_of_key_, next_pending_, finished_keys_, size_,

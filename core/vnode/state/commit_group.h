@@ -18,7 +18,7 @@
 #include "core/crdt/vnode_clock.h"
 #include "core/env/batch.h"
 #include "core/storage/stored_result.h"
-#include "core/vnode/state/durable_cut.h"
+#include "core/vnode/state/durable_state.h"
 #include "core/vnode/state/tasks.h"
 
 namespace vordb::vnode {
@@ -84,10 +84,12 @@ struct CommitGroup {
   // group is committed even if it has no writes.
   bool in_use = false;
   Batch batch;
-  std::vector<crdt::Dot> dots;          // IDs of the mutations that this batch adds to the clock
-  size_t unlogged_dots = 0;             // `dots` without a log record so far
-  std::vector<crdt::Dot> sealed_bases;  // clock gaps closed up to these counters (D9)
-  crdt::VnodeClock snapshot_clock;      // clock of a snapshot that this batch completes
+  std::vector<crdt::Dot> dots;  // IDs of the mutations that this batch adds to the clock
+  size_t unlogged_dots = 0;     // `dots` without a log record so far
+  // For replica IDs that are no longer in use: the counters up to which this batch declares all
+  // mutations merged, including lost ones (D9).
+  std::vector<crdt::Dot> sealed_bases;
+  crdt::VnodeClock snapshot_clock;  // clock of a snapshot that this batch completes
   std::vector<Change> changes;
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
@@ -97,8 +99,8 @@ struct CommitGroup {
   std::vector<KeyedResult> stored_results;
   std::vector<LoggedKey> logged_keys;
   std::optional<ReplicaStatus> status;  // as of this batch; set if it changed
-  crdt::VersionVector
-      unstripped_contexts;             // UnstrippedEntries::highest_counters() as of this batch
+  // Per replica, the highest counter in any entry's stored causal context, as of this batch.
+  crdt::VersionVector unstripped_contexts;
   Hlc lowest_hlc = Hlc{UINT64_MAX};    // over the group's mutations
   Hlc highest_hlc;                     // the vnode's HLC when the batch was closed
   std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's bound

@@ -5,9 +5,10 @@
 // having seen every dot (mutation ID) in the base (gap-free prefix) of the snapshot's clock, so its
 // stored causal context omits those dots. This avoids writing a context with every entry and
 // removing it afterwards. If the transfer is aborted, these entries have merely seen fewer dots,
-// and the next snapshot merges them again. However, an entry that arrives with dots keeps its full
-// context, and an existing context is never reduced: dots in the clock are never sent again, so
-// their removals must stay in effect.
+// and the next snapshot merges them again. There are two exceptions, because dots in the clock are
+// never sent again and their removals must therefore stay in effect:
+// - An entry that arrives with dots keeps its full context.
+// - A context that is already stored is never reduced.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -53,11 +54,11 @@ class NameSet {
 // The data that is applied in the final batch of a snapshot transfer.
 struct SnapshotTail {
   crdt::VnodeClock clock;
-  crdt::VersionVector base;
+  crdt::VersionVector base;  // the dots that every entry of the snapshot has implicitly seen
   // The snapshot's log records for dots that are not in the local clock yet. They are buffered
   // because they may only be stored together with the snapshot's clock.
   std::vector<CausalDelta::Key> log;
-  std::vector<crdt::Dot> void_dots;  // logged dots without effect
+  std::vector<crdt::Dot> void_dots;  // logged dots without effect: their bucket was dropped
   // Local entries that are absent from the snapshot, by name.
   std::vector<std::pair<std::string, SharedEntry>> local_only_entries;
   VORDB_FIELDS(SnapshotTail, clock, base, log, void_dots, local_only_entries)

@@ -42,7 +42,7 @@ struct ScrubTask {
   Hlc hlc;  // entries that may be garbage-collected by this time are excluded
   bool has_clock = false;
   Digest128 clock_hash{0, 0};
-  crdt::VersionVector base;
+  crdt::VersionVector base;  // the gap-free prefix of the vnode clock
   RangeDigest digest;
   Digest128 peer_clock_hash{0, 0};
   RangeDigest peer_digest;

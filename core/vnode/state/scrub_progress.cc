@@ -62,7 +62,7 @@ bool ScrubProgress::expects(NodeNumber from, uint64_t session) const {
 }
 
 ScrubProgress::MismatchStatus ScrubProgress::evaluate_mismatch(
-    const std::vector<const PeerView*>& peer_views, const DurableCut& durable) const {
+    const std::vector<const PeerView*>& peer_views, const DurableState& durable) const {
   const crdt::VnodeClock known = durable.clock_without_voids();
   bool equal = digest_of_fields(durable.clock) == range_.clock;
   for (const PeerView* other : peer_views) {

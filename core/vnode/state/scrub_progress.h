@@ -17,7 +17,7 @@
 #include "core/crdt/hlc.h"
 #include "core/env/vnode_knobs.h"
 #include "core/vnode/peers/peer_view.h"
-#include "core/vnode/state/durable_cut.h"
+#include "core/vnode/state/durable_state.h"
 #include "core/vnode/state/scrub.h"
 
 namespace vordb::vnode {
@@ -60,7 +60,7 @@ class ScrubProgress {
   enum class MismatchStatus : uint8_t { kUndecided, kInconclusive, kMismatch };
   // Checks the suspected mismatch against the latest reported state of all peers.
   MismatchStatus evaluate_mismatch(const std::vector<const PeerView*>& peer_views,
-                                   const DurableCut& durable) const;
+                                   const DurableState& durable) const;
 
   // advance() moves to the next range, or after the last range to the next peer. Both functions
   // return true if the scrub should continue immediately.

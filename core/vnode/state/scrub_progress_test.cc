@@ -105,7 +105,7 @@ TEST_CASE("scrub progress: a peer is skipped after too many attempts, and the co
 }
 
 TEST_CASE("scrub progress: a mismatch is confirmed once all owners announce the compared clock") {
-  DurableCut durable;
+  DurableState durable;
   durable.clock.raise_base(kWriter, 20);
   ScrubProgress scrub = started(false);
   ScrubTask task = read_to("m");

@@ -29,8 +29,8 @@ struct SnapshotSession {
   uint64_t receiver_session = 0;
   SnapshotId disk_snapshot = 0;
   bool has_clock = false;
-  crdt::VnodeClock clock;
-  crdt::VersionVector base;
+  crdt::VnodeClock clock;    // the IDs of the mutations in the snapshot
+  crdt::VersionVector base;  // per replica, the counter up to which every entry has seen all IDs
   uint64_t part = 0;
   SnapshotPosition begin;  // start position of the current part
   // The serialized current part; empty while it is being read. A repeated request is served from

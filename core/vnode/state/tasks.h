@@ -81,7 +81,7 @@ struct Origin {
 // Merges entries of one key received from another owner.
 struct MergeTask {
   crdt::ReplicaId from;
-  crdt::VersionVector base;
+  crdt::VersionVector base;  // the gap-free prefix of the sender's clock
   Hlc hlc;
   std::vector<KeyEntry> entries;
   std::vector<LoggedDot> dots;
@@ -102,7 +102,8 @@ struct SweepTask {
   VORDB_FIELDS(SweepTask, subkey, due_time, purge_after)
 };
 
-// Removes the dots that the vnode clock now covers from an entry's causal context.
+// Strips an entry: removes from its stored causal context the dots that are now within the gap-free
+// prefix of the vnode clock, and therefore redundant.
 struct StripTask {
   std::string subkey;
   VORDB_FIELDS(StripTask, subkey)
@@ -126,8 +127,8 @@ struct ReadTask {
   KeyRead read;
   std::shared_ptr<const ReadToken> token;  // taken before the first disk read
   uint64_t groups_at_start = 0;            // durable batches at the start; later ones may be missed
-  crdt::VersionVector base;
-  bool is_reading_meta = false;
+  crdt::VersionVector base;                // the gap-free prefix of the durable clock
+  bool is_reading_meta = false;            // reading the entry with the key's expiration time
   size_t next_subkey = 0;
   KeyState state;
   VORDB_FIELDS(ReadTask, read, token, groups_at_start, base, is_reading_meta, next_subkey, state)
@@ -152,7 +153,7 @@ struct ScanTask {
 // A round of gossip (anti-entropy) to one peer.
 struct GossipRound {
   NodeNumber to = 0;
-  bool is_peer_incomplete = false;  // the peer needs a snapshot if any dot is not in the log
+  bool is_peer_incomplete = false;  // it has no full copy: a dot not in the log requires a snapshot
   std::optional<crdt::Dot> last;    // last dot looked up, if the peer may lack later ones
   bool is_requested = false;        // the peer requested it to catch up
   VORDB_FIELDS(GossipRound, to, is_peer_incomplete, last, is_requested)

@@ -1,7 +1,7 @@
-// An in-memory index of unstripped entries (D6): entries whose causal context contains dots
-// (mutation IDs) that the vnode clock's contiguous base does not cover yet. Once the base covers
-// those dots, they are redundant and can be stripped (removed) from the context. The index is
-// derived from the entries alone, so a strip that failed is found again by the next query.
+// An in-memory index of the entries that still store a causal context, the dots (mutation IDs) that
+// an entry has seen (D6). A dot in a context becomes redundant once it is within the base, the
+// gap-free prefix of the vnode clock. Stripping an entry removes such dots from its context. The
+// index is derived from the entries alone, so a strip that failed is found again by the next query.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -31,7 +31,8 @@ class UnstrippedEntries {
   void erase(const std::string& begin, const std::string& end);
   void clear();
 
-  // Returns up to `limit` entries whose context `base` covers at least in part.
+  // Returns up to `limit` entries that can be stripped, because part of their context is within
+  // `base`.
   std::vector<std::string> find_strippable(const crdt::VersionVector& base, size_t limit) const;
 
   // Records that `count` strip tasks were started. No more are started until all have ended.

@@ -13,7 +13,7 @@
 
 namespace vordb::sim {
 
-// The placement (replicated partition) of every vnode in the harness.
+// The placement (a partition combined with a replication factor) of every vnode in the harness.
 inline constexpr PlacementId kPlacement{3, 0};
 
 class ManualClock : public Clock {

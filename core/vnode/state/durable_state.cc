@@ -1,4 +1,4 @@
-#include "core/vnode/state/durable_cut.h"
+#include "core/vnode/state/durable_state.h"
 
 #include <algorithm>
 #include <utility>
@@ -41,7 +41,7 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
   return status;
 }
 
-void DurableCut::advance(const CommitGroup& group) {
+void DurableState::advance(const CommitGroup& group) {
   VORDB_ASSERT(has_batch || group.status,
                "the first batch of a generation must include the replica status");
   has_batch = true;
@@ -56,7 +56,7 @@ void DurableCut::advance(const CommitGroup& group) {
   read_state_.token.reset();
 }
 
-const std::shared_ptr<const ReadToken>& DurableCut::token(PlacementId placement) {
+const std::shared_ptr<const ReadToken>& DurableState::token(PlacementId placement) {
   if (read_state_.token) return read_state_.token;
   ReadToken token{{placement, hlc, crdt::CausalPast(clock)}, {}};
   for (const auto& [node, below] : status.seals.sealed_below())
@@ -66,20 +66,21 @@ const std::shared_ptr<const ReadToken>& DurableCut::token(PlacementId placement)
   return read_state_.token;
 }
 
-crdt::VersionVector retired_contexts(const DurableCut& cut, const Configuration& configuration) {
+crdt::VersionVector retired_contexts(const DurableState& durable,
+                                     const Configuration& configuration) {
   crdt::VersionVector contexts;
-  for (const auto& c : cut.unstripped_contexts.components()) {
-    if (is_retired(c.replica, cut.status.fence, configuration)) {
+  for (const auto& c : durable.unstripped_contexts.components()) {
+    if (is_retired(c.replica, durable.status.fence, configuration)) {
       contexts.raise(c.replica, c.counter);
     }
   }
   return contexts;
 }
 
-crdt::VersionVector sealed_counters(const DurableCut& cut) {
+crdt::VersionVector sealed_counters(const DurableState& durable) {
   crdt::VersionVector sealed;
-  for (const auto& [id, known] : cut.status.seals.pre_seal_clocks()) {
-    sealed.raise(id, cut.clock.base_of(id));
+  for (const auto& [id, known] : durable.status.seals.pre_seal_clocks()) {
+    sealed.raise(id, durable.clock.base_of(id));
   }
   return sealed;
 }

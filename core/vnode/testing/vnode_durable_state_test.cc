@@ -5,7 +5,7 @@
 #include "core/vnode/testing/vnode_packets_test.h"
 #include "proto/peer.pb.h"
 
-namespace vnode_durable_cut_test {
+namespace vnode_durable_state_test {
 
 using namespace vordb::sim;
 
@@ -98,4 +98,4 @@ TEST_CASE("D6: a strip that is lost in a crash is redone") {
   CHECK(harness.divergence() == "");
 }
 
-}  // namespace vnode_durable_cut_test
+}  // namespace vnode_durable_state_test

@@ -1,11 +1,11 @@
-#include "core/vnode/state/durable_cut.h"
+#include "core/vnode/state/durable_state.h"
 
 #include <doctest/doctest.h>
 
 #include "core/vnode/state/commit_group.h"
 #include "proto/storage.pb.h"
 
-namespace durable_cut_test {
+namespace durable_state_test {
 
 using vordb::Configuration;
 using vordb::Hlc;
@@ -13,7 +13,7 @@ using vordb::crdt::Dot;
 using vordb::crdt::ReplicaId;
 using vordb::vnode::CommitGroup;
 using vordb::vnode::decode_status;
-using vordb::vnode::DurableCut;
+using vordb::vnode::DurableState;
 using vordb::vnode::encode_status;
 using vordb::vnode::ReplicaStatus;
 using vordb::vnode::retired_contexts;
@@ -33,56 +33,56 @@ CommitGroup first_group() {
 
 }  // namespace
 
-TEST_CASE("durable cut: reflects exactly the durable batches") {
-  DurableCut cut;
+TEST_CASE("durable state: reflects exactly the durable batches") {
+  DurableState durable;
   CommitGroup group = first_group();
   group.dots = {{kSelf, 1}, {kSelf, 2}};
   group.highest_hlc = Hlc{50};
-  cut.advance(group);
-  CHECK(cut.has_batch);
-  CHECK(cut.clock.base_of(kSelf) == 2);
-  CHECK(cut.hlc == Hlc{50});
-  CHECK(!cut.status.fence.latest(2));
+  durable.advance(group);
+  CHECK(durable.has_batch);
+  CHECK(durable.clock.base_of(kSelf) == 2);
+  CHECK(durable.hlc == Hlc{50});
+  CHECK(!durable.status.fence.latest(2));
 
   CommitGroup next;
   next.sealed_bases = {{kRetired, 7}};
   next.snapshot_clock.add({{3, 16, 1}, 1});
   next.unstripped_contexts.raise(kRetired, 9);
   next.highest_hlc = Hlc{40};
-  cut.advance(next);
-  CHECK(cut.clock.base_of(kRetired) == 7);
-  CHECK(cut.clock.base_of({3, 16, 1}) == 1);
-  CHECK(cut.unstripped_contexts.get(kRetired) == 9);
-  CHECK(cut.hlc == Hlc{50});
-  CHECK(cut.status.fence.latest(1));
+  durable.advance(next);
+  CHECK(durable.clock.base_of(kRetired) == 7);
+  CHECK(durable.clock.base_of({3, 16, 1}) == 1);
+  CHECK(durable.unstripped_contexts.get(kRetired) == 9);
+  CHECK(durable.hlc == Hlc{50});
+  CHECK(durable.status.fence.latest(1));
 }
 
-TEST_CASE("durable cut: reports the contexts of retired replicas and the sealed counters") {
+TEST_CASE("durable state: reports the contexts of retired replicas and the sealed counters") {
   Configuration configuration;
   configuration.members.resize(2);
   configuration.members[0].node = 1;
   configuration.members[1].node = 2;
-  DurableCut cut;
+  DurableState durable;
   CommitGroup group = first_group();
   group.unstripped_contexts.raise(kRetired, 9);
-  cut.advance(group);
-  CHECK(retired_contexts(cut, configuration).empty());
+  durable.advance(group);
+  CHECK(retired_contexts(durable, configuration).empty());
   CommitGroup fencing;
-  fencing.status = cut.status;
+  fencing.status = durable.status;
   fencing.status->fence.raise({2, 17, 1});
   fencing.unstripped_contexts.raise(kRetired, 9);
-  cut.advance(fencing);
-  CHECK(retired_contexts(cut, configuration).get(kRetired) == 9);
-  CHECK(sealed_counters(cut).empty());
+  durable.advance(fencing);
+  CHECK(retired_contexts(durable, configuration).get(kRetired) == 9);
+  CHECK(sealed_counters(durable).empty());
   CommitGroup sealing;
-  sealing.status = cut.status;
+  sealing.status = durable.status;
   sealing.status->seals.add({kRetired, 0, {}});
   sealing.sealed_bases = {{kRetired, 9}};
-  cut.advance(sealing);
-  CHECK(cut.unstripped_contexts.empty());
-  CHECK(retired_contexts(cut, configuration).empty());
-  CHECK(sealed_counters(cut).get(kRetired) == 9);
-  CHECK(cut.clock_without_voids().base_of(kRetired) == 0);
+  durable.advance(sealing);
+  CHECK(durable.unstripped_contexts.empty());
+  CHECK(retired_contexts(durable, configuration).empty());
+  CHECK(sealed_counters(durable).get(kRetired) == 9);
+  CHECK(durable.clock_without_voids().base_of(kRetired) == 0);
 }
 
 TEST_CASE("replica status: round-trips through the state record") {
@@ -97,4 +97,4 @@ TEST_CASE("replica status: round-trips through the state record") {
   CHECK(decode_status(record) == status);
 }
 
-}  // namespace durable_cut_test
+}  // namespace durable_state_test

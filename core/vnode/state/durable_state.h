@@ -1,5 +1,10 @@
-// The durable cut: a vnode's state as of its last durable batch (D1, D2). Outgoing messages are
+// The durable state: a vnode's state as of its last durable batch (D1, D2). Outgoing messages are
 // built from it, so they never expose state that a crash could roll back.
+//
+// A vnode takes a new replica ID whenever it starts, which retires its earlier IDs. Mutations of a
+// retired ID that were lost with a disk leave gaps in the clock, the set of merged mutation IDs.
+// The owners close these gaps by sealing the retired ID: all its mutation IDs up to an agreed
+// counter then count as merged (D9).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -26,19 +31,22 @@ struct CommitGroup;
 // The rarely changing replication status of a vnode, persisted in its state record.
 struct ReplicaStatus {
   Fence fence;        // each node's latest replica ID; earlier ones are retired
-  SealTracker seals;  // the closed clock gaps of retired replicas
+  SealTracker seals;  // which retired replica IDs are sealed, and their clocks before that
   // True once the vnode has learned the fence from its peers. Until then it is inactive: it accepts
   // no data and serves no requests (D8).
   bool has_fence = false;
-  // Whether the vnode has a full copy of the partition: it existed before any data was written, has
-  // merged a complete owner's snapshot, or has merged everything that a complete owner reported
-  // after learning of this vnode's generation. Only a complete owner sends anti-entropy data and
-  // snapshots (D16).
+  // Whether the vnode has a full copy of the partition, and may therefore send anti-entropy data
+  // and snapshots (D16). It becomes complete in one of three ways:
+  // - It existed before any data was written.
+  // - It has merged a snapshot from a complete owner.
+  // - A complete owner that already knew this vnode's current replica ID reported its clock, and
+  //   this vnode has durably merged every mutation in that clock.
   bool is_complete = false;
   bool is_synced = false;         // has enough data to serve reads alone
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
-  // The vnode has all results that other owners stored for idempotency keys before this epoch.
-  // Compare Roles::idempotency_owner_since.
+  // The configuration epoch since which this vnode has been the owner that deduplicates retries
+  // (Roles::idempotency_owner_since). The vnode records it only once it has all results that other
+  // owners stored before that epoch, so an older value means that results may be missing (D17).
   uint64_t results_since_epoch = 0;
   bool operator==(const ReplicaStatus&) const = default;
   VORDB_FIELDS(ReplicaStatus, fence, seals, has_fence, is_complete, is_synced, buckets,
@@ -47,18 +55,21 @@ struct ReplicaStatus {
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);
 
-struct DurableCut {
+struct DurableState {
   bool has_batch = false;  // a batch has become durable since the vnode started
   crdt::VnodeClock clock;
   ReplicaStatus status;
-  crdt::VersionVector unstripped_contexts;  // UnstrippedEntries::highest_counters()
-  Hlc hlc;                                  // upper bound on the timestamps of durable mutations
+  // Per replica, the highest counter in any entry's stored causal context.
+  crdt::VersionVector unstripped_contexts;
+  Hlc hlc;  // upper bound on the timestamps of durable mutations
 
   // Applies a commit group that became durable. Groups must be passed in commit order.
   void advance(const CommitGroup& group);
 
+  // The clock without the sealed mutation IDs that no owner has. Peers must not wait for those.
   crdt::VnodeClock clock_without_voids() const { return status.seals.without_voids(clock); }
 
+  // The number of batches that have become durable since the vnode started.
   uint64_t applied_groups() const { return read_state_.applied_groups; }
   // Returns the causal token for a read of the current durable state.
   const std::shared_ptr<const ReadToken>& token(PlacementId placement);
@@ -72,13 +83,14 @@ struct DurableCut {
     VORDB_FIELDS(ReadState, applied_groups, token)
   };
   ReadState read_state_;
-  VORDB_FIELDS(DurableCut, has_batch, clock, status, unstripped_contexts, hlc, read_state_)
+  VORDB_FIELDS(DurableState, has_batch, clock, status, unstripped_contexts, hlc, read_state_)
 };
 
 // For each retired replica, the highest counter in any entry's stored causal context. Owners
 // exchange this and sealed_counters() so that all of them seal up to the same counter.
-crdt::VersionVector retired_contexts(const DurableCut& cut, const Configuration& configuration);
-// For each sealed replica, the counter up to which the clock is sealed.
-crdt::VersionVector sealed_counters(const DurableCut& cut);
+crdt::VersionVector retired_contexts(const DurableState& durable,
+                                     const Configuration& configuration);
+// For each sealed replica, the counter up to which all its mutation IDs count as merged.
+crdt::VersionVector sealed_counters(const DurableState& durable);
 
 }  // namespace vordb::vnode
