@@ -104,7 +104,7 @@ class Shrinker {
   bool reduce_values(std::span<const Decision> decisions, uint64_t divisor, size_t parts);
   uint64_t max_events() const { return min_events_ + min_events_ / 8 + 200; }
 
-  const ShrinkOptions& options_;
+  const ShrinkOptions options_;
   CandidateRun best_;
   ShrinkSize size_;
   uint64_t min_events_;
