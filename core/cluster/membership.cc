@@ -27,7 +27,7 @@ const ClientError kHasLeft{ErrorCode::kLeftCluster, Outcome::kRejected,
 
 }  // namespace
 
-Membership::Membership(const StartState& start, const NodeOptions& options)
+Membership::Membership(const StartupState& start, const NodeOptions& options)
     : options_(options),
       self_(start.node),
       rebuild_(start.has_corruption),
@@ -37,7 +37,7 @@ Membership::Membership(const StartState& start, const NodeOptions& options)
       clock_monitor_(start.hlc_upper_bound.ms(), start.service == ServiceLevel::kFull
                                                      ? ClockMonitor::Verdict::kConfirmed
                                                      : ClockMonitor::Verdict::kUnconfirmed),
-      start_tracker_(start.peer_starts),
+      start_tracker_(start.peer_processes),
       clone_detector_(start.history, start.service, start.hlc_upper_bound.ms()),
       prober_(options),
       bootstrap_leader_(start.bootstrap.leader_disk_id),
@@ -361,7 +361,7 @@ void Membership::check() const {
                "Paxos must be active exactly while the node is in a cluster");
   VORDB_ASSERT(!installing_configuration_ || !pending_writes_.empty(),
                "a configuration is being installed without a pending write");
-  const StartHistory& history = clone_detector_.history();
+  const ProcessHistory& history = clone_detector_.history();
   VORDB_ASSERT(
       !paxos_ || !clone_detector_.is_serving() || history.last_serving.id == history.current.id,
       "a serving node has not recorded this process as the last to serve");

@@ -7,7 +7,8 @@
 //
 // - core/cluster/membership.cc: configuration changes (Paxos, ChangeQueue)
 // - core/cluster/membership_messaging.cc: messages and health (FailureDetector, ClockMonitor)
-// - core/cluster/membership_handshake.cc: handshakes (AddressProber, StartTracker, CloneDetector)
+// - core/cluster/membership_handshake.cc: handshakes (AddressProber, PeerProcessTracker,
+// CloneDetector)
 // - core/cluster/membership_join.cc: joining and admission (JoinAttempt)
 // - core/cluster/membership_bootstrap.cc: creating a cluster (Bootstrap)
 // - core/cluster/membership_maintenance.cc: periodic maintenance (MoveTracker, RebuildController)
@@ -37,14 +38,14 @@
 #include "core/cluster/membership/clone_detector.h"
 #include "core/cluster/membership/failure_detector.h"
 #include "core/cluster/membership/join_attempt.h"
-#include "core/cluster/membership/start_history.h"
-#include "core/cluster/membership/start_tracker.h"
+#include "core/cluster/membership/peer_process_tracker.h"
+#include "core/cluster/membership/process_history.h"
 #include "core/cluster/rebalancing/move_tracker.h"
 #include "core/cluster/rebalancing/rebuild_controller.h"
 #include "core/env/env.h"
 
 namespace vordb {
-struct StartState;
+struct StartupState;
 }  // namespace vordb
 
 namespace vordb::cluster {
@@ -61,7 +62,7 @@ struct IncomingMessage {
 
 class Membership {
  public:
-  Membership(const StartState& start, const NodeOptions& options);
+  Membership(const StartupState& start, const NodeOptions& options);
 
   // Called once at startup. Sends the first heartbeats and handshakes.
   void announce_start(Turn& turn);
@@ -183,9 +184,9 @@ class Membership {
   void probe_missing(Turn& turn);
   void send_handshake(const HandshakeStep& next, Turn& turn);
   void receive_handshake(const pb::PeerMessage& message, Turn& turn);
-  bool consider_start(NodeNumber from, const pb::Handshake& handshake, const StartHistory& history,
-                      Turn& turn);
-  void handle_duplicate(const pb::Handshake& handshake, const StartHistory& history,
+  bool consider_start(NodeNumber from, const pb::Handshake& handshake,
+                      const ProcessHistory& history, Turn& turn);
+  void handle_duplicate(const pb::Handshake& handshake, const ProcessHistory& history,
                         const HandshakeStep& next, Turn& turn);
   void check_for_pause(Turn& turn);
   void evaluate_start(Turn& turn);
@@ -257,7 +258,7 @@ class Membership {
   ClockMonitor clock_monitor_;
   HealthReport health_;  // of this node
   uint64_t slow_until_us_ = 0;
-  StartTracker start_tracker_;
+  PeerProcessTracker start_tracker_;
   CloneDetector clone_detector_;
   AddressProber prober_;
 

@@ -1,6 +1,6 @@
 // Membership: handshakes. A node probes every candidate address of a missing member
 // (AddressProber). Each side uses the handshake to decide which start of the other to accept
-// (StartTracker) and whether it may serve itself (CloneDetector).
+// (PeerProcessTracker) and whether it may serve itself (CloneDetector).
 #include <algorithm>
 #include <utility>
 
@@ -16,7 +16,7 @@ namespace {
 
 constexpr uint32_t kLastStep = 4;
 
-StartHistory history_of(const pb::Handshake& handshake) {
+ProcessHistory history_of(const pb::Handshake& handshake) {
   const pb::Heartbeat& heartbeat = handshake.heartbeat();
   return {{heartbeat.start_id(), heartbeat.boot(), heartbeat.position()},
           from_pb(handshake.last_serving())};
@@ -32,7 +32,7 @@ Timeouts Membership::timeouts(const Turn& turn) const {
 }
 
 const std::string& Membership::address_of(const Member& member) const {
-  const AcceptedStart* accepted = start_tracker_.find(member.node);
+  const AcceptedProcess* accepted = start_tracker_.find(member.node);
   return accepted ? accepted->address : member.address;
 }
 
@@ -87,7 +87,7 @@ void Membership::send_handshake(const HandshakeStep& next, Turn& turn) {
       handshake->add_member_addresses(address_of(m));
   }
   // Report only durable records: otherwise this node could accept a different start after a crash.
-  const AcceptedStart* accepted = start_tracker_.find(next.to);
+  const AcceptedProcess* accepted = start_tracker_.find(next.to);
   if (accepted && !is_in_flight(PendingWrite::Kind::kStarts)) {
     pb::KnownStart* known = handshake->mutable_receiver();
     known->set_node(next.to);
@@ -103,7 +103,7 @@ void Membership::send_handshake(const HandshakeStep& next, Turn& turn) {
 void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
   const pb::Handshake& handshake = message.cluster_message().handshake();
   const NodeNumber from = message.from_node();
-  const StartHistory history = history_of(handshake);
+  const ProcessHistory history = history_of(handshake);
   if (history.current.id == clone_detector_.history().current.id) return;  // sent by this process
   check_for_pause(turn);
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -136,17 +136,17 @@ void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
 
 // Called once the member's address is verified. Returns true if the accepted start has changed.
 bool Membership::consider_start(NodeNumber from, const pb::Handshake& handshake,
-                                const StartHistory& history, Turn& turn) {
+                                const ProcessHistory& history, Turn& turn) {
   const bool serving = handshake.heartbeat().serving();
-  const StartTracker::Verdict verdict = start_tracker_.consider(
+  const PeerProcessTracker::Verdict verdict = start_tracker_.consider(
       {from, history, handshake.address(), serving, is_unresponsive(from, turn)});
-  if (verdict == StartTracker::Verdict::kRejected)
+  if (verdict == PeerProcessTracker::Verdict::kRejected)
     failure_detector_.record_rejected_start(from, turn.env.clock.monotonic_us());
-  return verdict == StartTracker::Verdict::kUpdated;
+  return verdict == PeerProcessTracker::Verdict::kUpdated;
 }
 
 // Handles a handshake from another process that claims to be this member.
-void Membership::handle_duplicate(const pb::Handshake& handshake, const StartHistory& history,
+void Membership::handle_duplicate(const pb::Handshake& handshake, const ProcessHistory& history,
                                   const HandshakeStep& next, Turn& turn) {
   if (handshake.is_clone()) return;
   // This write advances the disk position, so every existing clone of the disk becomes stale.
@@ -192,7 +192,7 @@ void Membership::begin_serving(Turn& turn) {
   if (is_in_flight(PendingWrite::Kind::kServing)) return;
   clone_detector_.mark_serving();
   Batch batch;
-  put_starts(clone_detector_.history(), start_tracker_, &batch);
+  put_process_history(clone_detector_.history(), start_tracker_, &batch);
   store(std::move(batch), {.kind = PendingWrite::Kind::kServing}, turn);
 }
 
@@ -223,12 +223,12 @@ void Membership::mark_clone(const std::string& other_address, Turn& turn) {
 // For a batch that makes this disk a member. A new member serves immediately.
 void Membership::put_first_start(Batch* batch) {
   clone_detector_.mark_serving();
-  put_starts(clone_detector_.history(), {}, batch);
+  put_process_history(clone_detector_.history(), {}, batch);
 }
 
 void Membership::store_starts(std::optional<HandshakeStep> continuation, Turn& turn) {
   Batch batch;
-  put_starts(clone_detector_.history(), start_tracker_, &batch);
+  put_process_history(clone_detector_.history(), start_tracker_, &batch);
   store(std::move(batch),
         {.kind = PendingWrite::Kind::kStarts, .handshake = std::move(continuation)}, turn);
 }

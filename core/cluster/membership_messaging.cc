@@ -241,7 +241,7 @@ void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message
 }
 
 void Membership::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
-  const StartPoint start{heartbeat.start_id(), heartbeat.boot(), heartbeat.position()};
+  const ProcessRecord start{heartbeat.start_id(), heartbeat.boot(), heartbeat.position()};
   if (start_tracker_.record_heartbeat(from, start, heartbeat.serving()))
     store_starts(std::nullopt, turn);
   record_clock(from, heartbeat, turn);

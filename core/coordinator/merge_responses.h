@@ -13,8 +13,7 @@
 //
 // One case goes undetected: an element was added and removed, and one owner has seen both while
 // another has seen neither. Both then report the element as absent. `exact_absence` detects this
-// for explicitly requested entries by comparing the clocks, which differ more often than the
-// entries.
+// for explicitly requested entries by comparing the clocks, at the cost of more write-backs.
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 

@@ -371,12 +371,12 @@ Shard& Shard::operator=(const Shard& other) { return *this = Shard(other); }
 
 absl::Status Shard::start(Env& env) {
   Impl& s = *impl_;
-  absl::StatusOr<StartState> started = start_node(s.index, *s.options, env);
+  absl::StatusOr<StartupState> started = start_node(s.index, *s.options, env);
   if (!started.ok()) return started.status();
   s.start_state = *std::move(started);
   s.options.edit().column_families = s.start_state.column_families;
   s.configuration = s.start_state.configuration;
-  s.endpoints = s.start_state.peer_starts.endpoints();
+  s.endpoints = s.start_state.peer_processes.endpoints();
   s.coordinator = Cow(coordinator::Coordinator(s.index, env.random.next()));
   Call(s, env).update_peers();
   if (s.index == 0) {

@@ -37,7 +37,7 @@ struct Shard::Impl {
 
   uint16_t index;
   Cow<NodeOptions> options;
-  StartState start_state;
+  StartupState start_state;
   std::shared_ptr<const Configuration> configuration;
   std::optional<Cow<cluster::Membership>> membership;
   Cow<coordinator::Coordinator> coordinator;

@@ -13,7 +13,7 @@
 
 namespace vordb {
 
-void VnodeSet::reset(const StartState& start_state) {
+void VnodeSet::reset(const StartupState& start_state) {
   unflushed_vnodes.clear();
   vnodes_.clear();
   last_generations_.clear();

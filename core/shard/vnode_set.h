@@ -18,14 +18,14 @@
 
 namespace vordb {
 
-struct StartState;
+struct StartupState;
 
 class VnodeSet {
  public:
   VnodeSet(uint16_t shard, uint32_t ring_size) : shard_(shard), vnodes_(ring_size) {}
 
   // Sets this node's identity and discards the vnodes of any earlier one.
-  void reset(const StartState& start_state);
+  void reset(const StartupState& start_state);
   // Recovers this shard's vnodes from disk, during startup only. `hlc_bound` is the stored HLC
   // upper bound. Returns DataLoss for a corrupt record, or the error of a failed read.
   absl::Status recover(Hlc hlc_bound, vnode::Turn& turn);

@@ -41,7 +41,7 @@ class ClientHost {
   virtual uint64_t next_call_id() = 0;
   virtual Step step() const = 0;
   virtual const uint64_t& now_us() const = 0;
-  // Returns `low_ms` for a call that begins now, and `high_ms` for a call that ends now.
+  // Returns the current clock bounds. Use `low_ms` when a call begins and `high_ms` when it ends.
   virtual ClockBounds clock_bounds() const = 0;
   // Returns the total number of wall-clock steps on all nodes.
   virtual uint32_t clock_steps() const = 0;

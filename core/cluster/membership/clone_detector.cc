@@ -5,7 +5,7 @@
 
 #include "core/cluster/config/quorum.h"
 #include "core/cluster/consensus/paxos.h"
-#include "core/cluster/membership/start_tracker.h"
+#include "core/cluster/membership/peer_process_tracker.h"
 
 namespace vordb::cluster {
 
@@ -20,7 +20,7 @@ bool is_fresh(const CloneDetector::PeerReport& report, uint64_t now_us, const Ti
   return report.received_us != 0 && now_us < report.received_us + 2 * timeouts.unresponsive_us;
 }
 
-bool conflicts_with(const CloneDetector::PeerReport& report, const StartHistory& history) {
+bool conflicts_with(const CloneDetector::PeerReport& report, const ProcessHistory& history) {
   return report.accepted_id != history.current.id && !descends_from(history, report.last_serving);
 }
 

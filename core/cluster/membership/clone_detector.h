@@ -1,6 +1,6 @@
 // Clone detection: decides whether this process may serve requests, or its disk is a stale clone,
 // such as a restored backup or a copy of a running machine (C24). The decision is based on the
-// other members' reports of which process of this node they accept (see StartTracker).
+// other members' reports of which process of this node they accept (see PeerProcessTracker).
 //
 // A restarted process serves once all other members accept it. Members that respond to no handshake
 // within the timeout are skipped, even if their heartbeats arrive. The process votes only after a
@@ -22,7 +22,7 @@
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/cluster/config/configuration.h"
-#include "core/cluster/membership/start_history.h"
+#include "core/cluster/membership/process_history.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::cluster {
@@ -36,13 +36,13 @@ struct Timeouts {
 class CloneDetector {
  public:
   // `hlc_bound_ms`: an upper bound of all timestamps that the node issued in earlier processes.
-  CloneDetector(const StartHistory& history, ServiceLevel service, uint64_t hlc_bound_ms)
+  CloneDetector(const ProcessHistory& history, ServiceLevel service, uint64_t hlc_bound_ms)
       : history_(history),
         service_(service),
         has_majority_(!is_waiting_to_serve(service)),
         hlc_bound_ms_(hlc_bound_ms) {}
 
-  const StartHistory& history() const { return history_; }
+  const ProcessHistory& history() const { return history_; }
   ServiceLevel service() const { return service_; }
   bool is_serving() const { return !is_waiting_to_serve(service_) && !has_no_vnodes(service_); }
   // Whether a majority of the acceptors has accepted this process. Never reverts to false.
@@ -92,7 +92,7 @@ class CloneDetector {
   // it saw serving.
   struct PeerReport {
     uint64_t accepted_id = 0;
-    StartPoint last_serving;
+    ProcessRecord last_serving;
     std::string serving_address;
     uint64_t received_us = 0;
     VORDB_FIELDS(PeerReport, accepted_id, last_serving, serving_address, received_us)
@@ -130,7 +130,7 @@ class CloneDetector {
     PeerReport report;
     VORDB_FIELDS(Peer, responded_us, accepted_us, report)
   };
-  StartHistory history_;
+  ProcessHistory history_;
   ServiceLevel service_;
   bool has_majority_;
   uint64_t hlc_bound_ms_;

@@ -8,13 +8,13 @@ using Action = CloneDetector::Action;
 using Verdict = CloneDetector::Verdict;
 
 const Timeouts kLimits{.heartbeat_us = 10, .unresponsive_us = 50, .wait_us = 90};
-const StartHistory kHistory{.current = {22, 4, 91}, .last_serving = {11, 3, 90}};
+const ProcessHistory kHistory{.current = {22, 4, 91}, .last_serving = {11, 3, 90}};
 constexpr uint64_t kHlcBoundMs = 1000;
 const CloneDetector::PeerReport kConflictingReport{
     .accepted_id = 33, .last_serving = {33, 4, 95}, .serving_address = "h:1"};
 
 struct Fixture {
-  explicit Fixture(NodeNumber count, const StartHistory& history = kHistory)
+  explicit Fixture(NodeNumber count, const ProcessHistory& history = kHistory)
       : clone_detector(history, ServiceLevel::kStarting, kHlcBoundMs) {
     for (NodeNumber node = 1; node <= count; ++node) {
       Member member;

@@ -30,12 +30,12 @@ absl::Status read_record(Env& env, const std::string& key, google::protobuf::Mes
 }
 
 // Loads the start history of this disk and the accepted starts of the other members.
-absl::Status read_starts(Env& env, const pb::NodeRecord& node, StartState* state) {
+absl::Status read_starts(Env& env, const pb::NodeRecord& node, StartupState* state) {
   const uint64_t position = env.disk.position();
   pb::StartsRecord record;
   absl::Status status = read_record(env, vnode::start_history_key(), &record);
   if (!status.ok() && !absl::IsNotFound(status)) return status;
-  state->peer_starts = cluster::StartTracker(record);
+  state->peer_processes = cluster::PeerProcessTracker(record);
   state->history.current = {record.start_id(), node.boot(), position};
   if (record.boot() != node.boot()) {
     // The previous version did not write this record, so assume that its start served.
@@ -48,11 +48,11 @@ absl::Status read_starts(Env& env, const pb::NodeRecord& node, StartState* state
   return absl::OkStatus();
 }
 
-absl::Status write_node(Env& env, const pb::NodeRecord& node, const StartState& state,
+absl::Status write_node(Env& env, const pb::NodeRecord& node, const StartupState& state,
                         const Configuration* initial) {
   Batch batch;
   put_node(node, &batch);
-  put_starts(state.history, state.peer_starts, &batch);
+  put_process_history(state.history, state.peer_processes, &batch);
   if (initial) put_configuration(*initial, &batch);
   return env.disk.commit_at_start(batch);
 }
@@ -74,14 +74,14 @@ void assign_disk_id(Env& env, pb::NodeRecord* node) {
   node->set_nonce(cluster::nonce_of(node->disk_id()));
 }
 
-void begin_start(uint64_t boot, Env& env, StartState* state) {
+void begin_start(uint64_t boot, Env& env, StartupState* state) {
   state->history.current.id = env.random.next() | 1;
   state->history.current.boot = boot;
 }
 
 // Initializes an empty disk.
 absl::Status initialize_disk(const NodeOptions& options, Env& env, pb::NodeRecord* node,
-                             StartState* state) {
+                             StartupState* state) {
   *node = node_record(options, 1, 0);
   begin_start(1, env, state);
   if (!options.initial_members.empty() || !options.seed_nodes.empty()) {
@@ -111,7 +111,7 @@ absl::Status check_identity(const NodeOptions& options, const pb::NodeRecord& no
   return absl::OkStatus();
 }
 
-absl::Status read_configuration(Env& env, StartState* state) {
+absl::Status read_configuration(Env& env, StartupState* state) {
   pb::Configuration record;
   absl::Status status = read_record(env, vnode::configuration_record_key(), &record);
   if (absl::IsNotFound(status) && state->node == 0) {
@@ -130,7 +130,7 @@ absl::Status read_configuration(Env& env, StartState* state) {
 }
 
 // A leaving or removed member need not support newly enabled features.
-absl::Status check_features(const NodeOptions& options, const StartState& state) {
+absl::Status check_features(const NodeOptions& options, const StartupState& state) {
   const Member* own = state.configuration->member(state.node);
   if (!own || own->status == MemberStatus::kLeaving || own->status == MemberStatus::kRemoved) {
     return absl::OkStatus();
@@ -151,7 +151,7 @@ void warn_if_initial_members_differ(const std::vector<Seed>& listed, const pb::N
                     "bootstrapped with this list");
 }
 
-absl::Status read_bootstrap_record(const pb::NodeRecord& node, StartState* state) {
+absl::Status read_bootstrap_record(const pb::NodeRecord& node, StartupState* state) {
   state->bootstrap.disk_id = node.disk_id();
   state->bootstrap.leader_disk_id = node.leader_disk_id();
   if (!node.has_bootstrap_entry()) return absl::OkStatus();
@@ -161,7 +161,7 @@ absl::Status read_bootstrap_record(const pb::NodeRecord& node, StartState* state
   return absl::OkStatus();
 }
 
-absl::Status read_votes(Env& env, StartState* state) {
+absl::Status read_votes(Env& env, StartupState* state) {
   pb::AcceptorRecord record;
   absl::Status status = read_record(env, vnode::acceptor_record_key(), &record);
   if (absl::IsNotFound(status)) return absl::OkStatus();
@@ -172,7 +172,7 @@ absl::Status read_votes(Env& env, StartState* state) {
   return absl::OkStatus();
 }
 
-absl::Status read_hlc_upper_bound(Env& env, StartState* state) {
+absl::Status read_hlc_upper_bound(Env& env, StartupState* state) {
   if (has_no_vnodes(state->service)) return absl::OkStatus();
   const ReadResult rows = env.disk.read_at_start(vnode::read_hlc_upper_bounds());
   if (!rows.status.ok()) return rows.status;
@@ -180,7 +180,7 @@ absl::Status read_hlc_upper_bound(Env& env, StartState* state) {
 }
 
 // Ignores a record that this disk wrote under a previous member number.
-absl::Status read_corruption_flag(Env& env, StartState* state) {
+absl::Status read_corruption_flag(Env& env, StartupState* state) {
   pb::CorruptionRecord record;
   absl::Status status = read_record(env, vnode::corruption_record_key(), &record);
   if (absl::IsNotFound(status)) return absl::OkStatus();
@@ -195,15 +195,15 @@ void put_node(const pb::NodeRecord& node, Batch* batch) {
   batch->put(kMetaFamily, key, encode_record(key, node));
 }
 
-void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& peer_starts,
-                Batch* batch) {
+void put_process_history(const cluster::ProcessHistory& history,
+                         const cluster::PeerProcessTracker& peer_processes, Batch* batch) {
   const std::string key = vnode::start_history_key();
   pb::StartsRecord record;
   record.set_boot(history.current.boot);
   record.set_start_id(history.current.id);
   cluster::to_pb(history.last_serving, record.mutable_last_serving());
   record.set_serving(history.last_serving.id == history.current.id);
-  peer_starts.add_to(record);
+  peer_processes.add_to(record);
   batch->put(kMetaFamily, key, encode_record(key, record));
 }
 
@@ -225,7 +225,7 @@ pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t n
   return node;
 }
 
-absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options, Env& env) {
+absl::StatusOr<StartupState> start_node(uint16_t shard, const NodeOptions& options, Env& env) {
   std::vector<Seed> listed;
   if (!options.initial_members.empty()) {
     absl::StatusOr<std::vector<Seed>> members = cluster::parse_initial_members(options);
@@ -235,7 +235,7 @@ absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options
     }
     listed = *std::move(members);
   }
-  StartState state;
+  StartupState state;
   pb::NodeRecord node;
   absl::Status status = read_record(env, vnode::node_record_key(), &node);
   if (absl::IsNotFound(status) && shard == 0) {
@@ -270,7 +270,7 @@ absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options
   if (shard != 0 || state.node == 0 || state.service != ServiceLevel::kFull) return state;
   state.history.last_serving = state.history.current;
   Batch batch;
-  put_starts(state.history, state.peer_starts, &batch);
+  put_process_history(state.history, state.peer_processes, &batch);
   if (status = env.disk.commit_at_start(batch); !status.ok()) return status;
   return state;
 }

@@ -11,8 +11,8 @@
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/consensus/ballot.h"
 #include "core/cluster/membership/bootstrap.h"
-#include "core/cluster/membership/start_history.h"
-#include "core/cluster/membership/start_tracker.h"
+#include "core/cluster/membership/peer_process_tracker.h"
+#include "core/cluster/membership/process_history.h"
 #include "core/crdt/hlc.h"
 #include "core/env/batch.h"
 #include "core/env/env.h"
@@ -20,21 +20,21 @@
 
 namespace vordb {
 
-struct StartState {
+struct StartupState {
   // Has epoch 0 if the node is not in a cluster yet; `node` and `incarnation` are then 0 too.
   std::shared_ptr<const Configuration> configuration;
   NodeNumber node = 0;
   uint64_t incarnation = 0;
-  cluster::StartHistory history;
-  cluster::StartTracker peer_starts;  // the accepted process of each other member
-  uint64_t nonce = 0;                 // identifies this disk in join requests
+  cluster::ProcessHistory history;
+  cluster::PeerProcessTracker peer_processes;  // each peer's process that passed the clone check
+  uint64_t nonce = 0;                          // identifies this disk in join requests
   uint16_t column_families = 0;
   ServiceLevel service = ServiceLevel::kFull;  // initial service level
   Hlc hlc_upper_bound;                         // above all timestamps of earlier processes
   bool has_corruption = false;                 // corruption was recorded: the node must rebuild
   cluster::AcceptorState votes;
   cluster::BootstrapRecord bootstrap;  // empty unless started with initial_members or seed_nodes
-  VORDB_FIELDS(StartState, configuration, node, incarnation, history, peer_starts, nonce,
+  VORDB_FIELDS(StartupState, configuration, node, incarnation, history, peer_processes, nonce,
                column_families, service, hlc_upper_bound, has_corruption, votes, bootstrap)
 };
 
@@ -43,10 +43,11 @@ pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t n
 
 // The put_ functions add a record to `batch`.
 void put_node(const pb::NodeRecord& node, Batch* batch);
-// Records the processes that ran on this disk and the accepted process of each other member. The
-// current process is marked as serving if it is also `history.last_serving`.
-void put_starts(const cluster::StartHistory& history, const cluster::StartTracker& peer_starts,
-                Batch* batch);
+// Records the processes that ran on this disk and, for each peer, the process that was verified not
+// to run on a stale clone. The current process is marked as serving if it is also
+// `history.last_serving`.
+void put_process_history(const cluster::ProcessHistory& history,
+                         const cluster::PeerProcessTracker& peer_processes, Batch* batch);
 void put_configuration(const Configuration& configuration, Batch* batch);
 
 // Loads the state for one shard. On an empty disk, shard 0 creates a single-node cluster, unless
@@ -55,6 +56,6 @@ void put_configuration(const Configuration& configuration, Batch* batch);
 //
 // Returns FailedPrecondition if initial_members is invalid, or if the disk belongs to another node,
 // ring size or version, and DataLoss if a record is corrupt. Disk errors are passed on.
-absl::StatusOr<StartState> start_node(uint16_t shard, const NodeOptions& options, Env& env);
+absl::StatusOr<StartupState> start_node(uint16_t shard, const NodeOptions& options, Env& env);
 
 }  // namespace vordb

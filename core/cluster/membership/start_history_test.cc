@@ -1,10 +1,10 @@
-#include "core/cluster/membership/start_history.h"
+#include "core/cluster/membership/process_history.h"
 
 #include <doctest/doctest.h>
 
 namespace vordb::cluster {
 
-const StartPoint kLastServing{.id = 11, .boot = 3, .position = 90};
+const ProcessRecord kLastServing{.id = 11, .boot = 3, .position = 90};
 
 TEST_CASE("start history: a disk descends from a start only if it has all reported writes") {
   CHECK(descends_from({{22, 4, 91}, {11, 3, 90}}, kLastServing));

@@ -126,7 +126,7 @@ TEST_CASE("features: a member that lacks an enabled feature fails to start") {
   harness::MembershipHarness::Node& node = *harness.nodes[1];
   node.options.features = kSome;
   Env env{*node.node_env, *node.node_env, *node.node_env, *node.node_env, *node.node_env};
-  const absl::StatusOr<StartState> started = start_node(0, node.options, env);
+  const absl::StatusOr<StartupState> started = start_node(0, node.options, env);
   CHECK(started.status().message() ==
         "the cluster has enabled later, which this node's version does not support; upgrade VorDB");
 }

@@ -180,14 +180,14 @@ class MembershipHarness {
     Node& node = *nodes[index];
     NodeEnv& node_env = *node.node_env;
     Env env{node_env, node_env, node_env, node_env, node_env};
-    const absl::StatusOr<StartState> started = start_node(0, node.options, env);
+    const absl::StatusOr<StartupState> started = start_node(0, node.options, env);
     INFO(started.status().message());
     REQUIRE(started.ok());
     node.configuration = started->configuration;
     node.number = started->node;
     node.is_paused = started->service != ServiceLevel::kFull;
     node.start_id = started->history.current.id;
-    node.endpoints = started->peer_starts.endpoints();
+    node.endpoints = started->peer_processes.endpoints();
     node.suspected_nodes.clear();
     node.membership.emplace(*started, node.options);
     check_chosen(*node.configuration);

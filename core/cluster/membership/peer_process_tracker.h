@@ -14,24 +14,24 @@
 #include "core/api/addressing.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
-#include "core/cluster/membership/start_history.h"
+#include "core/cluster/membership/process_history.h"
 #include "proto/storage.pb.h"
 
 namespace vordb::cluster {
 
-struct AcceptedStart {
+struct AcceptedProcess {
   uint64_t id = 0;  // random start ID
   std::string address;
-  StartPoint last_serving;  // last process seen serving
+  ProcessRecord last_serving;  // last process seen serving
   std::string serving_address;
   bool has_ended = false;
-  VORDB_FIELDS(AcceptedStart, id, address, last_serving, serving_address, has_ended)
+  VORDB_FIELDS(AcceptedProcess, id, address, last_serving, serving_address, has_ended)
 };
 
-class StartTracker {
+class PeerProcessTracker {
  public:
-  StartTracker() = default;
-  explicit StartTracker(const pb::StartsRecord& record);
+  PeerProcessTracker() = default;
+  explicit PeerProcessTracker(const pb::StartsRecord& record);
   // Serializes the state that must be durable before a member is notified of its acceptance.
   void add_to(pb::StartsRecord& record) const;
 
@@ -39,12 +39,12 @@ class StartTracker {
   // known, or if `start_id` is 0 (a version without start IDs).
   bool accepts(NodeNumber node, uint64_t start_id) const;
   // Returns null if no process of the member is known.
-  const AcceptedStart* find(NodeNumber node) const;
+  const AcceptedProcess* find(NodeNumber node) const;
   std::map<NodeNumber, MemberEndpoint> endpoints() const;
 
   struct Candidate {
     NodeNumber node = 0;
-    StartHistory history;
+    ProcessHistory history;
     std::string address;
     bool is_serving = false;
     bool is_accepted_unresponsive = false;  // the accepted process has sent nothing recently
@@ -56,17 +56,17 @@ class StartTracker {
   Verdict consider(const Candidate& candidate);
   // Records a heartbeat of the accepted process. Returns true if the process is seen serving for
   // the first time.
-  bool record_heartbeat(NodeNumber node, const StartPoint& start, bool is_serving);
+  bool record_heartbeat(NodeNumber node, const ProcessRecord& start, bool is_serving);
   // Records that a process has identified its disk as a clone. If that process was accepted,
   // reverts to the last process seen serving and returns true.
   bool record_clone(NodeNumber node, uint64_t start_id);
 
  private:
-  std::map<NodeNumber, AcceptedStart> starts_;
-  VORDB_FIELDS(StartTracker, starts_)
+  std::map<NodeNumber, AcceptedProcess> starts_;
+  VORDB_FIELDS(PeerProcessTracker, starts_)
 };
 
-StartPoint from_pb(const pb::StartPoint& point);
-void to_pb(const StartPoint& from, pb::StartPoint* to);
+ProcessRecord from_pb(const pb::ProcessRecord& point);
+void to_pb(const ProcessRecord& from, pb::ProcessRecord* to);
 
 }  // namespace vordb::cluster

@@ -1,27 +1,27 @@
-#include "core/cluster/membership/start_tracker.h"
+#include "core/cluster/membership/peer_process_tracker.h"
 
 #include <algorithm>
 
 namespace vordb::cluster {
 
-StartPoint from_pb(const pb::StartPoint& point) {
+ProcessRecord from_pb(const pb::ProcessRecord& point) {
   return {point.start_id(), point.boot(), point.position()};
 }
 
-void to_pb(const StartPoint& from, pb::StartPoint* to) {
+void to_pb(const ProcessRecord& from, pb::ProcessRecord* to) {
   to->set_start_id(from.id);
   to->set_boot(from.boot);
   to->set_position(from.position);
 }
 
-StartTracker::StartTracker(const pb::StartsRecord& record) {
+PeerProcessTracker::PeerProcessTracker(const pb::StartsRecord& record) {
   for (const pb::KnownStart& known : record.members()) {
     starts_[known.node()] = {known.start_id(), known.address(), from_pb(known.last_serving()),
                              known.serving_address(), false};
   }
 }
 
-void StartTracker::add_to(pb::StartsRecord& record) const {
+void PeerProcessTracker::add_to(pb::StartsRecord& record) const {
   for (const auto& [node, start] : starts_) {
     pb::KnownStart* known = record.add_members();
     known->set_node(node);
@@ -32,29 +32,29 @@ void StartTracker::add_to(pb::StartsRecord& record) const {
   }
 }
 
-const AcceptedStart* StartTracker::find(NodeNumber node) const {
+const AcceptedProcess* PeerProcessTracker::find(NodeNumber node) const {
   const auto at = starts_.find(node);
   return at == starts_.end() ? nullptr : &at->second;
 }
 
-std::map<NodeNumber, MemberEndpoint> StartTracker::endpoints() const {
+std::map<NodeNumber, MemberEndpoint> PeerProcessTracker::endpoints() const {
   std::map<NodeNumber, MemberEndpoint> endpoints;
   for (const auto& [node, start] : starts_) endpoints[node] = {start.id, start.address};
   return endpoints;
 }
 
-bool StartTracker::accepts(NodeNumber node, uint64_t start_id) const {
-  const AcceptedStart* accepted = find(node);
+bool PeerProcessTracker::accepts(NodeNumber node, uint64_t start_id) const {
+  const AcceptedProcess* accepted = find(node);
   return start_id == 0 || !accepted || accepted->id == start_id;
 }
 
-StartTracker::Verdict StartTracker::consider(const Candidate& candidate) {
+PeerProcessTracker::Verdict PeerProcessTracker::consider(const Candidate& candidate) {
   for (auto& [node, start] : starts_) {
     if (start.address == candidate.address && start.id != candidate.history.current.id)
       start.has_ended = true;
   }
   const auto [at, is_first] = starts_.try_emplace(candidate.node);
-  AcceptedStart& accepted = at->second;
+  AcceptedProcess& accepted = at->second;
   const bool is_accepted = accepted.id == candidate.history.current.id;
   if (!is_accepted && !is_first) {
     const bool has_ended = accepted.has_ended || candidate.is_accepted_unresponsive;
@@ -70,10 +70,11 @@ StartTracker::Verdict StartTracker::consider(const Candidate& candidate) {
   return changed || newly_serving ? Verdict::kUpdated : Verdict::kUnchanged;
 }
 
-bool StartTracker::record_heartbeat(NodeNumber node, const StartPoint& start, bool is_serving) {
+bool PeerProcessTracker::record_heartbeat(NodeNumber node, const ProcessRecord& start,
+                                          bool is_serving) {
   const auto at = starts_.find(node);
   if (!is_serving || at == starts_.end() || at->second.id != start.id) return false;
-  AcceptedStart& accepted = at->second;
+  AcceptedProcess& accepted = at->second;
   const bool is_new = accepted.last_serving.id != start.id;
   const uint64_t before = is_new ? 0 : accepted.last_serving.position;
   accepted.last_serving = start;
@@ -82,10 +83,10 @@ bool StartTracker::record_heartbeat(NodeNumber node, const StartPoint& start, bo
   return is_new;
 }
 
-bool StartTracker::record_clone(NodeNumber node, uint64_t start_id) {
+bool PeerProcessTracker::record_clone(NodeNumber node, uint64_t start_id) {
   const auto at = starts_.find(node);
   if (at == starts_.end() || at->second.id != start_id) return false;
-  AcceptedStart& accepted = at->second;
+  AcceptedProcess& accepted = at->second;
   if (accepted.last_serving.id == 0) {
     starts_.erase(at);
     return true;

@@ -1,0 +1,41 @@
+// The history of the processes that ran on a disk, used to tell a disk from a stale clone of it
+// (C24). Every process gets a random start ID. A clone lacks the Paxos promises and the writes that
+// the original made after it was copied, which other members detect by comparing its history with
+// the last process that they saw serving.
+//
+// Only processes that served requests are compared. A process that never served has made no Paxos
+// promises, and counting its boot number would misidentify a healthy disk as a clone. Rule numbers
+// refer to docs/internals/membership.md.
+#pragma once
+
+#include <cstdint>
+
+#include "core/base/fields.h"
+
+namespace vordb::cluster {
+
+// Identifies a process and the write position of its disk.
+struct ProcessRecord {
+  uint64_t id = 0;        // random start ID; 0: none, or a version without start IDs
+  uint64_t boot = 0;      // incremented durably whenever a process starts
+  uint64_t position = 0;  // highest known Disk::position()
+  bool operator==(const ProcessRecord&) const = default;
+  VORDB_FIELDS(ProcessRecord, id, boot, position)
+};
+
+struct ProcessHistory {
+  ProcessRecord current;
+  ProcessRecord last_serving;  // last process that served, with its final position
+  VORDB_FIELDS(ProcessHistory, current, last_serving)
+};
+
+// Returns true if the disk with this history is at least as recent as the state in which a peer
+// last saw it serving.
+inline bool descends_from(const ProcessHistory& history, const ProcessRecord& seen_by_peer) {
+  if (seen_by_peer.id == 0 || history.current.id == seen_by_peer.id) return true;
+  if (history.last_serving.id == seen_by_peer.id)
+    return history.last_serving.position >= seen_by_peer.position;
+  return history.last_serving.boot > seen_by_peer.boot;
+}
+
+}  // namespace vordb::cluster
