@@ -23,10 +23,10 @@ struct StatMetric {
   double per_unit = 1;  // units of the field per unit of the metric
 };
 constexpr StatMetric kStatMetrics[] = {
-    {&ShardStats::cache_hits, "vordb_cache_hit_total", "Reads served from the key cache.",
-     MetricType::Counter},
-    {&ShardStats::cache_misses, "vordb_cache_miss_total", "Reads that missed the key cache.",
-     MetricType::Counter},
+    {&ShardStats::cache_hits, "vordb_cache_hit_total",
+     "Key cache hits, including lookups by writes.", MetricType::Counter},
+    {&ShardStats::cache_misses, "vordb_cache_miss_total",
+     "Key cache misses, including lookups by writes.", MetricType::Counter},
     {&ShardStats::cache_bytes, "vordb_cache_bytes",
      "Bytes in the in-memory key caches of all shards.", MetricType::Gauge},
     {&ShardStats::keys_purged, "vordb_keys_purged_total",
