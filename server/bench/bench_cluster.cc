@@ -143,7 +143,8 @@ class ClusterBench {
     if (absl::Status status = await_replication(nodes_); !status.ok()) return status;
     const absl::StatusOr<double> after = fetch_metric_sum(nodes_, "vordb_peer_bytes_sent_total");
     if (!after.ok()) return after.status();
-    const double replica_writes = double(kTrafficWrites) * double(nodes_.size() - 1);
+    const double replica_writes =
+        double(kTrafficWrites) * double(std::min<size_t>(nodes_.size(), 3) - 1);  // N=3
     bytes_per_replica_ = (*after - *before) / replica_writes;
     report_stat("peer traffic per 100 B write and replica", bytes_per_replica_, "B",
                 fmt::format("< {:.0f}", 2.5 * double(bench_key(kTrafficKeys).size() + 100)));
