@@ -237,7 +237,12 @@ Search* search = nullptr;
 Verdict prove(const std::function<bool()>& law) {
   Search current;
   search = &current;
-  return current.prove(law);
+  Verdict verdict = current.prove(law);
+  if (verdict.holds && verdict.paths == 0) {
+    verdict.holds = false;
+    verdict.counterexample = "no input satisfies the assumptions, so the law proves nothing\n";
+  }
+  return verdict;
 }
 
 Term any_number(int bits) { return search->any(bits); }

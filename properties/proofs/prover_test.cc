@@ -101,7 +101,7 @@ TEST_CASE("prover: paths that contradict an assumption are discarded") {
     proofs::assume_less(a.term(), a.term());
     return false;
   });
-  CHECK(vacuous.holds);
+  CHECK_FALSE(vacuous.holds);
   CHECK(vacuous.paths == 0);
 }
 
