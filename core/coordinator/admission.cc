@@ -50,15 +50,16 @@ void ConcurrencyLimit::record_success(uint64_t latency_us, bool is_uncontended, 
   ++samples_;
 }
 
-void ConcurrencyLimit::adjust(size_t max, bool has_waiters, uint64_t now_us) {
+void ConcurrencyLimit::adjust(size_t max, size_t demand, uint64_t now_us) {
   if (samples_ == 0) return;
   const uint64_t latency_us = std::exchange(latency_sum_us_, 0) / std::exchange(samples_, 0);
   const uint64_t target_us = std::max(kMinTargetUs, 2 * base_latency_us_);
   const size_t limit = value(max);
   if (latency_us <= target_us) {
     limit_ = limit + limit / 8 + 1;
-  } else if (has_waiters) {
-    limit_ = std::max<size_t>(kMin, limit * target_us / latency_us);
+  } else if (demand > kMin) {
+    // Expensive requests can overload a node before the limit is reached.
+    limit_ = std::max<size_t>(kMin, std::min(limit, demand) * target_us / latency_us);
     last_decrease_us_ = now_us;
   }
 }

@@ -109,6 +109,24 @@ TEST_CASE("admission: requests that wait for an unreachable replica do not block
   CHECK(harness.count<KeyMutation>() == (responds ? 0 : 1));
 }
 
+TEST_CASE("admission: slow requests lower the limit even if it has not been reached") {
+  const auto admitted_after = [](int in_flight) {
+    Harness harness(512);
+    for (int i = 0; i < in_flight; ++i) harness.put(uint64_t(i) + 1);
+    harness.advance_ms(1000);
+    // The first requests were uncontended, so their latency would count as the baseline.
+    std::vector<KeyMutation> mutations;
+    while (harness.count<KeyMutation>() > 0) mutations.push_back(harness.take<KeyMutation>(1));
+    for (size_t i = 0; i < 4; ++i)
+      harness.deliver(harness.mutation_reply(mutations[mutations.size() - 1 - i], 1));
+    harness.advance_ms(50);
+    for (int i = 0; i < 100; ++i) harness.put(uint64_t(i) + 1000);
+    return harness.count<KeyMutation>();
+  };
+  CHECK(admitted_after(300) == 0);
+  CHECK(admitted_after(8) == 100);  // too few to be the cause of the latency
+}
+
 TEST_CASE("concurrency limit: it follows the capacity, not the distance to the replicas") {
   // Runs a saturated server for 20 s, and returns the final limit.
   const auto run = [](uint64_t round_trip_us, uint64_t service_us) {
@@ -120,7 +138,7 @@ TEST_CASE("concurrency limit: it follows the capacity, not the distance to the r
         limit.record_success(std::max(round_trip_us, in_flight * service_us),
                              in_flight <= ConcurrencyLimit::kMin, now_us);
       }
-      limit.adjust(kMax, true, now_us);
+      limit.adjust(kMax, 2 * kMax, now_us);
     }
     return limit.value(kMax);
   };

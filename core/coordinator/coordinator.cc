@@ -390,7 +390,8 @@ void Coordinator::tick(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   std::erase_if(avoid_local_until_us_, [&](const auto& row) { return row.second <= now_us; });
   retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);
-  load_.limit.adjust(turn.options.max_requests_in_flight, !admission_.empty(), now_us);
+  load_.limit.adjust(turn.options.max_requests_in_flight,
+                     pending_ops_.size() - stuck_count_ + admission_.size(), now_us);
   concurrency_limit_ = load_.limit.value(turn.options.max_requests_in_flight);
   if (!admission_.empty()) {
     load_.overloaded_until_us = now_us + turn.options.write_quorum_timeout_ms * 1000;
