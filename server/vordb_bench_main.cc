@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <cmath>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <iostream>
 #include <map>
@@ -75,15 +77,25 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
       ->check(CLI::Range(10, 100000000))
       ->capture_default_str();
   std::map<std::string, BucketType> types_by_name;
-  for (const BucketTypeRow& row : kBucketTypes) types_by_name[row.name] = row.type;
-  app.add_option("--type", spec.type, "Use this data type: lww, orswot or pn_counter")
-      ->transform(CLI::CheckedTransformer(types_by_name))
+  std::vector<std::string> type_names;
+  for (const BucketTypeRow& row : kBucketTypes) {
+    types_by_name[row.name] = row.type;
+    type_names.emplace_back(row.name);
+  }
+  app.add_option_function<std::string>(
+         "--type",
+         [&spec, types_by_name](const std::string& name) { spec.type = types_by_name.at(name); },
+         "Use this data type")
+      ->check(CLI::IsMember(type_names))
       ->type_name("");
   app.add_option("--bucket", spec.bucket, "Use this bucket instead of the type's default bucket");
   app.add_option("--seconds", spec.seconds,
                  "Set the duration of each measurement in seconds; default: 5 (8 for `report`, "
                  "1200 for `soak`)")
-      ->check(CLI::Range(0.01, 86400.0));
+      ->check(CLI::Range(0.01, 86400.0))
+      ->check([](const std::string& text) {  // NaN passes every range check
+        return std::isnan(std::strtod(text.c_str(), nullptr)) ? text + " is not a number" : "";
+      });
   app.add_option("--operations", spec.operations,
                  "Stop each measurement after this many requests; 0 = no limit")
       ->excludes("--rate")
