@@ -262,7 +262,8 @@ const Setting kTable[] = {
      .member = &S::tcp_max_message_size_mb,
      .min = 1,
      .max = 64,
-     .description = "Maximum size of a binary protocol frame and of any response, in MiB."},
+     .description = "Maximum size of a binary protocol frame, and of the data in an HTTP response "
+                    "before JSON encoding, in MiB."},
     {.name = "idle_timeout_ms",
      .group = "Limits",
      .member = &S::idle_timeout_ms,
