@@ -34,6 +34,21 @@ struct Arguments {
   bool json = false;
 };
 
+void declare_type_option(CLI::App& app, LoadSpec& spec) {
+  std::map<std::string, BucketType> types_by_name;
+  std::vector<std::string> type_names;
+  for (const BucketTypeRow& row : kBucketTypes) {
+    types_by_name[row.name] = row.type;
+    type_names.emplace_back(row.name);
+  }
+  app.add_option_function<std::string>(
+         "--type",
+         [&spec, types_by_name](const std::string& name) { spec.type = types_by_name.at(name); },
+         "Use this data type")
+      ->check(CLI::IsMember(type_names))
+      ->type_name("");
+}
+
 void declare_load_options(CLI::App& app, Arguments& arguments) {
   LoadSpec& spec = arguments.options.spec;
   app.add_option("--clients", spec.clients, "Open this many connections")
@@ -76,18 +91,7 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
                  "Limit the set size in the `sets` benchmark")
       ->check(CLI::Range(10, 100000000))
       ->capture_default_str();
-  std::map<std::string, BucketType> types_by_name;
-  std::vector<std::string> type_names;
-  for (const BucketTypeRow& row : kBucketTypes) {
-    types_by_name[row.name] = row.type;
-    type_names.emplace_back(row.name);
-  }
-  app.add_option_function<std::string>(
-         "--type",
-         [&spec, types_by_name](const std::string& name) { spec.type = types_by_name.at(name); },
-         "Use this data type")
-      ->check(CLI::IsMember(type_names))
-      ->type_name("");
+  declare_type_option(app, spec);
   app.add_option("--bucket", spec.bucket, "Use this bucket instead of the type's default bucket");
   app.add_option("--seconds", spec.seconds,
                  "Set the duration of each measurement in seconds; default: 5 (8 for `report`, "
