@@ -47,16 +47,17 @@ TEST_CASE("compiled laws: a source that violates a law does not compile" *
     const char* expected_error;
   };
   const Case cases[] = {
-      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "2 * some > all",
-       "2 * some >= all", "two majorities of one group share no member"},
+      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h",
+       "2 * subset_size > group_size", "2 * subset_size >= group_size",
+       "two majorities of one group share no member"},
       {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "w + r > n", "w + r >= n",
        "quorums_overlap() is wrong"},
       {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "n - quorum + 1",
        "n - quorum", "min_to_overlap() is too small"},
-      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "2 * some > all",
-       "2 * some > all + 1", "is_majority() rejects"},
-      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "all / 2 + 1",
-       "(all + 1) / 2", "smallest_majority() is too small"},
+      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h",
+       "2 * subset_size > group_size", "2 * subset_size > group_size + 1", "is_majority() rejects"},
+      {"core/cluster/config/quorum.h", "core/cluster/config/quorum.h", "group_size / 2 + 1",
+       "(group_size + 1) / 2", "smallest_majority() is too small"},
       {"core/crdt/hlc.cc", "core/crdt/hlc.h", "return extrapolated > wall ?", "return true ?",
        "a tick is behind the wall clock"},
       {"core/crdt/hlc.cc", "core/crdt/hlc.h", "(wall > last_ ? wall : last_)", "wall",

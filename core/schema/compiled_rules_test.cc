@@ -40,6 +40,7 @@ std::vector<M> samples(const std::string& directory, const std::string& prefix) 
     std::string text;
     for (std::string line; std::getline(stream, line) && !line.starts_with("---");)
       text += line + "\n";
+    if (text.empty()) continue;  // repeats the content of another sample
     REQUIRE(google::protobuf::TextFormat::ParseFromString(text, &found.emplace_back()));
   }
   REQUIRE(!found.empty());
