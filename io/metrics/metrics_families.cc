@@ -297,6 +297,24 @@ std::vector<std::pair<std::string, uint64_t>> repair_stats(const ShardStats& sta
           {"corrupt_vnodes", stats.corrupt_vnodes}};
 }
 
+static void append_telemetry_families(const std::vector<ShardSample>& samples,
+                                      std::vector<MetricFamily>* families) {
+  families->push_back(event_counts(
+      "vordb_events_received_total",
+      "Events delivered to this node's internal state machines (actors), by actor and event kind.",
+      samples, &TelemetryCounts::events_received));
+  families->push_back(event_counts("vordb_events_sent_total",
+                                   "Messages sent to the state machines (actors) of other shards "
+                                   "and nodes, by actor and message kind.",
+                                   samples, &TelemetryCounts::messages_sent));
+  uint64_t violated = 0;
+  for (const ShardSample& sample : samples) violated += sample.telemetry.constraint_violations;
+  families->push_back(single_value_family("vordb_constraints_violated_total",
+                                          "Client requests and peer messages rejected for "
+                                          "violating a constraint of the protocol schema.",
+                                          MetricType::Counter, double(violated)));
+}
+
 void append_node_families(const std::vector<ShardSample>& samples, const NodeStats& node,
                           std::vector<MetricFamily>* families) {
   constexpr MetricType kGauge = MetricType::Gauge;
@@ -360,20 +378,7 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
   families->push_back(std::move(rejected));
   families->push_back(convergence_lags(stats.convergence));
   if (node.peers) append_peer_families(*node.peers, families);
-  families->push_back(event_counts(
-      "vordb_events_received_total",
-      "Events delivered to this node's internal state machines (actors), by actor and event kind.",
-      samples, &TelemetryCounts::events_received));
-  families->push_back(event_counts("vordb_events_sent_total",
-                                   "Messages sent to the state machines (actors) of other shards "
-                                   "and nodes, by actor and message kind.",
-                                   samples, &TelemetryCounts::messages_sent));
-  uint64_t violated = 0;
-  for (const ShardSample& sample : samples) violated += sample.telemetry.constraint_violations;
-  families->push_back(single_value_family("vordb_constraints_violated_total",
-                                          "Client requests and peer messages rejected for "
-                                          "violating a constraint of the protocol schema.",
-                                          MetricType::Counter, double(violated)));
+  append_telemetry_families(samples, families);
 }
 
 }  // namespace vordb::io

@@ -172,7 +172,7 @@ NodeProcess::~NodeProcess() {
   std::filesystem::remove(log_path_);
 }
 
-void NodeProcess::launch(const std::vector<std::string>& more_flags) {
+void NodeProcess::launch(const std::vector<std::string>& extra_flags) {
   REQUIRE(pid_ == -1);
   std::map<std::string, std::string> settings = {
       {"VORDB_NODE_ID", "node1"},
@@ -188,12 +188,12 @@ void NodeProcess::launch(const std::vector<std::string>& more_flags) {
       {"VORDB_MIN_FREE_MB", "16"}};
   for (const auto& [name, value] : environment_) settings[name] = value;
   std::vector<std::string> arguments = flags_;
-  arguments.insert(arguments.end(), more_flags.begin(), more_flags.end());
+  arguments.insert(arguments.end(), extra_flags.begin(), extra_flags.end());
   pid_ = spawn("vordb", arguments, settings, "/dev/null", "/dev/null", log_path_, wrapper_);
 }
 
-void NodeProcess::start(const std::vector<std::string>& more_flags) {
-  launch(more_flags);
+void NodeProcess::start(const std::vector<std::string>& extra_flags) {
+  launch(extra_flags);
   const bool finished = poll_until(15000, [&] { return has_exited() || is_ready(); });
   REQUIRE_MESSAGE((finished && !has_exited()), "log:\n" << log());
 }

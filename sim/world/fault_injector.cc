@@ -274,12 +274,9 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       machine_faults_[machine].corruption.is_active = true;
       const bool detected =
           injection_choices(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
-      const bool rotted = node.disk().inject_corruption(detected);
-      return host_->trace_fault(kind,
-                                (rotted ? (detected ? "detectable corruption" : "silent corruption")
-                                        : "no records to corrupt") +
-                                    where,
-                                0);
+      const char* const text = detected ? "detectable corruption" : "silent corruption";
+      const bool injected = node.disk().inject_corruption(detected);
+      return host_->trace_fault(kind, (injected ? text : "no records to corrupt") + where, 0);
     }
     default:
       return;

@@ -83,6 +83,9 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
   if (cuts && choices.chance(Decision::kHoldMessages, kHeldPerMillion))
     cut.held_until_us = until_us;
   const std::string held = cut.held_until_us != 0 ? " (messages are held)" : "";
+  const auto draw_position = [&](size_t min) {
+    return size_t(choices.between(Decision::kCutPosition, min, machines.size() - 1));
+  };
   const auto split = [&](size_t begin, size_t at) {
     const auto middle = machines.begin() + std::ptrdiff_t(at);
     return std::pair(std::vector(machines.begin() + std::ptrdiff_t(begin), middle),
@@ -96,8 +99,7 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
     case FaultKind::kReset:
       return degrade_links(kind, machines);
     case FaultKind::kSplit: {
-      const auto [first, second] =
-          split(0, size_t(choices.between(Decision::kCutPosition, 1, machines.size() - 1)));
+      const auto [first, second] = split(0, draw_position(1));
       cut_between_groups(cut, first, second);
       return "separates" + names(first) + " from" + names(second) + held;
     }
@@ -107,8 +109,7 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
       return "n" + std::to_string(machines[0]) + held;
     }
     case FaultKind::kOneWay: {
-      const size_t receivers =
-          size_t(choices.between(Decision::kCutPosition, 1, machines.size() - 1));
+      const size_t receivers = draw_position(1);
       for (size_t i = 1; i <= receivers; ++i)
         links_->cut(cut.cause, machines[0], machines[i], cut.held_until_us);
       return "n" + std::to_string(machines[0]) + " cannot send to" +
@@ -116,8 +117,7 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
     }
     case FaultKind::kBridge: {
       if (machines.size() < 3) return "";
-      const auto [first, second] =
-          split(1, size_t(choices.between(Decision::kCutPosition, 2, machines.size() - 1)));
+      const auto [first, second] = split(1, draw_position(2));
       cut_between_groups(cut, first, second);
       return "n" + std::to_string(machines[0]) + " bridges" + names(first) + " and" +
              names(second) + held;
@@ -125,10 +125,8 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
     case FaultKind::kRing: {
       if (machines.size() < 4) return "";
       for (size_t i = 0; i < machines.size(); ++i) {
-        for (size_t j = i + 2; j < machines.size(); ++j) {
-          if (i != 0 || j != machines.size() - 1)
-            cut_both_directions(cut, machines[i], machines[j]);
-        }
+        for (size_t j = i + 2; j < machines.size() - (i == 0 ? 1 : 0); ++j)
+          cut_both_directions(cut, machines[i], machines[j]);
       }
       return "ring order" + names(machines) + held;
     }
