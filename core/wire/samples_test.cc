@@ -20,6 +20,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/consensus/ballot.h"
 #include "core/storage/codec.h"
@@ -187,12 +188,22 @@ void check_message(const Sample& sample, AnyMessage* read, const std::string& na
   CHECK(read->SerializeAsString() == from_text->SerializeAsString());
 }
 
+// Returns the text of the gossip or push sample `name`, which is that of the delta sample with
+// another body name.
+std::string text_from_delta(const std::string& name) {
+  const std::string stem = std::filesystem::path(name).stem().string();
+  const std::string form = std::filesystem::path(name).extension().string();
+  return absl::StrReplaceAll(read_sample(kSamplesDir + "peer/delta" + form + ".txt").text,
+                             {{"\ndelta {", "\n" + stem + " {"}});
+}
+
 void check_wire(const std::string& name, const AnyMessage& example) {
-  const Sample sample = sample_of(name, "", example, example.SerializeAsString());
+  Sample sample = sample_of(name, "", example, example.SerializeAsString());
+  if (sample.text.empty()) sample.text = text_from_delta(name);
   std::unique_ptr<AnyMessage> read(example.New());
   REQUIRE(read->ParseFromString(sample.bytes));
   CHECK(read->SerializeAsString() == sample.bytes);
-  if (!sample.text.empty()) check_message(sample, read.get(), name);
+  check_message(sample, read.get(), name);
 }
 
 void check_record(const std::string& name, const std::string& key, const AnyMessage& example) {
