@@ -47,6 +47,16 @@ void NetworkFaultInjector::cut_both_directions(const Cut& cut, uint32_t one, uin
   links_->cut(cut.cause, other, one, cut.held_until_us);
 }
 
+void NetworkFaultInjector::cut_all_but_neighbors(const Cut& cut,
+                                                 const std::vector<uint32_t>& ring) {
+  for (size_t i = 0; i < ring.size(); ++i) {
+    for (size_t j = i + 2; j < ring.size(); ++j) {
+      const bool closes_ring = i == 0 && j == ring.size() - 1;
+      if (!closes_ring) cut_both_directions(cut, ring[i], ring[j]);
+    }
+  }
+}
+
 void NetworkFaultInjector::cut_between_groups(const Cut& cut, const std::vector<uint32_t>& first,
                                               const std::vector<uint32_t>& second) {
   for (const uint32_t one : first) {
@@ -124,10 +134,7 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
     }
     case FaultKind::kRing: {
       if (machines.size() < 4) return "";
-      for (size_t i = 0; i < machines.size(); ++i) {
-        for (size_t j = i + 2; j < machines.size() - (i == 0 ? 1 : 0); ++j)
-          cut_both_directions(cut, machines[i], machines[j]);
-      }
+      cut_all_but_neighbors(cut, machines);
       return "ring order" + names(machines) + held;
     }
     case FaultKind::kClog: {

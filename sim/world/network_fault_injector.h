@@ -34,6 +34,7 @@ class NetworkFaultInjector {
     uint64_t held_until_us = 0;  // 0: messages are dropped
   };
   void cut_both_directions(const Cut& cut, uint32_t one, uint32_t other);
+  void cut_all_but_neighbors(const Cut& cut, const std::vector<uint32_t>& ring);
   void cut_between_groups(const Cut& cut, const std::vector<uint32_t>& first,
                           const std::vector<uint32_t>& second);
   ChoiceStream choices_of(FaultKind kind) {
