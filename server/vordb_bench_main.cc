@@ -35,17 +35,10 @@ struct Arguments {
 };
 
 void declare_type_option(CLI::App& app, LoadSpec& spec) {
-  std::map<std::string, BucketType> types_by_name;
-  std::vector<std::string> type_names;
-  for (const BucketTypeRow& row : kBucketTypes) {
-    types_by_name[row.name] = row.type;
-    type_names.emplace_back(row.name);
-  }
   app.add_option_function<std::string>(
-         "--type",
-         [&spec, types_by_name](const std::string& name) { spec.type = types_by_name.at(name); },
+         "--type", [&spec](const std::string& name) { spec.type = find_bucket_type(name)->type; },
          "Use this data type")
-      ->check(CLI::IsMember(type_names))
+      ->check(CLI::IsMember(bucket_type_names()))
       ->type_name("");
 }
 
