@@ -10,11 +10,11 @@ namespace vordb {
 
 // No code checks "calls" or "short-replicas". They stay in the list because stored configurations
 // have them enabled, and a node that lacks an enabled feature does not start.
-Features supported_features() { return {"calls", "short-replicas", std::string(kUsers)}; }
-
-Features previous_version_features() {
-  return missing_features(supported_features(), {std::string(kUsers)});
+Features supported_features() {
+  return {"calls", "short-replicas", std::string(kSizedReads), std::string(kUsers)};
 }
+
+Features previous_version_features() { return {"calls", "short-replicas"}; }
 
 bool has_feature(const Features& features, std::string_view name) {
   return std::find(features.begin(), features.end(), name) != features.end();

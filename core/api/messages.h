@@ -88,8 +88,9 @@ struct KeyRead {
   // Only this replica is read, so it must reject the read if its data is incomplete.
   bool single_replica = false;
   std::shared_ptr<const CausalToken> causal_context;
+  uint64_t max_bytes = 0;  // a larger result is answered with its size only; 0: no limit
   VORDB_FIELDS(KeyRead, op, from, shard, partition_version, placement, bucket, key_hash, key,
-               subkeys, after, limit, now_ms, single_replica, causal_context)
+               subkeys, after, limit, now_ms, single_replica, causal_context, max_bytes)
 };
 
 struct KeyReadReply {
@@ -104,8 +105,9 @@ struct KeyReadReply {
   crdt::VersionVector base;          // contiguous part of the vnode clock (D6); only for R > 1
   bool has_version_changed = false;  // the partition version differs: ignore this reply (C14)
   bool is_stale = false;             // the replica is catching up (D18)
+  uint64_t required_bytes = 0;       // if not 0, the result has this size and exceeds max_bytes
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base,
-               has_version_changed, is_stale)
+               has_version_changed, is_stale, required_bytes)
 };
 
 // Coordinator -> vnode: list the live keys of one bucket that follow the raw key `after`, in the

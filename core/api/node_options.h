@@ -31,6 +31,9 @@ struct NodeOptions {
   uint64_t write_quorum_timeout_ms = 5000;
   uint64_t read_quorum_timeout_ms = 3000;
   uint32_t max_requests_in_flight = 512;  // per shard; further requests wait for admission
+  // Limit on the large values that the node's requests transfer between nodes at a time. It is a
+  // quarter of the size of a peer link's send queue.
+  uint64_t max_bytes_in_flight = 16ull << 20;
   uint64_t sync_interval_ms = 1000;
   uint64_t ring_gossip_interval_ms = 5000;
   uint64_t ttl_sweep_interval_ms = 60000;
@@ -45,8 +48,8 @@ struct NodeOptions {
   VORDB_FIELDS(NodeOptions, node_id, address, zone, features, seed_nodes, initial_members,
                ring_size, column_families, shards, replication_n, default_write_quorum,
                default_read_quorum, default_ttl_seconds, write_quorum_timeout_ms,
-               read_quorum_timeout_ms, max_requests_in_flight, sync_interval_ms,
-               ring_gossip_interval_ms, ttl_sweep_interval_ms, scrub_interval_ms,
+               read_quorum_timeout_ms, max_requests_in_flight, max_bytes_in_flight,
+               sync_interval_ms, ring_gossip_interval_ms, ttl_sweep_interval_ms, scrub_interval_ms,
                handoff_bytes_per_s, max_clock_drift_ms, cache_bytes, max_reply_bytes,
                durability_buffered)
 };

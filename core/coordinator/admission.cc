@@ -42,7 +42,14 @@ std::vector<ClientRequest> AdmissionQueue::take_expired(uint64_t now_us) {
   return expired;
 }
 
-void ConcurrencyLimit::record_success(uint64_t latency_us, bool is_uncontended, uint64_t now_us) {
+ByteBudget::Reservation ByteBudget::grant() {
+  const Reservation granted = queue_.front();
+  queue_.pop_front();
+  reserved_ += granted.bytes;
+  return granted;
+}
+
+void ConcurrencyLimit::record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us) {
   if (is_uncontended) base_latency_us_ = (15 * base_latency_us_ + latency_us) / 16;
   // Requests from before the last decrease do not show its effect.
   if (now_us < last_decrease_us_ + latency_us) return;

@@ -56,7 +56,7 @@ class ConcurrencyLimit {
 
   size_t value(size_t max) const { return std::min(limit_, max); }
   // `is_uncontended`: the request was admitted with at most kMin others in flight.
-  void record_success(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
+  void record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
   // Called every tick. `demand` is the number of requests in flight or waiting for admission.
   void adjust(size_t max, size_t demand, uint64_t now_us);
 
@@ -68,6 +68,34 @@ class ConcurrencyLimit {
   uint64_t samples_ = 0;
   VORDB_FIELDS(ConcurrencyLimit, limit_, base_latency_us_, last_decrease_us_, latency_sum_us_,
                samples_)
+};
+
+// Limits the total size of the large values in flight. Reservations are granted in order of
+// arrival. One that exceeds the whole budget is granted when no other is held.
+class ByteBudget {
+ public:
+  struct Reservation {
+    uint64_t op = 0;
+    uint64_t bytes = 0;
+    VORDB_FIELDS(Reservation, op, bytes)
+  };
+
+  void enqueue(uint64_t op, uint64_t bytes, uint64_t limit) {
+    queue_.push_back({op, bytes});
+    limit_ = limit;
+  }
+  bool can_grant() const {
+    return !queue_.empty() && (reserved_ == 0 || reserved_ + queue_.front().bytes <= limit_);
+  }
+  // Grants the oldest reservation. Requires can_grant().
+  Reservation grant();
+  void release(uint64_t bytes) { reserved_ -= bytes; }
+
+ private:
+  std::deque<Reservation> queue_;
+  uint64_t reserved_ = 0;
+  uint64_t limit_ = 0;
+  VORDB_FIELDS(ByteBudget, queue_, reserved_, limit_)
 };
 
 // Limits retries that make a replica read and send data to a fraction of the requests, so that

@@ -127,6 +127,44 @@ TEST_CASE("admission: slow requests lower the limit even if it has not been reac
   CHECK(admitted_after(8) == 100);  // too few to be the cause of the latency
 }
 
+TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") {
+  Harness harness(512);
+  harness.configuration().enabled_features = supported_features();
+  constexpr uint64_t kBytes = 20 << 20;
+  for (int i = 0; i < 3; ++i) harness.submit(Operation::kGet, "lww 2,2");
+  for (int i = 0; i < 3; ++i) {
+    KeyReadReply size_only = harness.read_reply(harness.take<KeyRead>(3), 3);
+    size_only.required_bytes = kBytes;
+    harness.deliver(size_only);
+    harness.take<KeyRead>(1);
+  }
+  const ClientId late = harness.submit(Operation::kGet, "lww 2,2");
+  REQUIRE(harness.count<KeyRead>(3) == 1);
+  const KeyRead reserved = harness.take<KeyRead>(3);
+  CHECK(reserved.max_bytes >= kBytes);
+  harness.submit(Operation::kSetAdd, "orswot 2,1");
+  CHECK(harness.count<KeyMutation>() == 1);  // a small request does not wait
+  harness.respond_to_read(1);
+  harness.deliver(harness.read_reply(reserved, 3));
+  CHECK(harness.has_succeeded(1));
+  CHECK(harness.count<KeyRead>(3) == 1);
+  harness.advance_ms(1000);
+  CHECK(harness.has_failed(late, Outcome::kRejected));
+  CHECK_FALSE(harness.has_reply(2));
+}
+
+TEST_CASE("byte budget: a large write that waits for suspected replicas does not block others") {
+  Harness harness(512);
+  harness.options().max_bytes_in_flight = 1;
+  for (int i = 0; i < 2; ++i) harness.submit(Operation::kSetAdd, "orswot 3,1");
+  harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
+  harness.advance_ms(100);
+  CHECK(harness.count<KeyMutation>() == 0);
+  harness.suspect({3});
+  harness.advance_ms(100);
+  CHECK(harness.count<KeyMutation>() == 1);
+}
+
 TEST_CASE("concurrency limit: it follows the capacity, not the distance to the replicas") {
   // Runs a saturated server for 20 s, and returns the final limit.
   const auto run = [](uint64_t round_trip_us, uint64_t service_us) {
@@ -135,7 +173,7 @@ TEST_CASE("concurrency limit: it follows the capacity, not the distance to the r
     for (uint64_t now_us = 1'000'000; now_us < 21'000'000; now_us += 50'000) {
       const size_t in_flight = limit.value(kMax);
       for (int i = 0; i < 4; ++i) {
-        limit.record_success(std::max(round_trip_us, in_flight * service_us),
+        limit.record_latency(std::max(round_trip_us, in_flight * service_us),
                              in_flight <= ConcurrencyLimit::kMin, now_us);
       }
       limit.adjust(kMax, 2 * kMax, now_us);

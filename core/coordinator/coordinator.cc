@@ -29,9 +29,26 @@ constexpr uint64_t kSlowRequestUs = 250'000;
 constexpr uint64_t kSilentReplicaUs = 1'000'000;
 
 uint64_t elapsed_us(const RequestState& pending, const Turn& turn) {
-  const uint64_t timeout_ms = mutates(pending.operation) ? turn.options.write_quorum_timeout_ms
-                                                         : turn.options.read_quorum_timeout_ms;
-  return turn.env.clock.monotonic_us() + timeout_ms * 1000 - pending.deadline_us;
+  return turn.env.clock.monotonic_us() + timeout_us(pending.operation, turn) - pending.deadline_us;
+}
+
+// Retrying a large transfer too early would duplicate it. Returns the additional retry delay: half
+// of the timeout for a transfer of the node's whole byte budget.
+uint64_t transfer_delay_us(const RequestState& pending, const Turn& turn) {
+  const uint64_t budget = turn.options.max_bytes_in_flight;
+  return timeout_us(pending.operation, turn) / 2 * std::min(pending.reserved_bytes, budget) /
+         budget;
+}
+
+ClientError overloaded() {
+  return {ErrorCode::kUnavailable, Outcome::kRejected, "the node is overloaded",
+          "retry after a delay, or send fewer requests"};
+}
+
+OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn) {
+  OwnerMask suspected = 0;
+  for (const NodeNumber node : turn.peers.suspected_nodes) suspected |= sets.bit(node);
+  return suspected;
 }
 
 OwnerMask awaited_replicas(const QuorumState& quorum) {
@@ -79,6 +96,11 @@ int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask candidates
 
 }  // namespace
 
+uint64_t timeout_us(Operation operation, const Turn& turn) {
+  return 1000 * (mutates(operation) ? turn.options.write_quorum_timeout_ms
+                                    : turn.options.read_quorum_timeout_ms);
+}
+
 uint32_t apply_timeout_ms(const RequestState& pending, const Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const uint64_t left_ms = (std::max(pending.deadline_us, now_us) - now_us) / 1000;
@@ -112,8 +134,7 @@ NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask
 
 OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
   const OwnerSets& sets = quorum.sets;
-  OwnerMask suspected = 0;
-  for (const NodeNumber node : turn.peers.suspected_nodes) suspected |= sets.bit(node);
+  const OwnerMask suspected = suspected_replicas(sets, turn);
   OwnerMask preferred = sets.members & ~suspected;
   for (;;) {
     OwnerMask worst = 0;
@@ -163,11 +184,38 @@ void Coordinator::enqueue(ClientRequest&& request, Turn& turn) {
 
 void Coordinator::shed(const ClientRequest& request, Turn& turn) {
   ++load_.shed_requests;
-  ClientReply reply = ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected,
-                                               "the node is overloaded",
-                                               "retry after a delay, or send fewer requests"});
+  ClientReply reply = ClientReply::from_error(overloaded());
   reply.operation = request.operation;
   respond(request.client, {}, std::move(reply), turn);
+}
+
+// Suspends the request until `bytes` are reserved for it, and then restarts it. It is shed after
+// a third of its timeout, so that the transfer is not spent on a request that will time out.
+void Coordinator::wait_for_bytes(OpId op, uint64_t bytes, Turn& turn) {
+  op = renew_id(op);
+  RequestState& pending = *pending_ops_.find(op);
+  byte_budget_.release(std::exchange(pending.reserved_bytes, 0));
+  pending.awaits_bytes = true;
+  pending.is_uncontended = false;
+  pending.quorum->stage = Stage::kWaiting;
+  pending.quorum->retry_us = pending.deadline_us - timeout_us(pending.operation, turn) * 2 / 3;
+  // The margin lets a set grow in the meantime.
+  byte_budget_.enqueue(op, bytes + bytes / 8, shard_byte_budget(turn));
+}
+
+void Coordinator::grant_bytes(Turn& turn) {
+  const auto [op, bytes] = byte_budget_.grant();
+  RequestState* pending = pending_ops_.find(op);
+  if (!pending) return byte_budget_.release(bytes);
+  pending->awaits_bytes = false;
+  pending->reserved_bytes = bytes;
+  QuorumState& quorum = *pending->quorum;
+  if (quorum.mutation) return begin_mutation(op, turn);
+  if (!quorum.read.single_replica) return begin_quorum_read(op, turn);
+  quorum.stage = Stage::kReadingOne;
+  quorum.tried_owners = 0;
+  quorum.clear_responses();
+  read_next_replica(op, turn);
 }
 
 void Coordinator::record_response(NodeNumber from, const Turn& turn) {
@@ -188,7 +236,9 @@ bool Coordinator::is_responsive(NodeNumber node, const Turn& turn) const {
 void Coordinator::exclude_stuck_requests(Turn& turn) {
   std::vector<OpId> stuck;
   pending_ops_.for_each([&](OpId op, const RequestState& pending) {
-    if (!pending.quorum || pending.is_stuck || elapsed_us(pending, turn) < kSlowRequestUs) return;
+    if (!pending.quorum || pending.is_stuck || pending.awaits_bytes ||
+        elapsed_us(pending, turn) < kSlowRequestUs)
+      return;
     const OwnerSets& sets = pending.quorum->sets;
     const OwnerMask awaited = awaited_replicas(*pending.quorum);
     const auto may_respond = [&](NodeNumber node) {
@@ -201,6 +251,7 @@ void Coordinator::exclude_stuck_requests(Turn& turn) {
 }
 
 void Coordinator::run_ready(Turn& turn) {
+  if (byte_budget_.can_grant()) return grant_bytes(turn);
   if (next_ready_ == ready_requests_.size()) {
     ClientRequest request = admission_.pop();
     if (!try_cached_read(request, turn)) start(std::move(request), turn);
@@ -290,9 +341,11 @@ void Coordinator::respond(ClientId client, const LockRequest& locks, ClientReply
 void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
   const RequestState pending = pending_ops_.take(op);
   stuck_count_ -= pending.is_stuck;
-  if (reply.kind != ClientReply::Kind::kError && !pending.is_stuck &&
+  byte_budget_.release(pending.reserved_bytes);
+  // A request that was shed while it waited for bytes is evidence of overload too.
+  if ((reply.kind != ClientReply::Kind::kError || pending.awaits_bytes) && !pending.is_stuck &&
       row_of(pending.operation).is_key_op) {
-    load_.limit.record_success(elapsed_us(pending, turn), pending.is_uncontended,
+    load_.limit.record_latency(elapsed_us(pending, turn), pending.is_uncontended,
                                turn.env.clock.monotonic_us());
   }
   reply.operation = pending.operation;
@@ -401,15 +454,26 @@ void Coordinator::tick(Turn& turn) {
   if (pending_ops_.empty()) return;
   std::vector<OpId> expired;
   std::vector<OpId> due;
+  std::vector<OpId> blocked;
   pending_ops_.for_each([&](OpId op, const RequestState& pending) {
+    uint64_t transfer_us = 0;
+    if (pending.reserved_bytes != 0) {
+      transfer_us = std::min(now_us, transfer_delay_us(pending, turn));
+      // A request that waits only for suspected replicas must not block other large ones (I10).
+      const QuorumState& quorum = *pending.quorum;
+      if ((awaited_replicas(quorum) & ~suspected_replicas(quorum.sets, turn)) == 0)
+        blocked.push_back(op);
+    }
     if (pending.part) {
       if (pending.part->retry_us <= now_us && !pending.part->is_done) due.push_back(op);
     } else if (pending.deadline_us <= now_us) {
       expired.push_back(op);
-    } else if (pending.quorum && pending.quorum->retry_us <= now_us) {
+    } else if (pending.quorum && pending.quorum->retry_us <= now_us - transfer_us) {
       due.push_back(op);
     }
   });
+  for (const OpId op : blocked)
+    byte_budget_.release(std::exchange(pending_ops_.find(op)->reserved_bytes, 0));
   for (const OpId op : expired) expire(op, turn);
   for (const OpId op : due) retry(op, turn);
 }
@@ -455,6 +519,10 @@ void Coordinator::retry(OpId op, Turn& turn) {
   RequestState* pending = pending_ops_.find(op);
   if (!pending) return;
   if (pending->part) return request_part(op, turn);
+  if (pending->awaits_bytes) {
+    ++load_.shed_requests;
+    return fail(op, overloaded(), turn);
+  }
   if (needs_retry_budget(*pending) && !retry_budget_.try_acquire()) {
     ++load_.deferred_retries;
     return;
@@ -503,6 +571,8 @@ void Coordinator::retry(OpId op, Turn& turn) {
 // ---- configuration changes
 
 void Coordinator::configuration_changed(Turn& turn) {
+  std::erase_if(response_bytes_,
+                [&](const auto& row) { return !turn.configuration.bucket(row.first); });
   std::vector<OpId> affected;
   pending_ops_.for_each([&](OpId op, const RequestState& pending) {
     if (pending.quorum) affected.push_back(op);
@@ -528,6 +598,7 @@ void Coordinator::apply_configuration(OpId op, Turn& turn) {
   const bool mutating = quorum.stage == Stage::kMutating;
   quorum.sets = sets;
   quorum.tried_owners = quorum.retry_round = 0;
+  if (pending.awaits_bytes) return;
   if (quorum.stage == Stage::kReadingOne) quorum.clear_responses();
   if (mutating) {
     quorum.ignore_acks = true;

@@ -3,7 +3,7 @@
 // quorum, and builds the reply. Each shard has one coordinator for the requests of its own
 // connections.
 //
-//   admission.h     the queue of requests that exceed the concurrency limit
+//   admission.h     the limits on requests, bytes and retries in flight
 //   lock_table.h    locks that order the requests of a connection
 //   coordinator.cc  admission, rejection, timeouts and retries; bucket operations
 //   authorize.cc    authorization
@@ -78,10 +78,12 @@ class Coordinator {
   Coordinator(uint16_t shard, uint64_t first_op) : shard_(shard), pending_ops_(first_op) {}
 
   void submit(ClientRequest&& request, Turn& turn);
-  // Whether a request that was waiting for admission or for locks (lock_table.h) can proceed. Each
-  // call to run_ready() starts one such request, and its timeout begins then.
+  // Whether a request that was waiting for admission, for locks (lock_table.h) or for a byte
+  // reservation can proceed. Each call to run_ready() runs one such request. A request's timeout
+  // begins once it has its locks.
   bool has_ready() const {
-    return next_ready_ < ready_requests_.size() || (!admission_.empty() && has_capacity());
+    return byte_budget_.can_grant() || next_ready_ < ready_requests_.size() ||
+           (!admission_.empty() && has_capacity());
   }
   void run_ready(Turn& turn);
   void step(KeyMutationReply&& reply, Turn& turn);
@@ -139,6 +141,8 @@ class Coordinator {
   void start(ClientRequest&& request, Turn& turn);
   void enqueue(ClientRequest&& request, Turn& turn);
   void shed(const ClientRequest& request, Turn& turn);
+  void wait_for_bytes(OpId op, uint64_t bytes, Turn& turn);
+  void grant_bytes(Turn& turn);
   void record_response(NodeNumber from, const Turn& turn);
   bool is_responsive(NodeNumber node, const Turn& turn) const;
   void exclude_stuck_requests(Turn& turn);
@@ -183,6 +187,7 @@ class Coordinator {
   void read_next_replica(OpId op, Turn& turn);
   void begin_quorum_read(OpId op, Turn& turn);
   void send_reads(OpId op, OwnerMask to, Turn& turn);
+  void record_response_size(BucketId bucket, const KeyReadReply& reply, const Turn& turn);
   void handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn);
   static void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply);
   void handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn);
@@ -232,6 +237,9 @@ class Coordinator {
   size_t concurrency_limit_ = NodeOptions().max_requests_in_flight;
   size_t stuck_count_ = 0;  // requests waiting only for unresponsive replicas; not counted
   RetryBudget retry_budget_;
+  ByteBudget byte_budget_;
+  // The expected size of a read response, for the buckets in which it may need a reservation.
+  std::map<BucketId, uint64_t> response_bytes_;
   LoadStats load_;
   LockTable locks_;
   std::vector<AdmittedRequest> ready_requests_;
@@ -242,8 +250,9 @@ class Coordinator {
   // the given time.
   std::map<PlacementId, uint64_t> avoid_local_until_us_;
   VORDB_FIELDS(Coordinator, shard_, hlc_, pending_ops_, admission_, concurrency_limit_,
-               stuck_count_, retry_budget_, load_, locks_, ready_requests_, next_ready_,
-               omitted_contexts_, read_repairs_, avoid_local_until_us_)
+               stuck_count_, retry_budget_, byte_budget_, response_bytes_, load_, locks_,
+               ready_requests_, next_ready_, omitted_contexts_, read_repairs_,
+               avoid_local_until_us_)
 };
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.
@@ -272,6 +281,17 @@ Envelope to_owner(NodeNumber node, M message, const Turn& turn) {
   const ActorId to{ActorKind::kVnode, 0, message.placement};
   return Envelope{to, std::move(message), node == turn.node ? 0 : node};
 }
+
+inline uint64_t shard_byte_budget(const Turn& turn) {
+  return turn.options.max_bytes_in_flight / turn.options.shards;
+}
+// Values up to this size need no reservation, because the concurrency limit bounds their total.
+inline uint64_t max_unreserved_bytes(const Turn& turn) {
+  return shard_byte_budget(turn) / turn.options.max_requests_in_flight;
+}
+
+uint64_t payload_bytes(const KeyMutation& mutation);
+uint64_t timeout_us(Operation operation, const Turn& turn);
 
 // The time that a replica has to apply a mutation. The rest of the request's timeout is left for
 // the response, so that the client of an overdue mutation learns that it was rejected.

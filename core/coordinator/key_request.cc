@@ -251,9 +251,7 @@ RequestState Coordinator::make_pending(const AdmittedRequest& request, const Buc
   pending.is_uncontended = pending_ops_.size() <= ConcurrencyLimit::kMin + stuck_count_;
   pending.placement = placement;
   pending.partition_version = turn.configuration.partition(placement).partition_version;
-  const uint64_t timeout_ms = mutates(request.operation) ? turn.options.write_quorum_timeout_ms
-                                                         : turn.options.read_quorum_timeout_ms;
-  pending.deadline_us = turn.env.clock.monotonic_us() + timeout_ms * 1000;
+  pending.deadline_us = turn.env.clock.monotonic_us() + timeout_us(request.operation, turn);
   return pending;
 }
 
@@ -332,7 +330,9 @@ void Coordinator::mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& 
   // A mutation with a context or an idempotency key may need another owner: one that has seen every
   // dot of the context, or the one that is responsible for idempotency keys (D17).
   const bool any_owner = sole || (!mutation.causal_context && mutation.request_token.empty());
-  if (w == 1 && !read_first && any_owner && is_owned_here(mutation.placement, turn) &&
+  // A large value needs a reservation, because it will be replicated.
+  const bool is_large = !sole && payload_bytes(mutation) > max_unreserved_bytes(turn);
+  if (w == 1 && !read_first && !is_large && any_owner && is_owned_here(mutation.placement, turn) &&
       !should_avoid_local(mutation.placement, turn)) {
     mutation.timeout_ms = apply_timeout_ms(pending, turn);
     send_to_vnode(std::move(mutation), std::move(pending), turn);

@@ -8,6 +8,10 @@
 // therefore read even if R is lower, since reading them takes one round trip and writing back to
 // them takes two.
 //
+// The size of a response is unknown in advance. An owner whose response would exceed the request's
+// byte allowance returns only its size, and the read is repeated with a reservation (I8). Further
+// reads of the bucket then make their reservation first.
+//
 // A mutation that depends on the key's state begins with the same read (C16). The result is sent to
 // the owner that will execute the mutation.
 #include <algorithm>
@@ -84,7 +88,20 @@ void Coordinator::begin_quorum_read(OpId op, Turn& turn) {
 }
 
 void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
-  QuorumState& quorum = *pending_ops_.find(op)->quorum;
+  RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending.quorum;
+  const bool is_local = quorum.read.single_replica && to == quorum.sets.bit(turn.node);
+  quorum.read.max_bytes = 0;
+  if (!is_local && has_feature(turn.configuration.enabled_features, kSizedReads)) {
+    const auto expected = response_bytes_.find(quorum.read.bucket);
+    if (pending.reserved_bytes == 0 && expected != response_bytes_.end())
+      return wait_for_bytes(op, expected->second, turn);
+    // An equal share of the budget spares most underestimated reads a second attempt.
+    const uint64_t share = turn.env.buggify(CoordinatorFaultPoint::kForceByteReservation)
+                               ? 0
+                               : shard_byte_budget(turn) / pending_ops_.size();
+    quorum.read.max_bytes = std::max({share, pending.reserved_bytes, uint64_t{1}});
+  }
   quorum.read.op = op;
   quorum.read.partition_version = quorum.sets.partition_version;
   for (const NodeNumber node : quorum.sets.nodes) {
@@ -93,6 +110,15 @@ void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
       turn.outbox.push_back(to_owner(node, quorum.read, turn));
     turn.outbox.push_back(to_owner(node, quorum.read, turn));
   }
+}
+
+// The estimate rises at once and decays gradually, because an underestimate wastes a disk read.
+void Coordinator::record_response_size(BucketId bucket, const KeyReadReply& reply,
+                                       const Turn& turn) {
+  uint64_t bytes = reply.state ? reply.state->bytes() : reply.required_bytes;
+  if (const auto old = response_bytes_.extract(bucket))
+    bytes = std::max(bytes, old.mapped() - old.mapped() / 8);
+  if (bytes > max_unreserved_bytes(turn)) response_bytes_[bucket] = bytes;
 }
 
 void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
@@ -105,6 +131,13 @@ void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
   if (!pending) return;
   // Ignore responses from other nodes to a local-only request or a key listing.
   if (!pending->quorum && reply.node != 0 && reply.node != turn.node) return;
+  if (pending->quorum) record_response_size(pending->quorum->read.bucket, reply, turn);
+  if (reply.required_bytes != 0) {
+    const QuorumState* quorum = pending->quorum ? &*pending->quorum : nullptr;
+    if (quorum && (quorum->stage == Stage::kReadingOne || quorum->stage == Stage::kReadingQuorum))
+      wait_for_bytes(reply.op, reply.required_bytes, turn);
+    return;
+  }
   if (!reply.error && pending->now_ms != 0) {
     hlc_.observe(Hlc::from_ms(reply.now_ms), turn.env.clock.now());
     pending->now_ms = std::max(pending->now_ms, reply.now_ms);

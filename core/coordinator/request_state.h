@@ -130,6 +130,8 @@ struct RequestState {
   uint32_t limit = 0;           // page size
   bool is_uncontended = false;  // see ConcurrencyLimit
   bool is_stuck = false;        // waits only for unresponsive replicas: exempt from the limit
+  bool awaits_bytes = false;    // waits for a reservation (Coordinator::wait_for_bytes)
+  uint64_t reserved_bytes = 0;
   uint64_t deadline_us = 0;
   uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated
   uint64_t partition_version = 0;  // as sent to the vnode
@@ -137,7 +139,8 @@ struct RequestState {
   Box<ListingState> listing;
   Box<ListingPart> part;
   VORDB_FIELDS(RequestState, client, locks, operation, type, placement, limit, is_uncontended,
-               is_stuck, deadline_us, now_ms, partition_version, quorum, listing, part)
+               is_stuck, awaits_bytes, reserved_bytes, deadline_us, now_ms, partition_version,
+               quorum, listing, part)
 };
 
 }  // namespace vordb::coordinator

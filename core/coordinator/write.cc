@@ -44,6 +44,12 @@ std::vector<std::string> unmodified_subkeys(const RequestState& pending) {
 
 }  // namespace
 
+uint64_t payload_bytes(const KeyMutation& mutation) {
+  uint64_t bytes = mutation.value.size();
+  for (const std::string& element : mutation.elements) bytes += element.size();
+  return bytes;
+}
+
 // Returns the owner that will execute the mutation, or 0 if none is available. Only one owner
 // handles idempotency keys (D17).
 NodeNumber Coordinator::choose_mutator(const RequestState& pending, Turn& turn) const {
@@ -66,6 +72,11 @@ void Coordinator::begin_mutation(OpId op, Turn& turn) {
   }
   quorum.mutator = choose_mutator(pending, turn);
   if (quorum.mutator == 0) return wait_for_owner(op, turn);
+  const uint64_t bytes = payload_bytes(*quorum.mutation);
+  if (bytes > pending.reserved_bytes &&
+      (bytes > max_unreserved_bytes(turn) ||
+       turn.env.buggify(CoordinatorFaultPoint::kForceByteReservation)))
+    return wait_for_bytes(op, bytes, turn);
   if (quorum.needs_read) {
     begin_quorum_read(op, turn);
   } else {

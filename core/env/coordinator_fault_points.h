@@ -12,10 +12,11 @@ enum class CoordinatorFaultPoint : uint8_t {
   kIgnoreAck,
   kRetryWithoutDelay,
   kSkipReadRepair,
-  kDuplicateMutation,  // a mutation for another node is sent twice
-  kListSequentially,   // a key listing queries one partition at a time
-  kFailOverListEarly,  // a key listing tries another replica without waiting
-  kRepeatQuorumRead,   // instead of retrying a pending repair or write-back
+  kDuplicateMutation,     // a mutation for another node is sent twice
+  kListSequentially,      // a key listing queries one partition at a time
+  kFailOverListEarly,     // a key listing tries another replica without waiting
+  kRepeatQuorumRead,      // instead of retrying a pending repair or write-back
+  kForceByteReservation,  // a small request is treated like a large one
 };
 
 }  // namespace vordb

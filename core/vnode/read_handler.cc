@@ -220,6 +220,11 @@ void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState
   if (!state->entries.empty()) prefetch(state->entries[0].entry.get());
   KeyReadReply reply;
   reply.op = read.op;
+  if (read.max_bytes != 0 && state->bytes() > read.max_bytes) {
+    reply.required_bytes = state->bytes();
+    turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
+    return;
+  }
   reply.state = std::move(state);
   reply.more = has_more;
   reply.now_ms = vnode.time.last().ms();

@@ -126,6 +126,7 @@ void encode_body(const KeyRead& from, pb::PeerMessage* out) {
   to->set_limit(from.limit);
   to->set_now_ms(from.now_ms);
   to->set_single_replica(from.single_replica);
+  to->set_limit_bytes(from.max_bytes);
   encode_context(from.causal_context.get(), to->mutable_context());
 }
 
@@ -142,6 +143,7 @@ void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
   }
   to_pb(from.base, to->mutable_base());
   to->set_stale(from.is_stale);
+  to->set_required_bytes(from.required_bytes);
   to->set_more(from.more);
   to->set_context(from.context);
   to->set_now_ms(from.now_ms);
@@ -234,6 +236,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyRead* to) {
   to->limit = from.limit();
   to->now_ms = from.now_ms();
   to->single_replica = from.single_replica();
+  to->max_bytes = from.limit_bytes();
   to->subkeys.assign(from.subkeys().begin(), from.subkeys().end());
   return decode_context(from.context(), &to->causal_context);
 }
@@ -248,6 +251,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyReadReply* to) {
   to->node = message.from_node();
   to->base = vector_from_pb(from.base());
   to->is_stale = from.stale();
+  to->required_bytes = from.required_bytes();
   to->has_version_changed = from.moved();
   return decode_entries(from.entries(), &to->state);
 }

@@ -67,6 +67,7 @@ KeyRead sample_read() {
   r.limit = 10;
   r.now_ms = 4;
   r.single_replica = true;
+  r.max_bytes = 100;
   return r;
 }
 
@@ -84,6 +85,7 @@ KeyReadReply sample_read_reply() {
   r.context = "opaque";
   r.now_ms = 8;
   r.base.raise(kDot.replica, 4);
+  r.required_bytes = 200;
   r.has_version_changed = true;
   return r;
 }

@@ -72,9 +72,9 @@ constexpr const char* kShardFaultPoints[] = {
     "delay_shard_report",
 };
 constexpr const char* kCoordinatorFaultPoints[] = {
-    "avoid_local_replica",  "duplicate_read",     "ignore_read_response", "ignore_ack",
-    "retry_without_delay",  "skip_read_repair",   "duplicate_mutation",   "list_sequentially",
-    "fail_over_list_early", "repeat_quorum_read",
+    "avoid_local_replica",  "duplicate_read",     "ignore_read_response",   "ignore_ack",
+    "retry_without_delay",  "skip_read_repair",   "duplicate_mutation",     "list_sequentially",
+    "fail_over_list_early", "repeat_quorum_read", "force_byte_reservation",
 };
 constexpr const char* kMembershipFaultPoints[] = {
     "skip_heartbeat",           "send_extra_config_update", "request_extra_config_update",
@@ -86,7 +86,7 @@ constexpr const char* kMembershipFaultPoints[] = {
 static_assert(std::size(kVnodeFaultPoints) == size_t(VnodeFaultPoint::kSkipTick) + 1);
 static_assert(std::size(kShardFaultPoints) == size_t(ShardFaultPoint::kDelayShardReport) + 1);
 static_assert(std::size(kCoordinatorFaultPoints) ==
-              size_t(CoordinatorFaultPoint::kRepeatQuorumRead) + 1);
+              size_t(CoordinatorFaultPoint::kForceByteReservation) + 1);
 static_assert(std::size(kMembershipFaultPoints) ==
               size_t(MembershipFaultPoint::kDelayBootstrap) + 1);
 

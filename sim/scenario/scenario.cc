@@ -135,6 +135,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "everything",
                                                  "hot-key",
                                                  "kill",
+                                                 "large-values",
                                                  "membership-churn",
                                                  "one-node-crashes",
                                                  "overload",

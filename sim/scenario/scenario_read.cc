@@ -117,6 +117,7 @@ void read_node(const Json& json, NodeOptions& node, Scenario::Durability& durabi
   read_number(json, "write_quorum_timeout_ms", node.write_quorum_timeout_ms);
   read_number(json, "read_quorum_timeout_ms", node.read_quorum_timeout_ms);
   read_number(json, "max_requests_in_flight", node.max_requests_in_flight);
+  read_number(json, "max_bytes_in_flight", node.max_bytes_in_flight);
   read_number(json, "max_clock_drift_ms", node.max_clock_drift_ms);
   read_number(json, "handoff_bytes_per_s", node.handoff_bytes_per_s);
   read_number(json, "replication_n", node.replication_n);

@@ -145,7 +145,7 @@ TEST_CASE("swarm: fresh seeds of each cluster scenario pass" * doctest::test_sui
 
 TEST_CASE("swarm: fresh seeds recover from a hot key and from overload" *
           doctest::test_suite("long")) {
-  for (const char* scenario : {"hot-key", "overload"})
+  for (const char* scenario : {"hot-key", "overload", "large-values"})
     check_passes("--jobs 2" + fresh_seeds(0, 6), scenario);
 }
 
