@@ -153,14 +153,18 @@ TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") 
   CHECK_FALSE(harness.has_reply(2));
 }
 
-TEST_CASE("byte budget: a large write that waits for suspected replicas does not block others") {
+TEST_CASE("byte budget: a large write that waits for a failed replica does not block others") {
   Harness harness(512);
   harness.options().max_bytes_in_flight = 1;
   for (int i = 0; i < 2; ++i) harness.submit(Operation::kSetAdd, "orswot 3,1");
   harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
   harness.advance_ms(100);
   CHECK(harness.count<KeyMutation>() == 0);
-  harness.suspect({3});
+  SUBCASE("it is suspected") { harness.suspect({3}); }
+  SUBCASE("it is silent") {
+    harness.advance_ms(2600);
+    harness.submit(Operation::kSetAdd, "orswot 3,1");
+  }
   harness.advance_ms(100);
   CHECK(harness.count<KeyMutation>() == 1);
 }

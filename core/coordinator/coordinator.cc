@@ -231,6 +231,13 @@ bool Coordinator::is_responsive(NodeNumber node, const Turn& turn) const {
          !turn.peers.is_suspected(node) && !turn.peers.is_slow(node);
 }
 
+bool Coordinator::awaits_responsive_replica(const QuorumState& quorum, const Turn& turn) const {
+  const OwnerMask awaited = awaited_replicas(quorum);
+  return std::any_of(quorum.sets.nodes.begin(), quorum.sets.nodes.end(), [&](NodeNumber node) {
+    return (quorum.sets.bit(node) & awaited) != 0 && is_responsive(node, turn);
+  });
+}
+
 // Requests that wait only for unresponsive replicas use no capacity, and must not keep the others
 // from being admitted (I10).
 void Coordinator::exclude_stuck_requests(Turn& turn) {
@@ -239,12 +246,7 @@ void Coordinator::exclude_stuck_requests(Turn& turn) {
     if (!pending.quorum || pending.is_stuck || pending.awaits_bytes ||
         elapsed_us(pending, turn) < kSlowRequestUs)
       return;
-    const OwnerSets& sets = pending.quorum->sets;
-    const OwnerMask awaited = awaited_replicas(*pending.quorum);
-    const auto may_respond = [&](NodeNumber node) {
-      return (sets.bit(node) & awaited) != 0 && is_responsive(node, turn);
-    };
-    if (std::none_of(sets.nodes.begin(), sets.nodes.end(), may_respond)) stuck.push_back(op);
+    if (!awaits_responsive_replica(*pending.quorum, turn)) stuck.push_back(op);
   });
   for (const OpId op : stuck) pending_ops_.find(op)->is_stuck = true;
   stuck_count_ += stuck.size();
@@ -459,9 +461,12 @@ void Coordinator::tick(Turn& turn) {
     uint64_t transfer_us = 0;
     if (pending.reserved_bytes != 0) {
       transfer_us = std::min(now_us, transfer_delay_us(pending, turn));
-      // A request that waits only for suspected replicas must not block other large ones (I10).
+      // A request that waits only for unresponsive replicas must not block other large ones (I10).
+      // Unless they are suspected, their silence may be due to the transfer itself.
       const QuorumState& quorum = *pending.quorum;
-      if ((awaited_replicas(quorum) & ~suspected_replicas(quorum.sets, turn)) == 0)
+      if ((awaited_replicas(quorum) & ~suspected_replicas(quorum.sets, turn)) == 0 ||
+          (elapsed_us(pending, turn) >= kSlowRequestUs + transfer_us &&
+           !awaits_responsive_replica(quorum, turn)))
         blocked.push_back(op);
     }
     if (pending.part) {

@@ -145,6 +145,7 @@ class Coordinator {
   void grant_bytes(Turn& turn);
   void record_response(NodeNumber from, const Turn& turn);
   bool is_responsive(NodeNumber node, const Turn& turn) const;
+  bool awaits_responsive_replica(const QuorumState& quorum, const Turn& turn) const;
   void exclude_stuck_requests(Turn& turn);
   void run(AdmittedRequest&& request, Turn& turn);
   bool reject_if_unready(const AdmittedRequest& request, Turn& turn);
