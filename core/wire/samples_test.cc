@@ -192,8 +192,7 @@ void check_message(const Sample& sample, AnyMessage* read, const std::string& na
 // another body name.
 std::string text_from_delta(const std::string& name) {
   const std::string stem = std::filesystem::path(name).stem().string();
-  const std::string form = std::filesystem::path(name).extension().string();
-  return absl::StrReplaceAll(read_sample(kSamplesDir + "peer/delta" + form + ".txt").text,
+  return absl::StrReplaceAll(read_sample(kSamplesDir + "peer/delta.txt").text,
                              {{"\ndelta {", "\n" + stem + " {"}});
 }
 
@@ -341,18 +340,17 @@ TEST_CASE("samples: every peer message has a sample that passes validation") {
   }
 }
 
-TEST_CASE("samples: the short form of a message expands to a valid message and round-trips") {
+TEST_CASE("samples: the short form of a message expands to its full sample and round-trips") {
   for (const MessageRow& row : message_table()) {
-    const pb::PeerMessage full = peer_message(row);
-    pb::PeerMessage compact = full;
+    pb::PeerMessage compact = peer_message(row);
     convert_to_form(WireForm::kShort, &compact);
     if (!compact.has_back_refs()) continue;
     const std::string name = "peer/" + row.name() + ".short";
-    check_wire(name, compact);
-    const Sample sample = read_sample(kSamplesDir + name + ".txt");
+    const Sample sample = sample_of(name, "", pb::PeerMessage(), compact.SerializeAsString());
     pb::PeerMessage read;
     REQUIRE(read_peer_message(sample.bytes, &read).ok());
-    CHECK(check_peer_message(read) == absl::OkStatus());
+    CHECK(read.SerializeAsString() ==
+          read_sample(kSamplesDir + "peer/" + row.name() + ".txt").bytes);
     convert_to_form(WireForm::kShort, &read);
     CHECK(read.SerializeAsString() == sample.bytes);
   }
