@@ -20,6 +20,12 @@ constexpr uint32_t kCapacityDepth = 16;
 constexpr double kLoadFactors[] = {0.25, 0.5, 1, 2, 4};
 constexpr std::string_view kOverloadChart = R"(
 ```mermaid
+---
+config:
+  themeVariables:
+    xyChart:
+      plotColorPalette: "#1f77b4"
+---
 xychart-beta
     title "Goodput against offered load, YCSB A"
     x-axis "Offered requests/s, logarithmic" ["{}"]
