@@ -109,7 +109,7 @@ void ServerConnection::flush() {
   if (is_writing_ || out_.empty() || is_closed_) return;
   out_.swap(write_buffer_);
   is_writing_ = true;
-  boost::asio::async_write(socket_, boost::asio::buffer(write_buffer_),
+  boost::asio::async_write(socket_, boost::asio::buffer(write_buffer_), write_all_at_once,
                            [self = shared_from_this()](error_code error, size_t) {
                              self->is_writing_ = false;
                              self->on_written(error);

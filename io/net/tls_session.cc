@@ -121,7 +121,8 @@ TlsSession::IoResult TlsSession::read(char* buffer, size_t size) {
     if (result != 1 && bytes == 0) return classify_failure(result);
     if (result != 1) break;  // the next read reports the same condition
     bytes += count;
-    drained_ = SSL_has_pending(ssl_) == 0;
+    // After a full record, the socket probably has more.
+    drained_ = SSL_has_pending(ssl_) == 0 && count < SSL3_RT_MAX_PLAIN_LENGTH;
   }
   return {.bytes = bytes};
 }
@@ -129,8 +130,13 @@ TlsSession::IoResult TlsSession::read(char* buffer, size_t size) {
 TlsSession::IoResult TlsSession::write(std::string_view bytes) {
   clear_tls_errors();
   size_t sent = 0;
-  const int result = SSL_write_ex(ssl_, bytes.data(), bytes.size(), &sent);
-  if (result != 1) return classify_failure(result);
+  do {
+    size_t count = 0;
+    const int result = SSL_write_ex(ssl_, bytes.data() + sent, bytes.size() - sent, &count);
+    if (result != 1 && sent == 0) return classify_failure(result);
+    if (result != 1) break;  // the next write reports the same condition
+    sent += count;
+  } while (sent < bytes.size());
   return {.bytes = sent};
 }
 

@@ -329,7 +329,8 @@ void PeerLink::write() {
   }
   is_writing_ = true;
   boost::asio::async_write(
-      socket_, buffers, [self = shared_from_this(), attempt = attempt_](Error error, size_t sent) {
+      socket_, buffers, write_all_at_once,
+      [self = shared_from_this(), attempt = attempt_](Error error, size_t sent) {
         self->shared_->counters.bytes_sent += sent;
         if (attempt == self->attempt_) self->on_written(error);
       });
