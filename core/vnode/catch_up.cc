@@ -64,12 +64,13 @@ void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
     for (const pb::LoggedDot& logged : key.dots()) dots.add(from_pb(logged.dot()));
   }
   const bool progress = !vnode.clock.covers(dots);
+  // A batch that arrives after its timeout has used the link too.
+  turn.background_limits.catch_up_rate.charge(
+      updates.ByteSizeLong(), turn.options.handoff_bytes_per_s, turn.env.clock.monotonic_us());
   if (session.phase != Phase::kRequested || session.source != peer) {
     if (progress) vnode.announcement_schedule.schedule_ack(peer);
     return;
   }
-  turn.background_limits.catch_up_rate.charge(
-      updates.ByteSizeLong(), turn.options.handoff_bytes_per_s, turn.env.clock.monotonic_us());
   if (!progress) return stop();
   session = {Phase::kMerging, peer, next_deadline_us(), std::move(dots)};
 }

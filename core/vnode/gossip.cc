@@ -13,8 +13,16 @@ namespace vordb::vnode {
 
 using crdt::Dot;
 
+namespace {
+
+// Unsolicited gossip may use this fraction of the rate limit of catch-ups.
+constexpr uint64_t kUnsolicitedRateDivisor = 8;
+
+}  // namespace
+
 void Gossip::maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas) {
   if (vnode.progress.in_round(to, true) || turn.env.buggify(VnodeFaultPoint::kDelayGossip)) return;
+  if (!turn.background_limits.gossip_rate.allows(turn.env.clock.monotonic_us())) return;
   begin(to, false, active_replicas);
 }
 
@@ -74,8 +82,17 @@ void Gossip::finish(const GossipRound& round, const CausalDelta& causal_delta, b
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_gossip());
   message.mutable_gossip()->set_unlogged(causal_delta.first_unlogged_dot().has_value());
+  const uint64_t bytes = message.gossip().ByteSizeLong();
+  if (!round.is_requested) {
+    // A few dots per vnode can amount to gigabytes. The peer requests what is not sent here (D18).
+    ByteRateLimit& rate = turn.background_limits.gossip_rate;
+    const uint64_t now_us = turn.env.clock.monotonic_us();
+    const bool is_allowed = rate.allows(now_us);
+    rate.charge(bytes * kUnsolicitedRateDivisor, turn.options.handoff_bytes_per_s, now_us);
+    if (!is_allowed) return;
+  }
   turn.metrics.replication.gossip_keys += causal_delta.keys().size();
-  turn.metrics.replication.gossip_bytes += message.gossip().ByteSizeLong();
+  turn.metrics.replication.gossip_bytes += bytes;
   send(round.to, message);
 }
 

@@ -58,8 +58,9 @@ class ByteRateLimit {
 struct BackgroundLimits {
   SlotLeases catch_ups;  // transfers of missed mutations
   ByteRateLimit catch_up_rate;
-  SlotLeases fast_scans;  // garbage collection scans with a backlog
-  VORDB_FIELDS(BackgroundLimits, catch_ups, catch_up_rate, fast_scans)
+  ByteRateLimit gossip_rate;  // of unsolicited rounds
+  SlotLeases fast_scans;      // garbage collection scans with a backlog
+  VORDB_FIELDS(BackgroundLimits, catch_ups, catch_up_rate, gossip_rate, fast_scans)
 };
 
 }  // namespace vordb::vnode

@@ -123,6 +123,23 @@ TEST_CASE("D18: catch-up respects handoff_bytes_per_s") {
   CHECK(harness.entry_count(2) == 100);
 }
 
+TEST_CASE("D18: a few large values are not gossiped again and again while the link is congested") {
+  VnodeHarness harness(2);
+  harness.options().handoff_bytes_per_s = 1'000'000;
+  harness.quiesce();
+  harness.put(1, "large", std::string(2'000'000, 'v'));
+  harness.run_until_idle(1);
+  harness.drop_packets();
+  int sent = 0;
+  harness.run_rounds(12, [&](const VnodeHarness::Packet&, const pb::PeerMessage& message) {
+    sent += message.has_gossip();
+    return !message.has_gossip();
+  });
+  CHECK(sent <= 5);  // one unsolicited round, and one catch-up request per timeout
+  harness.quiesce(10);
+  CHECK(harness.divergence() == "");
+}
+
 TEST_CASE("D18: a catch-up ends when its source stops responding") {
   VnodeHarness harness(2);
   harness.quiesce();
