@@ -89,6 +89,7 @@ struct KeyRead {
   bool single_replica = false;
   std::shared_ptr<const CausalToken> causal_context;
   uint64_t max_bytes = 0;  // a larger result is answered with its size only; 0: no limit
+  bool is_whole_key() const { return subkeys.empty() && limit == 0 && !after; }
   VORDB_FIELDS(KeyRead, op, from, shard, partition_version, placement, bucket, key_hash, key,
                subkeys, after, limit, now_ms, single_replica, causal_context, max_bytes)
 };

@@ -5,6 +5,9 @@
 // A batch becomes readable on disk shortly before its commit event arrives and updates the cache. A
 // disk read therefore evicts keys with uncommitted writes from the cache. Otherwise the next read
 // could return an older state.
+//
+// Concurrent reads of a key share one disk read if its result could be cached. This matters for
+// values that are too large for the cache.
 #include "core/vnode/read_handler.h"
 
 #include <algorithm>
@@ -28,7 +31,7 @@ ClientError read_error(bool corrupt) { return corrupt ? corrupt_partition() : re
 
 }  // namespace
 
-void ReadHandler::begin(KeyRead&& read) {
+void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_follow) {
   if (read.now_ms != 0) observe_time(read.now_ms);
   KeyReadReply reply;
   reply.op = read.op;
@@ -53,10 +56,14 @@ void ReadHandler::begin(KeyRead&& read) {
     turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
     return;
   }
-  if (read.subkeys.empty() && read.limit == 0 && !read.after) {
-    auto cached = turn.cache.find(read.key_hash, read.bucket, read.key);
-    if (cached && !turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) {
-      send_reply(read, std::move(cached), false, *vnode.durable.token(vnode.id), durable_base());
+  if (read.is_whole_key()) {
+    if (!current) current = turn.cache.find(read.key_hash, read.bucket, read.key);
+    if (current && !turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) {
+      send_reply(read, std::move(current), false, *vnode.durable.token(vnode.id), durable_base());
+      return;
+    }
+    if (ReadTask* leader = may_follow ? vnode.tasks.find_whole_key_read(read) : nullptr) {
+      leader->followers.push_back(std::move(read));
       return;
     }
   }
@@ -107,6 +114,12 @@ void ReadHandler::send_held_reply(HeldReply held_reply) {
   turn.outbox.push_back(std::move(held_reply.envelope));
 }
 
+// Whether the read of a set ends early at max_bytes. If so, its size is not determined.
+bool ReadHandler::is_size_probe(const KeyRead& read) const {
+  return read.limit == 0 && read.max_bytes != 0 &&
+         read.max_bytes < turn.options.max_reply_bytes * 2;
+}
+
 // Reads the expiry first, unless the requested range includes it. Then reads the requested entries,
 // individually or as a range.
 ReadRequest ReadHandler::next_read(const ReadTask& task) const {
@@ -127,7 +140,10 @@ ReadRequest ReadHandler::next_read(const ReadTask& task) const {
   // One extra record for the expiry, which sorts first.
   const bool all = read.limit == 0 || read.limit == UINT32_MAX;
   page.limit_records = all ? UINT32_MAX : read.limit + 1;
-  page.limit_bytes = turn.options.max_reply_bytes * 2;
+  // A page must fit in a response even after it is merged with those of other replicas.
+  page.limit_bytes =
+      read.limit == 0 ? turn.options.max_reply_bytes * 2 : turn.options.max_reply_bytes / 4;
+  if (is_size_probe(read)) page.limit_bytes = read.max_bytes;
   return page;
 }
 
@@ -167,7 +183,10 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
   const KeyRead& read = task.read;
   const bool points = !read.subkeys.empty();
   const bool too_large = status.ok() && result.more && read.limit == 0;
-  if (!status.ok() || too_large) {
+  bool is_current = false;
+  if (too_large && is_size_probe(read)) {
+    send_size(read, turn.options.max_reply_bytes * 2);
+  } else if (!status.ok() || too_large) {
     KeyReadReply reply;
     reply.op = read.op;
     reply.error = too_large
@@ -175,16 +194,31 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
                                  "read it in pages with the limit and after parameters")
                       : read_error(vnode.is_corrupt());
     turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
-    return;
+  } else {
+    const bool whole = !points && !read.after && !result.more;
+    if (!vnode.uncommitted.entries_of_key(read.bucket, read.key).empty()) {
+      turn.cache.erase(read.key_hash);
+    } else if (whole && task.groups_at_start == vnode.durable.applied_groups()) {
+      is_current = true;
+      if (!turn.env.buggify(VnodeFaultPoint::kSkipCachingRead))
+        turn.cache.put(read.key_hash, read.bucket, read.key, state);
+    }
+    send_reply(read, state, result.more, *task.token, std::move(task.base));
   }
-  const bool whole = !points && !read.after && !result.more;
-  const bool newest = task.groups_at_start == vnode.durable.applied_groups();
-  if (!vnode.uncommitted.entries_of_key(read.bucket, read.key).empty()) {
-    turn.cache.erase(read.key_hash);
-  } else if (whole && newest && !turn.env.buggify(VnodeFaultPoint::kSkipCachingRead)) {
-    turn.cache.put(read.key_hash, read.bucket, read.key, state);
+  for (KeyRead& follower : task.followers) {
+    if (follower.max_bytes != 0 && state->bytes() > follower.max_bytes) {
+      send_size(follower, state->bytes());
+    } else {
+      begin(std::move(follower), is_current ? state : nullptr, false);
+    }
   }
-  send_reply(read, std::move(state), result.more, *task.token, std::move(task.base));
+}
+
+void ReadHandler::send_size(const KeyRead& read, uint64_t bytes) {
+  KeyReadReply reply;
+  reply.op = read.op;
+  reply.required_bytes = bytes;
+  turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
 }
 
 crdt::VersionVector ReadHandler::durable_base() const {
@@ -217,14 +251,11 @@ bool ReadHandler::exposes_expiry(const KeyState& state, uint64_t now_ms) const {
 
 void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state,
                              bool has_more, const ReadToken& token, crdt::VersionVector base) {
+  if (read.max_bytes != 0 && state->bytes() > read.max_bytes)
+    return send_size(read, state->bytes());
   if (!state->entries.empty()) prefetch(state->entries[0].entry.get());
   KeyReadReply reply;
   reply.op = read.op;
-  if (read.max_bytes != 0 && state->bytes() > read.max_bytes) {
-    reply.required_bytes = state->bytes();
-    turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
-    return;
-  }
   reply.state = std::move(state);
   reply.more = has_more;
   reply.now_ms = vnode.time.last().ms();

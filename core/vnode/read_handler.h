@@ -19,7 +19,7 @@ class ReadHandler : Component {
  public:
   explicit ReadHandler(const Component& component) : Component(component) {}
 
-  void begin(KeyRead&& read);
+  void begin(KeyRead&& read) { begin(std::move(read), nullptr, true); }
   // Fast path. Returns nullopt if the key is not cached or this vnode cannot serve the read alone
   // and immediately.
   std::optional<CachedKey> find_cached(const CachedRead& read);
@@ -31,9 +31,14 @@ class ReadHandler : Component {
   void send_held_reply(HeldReply held_reply);
 
  private:
+  // `current` is the state of the whole key, or null if it is not known. `may_follow`: the read may
+  // wait for the result of another read of the key.
+  void begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_follow);
+  void send_size(const KeyRead& read, uint64_t bytes);
   // Advances the HLC, so that later requests evaluate expiry at `now_ms` or later.
   void observe_time(uint64_t now_ms);
   void deliver(Envelope reply, uint64_t partition_version, bool exposes_expiry);
+  bool is_size_probe(const KeyRead& read) const;
   ReadRequest next_read(const ReadTask& task) const;
   void finish(ReadTask& task, const ReadResult& result);
   // The gap-free prefix of the durable clock, sent with a reply; empty without other replicas.

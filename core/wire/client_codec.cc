@@ -127,7 +127,7 @@ void ClientCodec::encode(uint32_t request_id, std::string_view key, ClientReply&
           ClientReply::from_error({.code = ErrorCode::kTooLarge,
                                    .outcome = Outcome::kRejected,
                                    .message = "the response exceeds the maximum frame size",
-                                   .hint = "set limit to read it in pages"}),
+                                   .hint = "read it in pages, with a lower limit if one is set"}),
           message);
     bytes = message->ByteSizeLong();
   }

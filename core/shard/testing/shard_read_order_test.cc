@@ -66,6 +66,26 @@ TEST_CASE("shard: a full read of a set includes an element that an earlier paged
   CHECK(harness.members("s").items == std::vector<std::string>{"e"});
 }
 
+TEST_CASE("shard: a page of large elements is cut short to fit in a response") {
+  vordb::NodeOptions options = ShardHarness::small_node_options();
+  options.max_reply_bytes = 10'000;
+  ShardHarness harness(options);
+  ClientRequest add = request(Operation::kSetAdd, "__default_set__", "s");
+  for (char letter = 'a'; letter <= 'z'; ++letter) add.elements.emplace_back(1000, letter);
+  harness.submit(add);
+  for (DiskEvent& event : make_durable(harness)) deliver(harness, std::move(event));
+  ClientRequest page = request(Operation::kSetMembers, "__default_set__", "s");
+  page.limit = 100;
+  std::vector<std::string> members;
+  do {
+    const ClientReply reply = read(harness, page);
+    CHECK(reply.items.size() < 10);
+    members.insert(members.end(), reply.items.begin(), reply.items.end());
+    page.after = reply.next;
+  } while (page.after);
+  CHECK(members == add.elements);
+}
+
 TEST_CASE("shard: a read never returns an older value than an earlier read") {
   ShardHarness harness;
   const std::string bucket = "__default_lww__";

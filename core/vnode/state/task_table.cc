@@ -20,6 +20,8 @@ Box<KeyTask> TaskTable::next_key_task() {
 
 void TaskTable::park(Task task) {
   if (const KeyTask* key_task = std::get_if<KeyTask>(&task)) latch(*key_task);
+  if (const auto* reader = std::get_if<ReadTask>(&task); reader && reader->read.is_whole_key())
+    whole_key_reads_[reader->read.key_hash] = next_op_ - 1;
   parked_tasks_.emplace(next_op_ - 1, std::move(task));
 }
 
@@ -28,7 +30,16 @@ Task TaskTable::unpark(OpId read) {
   VORDB_ASSERT(it != parked_tasks_.end(), "a completed read must have a parked task");
   Task task = std::move(it->second);
   parked_tasks_.erase(it);
+  if (const auto* reader = std::get_if<ReadTask>(&task))
+    whole_key_reads_.erase(reader->read.key_hash);
   return task;
+}
+
+ReadTask* TaskTable::find_whole_key_read(const KeyRead& read) {
+  const auto it = whole_key_reads_.find(read.key_hash);
+  if (it == whole_key_reads_.end()) return nullptr;
+  ReadTask& task = std::get<ReadTask>(parked_tasks_.at(it->second));
+  return task.read.bucket == read.bucket && task.read.key == read.key ? &task : nullptr;
 }
 
 bool TaskTable::is_latched(const KeyTask& task) const {

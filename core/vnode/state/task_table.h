@@ -39,6 +39,8 @@ class TaskTable {
   void park(Task task);
   // Removes and returns the task parked under `read`.
   Task unpark(OpId read);
+  // Returns a parked task that reads all entries of the key of `read`, or null.
+  ReadTask* find_whole_key_read(const KeyRead& read);
 
   // Whether the task would have to wait for another task on its key.
   bool is_latched(const KeyTask& task) const;
@@ -87,8 +89,10 @@ class TaskTable {
   Queue<KeyTask> key_tasks_;
   Queue<CollectTask> collect_tasks_;
   absl::btree_map<OpId, Task> parked_tasks_;
+  absl::btree_map<uint64_t, OpId> whole_key_reads_;  // an index of parked_tasks_ by key hash
   KeyLatchTable latches_;
-  VORDB_FIELDS(TaskTable, first_op_, next_op_, key_tasks_, collect_tasks_, parked_tasks_, latches_)
+  VORDB_FIELDS(TaskTable, first_op_, next_op_, key_tasks_, collect_tasks_, parked_tasks_,
+               whole_key_reads_, latches_)
 };
 
 }  // namespace vordb::vnode

@@ -131,7 +131,9 @@ struct ReadTask {
   bool is_reading_meta = false;            // reading the entry with the key's expiration time
   size_t next_subkey = 0;
   KeyState state;
-  VORDB_FIELDS(ReadTask, read, token, groups_at_start, base, is_reading_meta, next_subkey, state)
+  std::vector<KeyRead> followers;  // later reads of the whole key that wait for this one
+  VORDB_FIELDS(ReadTask, read, token, groups_at_start, base, is_reading_meta, next_subkey, state,
+               followers)
 };
 
 // A client's request to list keys.

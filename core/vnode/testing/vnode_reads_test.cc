@@ -24,4 +24,25 @@ TEST_CASE("vnode: a register is read with one point read, and the result is cach
   }
 }
 
+TEST_CASE("vnode: concurrent reads of a key share one disk read, unless a write intervenes") {
+  VnodeHarness harness(1, 0);
+  harness.quiesce();
+  harness.put(1, "key", "old");
+  harness.run_until_idle(1);
+  MemoryDisk& disk = harness.disk(1);
+  bool writes = false;
+  SUBCASE("no write") {}
+  SUBCASE("a write to the key") {
+    writes = true;
+    harness.put(1, "key", "new");
+    harness.flush(1);
+  }
+  disk.async_reads = true;
+  disk.point_reads = 0;
+  for (int i = 0; i < 5; ++i) harness.begin_read(1, "key", vordb::kDefaultLww);
+  CHECK(disk.point_reads == 1);
+  harness.complete_reads(1);
+  CHECK(disk.point_reads == (writes ? 5 : 1));
+}
+
 }  // namespace vnode_reads_test
