@@ -49,6 +49,26 @@ ByteBudget::Reservation ByteBudget::grant() {
   return granted;
 }
 
+uint64_t ResponseSizes::estimate(const KeyRead& read, uint64_t initial) const {
+  if (!read.is_whole_key()) return 0;
+  if (const auto key = keys_.find(read.key_hash); key != keys_.end()) return key->second;
+  const auto bucket = buckets_.find(read.bucket);
+  return bucket != buckets_.end() ? bucket->second : initial;
+}
+
+void ResponseSizes::record(const KeyRead& read, uint64_t bytes, uint64_t max_small_bytes) {
+  if (!read.is_whole_key()) return;
+  if (buckets_.size() >= kMaxEntries) buckets_.clear();
+  if (keys_.size() >= kMaxEntries) keys_.clear();
+  if (bytes <= max_small_bytes) bytes = 0;
+  uint64_t& expected = buckets_[read.bucket];
+  if (bytes == 0 && expected == 0 && !keys_.contains(read.key_hash)) return;
+  const auto [key, is_new] = keys_.try_emplace(read.key_hash, 0);
+  // Repeated responses for a hot key say nothing about the other keys.
+  if ((std::exchange(key->second, bytes) != 0 || bytes == 0) && !is_new) return;
+  expected = std::max(bytes, expected / 2 > max_small_bytes ? expected / 2 : 0);
+}
+
 void ConcurrencyLimit::record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us) {
   if (is_uncontended) base_latency_us_ = (15 * base_latency_us_ + latency_us) / 16;
   // Requests from before the last decrease do not show its effect.

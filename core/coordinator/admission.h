@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/api/client_api.h"
+#include "core/api/messages.h"
 #include "core/base/fields.h"
 
 namespace vordb::coordinator {
@@ -96,6 +97,25 @@ class ByteBudget {
   uint64_t reserved_ = 0;
   uint64_t limit_ = 0;
   VORDB_FIELDS(ByteBudget, queue_, reserved_, limit_)
+};
+
+// Predicts the size of the responses to whole-key reads, because a replica has to read a large
+// value just to report its size. In a bucket with recent large responses, a key is expected to have
+// its previous size, or else the size of the largest recent keys.
+class ResponseSizes {
+ public:
+  // Returns the expected size in bytes, or 0 if the response is expected to be small. Returns
+  // `initial` before the first response in the bucket.
+  uint64_t estimate(const KeyRead& read, uint64_t initial) const;
+  // A response of at most `max_small_bytes` is small.
+  void record(const KeyRead& read, uint64_t bytes, uint64_t max_small_bytes);
+
+ private:
+  static constexpr size_t kMaxEntries = 16384;
+
+  std::map<BucketId, uint64_t> buckets_;
+  std::map<uint64_t, uint64_t> keys_;  // by key hash
+  VORDB_FIELDS(ResponseSizes, buckets_, keys_)
 };
 
 // Limits retries that make a replica read and send data to a fraction of the requests, so that

@@ -132,25 +132,26 @@ TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") 
   harness.configuration().enabled_features = supported_features();
   constexpr uint64_t kBytes = 20 << 20;
   for (int i = 0; i < 3; ++i) harness.submit(Operation::kGet, "lww 2,2");
-  for (int i = 0; i < 3; ++i) {
-    KeyReadReply size_only = harness.read_reply(harness.take<KeyRead>(3), 3);
+  REQUIRE(harness.count<KeyRead>(1) == 2);  // slow start
+  for (int i = 0; i < 2; ++i) {
+    KeyReadReply size_only = harness.read_reply(harness.take<KeyRead>(2), 2);
     size_only.required_bytes = kBytes;
     harness.deliver(size_only);
     harness.take<KeyRead>(1);
   }
   const ClientId late = harness.submit(Operation::kGet, "lww 2,2");
-  REQUIRE(harness.count<KeyRead>(3) == 1);
-  const KeyRead reserved = harness.take<KeyRead>(3);
+  REQUIRE(harness.count<KeyRead>() == 2);  // one request, to R replicas only
+  const KeyRead reserved = harness.take<KeyRead>(2);
   CHECK(reserved.max_bytes >= kBytes);
   harness.submit(Operation::kSetAdd, "orswot 2,1");
   CHECK(harness.count<KeyMutation>() == 1);  // a small request does not wait
   harness.respond_to_read(1);
-  harness.deliver(harness.read_reply(reserved, 3));
+  harness.deliver(harness.read_reply(reserved, 2));
   CHECK(harness.has_succeeded(1));
-  CHECK(harness.count<KeyRead>(3) == 1);
+  CHECK(harness.count<KeyRead>() == 2);
   harness.advance_ms(1000);
   CHECK(harness.has_failed(late, Outcome::kRejected));
-  CHECK_FALSE(harness.has_reply(2));
+  CHECK(harness.unfinished_requests() == 2);  // the small write and the next large read
 }
 
 TEST_CASE("byte budget: a large write that waits for a failed replica does not block others") {
@@ -167,6 +168,37 @@ TEST_CASE("byte budget: a large write that waits for a failed replica does not b
   }
   harness.advance_ms(100);
   CHECK(harness.count<KeyMutation>() == 1);
+}
+
+TEST_CASE("byte budget: large W=1 writes follow the replicas, and leave their slots to others") {
+  Harness harness(2);
+  harness.options().max_bytes_in_flight = 4;
+  for (uint64_t connection : {1, 2, 3}) harness.put(connection);
+  const KeyMutation first = harness.complete_next();
+  CHECK(harness.has_succeeded(1));
+  ClientRequest small = harness.request(Operation::kCounterIncrement, "pn_counter 1,1");
+  small.value.clear();
+  harness.submit(small);
+  CHECK(harness.complete_next().operation == Operation::kCounterIncrement);
+  harness.deliver(harness.ack(first.op, 2, 1));
+  CHECK(harness.count<KeyMutation>() == 0);
+  harness.deliver(harness.ack(first.op, 3, 1));
+  CHECK(harness.count<KeyMutation>() == 1);
+}
+
+TEST_CASE("response sizes: a key has its last size, and an unknown key that of its bucket") {
+  const auto read = [](BucketId bucket, uint64_t key_hash) {
+    return KeyRead{.bucket = bucket, .key_hash = key_hash};
+  };
+  ResponseSizes sizes;
+  sizes.record(read(1, 1), 8000, 100);
+  sizes.record(read(1, 2), 10, 100);
+  CHECK(sizes.estimate(read(1, 2), 500) == 0);
+  CHECK(sizes.estimate(read(1, 3), 500) == 4000);
+  CHECK(sizes.estimate(read(2, 4), 500) == 500);
+  for (uint64_t key = 10; key < 20; ++key) sizes.record(read(1, key), 10, 100);
+  CHECK(sizes.estimate(read(1, 3), 500) == 0);
+  CHECK(sizes.estimate(read(1, 1), 500) == 8000);
 }
 
 TEST_CASE("concurrency limit: it follows the capacity, not the distance to the replicas") {

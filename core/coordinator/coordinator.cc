@@ -196,6 +196,9 @@ void Coordinator::wait_for_bytes(OpId op, uint64_t bytes, Turn& turn) {
   RequestState& pending = *pending_ops_.find(op);
   byte_budget_.release(std::exchange(pending.reserved_bytes, 0));
   pending.awaits_bytes = true;
+  // The byte budget limits the request from now on, so it leaves its slot to a small one.
+  if (stuck_count_ < turn.options.max_requests_in_flight)
+    stuck_count_ += !std::exchange(pending.is_stuck, true);
   pending.is_uncontended = false;
   pending.quorum->stage = Stage::kWaiting;
   pending.quorum->retry_us = pending.deadline_us - timeout_us(pending.operation, turn) * 2 / 3;
@@ -216,6 +219,18 @@ void Coordinator::grant_bytes(Turn& turn) {
   quorum.tried_owners = 0;
   quorum.clear_responses();
   read_next_replica(op, turn);
+}
+
+// Releases the bytes of a completed write once no healthy replica lacks it, or at its deadline.
+void Coordinator::update_replication(OpId op, NodeNumber acknowledged_by, const Turn& turn) {
+  const auto at = replications_.find(op);
+  if (at == replications_.end()) return;
+  std::erase_if(at->second.nodes, [&](NodeNumber node) {
+    return node == acknowledged_by || turn.peers.is_suspected(node) || turn.peers.is_slow(node);
+  });
+  if (!at->second.nodes.empty() && turn.env.clock.monotonic_us() < at->second.deadline_us) return;
+  byte_budget_.release(at->second.bytes);
+  replications_.erase(at);
 }
 
 void Coordinator::record_response(NodeNumber from, const Turn& turn) {
@@ -343,9 +358,23 @@ void Coordinator::respond(ClientId client, const LockRequest& locks, ClientReply
 void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
   const RequestState pending = pending_ops_.take(op);
   stuck_count_ -= pending.is_stuck;
-  byte_budget_.release(pending.reserved_bytes);
-  // A request that was shed while it waited for bytes is evidence of overload too.
-  if ((reply.kind != ClientReply::Kind::kError || pending.awaits_bytes) && !pending.is_stuck &&
+  // Until the remaining replicas have stored a large value, it is still in flight. Without this,
+  // writes with a low W would outrun their replication and congest the links.
+  if (pending.reserved_bytes != 0 && pending.quorum->is_applied() &&
+      pending.quorum->mutation->wants_acks) {
+    Replication& replication = replications_[op];
+    const uint64_t max_wait_us = kSlowRequestUs + transfer_delay_us(pending, turn);
+    replication = {pending.reserved_bytes, turn.env.clock.monotonic_us() + max_wait_us, {}};
+    const QuorumState& quorum = *pending.quorum;
+    for (const NodeNumber node : quorum.sets.nodes) {
+      if ((quorum.sets.bit(node) & awaited_replicas(quorum)) != 0)
+        replication.nodes.push_back(node);
+    }
+    update_replication(op, 0, turn);
+  } else {
+    byte_budget_.release(pending.reserved_bytes);
+  }
+  if (reply.kind != ClientReply::Kind::kError && !pending.is_stuck &&
       row_of(pending.operation).is_key_op) {
     load_.limit.record_latency(elapsed_us(pending, turn), pending.is_uncontended,
                                turn.env.clock.monotonic_us());
@@ -453,6 +482,8 @@ void Coordinator::tick(Turn& turn) {
     for (const ClientRequest& request : admission_.take_expired(now_us)) shed(request, turn);
     exclude_stuck_requests(turn);
   }
+  for (auto at = replications_.begin(); at != replications_.end();)
+    update_replication((at++)->first, 0, turn);
   if (pending_ops_.empty()) return;
   std::vector<OpId> expired;
   std::vector<OpId> due;
@@ -576,8 +607,6 @@ void Coordinator::retry(OpId op, Turn& turn) {
 // ---- configuration changes
 
 void Coordinator::configuration_changed(Turn& turn) {
-  std::erase_if(response_bytes_,
-                [&](const auto& row) { return !turn.configuration.bucket(row.first); });
   std::vector<OpId> affected;
   pending_ops_.for_each([&](OpId op, const RequestState& pending) {
     if (pending.quorum) affected.push_back(op);

@@ -136,6 +136,14 @@ class Coordinator {
                  deferred_retries)
   };
 
+  // A large write that has been answered, but that some replicas have not acknowledged yet.
+  struct Replication {
+    uint64_t bytes = 0;  // still reserved
+    uint64_t deadline_us = 0;
+    std::vector<NodeNumber> nodes;
+    VORDB_FIELDS(Replication, bytes, deadline_us, nodes)
+  };
+
   // ---- coordinator.cc
   bool has_capacity() const { return pending_ops_.size() < concurrency_limit_ + stuck_count_; }
   void start(ClientRequest&& request, Turn& turn);
@@ -143,6 +151,7 @@ class Coordinator {
   void shed(const ClientRequest& request, Turn& turn);
   void wait_for_bytes(OpId op, uint64_t bytes, Turn& turn);
   void grant_bytes(Turn& turn);
+  void update_replication(OpId op, NodeNumber acknowledged_by, const Turn& turn);
   void record_response(NodeNumber from, const Turn& turn);
   bool is_responsive(NodeNumber node, const Turn& turn) const;
   bool awaits_responsive_replica(const QuorumState& quorum, const Turn& turn) const;
@@ -188,7 +197,6 @@ class Coordinator {
   void read_next_replica(OpId op, Turn& turn);
   void begin_quorum_read(OpId op, Turn& turn);
   void send_reads(OpId op, OwnerMask to, Turn& turn);
-  void record_response_size(BucketId bucket, const KeyReadReply& reply, const Turn& turn);
   void handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn);
   static void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply);
   void handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn);
@@ -236,11 +244,11 @@ class Coordinator {
   OpTable<RequestState> pending_ops_;
   AdmissionQueue admission_;
   size_t concurrency_limit_ = NodeOptions().max_requests_in_flight;
-  size_t stuck_count_ = 0;  // requests waiting only for unresponsive replicas; not counted
+  size_t stuck_count_ = 0;  // requests that are exempt from the concurrency limit
   RetryBudget retry_budget_;
   ByteBudget byte_budget_;
-  // The expected size of a read response, for the buckets in which it may need a reservation.
-  std::map<BucketId, uint64_t> response_bytes_;
+  ResponseSizes response_sizes_;
+  std::map<OpId, Replication> replications_;
   LoadStats load_;
   LockTable locks_;
   std::vector<AdmittedRequest> ready_requests_;
@@ -251,8 +259,8 @@ class Coordinator {
   // the given time.
   std::map<PlacementId, uint64_t> avoid_local_until_us_;
   VORDB_FIELDS(Coordinator, shard_, hlc_, pending_ops_, admission_, concurrency_limit_,
-               stuck_count_, retry_budget_, byte_budget_, response_bytes_, load_, locks_,
-               ready_requests_, next_ready_, omitted_contexts_, read_repairs_,
+               stuck_count_, retry_budget_, byte_budget_, response_sizes_, replications_, load_,
+               locks_, ready_requests_, next_ready_, omitted_contexts_, read_repairs_,
                avoid_local_until_us_)
 };
 

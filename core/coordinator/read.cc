@@ -9,8 +9,8 @@
 // them takes two.
 //
 // The size of a response is unknown in advance. An owner whose response would exceed the request's
-// byte allowance returns only its size, and the read is repeated with a reservation (I8). Further
-// reads of the bucket then make their reservation first.
+// byte allowance returns only its size, and the read is repeated with a reservation (I8). Later
+// reads make their reservation first (ResponseSizes).
 //
 // A mutation that depends on the key's state begins with the same read (C16). The result is sent to
 // the owner that will execute the mutation.
@@ -30,6 +30,10 @@ namespace vordb::coordinator {
 namespace {
 
 constexpr uint32_t kProbeElements = 100;  // page size for probe_set()
+// The reads of a bucket start slowly, because its values may be large.
+constexpr uint64_t kInitialReads = 3;
+// A read of more than this fraction of the byte budget first queries only the replicas it needs.
+constexpr uint64_t kLargeReadDivisor = 16;
 
 const KeyState& or_absent(const std::shared_ptr<const KeyState>& state) {
   static const KeyState kAbsent;
@@ -44,6 +48,18 @@ bool is_entry_present(const KeyState& state, const std::string& subkey) {
   const crdt::Entry* entry = state.find(subkey);
   const bool deadline = subkey == crdt::meta_subkey();
   return entry && (deadline ? !entry->live.empty() : is_visible(subkey, *entry, 0));
+}
+
+// Returns the best members of `candidates` that form a quorum and include the mutator, if any.
+OwnerMask minimal_quorum(const QuorumState& quorum, OwnerMask candidates, const Turn& turn) {
+  OwnerMask chosen = quorum.sets.bit(quorum.mutator);
+  while (!quorum.sets.has_quorum(chosen, quorum.responses_needed)) {
+    const NodeNumber next = choose_replica(quorum.sets, candidates, chosen | quorum.tried_owners,
+                                           turn.disk_stalled, turn);
+    if (next == 0) return candidates;
+    chosen |= quorum.sets.bit(next);
+  }
+  return chosen;
 }
 
 // Picks one owner from the mask, preferring this node.
@@ -75,7 +91,8 @@ void Coordinator::read_next_replica(OpId op, Turn& turn) {
 }
 
 void Coordinator::begin_quorum_read(OpId op, Turn& turn) {
-  QuorumState& quorum = *pending_ops_.find(op)->quorum;
+  RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending.quorum;
   quorum.stage = Stage::kReadingQuorum;
   quorum.senders = quorum.holders = 0;
   quorum.clear_responses();
@@ -84,7 +101,10 @@ void Coordinator::begin_quorum_read(OpId op, Turn& turn) {
   quorum.reported_subkeys.clear();
   quorum.uncovered_subkeys.clear();
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
-  send_reads(op, preferred_quorum(quorum, turn), turn);
+  OwnerMask to = preferred_quorum(quorum, turn);
+  if (pending.reserved_bytes > turn.options.max_bytes_in_flight / kLargeReadDivisor)
+    to = minimal_quorum(quorum, to, turn);
+  send_reads(op, to, turn);
 }
 
 void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
@@ -93,10 +113,10 @@ void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
   const bool is_local = quorum.read.single_replica && to == quorum.sets.bit(turn.node);
   quorum.read.max_bytes = 0;
   if (!is_local && has_feature(turn.configuration.enabled_features, kSizedReads)) {
-    const auto expected = response_bytes_.find(quorum.read.bucket);
-    if (pending.reserved_bytes == 0 && expected != response_bytes_.end())
-      return wait_for_bytes(op, expected->second, turn);
-    // An equal share of the budget spares most underestimated reads a second attempt.
+    const uint64_t initial = shard_byte_budget(turn) / kInitialReads;
+    const uint64_t expected = response_sizes_.estimate(quorum.read, initial);
+    if (expected > pending.reserved_bytes) return wait_for_bytes(op, expected, turn);
+    // An equal share of the budget spares most reads of unknown size a second attempt.
     const uint64_t share = turn.env.buggify(CoordinatorFaultPoint::kForceByteReservation)
                                ? 0
                                : shard_byte_budget(turn) / pending_ops_.size();
@@ -112,15 +132,6 @@ void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
   }
 }
 
-// The estimate rises at once and decays gradually, because an underestimate wastes a disk read.
-void Coordinator::record_response_size(BucketId bucket, const KeyReadReply& reply,
-                                       const Turn& turn) {
-  uint64_t bytes = reply.state ? reply.state->bytes() : reply.required_bytes;
-  if (const auto old = response_bytes_.extract(bucket))
-    bytes = std::max(bytes, old.mapped() - old.mapped() / 8);
-  if (bytes > max_unreserved_bytes(turn)) response_bytes_[bucket] = bytes;
-}
-
 void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
   if (reply.state && !reply.state->entries.empty()) {
     const crdt::Entry& first = *reply.state->entries[0].entry;
@@ -131,7 +142,10 @@ void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
   if (!pending) return;
   // Ignore responses from other nodes to a local-only request or a key listing.
   if (!pending->quorum && reply.node != 0 && reply.node != turn.node) return;
-  if (pending->quorum) record_response_size(pending->quorum->read.bucket, reply, turn);
+  if (pending->quorum && (reply.state || reply.required_bytes != 0)) {
+    const uint64_t bytes = reply.state ? reply.state->bytes() : reply.required_bytes;
+    response_sizes_.record(pending->quorum->read, bytes, max_unreserved_bytes(turn));
+  }
   if (reply.required_bytes != 0) {
     const QuorumState* quorum = pending->quorum ? &*pending->quorum : nullptr;
     if (quorum && (quorum->stage == Stage::kReadingOne || quorum->stage == Stage::kReadingQuorum))

@@ -92,6 +92,7 @@ void Coordinator::push_dot(OpId op, Turn& turn) {
 
 void Coordinator::step(KeyAck ack, Turn& turn) {
   record_response(ack.node, turn);
+  update_replication(ack.op, ack.node == 0 ? turn.node : ack.node, turn);
   RequestState* pending = pending_ops_.find(ack.op);
   if (!pending || !pending->quorum || ack.is_rejected ||
       turn.env.buggify(CoordinatorFaultPoint::kIgnoreAck))

@@ -129,7 +129,7 @@ struct RequestState {
   PlacementId placement;
   uint32_t limit = 0;           // page size
   bool is_uncontended = false;  // see ConcurrencyLimit
-  bool is_stuck = false;        // waits only for unresponsive replicas: exempt from the limit
+  bool is_stuck = false;        // exempt from the limit: waits for bytes or unresponsive replicas
   bool awaits_bytes = false;    // waits for a reservation (Coordinator::wait_for_bytes)
   uint64_t reserved_bytes = 0;
   uint64_t deadline_us = 0;

@@ -116,13 +116,16 @@ void Coordinator::send_mutation(OpId op, Turn& turn) {
   if (!turn.configuration.bucket(quorum.mutation->bucket)) {
     return fail(op, rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", ""), turn);
   }
+  if (const uint64_t bytes = quorum.mutation->value.size(); bytes > max_unreserved_bytes(turn))
+    response_sizes_.record(quorum.read, bytes, max_unreserved_bytes(turn));
   quorum.stage = Stage::kMutating;
   quorum.ignore_acks = false;
   quorum.holders = 0;
   pending.partition_version = quorum.mutation->partition_version = quorum.sets.partition_version;
   quorum.mutation->op = op;
   quorum.mutation->timeout_ms = apply_timeout_ms(pending, turn);
-  quorum.mutation->wants_acks = !quorum.sets.has_quorum(quorum.sets.bit(quorum.mutator), quorum.w);
+  quorum.mutation->wants_acks = pending.reserved_bytes > max_unreserved_bytes(turn) ||
+                                !quorum.sets.has_quorum(quorum.sets.bit(quorum.mutator), quorum.w);
   const bool idempotent = !quorum.mutation->request_token.empty();
   quorum.retry_us =
       idempotent ? turn.env.clock.monotonic_us() + retry_delay_us(0, turn) : UINT64_MAX;
