@@ -64,12 +64,14 @@ void ResponseSizes::record(const KeyRead& read, uint64_t bytes, uint64_t max_sma
   uint64_t& expected = buckets_[read.bucket];
   if (bytes == 0 && expected == 0 && !keys_.contains(read.key_hash)) return;
   const auto [key, is_new] = keys_.try_emplace(read.key_hash, 0);
+  const bool became_large = key->second == 0 && bytes != 0;
+  key->second = bytes;
   // Repeated responses for a hot key say nothing about the other keys.
-  if ((std::exchange(key->second, bytes) != 0 || bytes == 0) && !is_new) return;
+  if (!is_new && !became_large) return;
   expected = std::max(bytes, expected / 2 > max_small_bytes ? expected / 2 : 0);
 }
 
-void ConcurrencyLimit::record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us) {
+void ConcurrencyLimit::record_success(uint64_t latency_us, bool is_uncontended, uint64_t now_us) {
   if (is_uncontended) base_latency_us_ = (15 * base_latency_us_ + latency_us) / 16;
   // Requests from before the last decrease do not show its effect.
   if (now_us < last_decrease_us_ + latency_us) return;

@@ -57,7 +57,7 @@ class ConcurrencyLimit {
 
   size_t value(size_t max) const { return std::min(limit_, max); }
   // `is_uncontended`: the request was admitted with at most kMin others in flight.
-  void record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
+  void record_success(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
   // Called every tick. `demand` is the number of requests in flight or waiting for admission.
   void adjust(size_t max, size_t demand, uint64_t now_us);
 

@@ -209,7 +209,7 @@ TEST_CASE("concurrency limit: it follows the capacity, not the distance to the r
     for (uint64_t now_us = 1'000'000; now_us < 21'000'000; now_us += 50'000) {
       const size_t in_flight = limit.value(kMax);
       for (int i = 0; i < 4; ++i) {
-        limit.record_latency(std::max(round_trip_us, in_flight * service_us),
+        limit.record_success(std::max(round_trip_us, in_flight * service_us),
                              in_flight <= ConcurrencyLimit::kMin, now_us);
       }
       limit.adjust(kMax, 2 * kMax, now_us);

@@ -221,6 +221,23 @@ void Coordinator::grant_bytes(Turn& turn) {
   read_next_replica(op, turn);
 }
 
+// Ends the reservation of a completed request. A large write is still in flight until the remaining
+// replicas have stored it. Otherwise writes with a low W would outrun their replication.
+void Coordinator::release_when_replicated(OpId op, const RequestState& pending, const Turn& turn) {
+  const QuorumState& quorum = *pending.quorum;
+  if (!quorum.is_applied() || !quorum.mutation->wants_acks)
+    return byte_budget_.release(pending.reserved_bytes);
+  Replication& replication = replications_[op];
+  replication.bytes = pending.reserved_bytes;
+  replication.deadline_us =
+      turn.env.clock.monotonic_us() + kSlowRequestUs + transfer_delay_us(pending, turn);
+  const OwnerMask awaited = awaited_replicas(quorum);
+  for (const NodeNumber node : quorum.sets.nodes) {
+    if ((quorum.sets.bit(node) & awaited) != 0) replication.nodes.push_back(node);
+  }
+  update_replication(op, 0, turn);
+}
+
 // Releases the bytes of a completed write once no healthy replica lacks it, or at its deadline.
 void Coordinator::update_replication(OpId op, NodeNumber acknowledged_by, const Turn& turn) {
   const auto at = replications_.find(op);
@@ -251,6 +268,15 @@ bool Coordinator::awaits_responsive_replica(const QuorumState& quorum, const Tur
   return std::any_of(quorum.sets.nodes.begin(), quorum.sets.nodes.end(), [&](NodeNumber node) {
     return (quorum.sets.bit(node) & awaited) != 0 && is_responsive(node, turn);
   });
+}
+
+// A transfer that waits only for unresponsive replicas must not hold up the others (I10). Unless
+// they are suspected, their silence may be due to the transfer itself.
+bool Coordinator::is_transfer_blocked(const RequestState& pending, const Turn& turn) const {
+  const QuorumState& quorum = *pending.quorum;
+  if ((awaited_replicas(quorum) & ~suspected_replicas(quorum.sets, turn)) == 0) return true;
+  return elapsed_us(pending, turn) >= kSlowRequestUs + transfer_delay_us(pending, turn) &&
+         !awaits_responsive_replica(quorum, turn);
 }
 
 // Requests that wait only for unresponsive replicas use no capacity, and must not keep the others
@@ -358,25 +384,10 @@ void Coordinator::respond(ClientId client, const LockRequest& locks, ClientReply
 void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
   const RequestState pending = pending_ops_.take(op);
   stuck_count_ -= pending.is_stuck;
-  // Until the remaining replicas have stored a large value, it is still in flight. Without this,
-  // writes with a low W would outrun their replication and congest the links.
-  if (pending.reserved_bytes != 0 && pending.quorum->is_applied() &&
-      pending.quorum->mutation->wants_acks) {
-    Replication& replication = replications_[op];
-    const uint64_t max_wait_us = kSlowRequestUs + transfer_delay_us(pending, turn);
-    replication = {pending.reserved_bytes, turn.env.clock.monotonic_us() + max_wait_us, {}};
-    const QuorumState& quorum = *pending.quorum;
-    for (const NodeNumber node : quorum.sets.nodes) {
-      if ((quorum.sets.bit(node) & awaited_replicas(quorum)) != 0)
-        replication.nodes.push_back(node);
-    }
-    update_replication(op, 0, turn);
-  } else {
-    byte_budget_.release(pending.reserved_bytes);
-  }
+  if (pending.reserved_bytes != 0) release_when_replicated(op, pending, turn);
   if (reply.kind != ClientReply::Kind::kError && !pending.is_stuck &&
       row_of(pending.operation).is_key_op) {
-    load_.limit.record_latency(elapsed_us(pending, turn), pending.is_uncontended,
+    load_.limit.record_success(elapsed_us(pending, turn), pending.is_uncontended,
                                turn.env.clock.monotonic_us());
   }
   reply.operation = pending.operation;
@@ -441,7 +452,7 @@ void Coordinator::change_bucket(AdmittedRequest&& request, Turn& turn) {
   pending.client = request.client;
   pending.locks = request.locks;
   pending.operation = request.operation;
-  pending.deadline_us = turn.env.clock.monotonic_us() + turn.options.write_quorum_timeout_ms * 1000;
+  pending.deadline_us = turn.env.clock.monotonic_us() + timeout_us(request.operation, turn);
   change.op = pending_ops_.insert(std::move(pending));
   change.shard = shard_;
   change.config = std::move(request.config);
@@ -492,13 +503,7 @@ void Coordinator::tick(Turn& turn) {
     uint64_t transfer_us = 0;
     if (pending.reserved_bytes != 0) {
       transfer_us = std::min(now_us, transfer_delay_us(pending, turn));
-      // A request that waits only for unresponsive replicas must not block other large ones (I10).
-      // Unless they are suspected, their silence may be due to the transfer itself.
-      const QuorumState& quorum = *pending.quorum;
-      if ((awaited_replicas(quorum) & ~suspected_replicas(quorum.sets, turn)) == 0 ||
-          (elapsed_us(pending, turn) >= kSlowRequestUs + transfer_us &&
-           !awaits_responsive_replica(quorum, turn)))
-        blocked.push_back(op);
+      if (is_transfer_blocked(pending, turn)) blocked.push_back(op);
     }
     if (pending.part) {
       if (pending.part->retry_us <= now_us && !pending.part->is_done) due.push_back(op);

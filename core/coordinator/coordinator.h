@@ -151,10 +151,12 @@ class Coordinator {
   void shed(const ClientRequest& request, Turn& turn);
   void wait_for_bytes(OpId op, uint64_t bytes, Turn& turn);
   void grant_bytes(Turn& turn);
+  void release_when_replicated(OpId op, const RequestState& pending, const Turn& turn);
   void update_replication(OpId op, NodeNumber acknowledged_by, const Turn& turn);
   void record_response(NodeNumber from, const Turn& turn);
   bool is_responsive(NodeNumber node, const Turn& turn) const;
   bool awaits_responsive_replica(const QuorumState& quorum, const Turn& turn) const;
+  bool is_transfer_blocked(const RequestState& pending, const Turn& turn) const;
   void exclude_stuck_requests(Turn& turn);
   void run(AdmittedRequest&& request, Turn& turn);
   bool reject_if_unready(const AdmittedRequest& request, Turn& turn);

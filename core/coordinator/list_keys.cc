@@ -65,7 +65,7 @@ void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
   pending.client = request.client;
   pending.locks = request.locks;
   pending.operation = Operation::kListKeys;
-  pending.deadline_us = turn.env.clock.monotonic_us() + turn.options.read_quorum_timeout_ms * 1000;
+  pending.deadline_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn);
   pending.limit = request.limit == 0 ? kDefaultPage : request.limit;
   pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
   pending.listing = Box<ListingState>(std::move(listing));

@@ -165,9 +165,8 @@ void Coordinator::handle_rejection(OpId op, ClientError error, Turn& turn) {
   RequestState& pending = *pending_ops_.find(op);
   QuorumState& quorum = *pending.quorum;
   // An attempt in the last quarter of the timeout would probably end with an unknown outcome.
-  const bool is_late =
-      turn.env.clock.monotonic_us() + turn.options.write_quorum_timeout_ms * 1000 / 4 >=
-      pending.deadline_us;
+  const bool is_late = turn.env.clock.monotonic_us() + timeout_us(pending.operation, turn) / 4 >=
+                       pending.deadline_us;
   if (error.outcome != Outcome::kRejected || !can_try_other_owner(error.code) || is_late) {
     return fail(op, std::move(error), turn);
   }
