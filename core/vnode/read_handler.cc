@@ -29,6 +29,9 @@ namespace {
 
 ClientError read_error(bool corrupt) { return corrupt ? corrupt_partition() : read_failed(); }
 
+// The record bytes at which the read of a whole set is abandoned.
+uint64_t max_scan_bytes(const Turn& turn) { return turn.options.max_reply_bytes * 2; }
+
 }  // namespace
 
 void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_follow) {
@@ -116,8 +119,7 @@ void ReadHandler::send_held_reply(HeldReply held_reply) {
 
 // Whether the read of a set ends early at max_bytes. If so, its size is not determined.
 bool ReadHandler::is_size_probe(const KeyRead& read) const {
-  return read.limit == 0 && read.max_bytes != 0 &&
-         read.max_bytes < turn.options.max_reply_bytes * 2;
+  return read.limit == 0 && read.max_bytes != 0 && read.max_bytes < max_scan_bytes(turn);
 }
 
 // Reads the expiry first, unless the requested range includes it. Then reads the requested entries,
@@ -141,8 +143,7 @@ ReadRequest ReadHandler::next_read(const ReadTask& task) const {
   const bool all = read.limit == 0 || read.limit == UINT32_MAX;
   page.limit_records = all ? UINT32_MAX : read.limit + 1;
   // A page must fit in a response even after it is merged with those of other replicas.
-  page.limit_bytes =
-      read.limit == 0 ? turn.options.max_reply_bytes * 2 : turn.options.max_reply_bytes / 4;
+  page.limit_bytes = read.limit == 0 ? max_scan_bytes(turn) : turn.options.max_reply_bytes / 4;
   if (is_size_probe(read)) page.limit_bytes = read.max_bytes;
   return page;
 }
@@ -185,7 +186,7 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
   const bool too_large = status.ok() && result.more && read.limit == 0;
   bool is_current = false;
   if (too_large && is_size_probe(read)) {
-    send_size(read, turn.options.max_reply_bytes * 2);
+    send_size(read, max_scan_bytes(turn));
   } else if (!status.ok() || too_large) {
     KeyReadReply reply;
     reply.op = read.op;
@@ -205,9 +206,11 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
     }
     send_reply(read, state, result.more, *task.token, std::move(task.base));
   }
+  if (task.followers.empty()) return;
+  const uint64_t bytes = state->bytes();
   for (KeyRead& follower : task.followers) {
-    if (follower.max_bytes != 0 && state->bytes() > follower.max_bytes) {
-      send_size(follower, state->bytes());
+    if (follower.max_bytes != 0 && bytes > follower.max_bytes) {
+      send_size(follower, bytes);
     } else {
       begin(std::move(follower), is_current ? state : nullptr, false);
     }
