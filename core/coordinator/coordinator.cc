@@ -197,8 +197,8 @@ void Coordinator::wait_for_bytes(OpId op, uint64_t bytes, Turn& turn) {
   byte_budget_.release(std::exchange(pending.reserved_bytes, 0));
   pending.awaits_bytes = true;
   // The byte budget limits the request from now on, so it leaves its slot to a small one.
-  if (stuck_count_ < turn.options.max_requests_in_flight)
-    stuck_count_ += !std::exchange(pending.is_stuck, true);
+  if (exempt_count_ < turn.options.max_requests_in_flight)
+    exempt_count_ += !std::exchange(pending.is_exempt, true);
   pending.is_uncontended = false;
   pending.quorum->stage = Stage::kWaiting;
   pending.quorum->retry_us = pending.deadline_us - timeout_us(pending.operation, turn) * 2 / 3;
@@ -281,16 +281,16 @@ bool Coordinator::is_transfer_blocked(const RequestState& pending, const Turn& t
 
 // Requests that wait only for unresponsive replicas use no capacity, and must not keep the others
 // from being admitted (I10).
-void Coordinator::exclude_stuck_requests(Turn& turn) {
+void Coordinator::exempt_stuck_requests(Turn& turn) {
   std::vector<OpId> stuck;
   pending_ops_.for_each([&](OpId op, const RequestState& pending) {
-    if (!pending.quorum || pending.is_stuck || pending.awaits_bytes ||
+    if (!pending.quorum || pending.is_exempt || pending.awaits_bytes ||
         elapsed_us(pending, turn) < kSlowRequestUs)
       return;
     if (!awaits_responsive_replica(*pending.quorum, turn)) stuck.push_back(op);
   });
-  for (const OpId op : stuck) pending_ops_.find(op)->is_stuck = true;
-  stuck_count_ += stuck.size();
+  for (const OpId op : stuck) pending_ops_.find(op)->is_exempt = true;
+  exempt_count_ += stuck.size();
 }
 
 void Coordinator::run_ready(Turn& turn) {
@@ -383,9 +383,9 @@ void Coordinator::respond(ClientId client, const LockRequest& locks, ClientReply
 
 void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
   const RequestState pending = pending_ops_.take(op);
-  stuck_count_ -= pending.is_stuck;
+  exempt_count_ -= pending.is_exempt;
   if (pending.reserved_bytes != 0) release_when_replicated(op, pending, turn);
-  if (reply.kind != ClientReply::Kind::kError && !pending.is_stuck &&
+  if (reply.kind != ClientReply::Kind::kError && !pending.is_exempt &&
       row_of(pending.operation).is_key_op) {
     load_.limit.record_success(elapsed_us(pending, turn), pending.is_uncontended,
                                turn.env.clock.monotonic_us());
@@ -486,12 +486,12 @@ void Coordinator::tick(Turn& turn) {
   std::erase_if(avoid_local_until_us_, [&](const auto& row) { return row.second <= now_us; });
   retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);
   load_.limit.adjust(turn.options.max_requests_in_flight,
-                     pending_ops_.size() - stuck_count_ + admission_.size(), now_us);
+                     pending_ops_.size() - exempt_count_ + admission_.size(), now_us);
   concurrency_limit_ = load_.limit.value(turn.options.max_requests_in_flight);
   if (!admission_.empty()) {
     load_.overloaded_until_us = now_us + turn.options.write_quorum_timeout_ms * 1000;
     for (const ClientRequest& request : admission_.take_expired(now_us)) shed(request, turn);
-    exclude_stuck_requests(turn);
+    exempt_stuck_requests(turn);
   }
   for (auto at = replications_.begin(); at != replications_.end();)
     update_replication((at++)->first, 0, turn);

@@ -145,7 +145,7 @@ class Coordinator {
   };
 
   // ---- coordinator.cc
-  bool has_capacity() const { return pending_ops_.size() < concurrency_limit_ + stuck_count_; }
+  bool has_capacity() const { return pending_ops_.size() < concurrency_limit_ + exempt_count_; }
   void start(ClientRequest&& request, Turn& turn);
   void enqueue(ClientRequest&& request, Turn& turn);
   void shed(const ClientRequest& request, Turn& turn);
@@ -157,7 +157,7 @@ class Coordinator {
   bool is_responsive(NodeNumber node, const Turn& turn) const;
   bool awaits_responsive_replica(const QuorumState& quorum, const Turn& turn) const;
   bool is_transfer_blocked(const RequestState& pending, const Turn& turn) const;
-  void exclude_stuck_requests(Turn& turn);
+  void exempt_stuck_requests(Turn& turn);
   void run(AdmittedRequest&& request, Turn& turn);
   bool reject_if_unready(const AdmittedRequest& request, Turn& turn);
   void respond(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
@@ -246,7 +246,7 @@ class Coordinator {
   OpTable<RequestState> pending_ops_;
   AdmissionQueue admission_;
   size_t concurrency_limit_ = NodeOptions().max_requests_in_flight;
-  size_t stuck_count_ = 0;  // requests that are exempt from the concurrency limit
+  size_t exempt_count_ = 0;  // requests that are exempt from the concurrency limit
   RetryBudget retry_budget_;
   ByteBudget byte_budget_;
   ResponseSizes response_sizes_;
@@ -261,7 +261,7 @@ class Coordinator {
   // the given time.
   std::map<PlacementId, uint64_t> avoid_local_until_us_;
   VORDB_FIELDS(Coordinator, shard_, hlc_, pending_ops_, admission_, concurrency_limit_,
-               stuck_count_, retry_budget_, byte_budget_, response_sizes_, replications_, load_,
+               exempt_count_, retry_budget_, byte_budget_, response_sizes_, replications_, load_,
                locks_, ready_requests_, next_ready_, omitted_contexts_, read_repairs_,
                avoid_local_until_us_)
 };

@@ -248,7 +248,7 @@ RequestState Coordinator::make_pending(const AdmittedRequest& request, const Buc
   pending.locks = request.locks;
   pending.operation = request.operation;
   pending.type = bucket.config.type;
-  pending.is_uncontended = pending_ops_.size() <= ConcurrencyLimit::kMin + stuck_count_;
+  pending.is_uncontended = pending_ops_.size() <= ConcurrencyLimit::kMin + exempt_count_;
   pending.placement = placement;
   pending.partition_version = turn.configuration.partition(placement).partition_version;
   pending.deadline_us = turn.env.clock.monotonic_us() + timeout_us(request.operation, turn);

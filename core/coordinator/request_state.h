@@ -129,7 +129,7 @@ struct RequestState {
   PlacementId placement;
   uint32_t limit = 0;           // page size
   bool is_uncontended = false;  // see ConcurrencyLimit
-  bool is_stuck = false;        // exempt from the limit: waits for bytes or unresponsive replicas
+  bool is_exempt = false;       // exempt from the limit: waits for bytes or unresponsive replicas
   bool awaits_bytes = false;    // waits for a reservation (Coordinator::wait_for_bytes)
   uint64_t reserved_bytes = 0;
   uint64_t deadline_us = 0;
@@ -139,7 +139,7 @@ struct RequestState {
   Box<ListingState> listing;
   Box<ListingPart> part;
   VORDB_FIELDS(RequestState, client, locks, operation, type, placement, limit, is_uncontended,
-               is_stuck, awaits_bytes, reserved_bytes, deadline_us, now_ms, partition_version,
+               is_exempt, awaits_bytes, reserved_bytes, deadline_us, now_ms, partition_version,
                quorum, listing, part)
 };
 
