@@ -49,6 +49,14 @@ ByteBudget::Reservation ByteBudget::grant() {
   return granted;
 }
 
+void TransferBackoff::record_slow(uint64_t bytes, uint64_t base_us, uint64_t now_us,
+                                  uint64_t random) {
+  exponent_ = std::min(exponent_ + 1, kMaxExponent);
+  const uint64_t range_us = std::min(base_us << exponent_, kMaxDelayUs);
+  until_us_ = now_us + range_us / 4 + random % (range_us - range_us / 4 + 1);
+  min_bytes_ = bytes / 4;
+}
+
 uint64_t ResponseSizes::estimate(const KeyRead& read, uint64_t initial) const {
   if (!read.is_whole_key()) return 0;
   if (const auto key = keys_.find(read.key_hash); key != keys_.end()) return key->second;

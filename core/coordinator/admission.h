@@ -99,6 +99,31 @@ class ByteBudget {
   VORDB_FIELDS(ByteBudget, queue_, reserved_, limit_)
 };
 
+// Every shard may run one transfer of any size, which can be more than the cluster completes within
+// the timeout. After a slow transfer, the shard therefore rejects transfers of a similar size for a
+// random time, whose range doubles with each slow transfer and halves with each fast one. This is
+// based on the binary exponential backoff of Ethernet (Metcalfe and Boggs, 1976).
+class TransferBackoff {
+ public:
+  static constexpr uint64_t kMaxDelayUs = 30'000'000;
+
+  void record_fast() { exponent_ -= exponent_ > 0; }
+  // The delay is at most 2 to 16 times `base_us`, and at least a quarter of that. `random`:
+  // uniformly distributed bits.
+  void record_slow(uint64_t bytes, uint64_t base_us, uint64_t now_us, uint64_t random);
+  bool should_reject(uint64_t bytes, uint64_t now_us) const {
+    return now_us < until_us_ && bytes >= min_bytes_;
+  }
+
+ private:
+  static constexpr uint32_t kMaxExponent = 4;
+
+  uint32_t exponent_ = 0;
+  uint64_t until_us_ = 0;
+  uint64_t min_bytes_ = 0;
+  VORDB_FIELDS(TransferBackoff, exponent_, until_us_, min_bytes_)
+};
+
 // Predicts the size of the responses to whole-key reads, because a replica has to read a large
 // value just to report its size. In a bucket with recent large responses, a key is expected to have
 // its previous size, or else the size of the largest recent keys.

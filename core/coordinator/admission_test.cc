@@ -156,16 +156,15 @@ TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") 
 
 TEST_CASE("byte budget: a large write that waits for a failed replica does not block others") {
   Harness harness(512);
-  harness.options().max_bytes_in_flight = 1;
-  for (int i = 0; i < 2; ++i) harness.submit(Operation::kSetAdd, "orswot 3,1");
-  harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
+  harness.options().max_bytes_in_flight = 1000;
+  ClientRequest request = harness.request(Operation::kSetAdd, "orswot 3,1");
+  request.elements = {std::string(400, 'x')};
+  for (int i = 0; i < 3; ++i) harness.submit(request);
+  for (int i = 0; i < 2; ++i) harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
   harness.advance_ms(100);
   CHECK(harness.count<KeyMutation>() == 0);
   SUBCASE("it is suspected") { harness.suspect({3}); }
-  SUBCASE("it is silent") {
-    harness.advance_ms(2600);
-    harness.submit(Operation::kSetAdd, "orswot 3,1");
-  }
+  SUBCASE("it is silent") { harness.advance_ms(1300); }
   harness.advance_ms(100);
   CHECK(harness.count<KeyMutation>() == 1);
 }
@@ -183,6 +182,36 @@ TEST_CASE("byte budget: large W=1 writes follow the replicas, and leave their sl
   harness.deliver(harness.ack(first.op, 2, 1));
   CHECK(harness.count<KeyMutation>() == 0);
   harness.deliver(harness.ack(first.op, 3, 1));
+  CHECK(harness.count<KeyMutation>() == 1);
+}
+
+TEST_CASE("byte budget: after a timeout, transfers of a similar size are rejected for a while") {
+  Harness harness(512);
+  harness.options().max_bytes_in_flight = 1000;
+  const auto put = [&](size_t bytes) {
+    harness.drop_all();
+    ClientRequest request = harness.request(Operation::kPut, "lww 2,1");
+    request.value.assign(bytes, 'x');
+    return harness.submit(request);
+  };
+  bool has_failed_replicas = false;
+  SUBCASE("the replicas are overloaded") {}
+  SUBCASE("the replicas have failed") { has_failed_replicas = true; }
+  const ClientId slow = put(900);
+  const OpId op = harness.complete_next().op;
+  if (has_failed_replicas) harness.suspect({2, 3});
+  harness.advance_ms(5100);
+  REQUIRE(harness.has_failed(slow, Outcome::kUnknown));
+  for (const NodeNumber node : {2, 3}) harness.deliver(harness.ack(op, node, 1));
+  put(50);
+  harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
+  harness.advance_ms(500);
+  const ClientId next = put(900);
+  CHECK(harness.count<KeyMutation>() == (has_failed_replicas ? 1 : 0));
+  if (has_failed_replicas) return;
+  CHECK(harness.has_failed(next, Outcome::kRejected));
+  harness.advance_ms(TransferBackoff::kMaxDelayUs / 1000);
+  put(900);
   CHECK(harness.count<KeyMutation>() == 1);
 }
 

@@ -40,6 +40,12 @@ uint64_t transfer_delay_us(const RequestState& pending, const Turn& turn) {
          budget;
 }
 
+// Whether the transfer runs alone on its shard. The budget cannot reduce the concurrency of such
+// transfers any further, so they are subject to TransferBackoff.
+bool is_exclusive_transfer(const RequestState& pending, const Turn& turn) {
+  return pending.transfer_bytes > shard_byte_budget(turn) / 2;
+}
+
 ClientError overloaded() {
   return {ErrorCode::kUnavailable, Outcome::kRejected, "the node is overloaded",
           "retry after a delay, or send fewer requests"};
@@ -196,6 +202,7 @@ void Coordinator::wait_for_bytes(OpId op, uint64_t bytes, Turn& turn) {
   RequestState& pending = *pending_ops_.find(op);
   byte_budget_.release(std::exchange(pending.reserved_bytes, 0));
   pending.awaits_bytes = true;
+  pending.transfer_bytes = 0;
   // The byte budget limits the request from now on, so it leaves its slot to a small one.
   if (exempt_count_ < turn.options.max_requests_in_flight)
     exempt_count_ += !std::exchange(pending.is_exempt, true);
@@ -210,8 +217,15 @@ void Coordinator::grant_bytes(Turn& turn) {
   const auto [op, bytes] = byte_budget_.grant();
   RequestState* pending = pending_ops_.find(op);
   if (!pending) return byte_budget_.release(bytes);
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  if (transfer_backoff_.should_reject(bytes, now_us)) {
+    byte_budget_.release(bytes);
+    ++load_.shed_requests;
+    return fail(op, overloaded(), turn);
+  }
   pending->awaits_bytes = false;
-  pending->reserved_bytes = bytes;
+  pending->reserved_bytes = pending->transfer_bytes = bytes;
+  pending->transfer_start_us = now_us;
   QuorumState& quorum = *pending->quorum;
   if (quorum.mutation) return begin_mutation(op, turn);
   if (!quorum.read.single_replica) return begin_quorum_read(op, turn);
@@ -219,6 +233,24 @@ void Coordinator::grant_bytes(Turn& turn) {
   quorum.tried_owners = 0;
   quorum.clear_responses();
   read_next_replica(op, turn);
+}
+
+// A transfer is slow if it timed out, or would have after the longest wait for a reservation. A
+// delay caused by failed replicas is not a sign of overload (I10).
+void Coordinator::record_transfer(const RequestState& pending, const Turn& turn) {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const uint64_t duration_us = now_us - pending.transfer_start_us;
+  if (now_us < pending.deadline_us && duration_us <= timeout_us(pending.operation, turn) * 2 / 3) {
+    transfer_backoff_.record_fast();
+  } else if ((suspected_replicas(pending.quorum->sets, turn) & awaited_replicas(*pending.quorum)) ==
+             0) {
+    // With more shards, the node as a whole exceeds its budget by more, and must back off longer.
+    const uint64_t factor =
+        1 + pending.transfer_bytes * (turn.options.shards - 1) / turn.options.max_bytes_in_flight;
+    transfer_backoff_.record_slow(pending.transfer_bytes,
+                                  duration_us * std::min<uint64_t>(factor, turn.options.shards),
+                                  now_us, turn.env.random.next());
+  }
 }
 
 // Ends the reservation of a completed request. A large write is still in flight until the remaining
@@ -275,7 +307,9 @@ bool Coordinator::awaits_responsive_replica(const QuorumState& quorum, const Tur
 bool Coordinator::is_transfer_blocked(const RequestState& pending, const Turn& turn) const {
   const QuorumState& quorum = *pending.quorum;
   if ((awaited_replicas(quorum) & ~suspected_replicas(quorum.sets, turn)) == 0) return true;
-  return elapsed_us(pending, turn) >= kSlowRequestUs + transfer_delay_us(pending, turn) &&
+  if (is_exclusive_transfer(pending, turn)) return false;
+  const uint64_t duration_us = turn.env.clock.monotonic_us() - pending.transfer_start_us;
+  return duration_us >= kSlowRequestUs + transfer_delay_us(pending, turn) &&
          !awaits_responsive_replica(quorum, turn);
 }
 
@@ -384,6 +418,7 @@ void Coordinator::respond(ClientId client, const LockRequest& locks, ClientReply
 void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
   const RequestState pending = pending_ops_.take(op);
   exempt_count_ -= pending.is_exempt;
+  if (is_exclusive_transfer(pending, turn)) record_transfer(pending, turn);
   if (pending.reserved_bytes != 0) release_when_replicated(op, pending, turn);
   if (reply.kind != ClientReply::Kind::kError && !pending.is_exempt &&
       row_of(pending.operation).is_key_op) {

@@ -151,6 +151,7 @@ class Coordinator {
   void shed(const ClientRequest& request, Turn& turn);
   void wait_for_bytes(OpId op, uint64_t bytes, Turn& turn);
   void grant_bytes(Turn& turn);
+  void record_transfer(const RequestState& pending, const Turn& turn);
   void release_when_replicated(OpId op, const RequestState& pending, const Turn& turn);
   void update_replication(OpId op, NodeNumber acknowledged_by, const Turn& turn);
   void record_response(NodeNumber from, const Turn& turn);
@@ -249,6 +250,7 @@ class Coordinator {
   size_t exempt_count_ = 0;  // requests that are exempt from the concurrency limit
   RetryBudget retry_budget_;
   ByteBudget byte_budget_;
+  TransferBackoff transfer_backoff_;
   ResponseSizes response_sizes_;
   std::map<OpId, Replication> replications_;
   LoadStats load_;
@@ -261,9 +263,9 @@ class Coordinator {
   // the given time.
   std::map<PlacementId, uint64_t> avoid_local_until_us_;
   VORDB_FIELDS(Coordinator, shard_, hlc_, pending_ops_, admission_, concurrency_limit_,
-               exempt_count_, retry_budget_, byte_budget_, response_sizes_, replications_, load_,
-               locks_, ready_requests_, next_ready_, omitted_contexts_, read_repairs_,
-               avoid_local_until_us_)
+               exempt_count_, retry_budget_, byte_budget_, transfer_backoff_, response_sizes_,
+               replications_, load_, locks_, ready_requests_, next_ready_, omitted_contexts_,
+               read_repairs_, avoid_local_until_us_)
 };
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.

@@ -132,6 +132,8 @@ struct RequestState {
   bool is_exempt = false;       // exempt from the limit: waits for bytes or unresponsive replicas
   bool awaits_bytes = false;    // waits for a reservation (Coordinator::wait_for_bytes)
   uint64_t reserved_bytes = 0;
+  uint64_t transfer_bytes = 0;  // the granted reservation, even if it was released early
+  uint64_t transfer_start_us = 0;
   uint64_t deadline_us = 0;
   uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated
   uint64_t partition_version = 0;  // as sent to the vnode
@@ -139,8 +141,8 @@ struct RequestState {
   Box<ListingState> listing;
   Box<ListingPart> part;
   VORDB_FIELDS(RequestState, client, locks, operation, type, placement, limit, is_uncontended,
-               is_exempt, awaits_bytes, reserved_bytes, deadline_us, now_ms, partition_version,
-               quorum, listing, part)
+               is_exempt, awaits_bytes, reserved_bytes, transfer_bytes, transfer_start_us,
+               deadline_us, now_ms, partition_version, quorum, listing, part)
 };
 
 }  // namespace vordb::coordinator
