@@ -59,13 +59,9 @@ void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
 void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
   CatchUpState::Session& session = vnode.catch_up.session;
   crdt::VnodeClock dots;
-  // The batch has not been validated yet.
-  const auto add = [&](const pb::Dot& dot) {
-    if (dot.counter() != 0) dots.add(from_pb(dot));
-  };
-  for (const pb::Dot& dot : updates.voids()) add(dot);
+  for (const pb::Dot& dot : updates.voids()) dots.add(from_pb(dot));
   for (const pb::KeyUpdate& key : updates.keys()) {
-    for (const pb::LoggedDot& logged : key.dots()) add(logged.dot());
+    for (const pb::LoggedDot& logged : key.dots()) dots.add(from_pb(logged.dot()));
   }
   const bool progress = !vnode.clock.covers(dots);
   // A batch that arrives after its timeout has used the link too.

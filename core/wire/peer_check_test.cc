@@ -86,6 +86,13 @@ pb::PeerMessage sample_delta() {
 
 }  // namespace
 
+TEST_CASE("peer check: a dot with the counter 0 is rejected") {
+  pb::PeerMessage message = sample_delta();
+  REQUIRE(error_of(message) == "");
+  to_pb(crdt::Dot{{9, 16, 1}, 0}, message.mutable_delta()->add_voids());
+  CHECK(error_of(message).starts_with("Dot.counter"));
+}
+
 TEST_CASE("peer check: every field of a peer message has constraints") {
   std::string report;
   std::set<const Descriptor*> seen;

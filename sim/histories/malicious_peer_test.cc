@@ -385,11 +385,6 @@ TEST_CASE("malicious peer: no fuzzed message of any type breaks a node") {
   }
 }
 
-TEST_CASE("malicious peer: gossip with a dot counter of 0 breaks no node") {
-  run_fuzzer(1342785716, Forgery::kDataOnly, kMutations);
-  run_fuzzer(1342785717, Forgery::kAny, kMutations);
-}
-
 TEST_CASE("malicious peer: fuzzing with fresh seeds breaks no node") {
   const uint64_t first = sim::first_fresh_seed();
   check_coverage(run_fuzzer(first, Forgery::kDataOnly, kMutations), "fresh seed");
