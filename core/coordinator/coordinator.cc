@@ -257,6 +257,10 @@ void Coordinator::record_transfer(const RequestState& pending, const Turn& turn)
 // replicas have stored it. Otherwise writes with a low W would outrun their replication.
 void Coordinator::release_when_replicated(OpId op, const RequestState& pending, const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
+  if (!quorum.mutation) {
+    completed_read_bytes_ += pending.reserved_bytes;
+    return;
+  }
   if (!quorum.is_applied() || !quorum.mutation->wants_acks)
     return byte_budget_.release(pending.reserved_bytes);
   Replication& replication = replications_[op];

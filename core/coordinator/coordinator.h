@@ -98,6 +98,10 @@ class Coordinator {
   void configuration_changed(Turn& turn);
   // Sends retries, fails over to other replicas, and fails operations that have timed out.
   void tick(Turn& turn);
+  // Reads keep their reservations until the end of the turn. Local reads complete at once, so a
+  // backlog of large ones would otherwise block the event loop.
+  bool has_completed_reads() const { return completed_read_bytes_ != 0; }
+  void release_completed_reads() { byte_budget_.release(std::exchange(completed_read_bytes_, 0)); }
 
   // Resets the HLC. Only for a node that has joined another cluster.
   void reset_clock() { hlc_ = HlcClock(); }
@@ -191,8 +195,6 @@ class Coordinator {
                      std::shared_ptr<const CausalToken>* causal_context, Turn& turn);
   RequestState make_pending(const AdmittedRequest& request, const Bucket& bucket,
                             PlacementId placement, Turn& turn) const;
-  template <typename Request>
-  void send_to_vnode(Request&& request, RequestState&& pending, Turn& turn);
   void mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& turn);
   void read(AdmittedRequest&& request, const Bucket& bucket, Turn& turn);
 
@@ -250,6 +252,7 @@ class Coordinator {
   size_t exempt_count_ = 0;  // requests that are exempt from the concurrency limit
   RetryBudget retry_budget_;
   ByteBudget byte_budget_;
+  uint64_t completed_read_bytes_ = 0;
   TransferBackoff transfer_backoff_;
   ResponseSizes response_sizes_;
   std::map<OpId, Replication> replications_;
@@ -263,9 +266,9 @@ class Coordinator {
   // the given time.
   std::map<PlacementId, uint64_t> avoid_local_until_us_;
   VORDB_FIELDS(Coordinator, shard_, hlc_, pending_ops_, admission_, concurrency_limit_,
-               exempt_count_, retry_budget_, byte_budget_, transfer_backoff_, response_sizes_,
-               replications_, load_, locks_, ready_requests_, next_ready_, omitted_contexts_,
-               read_repairs_, avoid_local_until_us_)
+               exempt_count_, retry_budget_, byte_budget_, completed_read_bytes_, transfer_backoff_,
+               response_sizes_, replications_, load_, locks_, ready_requests_, next_ready_,
+               omitted_contexts_, read_repairs_, avoid_local_until_us_)
 };
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.

@@ -255,14 +255,6 @@ RequestState Coordinator::make_pending(const AdmittedRequest& request, const Buc
   return pending;
 }
 
-// Sends a request that the local vnode serves alone.
-template <typename Request>
-void Coordinator::send_to_vnode(Request&& request, RequestState&& pending, Turn& turn) {
-  request.op = pending_ops_.insert(std::move(pending));
-  const ActorId to{ActorKind::kVnode, 0, request.placement};
-  turn.outbox.push_back(Envelope{to, std::forward<Request>(request)});
-}
-
 // Verifies and decodes the request's causal context, if any. Returns false if the request was
 // rejected.
 bool Coordinator::parse_context(const AdmittedRequest& request,
@@ -335,7 +327,9 @@ void Coordinator::mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& 
   if (w == 1 && !read_first && !is_large && any_owner && is_owned_here(mutation.placement, turn) &&
       !should_avoid_local(mutation.placement, turn)) {
     mutation.timeout_ms = apply_timeout_ms(pending, turn);
-    send_to_vnode(std::move(mutation), std::move(pending), turn);
+    mutation.op = pending_ops_.insert(std::move(pending));
+    const ActorId to{ActorKind::kVnode, 0, mutation.placement};
+    turn.outbox.push_back(Envelope{to, std::move(mutation)});
     return;
   }
   QuorumState quorum = plan_mutation(mutation, bucket, w, read_first, turn);
@@ -375,15 +369,11 @@ void Coordinator::read(AdmittedRequest&& request, const Bucket& bucket, Turn& tu
   }
   if (request.operation == Operation::kSetMembers) read.after = std::move(request.after);
   const uint8_t r = uint8_t(request.r == 0 ? bucket.config.read_quorum : request.r);
-  // A page may need a second read (probe_set).
-  if (r == 1 && is_sole_owner(read.placement, turn) && !read.after) {
-    send_to_vnode(std::move(read), std::move(pending), turn);
-    return;
-  }
   QuorumState quorum;
   quorum.sets = OwnerSets::of(turn.configuration, read.placement);
   // A request with an r below the bucket's R gets no consistency guarantee.
-  quorum.is_strict = is_strict(bucket) && r >= bucket.config.read_quorum;
+  quorum.is_strict = is_strict(bucket) && r >= bucket.config.read_quorum &&
+                     !(r == 1 && is_sole_owner(read.placement, turn));
   quorum.w = quorum.is_strict ? bucket.config.write_quorum : 0;
   quorum.responses_needed = std::max(r, quorum.w);
   quorum.read = std::move(read);

@@ -112,7 +112,7 @@ void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
   QuorumState& quorum = *pending.quorum;
   const bool is_local = quorum.read.single_replica && to == quorum.sets.bit(turn.node);
   quorum.read.max_bytes = 0;
-  if (!is_local && has_feature(turn.configuration.enabled_features, kSizedReads)) {
+  if (is_local || has_feature(turn.configuration.enabled_features, kSizedReads)) {
     const uint64_t initial = shard_byte_budget(turn) / kInitialReads;
     const uint64_t expected = response_sizes_.estimate(quorum.read, initial);
     if (expected > pending.reserved_bytes) return wait_for_bytes(op, expected, turn);
@@ -139,16 +139,14 @@ void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
   }
   record_response(reply.node, turn);
   RequestState* pending = pending_ops_.find(reply.op);
-  if (!pending) return;
-  // Ignore responses from other nodes to a local-only request or a key listing.
-  if (!pending->quorum && reply.node != 0 && reply.node != turn.node) return;
-  if (pending->quorum && (reply.state || reply.required_bytes != 0)) {
+  if (!pending || !pending->quorum) return;
+  const Stage stage = pending->quorum->stage;
+  if (reply.state || reply.required_bytes != 0) {
     const uint64_t bytes = reply.state ? reply.state->bytes() : reply.required_bytes;
     response_sizes_.record(pending->quorum->read, bytes, max_unreserved_bytes(turn));
   }
   if (reply.required_bytes != 0) {
-    const QuorumState* quorum = pending->quorum ? &*pending->quorum : nullptr;
-    if (quorum && (quorum->stage == Stage::kReadingOne || quorum->stage == Stage::kReadingQuorum))
+    if (stage == Stage::kReadingOne || stage == Stage::kReadingQuorum)
       wait_for_bytes(reply.op, reply.required_bytes, turn);
     return;
   }
@@ -157,9 +155,9 @@ void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
     pending->now_ms = std::max(pending->now_ms, reply.now_ms);
   }
   const OpId op = reply.op;
-  if (!pending->quorum || pending->quorum->stage == Stage::kReadingOne) {
+  if (stage == Stage::kReadingOne) {
     handle_single_read(op, std::move(reply), turn);
-  } else if (pending->quorum->stage == Stage::kReadingQuorum) {
+  } else if (stage == Stage::kReadingQuorum) {
     handle_quorum_read(op, std::move(reply), turn);
   }
 }
@@ -171,14 +169,15 @@ void Coordinator::handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn) 
     reply.error = ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                               "the owners of the key are changing", "retry"};
   }
-  if (reply.error && pending.quorum && reply.error->code != ErrorCode::kTooLarge) {
-    pending.quorum->error = *std::move(reply.error);
+  QuorumState& quorum = *pending.quorum;
+  const bool is_sole_owner = quorum.sets.nodes.size() == 1 && quorum.sets.nodes[0] == turn.node;
+  if (reply.error && !is_sole_owner && reply.error->code != ErrorCode::kTooLarge) {
+    quorum.error = *std::move(reply.error);
     return read_next_replica(op, turn);
   }
   if (reply.error) return fail(op, *std::move(reply.error), turn);
-  if (pending.quorum && (reply.is_stale || !pending.quorum->responses.empty())) {
+  if (reply.is_stale || !quorum.responses.empty()) {
     // Keep a stale response: it has the replica's own recent writes, and may be the only one.
-    QuorumState& quorum = *pending.quorum;
     const OwnerMask from = quorum.sets.bit(reply.node == 0 ? turn.node : reply.node);
     if (from == 0 || (quorum.responders & from) != 0) return;
     const bool stale = reply.is_stale;
@@ -280,7 +279,7 @@ void Coordinator::complete_read(OpId op, const MergedResponses& merged, Turn& tu
 // Returns true if another read was started, and false if `reply` is final.
 bool Coordinator::probe_set(OpId op, ClientReply& reply, Turn& turn) {
   RequestState& pending = *pending_ops_.find(op);
-  if (pending.operation != Operation::kSetMembers || !pending.quorum) return false;
+  if (pending.operation != Operation::kSetMembers) return false;
   QuorumState& quorum = *pending.quorum;
   if (!quorum.is_probing_set) {
     if (!quorum.read.after || reply.kind != ClientReply::Kind::kNotFound) return false;

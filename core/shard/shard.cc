@@ -474,6 +474,10 @@ void Shard::tick(Env& env) {
 void Shard::end_turn(Env& env) {
   Impl& s = *impl_;
   Call call(s, env);
+  if (s.coordinator->has_completed_reads()) {
+    s.coordinator.edit().release_completed_reads();
+    call.drain();
+  }
   vnode::Turn turn = call.vnode_turn();
   s.vnodes.flush(turn);
   s.committed_in_turn = false;
@@ -525,7 +529,8 @@ ServiceLevel Shard::service() const { return impl_->service; }
 NodeNumber Shard::node() const { return impl_->start_state.node; }
 
 bool Shard::turn_has_work() const {
-  return !impl_->vnodes.unflushed_vnodes.empty() || impl_->committed_in_turn;
+  return !impl_->vnodes.unflushed_vnodes.empty() || impl_->committed_in_turn ||
+         impl_->coordinator->has_completed_reads();
 }
 
 bool Shard::is_saturated() const { return impl_->coordinator->is_saturated(); }

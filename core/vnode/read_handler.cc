@@ -27,6 +27,11 @@ using crdt::Entry;
 
 namespace {
 
+// Larger reads are subject to the coordinator's byte budget.
+constexpr uint64_t kMaxCachedReadBytes = 32 << 10;
+constexpr size_t kMaxCachedReadEntries = 1024;  // bounds the cost of computing the size
+constexpr uint64_t kMinPageBytes = 64 << 10;
+
 ClientError read_error(bool corrupt) { return corrupt ? corrupt_partition() : read_failed(); }
 
 // The record bytes at which the read of a whole set is abandoned.
@@ -89,6 +94,8 @@ std::optional<CachedKey> ReadHandler::find_cached(const CachedRead& read) {
     return std::nullopt;
   const KeyState* state = turn.cache.peek(read.key_hash, read.bucket, read.key);
   if (!state || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) return std::nullopt;
+  if (state->entries.size() > kMaxCachedReadEntries || state->bytes() > kMaxCachedReadBytes)
+    return std::nullopt;
   const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
   if (exposes_expiry(*state, now_ms)) return std::nullopt;
   std::string context = causal_token_of(*state, now_ms, *vnode.durable.token(vnode.id));
@@ -145,6 +152,9 @@ ReadRequest ReadHandler::next_read(const ReadTask& task) const {
   // A page must fit in a response even after it is merged with those of other replicas.
   page.limit_bytes = read.limit == 0 ? max_scan_bytes(turn) : turn.options.max_reply_bytes / 4;
   if (is_size_probe(read)) page.limit_bytes = read.max_bytes;
+  if (read.limit != 0 && read.max_bytes != 0)
+    page.limit_bytes =
+        std::min<uint64_t>(page.limit_bytes, std::max(read.max_bytes, kMinPageBytes));
   return page;
 }
 
@@ -254,7 +264,9 @@ bool ReadHandler::exposes_expiry(const KeyState& state, uint64_t now_ms) const {
 
 void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state,
                              bool has_more, const ReadToken& token, crdt::VersionVector base) {
-  if (read.max_bytes != 0 && state->bytes() > read.max_bytes)
+  // A page is shortened to fit instead, which is impossible if it has a single large element.
+  const bool is_shortened = read.limit != 0 && state->entries.size() > 2;
+  if (read.max_bytes != 0 && !is_shortened && state->bytes() > read.max_bytes)
     return send_size(read, state->bytes());
   if (!state->entries.empty()) prefetch(state->entries[0].entry.get());
   KeyReadReply reply;

@@ -170,7 +170,7 @@ TEST_CASE("peer check: missing, duplicate and unsorted values are rejected with 
   message = sample_delta();
   message.mutable_delta()->mutable_keys(0)->mutable_dots(0)->mutable_dot()->set_counter(
       crdt::kMaxDotCounter + 1);
-  CHECK(error_of(message) == "Dot.counter: must be at most 4611686018427387904");
+  CHECK(error_of(message) == "Dot.counter: must be 1..4611686018427387904");
   message = sample_delta();
   message.mutable_delta()->mutable_base(0)->add_above(0);
   CHECK(error_of(message) == "ReplicaClock.above: must be 1..4611686018427387904");

@@ -176,6 +176,7 @@ void ShardLoop::end_turn() {
   // Must precede the flush, which notifies the other shards of a new configuration.
   if (access_.authenticator.set_configuration(shard_.configuration())) close_revoked_clients();
   network_.flush();
+  if (shard_.turn_has_work()) open_turn();
   if (on_drained_ && is_drained()) std::exchange(on_drained_, nullptr)();
 }
 

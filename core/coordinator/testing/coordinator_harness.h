@@ -292,6 +292,7 @@ class CoordinatorHarness {
   }
   void drain_outbox() {
     Turn current_turn = turn();
+    coordinator_.release_completed_reads();
     while (coordinator_.has_ready()) coordinator_.run_ready(current_turn);
     for (Envelope& e : outbox_) {
       if (e.to.kind != ActorKind::kVnode) continue;

@@ -1,6 +1,7 @@
 // Tests that the work per turn and the size of a batch are bounded regardless of the size of a key.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -115,6 +116,31 @@ TEST_CASE("shard: a deletion that fails midway has an unknown outcome") {
   REQUIRE(harness.has_reply(large));
   CHECK(harness.reply(large).error.code == ErrorCode::kCorrupt);
   CHECK(harness.reply(large).error.outcome == Outcome::kUnknown);
+}
+
+TEST_CASE("shard: a turn serves only a byte budget of large local reads, and all small ones") {
+  vordb::NodeOptions options = ShardHarness::small_node_options();
+  options.max_bytes_in_flight = 300'000;
+  options.cache_bytes = 10'000'000;
+  ShardHarness harness(options);
+  harness.put("large", std::string(100'000, 'x'));
+  harness.put("small", "x");
+  for (const char* key : {"large", "small"}) harness.get(key);
+  const auto submit_get = [&](const char* key) {
+    ClientRequest request;
+    request.operation = Operation::kGet;
+    request.key = key;
+    return harness.submit(request);
+  };
+  std::vector<ClientId> readers(10);
+  for (ClientId& reader : readers) reader = submit_get("large");
+  CHECK(harness.has_reply(submit_get("small")));
+  for (const int expected : {2, 4, 6, 8, 10}) {
+    CHECK(std::count_if(readers.begin(), readers.end(),
+                        [&](ClientId id) { return harness.has_reply(id); }) == expected);
+    harness.flush();
+  }
+  CHECK(harness.reply(readers.back()).value.size() == 100'000);
 }
 
 }  // namespace shard_bounds_test
