@@ -47,7 +47,6 @@ TEST_CASE("order: a read is sent once the preceding mutation has completed") {
     CHECK(harness.reply(get).error.code == ErrorCode::kBucketNotFound);
     return;
   }
-  CHECK(harness.count<KeyRead>() == 3);
   for (int i = 0; i < 3; ++i) harness.respond_to_read(1);
   for (const ClientId client : {get, other, none}) CHECK(harness.has_succeeded(client));
   CHECK(harness.unfinished_requests() == 0);

@@ -70,7 +70,7 @@ TEST_CASE("coordinator: a replica that is catching up does not serve an R=1 read
   SUBCASE("the other replica does not respond") {
     harness.deliver(stale);
     CHECK_FALSE(harness.has_reply(client));
-    harness.advance_ms(350);
+    harness.advance_ms(1000);  // the first read of a bucket allows time for a large value
   }
   SUBCASE("all other replicas are suspected") {
     harness.suspect({2, 3});
