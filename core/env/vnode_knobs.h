@@ -48,6 +48,8 @@ struct VnodeKnobs {
   // The recheck of a suspected replica mismatch first waits until all owners have merged all
   // mutations up to a requested time.
   uint64_t scrub_recheck_timeout_us = 20'000'000;
+  // The memory of a vnode's index of unstripped entries: enough for about one batch of strips.
+  uint64_t max_unstripped_bytes() const { return max_strips * 512; }
   bool operator==(const VnodeKnobs&) const = default;
 };
 

@@ -39,9 +39,7 @@ SharedEntry ChangeWriter::write_entry(const KeyTask& task, std::string_view subk
                     record_key(vnode.id, Table::kGcQueue, gc_queue_name(*due_after, name)), {});
     if (*due_after <= vnode.time.last()) vnode.stable_time.request(*due_after);
   }
-  index_unstripped(name, new_entry);
-  VORDB_ASSERT(new_entry.context.empty() || vnode.unstripped_entries.contains(name),
-               "an entry with a context must be in the unstripped index");
+  index_unstripped(name, old_entry, new_entry);
   VORDB_ASSERT(new_entry.highest_hlc() <= vnode.time.last(),
                "the HLC must not be behind any stored timestamp");
   register_bucket(task.bucket);
@@ -61,10 +59,17 @@ void ChangeWriter::register_bucket(BucketId bucket) {
 }
 
 // Updates the index of unstripped entries, in memory and on disk.
-void ChangeWriter::index_unstripped(const std::string& name, const Entry& new_entry) {
-  const bool was_indexed = vnode.unstripped_entries.contains(name);
+void ChangeWriter::index_unstripped(const std::string& name, const Entry* old_entry,
+                                    const Entry& new_entry) {
+  const bool was_indexed =
+      (old_entry && !old_entry->context.empty()) || vnode.unstripped_entries.contains(name);
   if (!was_indexed && new_entry.context.empty()) return;
-  vnode.unstripped_entries.update(name, new_entry.context);
+  // The scan for spilled entries starts when the durable base covers their contexts. That implies
+  // that their rows are durable only if the base does not cover them yet.
+  const bool may_spill = !vnode.clock.base().covers(new_entry.context);
+  vnode.unstripped_entries.update(
+      name, new_entry.context,
+      may_spill ? turn.env.knobs.vnode.max_unstripped_bytes() : UINT64_MAX);
   const std::string key = record_key(vnode.id, Table::kUnstripped, name);
   if (new_entry.context.empty()) {
     open_group().batch.erase(column_family(), key);

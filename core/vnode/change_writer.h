@@ -36,7 +36,8 @@ class ChangeWriter : Component {
  private:
   void register_bucket(BucketId bucket);
   // Updates the index of the entries that still store a causal context.
-  void index_unstripped(const std::string& name, const crdt::Entry& new_entry);
+  void index_unstripped(const std::string& name, const crdt::Entry* old_entry,
+                        const crdt::Entry& new_entry);
 };
 
 }  // namespace vordb::vnode

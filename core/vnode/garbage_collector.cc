@@ -67,7 +67,8 @@ void GarbageCollector::continue_fast_scans() {
         vnode.is_erased())
       continue;
     // The tasks of the last page may still be waiting for the disk.
-    if (kind == ScanTask::Kind::kDue && vnode.tasks.size() > knobs.fast_page_records) continue;
+    const bool starts_tasks = kind == ScanTask::Kind::kDue || kind == ScanTask::Kind::kUnstripped;
+    if (starts_tasks && vnode.tasks.size() > knobs.fast_page_records) continue;
     if (turn.background_limits.fast_scans.acquire(vnode.id, knobs.max_fast_scans, now_us,
                                                   now_us + kFastScanLeaseUs))
       scan(kind, knobs.fast_page_records);
@@ -87,7 +88,8 @@ std::optional<Dot> GarbageCollector::next_trim_target() const {
 
 // Reads the next page of a scan.
 void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
-  static constexpr Table kTables[] = {Table::kGcQueue, Table::kResults, Table::kDots};
+  static constexpr Table kTables[] = {Table::kGcQueue, Table::kResults, Table::kDots,
+                                      Table::kUnstripped};
   const Table table = kTables[int(kind)];
   const std::string& last_key = vnode.scan_cursors.last_key(kind);
   ScanTask task{kind};
@@ -124,6 +126,7 @@ void GarbageCollector::end_scan(ScanTask::Kind kind) {
 
 void GarbageCollector::process_page(const ScanTask& task, const ReadResult& result) {
   check_corruption(result.status);
+  if (!result.status.ok()) vnode.unstripped_entries.record_failure();
   if (!result.status.ok() || vnode.is_erased()) return end_scan(task.kind);
   vnode.scan_cursors.advance(task.kind, result);
   switch (task.kind) {
@@ -137,6 +140,13 @@ void GarbageCollector::process_page(const ScanTask& task, const ReadResult& resu
     case ScanTask::Kind::kDotLog:
       trim_log(task.last, result);
       break;
+    case ScanTask::Kind::kUnstripped: {
+      std::vector<std::string> names;
+      for (const Record& row : result.records) names.push_back(row.key.substr(kTablePrefixBytes));
+      start_strips(names);
+      vnode.scan_cursors.mark_backlog(task.kind);
+      break;
+    }
   }
   if (vnode.scan_cursors.is_backlogged(task.kind)) open_group().resumes_scans = true;
   if (!vnode.scan_cursors.has_backlog()) turn.background_limits.fast_scans.release(vnode.id);
@@ -310,8 +320,13 @@ void GarbageCollector::begin_strips() {
   if (turn.env.buggify(VnodeFaultPoint::kDelayContextStrip)) return;
   const uint64_t limit =
       turn.env.buggify(VnodeFaultPoint::kStripSingleEntry) ? 1 : turn.env.knobs.vnode.max_strips;
-  const std::vector<std::string> names =
-      vnode.unstripped_entries.find_strippable(vnode.clock.base(), limit);
+  if (!vnode.scan_cursors.in_progress(ScanTask::Kind::kUnstripped) &&
+      vnode.unstripped_entries.should_scan_spilled(vnode.durable.clock.base()))
+    begin_scan(ScanTask::Kind::kUnstripped);
+  start_strips(vnode.unstripped_entries.find_strippable(vnode.clock.base(), limit));
+}
+
+void GarbageCollector::start_strips(const std::vector<std::string>& names) {
   vnode.unstripped_entries.begin_strips(names.size());
   for (const std::string& raw : names) {
     EntryName name;
@@ -325,7 +340,7 @@ void GarbageCollector::begin_strips() {
 void GarbageCollector::strip(KeyTask& task) {
   const std::string& subkey = std::get<StripTask>(task.action).subkey;
   vnode.unstripped_entries.end_strip();
-  if (!is_loaded(task)) return;
+  if (!is_loaded(task)) return vnode.unstripped_entries.record_failure();
   const Entry* before = task.load.state.find(subkey);
   if (!before || turn.configuration.bucket(task.bucket) == nullptr) return;
   Entry after = *before;

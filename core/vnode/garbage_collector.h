@@ -44,6 +44,7 @@ class GarbageCollector : Component {
   std::optional<crdt::Dot> next_trim_target() const;
   void end_scan(ScanTask::Kind kind);
   void start_sweeps(const ReadResult& result);
+  void start_strips(const std::vector<std::string>& names);
   void expire_results(const ReadResult& result);
   void trim_log(const crdt::Dot& last, const ReadResult& result);
   // Whether the clock lacks a mutation of a replica ID that is no longer in use, and the owners

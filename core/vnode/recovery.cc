@@ -44,18 +44,27 @@ absl::Status Recovery::recover_log() {
 }
 
 absl::Status Recovery::recover_unstripped() {
-  const ReadResult rows = read_table(Table::kUnstripped);
-  if (!rows.status.ok()) return rows.status;
-  for (const Record& row : rows.records) {
-    const std::string name = row.key.substr(kTablePrefixBytes);
-    const ReadRequest entry_at = point_read(Table::kEntries, name);
-    const ReadResult found = turn.env.disk.read_at_start(entry_at);
-    if (!found.status.ok()) return found.status;
-    if (found.records.empty()) return absl::DataLossError("an index row refers to a missing entry");
-    Entry entry;
-    absl::Status decoded = decode_entry(entry_at.begin, found.records[0].value, &entry);
-    if (!decoded.ok()) return decoded;
-    vnode.unstripped_entries.update(name, entry.context);
+  ReadRequest page = table_read(Table::kUnstripped);
+  page.limit_records = UINT32_MAX;
+  page.limit_bytes = turn.env.knobs.vnode.max_unstripped_bytes();
+  for (bool has_more = true; has_more;) {
+    const ReadResult rows = turn.env.disk.read_at_start(page);
+    if (!rows.status.ok()) return rows.status;
+    for (const Record& row : rows.records) {
+      const std::string name = row.key.substr(kTablePrefixBytes);
+      const ReadRequest entry_at = point_read(Table::kEntries, name);
+      const ReadResult found = turn.env.disk.read_at_start(entry_at);
+      if (!found.status.ok()) return found.status;
+      if (found.records.empty())
+        return absl::DataLossError("an index row refers to a missing entry");
+      Entry entry;
+      absl::Status decoded = decode_entry(entry_at.begin, found.records[0].value, &entry);
+      if (!decoded.ok()) return decoded;
+      vnode.unstripped_entries.update(name, entry.context,
+                                      turn.env.knobs.vnode.max_unstripped_bytes());
+      page.begin = row.key + '\0';
+    }
+    has_more = rows.more && !rows.records.empty();
   }
   vnode.durable.unstripped_contexts = vnode.unstripped_entries.highest_counters();
   return absl::OkStatus();

@@ -24,7 +24,7 @@ std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry);
 class ScanCursorTable {
  public:
   using Kind = ScanTask::Kind;
-  static constexpr Kind kKinds[] = {Kind::kDue, Kind::kResults, Kind::kDotLog};
+  static constexpr Kind kKinds[] = {Kind::kDue, Kind::kResults, Kind::kDotLog, Kind::kUnstripped};
 
   // Begins a scan, unless one of this kind is in progress. A scan of due entries stops at the fixed
   // time `end_time`; with a moving end, it would never finish under constant load.

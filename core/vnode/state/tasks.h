@@ -145,9 +145,10 @@ struct ListTask {
   VORDB_FIELDS(ListTask, list, from, keys, exposes_expiry)
 };
 
-// One page of a garbage collection scan of the due entries, the stored results or the log.
+// One page of a garbage collection scan of the due entries, the stored results, the log or the
+// unstripped entries.
 struct ScanTask {
-  enum class Kind : uint8_t { kDue, kResults, kDotLog } kind = Kind::kDue;
+  enum class Kind : uint8_t { kDue, kResults, kDotLog, kUnstripped } kind = Kind::kDue;
   crdt::Dot last = {};  // kDotLog: the end of the range being trimmed
   VORDB_FIELDS(ScanTask, kind, last)
 };

@@ -9,7 +9,17 @@ namespace vordb::vnode {
 using crdt::Dot;
 using crdt::VersionVector;
 
-void UnstrippedEntries::update(const std::string& name, const VersionVector& context) {
+namespace {
+
+uint64_t memory_bytes(const std::string& name, const VersionVector& context) {
+  constexpr uint64_t kOverheadBytes = 96;
+  return (1 + context.components().size()) * (name.size() + kOverheadBytes);
+}
+
+}  // namespace
+
+void UnstrippedEntries::update(const std::string& name, const VersionVector& context,
+                               uint64_t max_bytes) {
   const auto it = contexts_.find(name);
   if (it != contexts_.end()) {
     if (it->second == context) return;
@@ -21,12 +31,19 @@ void UnstrippedEntries::update(const std::string& name, const VersionVector& con
     it->second = context;
   } else {
     if (context.empty()) return;
+    if (bytes_ + memory_bytes(name, context) > max_bytes) {
+      spilled_.join(context);
+      is_scan_complete_ = false;
+      return;
+    }
     contexts_.emplace(name, context);
   }
+  bytes_ += memory_bytes(name, context);
   for (const auto& c : context.components()) by_dot_.insert({Dot{c.replica, c.counter}, name});
 }
 
 void UnstrippedEntries::unindex_dots(const std::string& name, const VersionVector& context) {
+  bytes_ -= memory_bytes(name, context);
   for (const auto& c : context.components()) by_dot_.erase({Dot{c.replica, c.counter}, name});
 }
 
@@ -40,6 +57,14 @@ void UnstrippedEntries::erase(const std::string& begin, const std::string& end) 
 void UnstrippedEntries::clear() {
   contexts_.clear();
   by_dot_.clear();
+  bytes_ = 0;
+  spilled_ = {};
+}
+
+bool UnstrippedEntries::should_scan_spilled(const VersionVector& durable_base) {
+  if (is_scan_complete_) spilled_ = {};
+  is_scan_complete_ = !spilled_.empty() && durable_base.covers(spilled_);
+  return is_scan_complete_;
 }
 
 std::vector<std::string> UnstrippedEntries::find_strippable(const VersionVector& base,
@@ -60,7 +85,7 @@ std::vector<std::string> UnstrippedEntries::find_strippable(const VersionVector&
 }
 
 VersionVector UnstrippedEntries::highest_counters() const {
-  VersionVector highest_counters;
+  VersionVector highest_counters = spilled_;
   for (auto it = by_dot_.begin(); it != by_dot_.end();) {
     const crdt::ReplicaId replica = it->first.replica;
     it = by_dot_.lower_bound({Dot{replica, UINT64_MAX}, std::string()});

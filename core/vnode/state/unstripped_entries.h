@@ -2,10 +2,15 @@
 // an entry has seen (D6). A dot in a context becomes redundant once it is within the base, the
 // gap-free prefix of the vnode clock. Stripping an entry removes such dots from its context. The
 // index is derived from the entries alone, so a strip that failed is found again by the next query.
-// Rule numbers refer to docs/internals/replication.md.
+//
+// During a catch-up, every set element and counter keeps a context until the end. Such entries are
+// therefore *spilled* once the index is full: only the join of their contexts stays in memory, and
+// a scan of Table::kUnstripped finds them when the base covers it. Rule numbers refer to
+// docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,12 +26,15 @@ namespace vordb::vnode {
 
 class UnstrippedEntries {
  public:
-  bool empty() const { return contexts_.empty(); }
-  size_t size() const { return contexts_.size(); }
+  bool empty() const { return contexts_.empty() && spilled_.empty(); }
+  // All spilled entries together count as one.
+  size_t size() const { return contexts_.size() + !spilled_.empty(); }
   bool contains(const std::string& name) const { return contexts_.contains(name); }
 
-  // Sets the context of the named entry. An empty context removes the entry from the index.
-  void update(const std::string& name, const crdt::VersionVector& context);
+  // Sets the context of the named entry. An empty context removes the entry from the index. A
+  // new entry is spilled if the index would use more than about `max_bytes`.
+  void update(const std::string& name, const crdt::VersionVector& context,
+              uint64_t max_bytes = UINT64_MAX);
   // Removes the entries with names in [begin, end).
   void erase(const std::string& begin, const std::string& end);
   void clear();
@@ -35,13 +43,20 @@ class UnstrippedEntries {
   // `base`.
   std::vector<std::string> find_strippable(const crdt::VersionVector& base, size_t limit) const;
 
-  // Records that `count` strip tasks were started. No more are started until all have ended.
-  void begin_strips(size_t count) { active_strips_ = count; }
+  // Records that `count` strip tasks were started.
+  void begin_strips(size_t count) { active_strips_ += count; }
   void end_strip() {
     VORDB_ASSERT(active_strips_ > 0, "end_strip() must match a started strip");
     --active_strips_;
   }
   bool is_stripping() const { return active_strips_ > 0; }
+
+  // Call while no scan or strip is running. Forgets the spilled entries if the last scan has
+  // stripped them all. Returns true if the caller must start a scan.
+  bool should_scan_spilled(const crdt::VersionVector& durable_base);
+  // Records that a scan or strip has failed, so that the scan is repeated.
+  void record_failure() { is_scan_complete_ = false; }
+
   // The highest counter of each replica in any context.
   crdt::VersionVector highest_counters() const;
 
@@ -53,7 +68,11 @@ class UnstrippedEntries {
   absl::btree_map<std::string, crdt::VersionVector> contexts_;
   absl::btree_set<std::pair<crdt::Dot, std::string>> by_dot_;
   size_t active_strips_ = 0;
-  VORDB_FIELDS(UnstrippedEntries, contexts_, by_dot_, active_strips_)
+  uint64_t bytes_ = 0;
+  crdt::VersionVector spilled_;
+  bool is_scan_complete_ = false;  // the last scan reaches all spilled entries
+  VORDB_FIELDS(UnstrippedEntries, contexts_, by_dot_, active_strips_, bytes_, spilled_,
+               is_scan_complete_)
 };
 
 }  // namespace vordb::vnode

@@ -69,6 +69,25 @@ TEST_CASE("D18: a backlog is sent once, in bounded batches, even for one hot key
   CHECK_FALSE(harness.vnode(3).is_catching_up());
 }
 
+TEST_CASE("D6: the entries after a gap use bounded memory, and are stripped when it closes") {
+  VnodeHarness harness(2);
+  harness.quiesce();
+  harness.add(1, "k", {"lost"});
+  harness.run_until_idle(1);
+  harness.drop_packets();
+  for (int i = 0; i < kWrites; ++i) harness.add(1, "k", {std::to_string(i)});
+  harness.run_until_idle(1);
+  harness.deliver_all_except_to(1);
+  harness.run_until_idle(2);
+  SUBCASE("while the node runs") {}
+  SUBCASE("after a restart") { harness.restart(2); }
+  CHECK(harness.vnode(2).unstripped_entries() > 0);
+  CHECK(harness.vnode(2).unstripped_entries() < kWrites / 4);
+  harness.quiesce(12);
+  CHECK(harness.vnode(2).unstripped_entries() == 0);
+  CHECK(harness.divergence() == "");
+}
+
 TEST_CASE("D6: a register that arrives after a gap needs no context and still wins") {
   VnodeHarness harness(2);
   harness.quiesce();
