@@ -324,10 +324,10 @@ void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
     if (!result) return;
     absl::Status status = result->status;
     check_corruption(status);
-    bool skipped = false;
     for (const Record& record : result->records) {
       EntryName name;
       const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
+      if (raw < task.from) continue;
       SharedEntry entry = decode(record, &status);
       if (!entry || !parse_entry_name(raw, &name)) break;
       task.from = std::string(raw) + '\0';
@@ -340,15 +340,14 @@ void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
       if (!visible && !expired) continue;
       // The key's other entries are irrelevant, so skip to the next key.
       task.from = key_end(task.list.bucket, name.key);
-      skipped = bucket->config.type != BucketType::kLww;
-      if (skipped || task.keys.size() >= task.list.limit) break;
+      if (task.keys.size() >= task.list.limit) break;
     }
     if (!status.ok()) {
       reply.error = read_error(vnode.is_corrupt());
       break;
     }
     reply.more = task.keys.size() >= task.list.limit;
-    if (reply.more || (!result->more && !skipped)) break;
+    if (reply.more || !result->more) break;
   }
   vnode.uncommitted.for_each_change([&](const Change& change) {
     if (change.bucket == task.list.bucket) turn.cache.erase(change.hash);
