@@ -41,20 +41,23 @@ struct ClientRequest {
   Operation operation = Operation::kPing;
   // Set for GET over HTTP and `get` over TCP: the bucket's type selects the read operation.
   bool is_generic_get = false;
-  std::string bucket;  // empty: the default bucket of the operation's type
+  bool all_replicas = false;  // get and list_keys: wait for every reachable replica
+  std::string bucket;         // empty: the default bucket of the operation's type
   std::string key;
   std::string value;                  // put
   std::vector<std::string> elements;  // set_add, set_remove; one for set_contains
   uint64_t amount = 1;                // increments and decrements, 1..2^63-1
   std::string context;                // causal token from an earlier reply, or empty
   std::string request_token;          // idempotency key, valid for ten minutes, or empty
-  uint32_t w = 0;                     // 0: the bucket's write quorum
+  uint64_t expires_at_ms = 0;  // Unix time; shortens the bucket's TTL for this write. 0: not set
+  uint32_t w = 0;              // 0: the bucket's write quorum
   uint32_t r = 0;
   uint32_t limit = 0;                // page size for a set or keys; 0: all (keys: 1,000)
   std::optional<std::string> after;  // `next` of the previous page; nullopt: first page
   BucketConfig config;  // create_bucket; 0 for replication_n or a quorum: the node's default
-  VORDB_FIELDS(ClientRequest, client, connection, user, operation, is_generic_get, bucket, key,
-               value, elements, amount, context, request_token, w, r, limit, after, config)
+  VORDB_FIELDS(ClientRequest, client, connection, user, operation, is_generic_get, all_replicas,
+               bucket, key, value, elements, amount, context, request_token, expires_at_ms, w, r,
+               limit, after, config)
 };
 
 // The effect of a request, as far as it is known.
@@ -113,7 +116,11 @@ struct ClientReply {
   Kind kind = Kind::kOk;
   // The request's operation. For a generic get, the read operation of the bucket's type.
   Operation operation = Operation::kPing;
+  uint16_t progress = 0;      // of a key listing, in 1/1000
+  uint32_t member_count = 0;  // list_buckets
   uint64_t timestamp_ms = 0;
+  uint64_t expires_at_ms = 0;  // Unix time; 0: the key does not expire
+  BucketId bucket_id = 0;      // list_keys
   std::string value;
   std::vector<std::string> items;   // members or keys, in byte order
   std::optional<std::string> next;  // the `after` value for the next page; nullopt: last page
@@ -122,11 +129,13 @@ struct ClientReply {
   bool saturated = false;  // the counter's true value is outside int64
   std::string context;     // causal token for the client's next request
   std::vector<BucketConfig> buckets;
+  std::vector<std::string> missing_replicas;  // node IDs; only for `all_replicas`
   ClientError error;
 
   static ClientReply from_error(ClientError error);
-  VORDB_FIELDS(ClientReply, kind, operation, timestamp_ms, value, items, next, contains, counter,
-               saturated, context, buckets, error)
+  VORDB_FIELDS(ClientReply, kind, operation, progress, member_count, timestamp_ms, expires_at_ms,
+               bucket_id, value, items, next, contains, counter, saturated, context, buckets,
+               missing_replicas, error)
 };
 
 }  // namespace vordb

@@ -17,10 +17,12 @@ using Features = std::vector<std::string>;  // sorted
 inline constexpr std::string_view kUsers = "users";
 // Reads between nodes limit the size of their response (KeyRead::max_bytes).
 inline constexpr std::string_view kSizedReads = "sized-reads";
+// Mutations between nodes can carry an expiration time (KeyMutation::expires_at_ms).
+inline constexpr std::string_view kExpiresAt = "expires-at";
 
 // The features of this binary.
 Features supported_features();
-// The supported features without kUsers and kSizedReads. Upgrade tests start from this set.
+// The supported features without those above. Upgrade tests start from this set.
 Features previous_version_features();
 
 bool has_feature(const Features& features, std::string_view name);

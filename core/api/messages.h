@@ -53,9 +53,10 @@ struct KeyMutation {
   std::string request_token;
   // The mutation is rejected unless it is applied within this time after arrival. 0: no limit.
   uint32_t timeout_ms = 0;
+  uint64_t expires_at_ms = 0;  // see ClientRequest
   VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, placement, bucket,
                key_hash, operation, key, value, elements, amount, now_ms, causal_context,
-               request_token, timeout_ms)
+               request_token, timeout_ms, expires_at_ms)
 };
 
 struct KeyMutationReply {
@@ -130,7 +131,8 @@ struct KeyListReply {
   std::optional<ClientError> error;
   std::vector<std::string> keys;
   bool more = false;
-  VORDB_FIELDS(KeyListReply, op, error, keys, more)
+  NodeNumber node = 0;  // the vnode's node; 0: this node
+  VORDB_FIELDS(KeyListReply, op, error, keys, more, node)
 };
 
 // Coordinator -> vnode: send entries of one key and their causal dependencies (D3) to `targets`.

@@ -51,12 +51,6 @@ ClientError overloaded() {
           "retry after a delay, or send fewer requests"};
 }
 
-OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn) {
-  OwnerMask suspected = 0;
-  for (const NodeNumber node : turn.peers.suspected_nodes) suspected |= sets.bit(node);
-  return suspected;
-}
-
 OwnerMask awaited_replicas(const QuorumState& quorum) {
   switch (quorum.stage) {
     case Stage::kWaiting:
@@ -105,6 +99,12 @@ int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask candidates
 uint64_t timeout_us(Operation operation, const Turn& turn) {
   return 1000 * (mutates(operation) ? turn.options.write_quorum_timeout_ms
                                     : turn.options.read_quorum_timeout_ms);
+}
+
+OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn) {
+  OwnerMask suspected = 0;
+  for (const NodeNumber node : turn.peers.suspected_nodes) suspected |= sets.bit(node);
+  return suspected;
 }
 
 uint32_t apply_timeout_ms(const RequestState& pending, const Turn& turn) {
@@ -453,6 +453,7 @@ void Coordinator::serve_bucket_query(const AdmittedRequest& request, Turn& turn)
   reply.kind = ClientReply::Kind::kBuckets;
   reply.operation = request.operation;
   if (request.operation == Operation::kListBuckets) {
+    reply.member_count = uint32_t(remaining_members(turn.configuration).size());
     for (const auto& [name, id] : turn.configuration.bucket_names) {
       if (!can_see_bucket(turn.configuration, request.user, name)) continue;
       reply.buckets.push_back(turn.configuration.bucket(id)->config);
@@ -613,6 +614,7 @@ void Coordinator::retry(OpId op, Turn& turn) {
     case Stage::kReadingOne:
       return quorum.responses.empty() ? read_next_replica(op, turn) : merge_reads(op, turn);
     case Stage::kReadingQuorum:
+      if (quorum.wants_all_replicas && try_merge_reads(op, turn)) return;
       // All replicas have responded, but the responses were insufficient. Read them again, because
       // they may have received more data since.
       if ((quorum.sets.members & ~quorum.responders) == 0)

@@ -205,6 +205,8 @@ class Coordinator {
   void handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn);
   static void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply);
   void handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn);
+  // Merges the responses if they are sufficient. Returns false if more are needed.
+  bool try_merge_reads(OpId op, Turn& turn);
   void merge_reads(OpId op, Turn& turn);
   void complete_read(OpId op, const MergedResponses& merged, Turn& turn);
   // After an empty page of a set, starts a read to check if the set exists. Returns true if it did.
@@ -239,6 +241,8 @@ class Coordinator {
   void list_keys(AdmittedRequest&& request, Turn& turn);
   void request_next_parts(OpId op, std::string after, Turn& turn);
   void request_part(OpId op, Turn& turn);
+  void merge_part(KeyListReply&& reply, Turn& turn);
+  bool try_complete_part(OpId op, Turn& turn);
   void collect_parts(OpId op, Turn& turn);
   void end_listing(OpId op, ClientReply reply, Turn& turn);
 
@@ -308,6 +312,7 @@ inline uint64_t max_unreserved_bytes(const Turn& turn) {
 
 uint64_t payload_bytes(const KeyMutation& mutation);
 uint64_t timeout_us(Operation operation, const Turn& turn);
+OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn);
 
 // The time that a replica has to apply a mutation. The rest of the request's timeout is left for
 // the response, so that the client of an overdue mutation learns that it was rejected.

@@ -157,6 +157,7 @@ bool Coordinator::try_cached_read(const ClientRequest& request, Turn& turn) {
   read.placement = placement_of(read.key_hash, *bucket, turn);
   const bool local_suffices = is_sole_owner(read.placement, turn) ||
                               (!is_strict(*bucket) && is_owned_here(read.placement, turn));
+  if (request.all_replicas && !is_sole_owner(read.placement, turn)) return false;
   if (r != 1 || !local_suffices || should_avoid_local(read.placement, turn)) return false;
   read.partition_version = turn.configuration.partition(read.placement).partition_version;
   const bool expires = bucket->config.ttl_seconds != 0;
@@ -286,6 +287,16 @@ bool Coordinator::check_mutation(const AdmittedRequest& request, const Bucket& b
            turn);
     return false;
   }
+  if (request.expires_at_ms != 0 && bucket.config.ttl_seconds == 0) {
+    reject(request, ErrorCode::kBadRequest, "expires_at was given, but the bucket has no TTL",
+           "omit expires_at, or use a bucket with ttl_seconds", turn);
+    return false;
+  }
+  if (request.expires_at_ms != 0 && !has_feature(turn.configuration.enabled_features, kExpiresAt)) {
+    reject(request, ErrorCode::kUnavailable, "the feature 'expires-at' is not enabled yet",
+           "upgrade all members, and retry once all of them are up", turn);
+    return false;
+  }
   const bool is_removal =
       request.operation == Operation::kDelete || request.operation == Operation::kSetRemove;
   if (is_removal && mutation.causal_context &&
@@ -312,6 +323,7 @@ void Coordinator::mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& 
   mutation.value = std::move(request.value);
   mutation.elements = std::move(request.elements);
   mutation.amount = request.amount;
+  mutation.expires_at_ms = request.expires_at_ms;
   if (!request.request_token.empty())
     mutation.request_token = scoped_request_token(request, bucket.id);
   if (bucket.config.ttl_seconds != 0) mutation.now_ms = hlc_.tick(turn.env.clock.now()).ms();
@@ -378,7 +390,9 @@ void Coordinator::read(AdmittedRequest&& request, const Bucket& bucket, Turn& tu
   quorum.responses_needed = std::max(r, quorum.w);
   quorum.read = std::move(read);
   if (!check_replica_count(request, quorum, turn)) return;
-  const bool single_replica = quorum.responses_needed == 1 && !quorum.is_strict;
+  quorum.wants_all_replicas = request.all_replicas;
+  const bool single_replica =
+      quorum.responses_needed == 1 && !quorum.is_strict && !request.all_replicas;
   quorum.read.single_replica = single_replica;
   if (!single_replica) quorum.causal_context = std::move(quorum.read.causal_context);
   pending.quorum = Box<QuorumState>(std::move(quorum));

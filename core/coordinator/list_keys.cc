@@ -1,9 +1,10 @@
 // Lists the keys of a bucket in partition order, one page at a time. The cursor for the next page
 // consists of the partition as four hexadecimal digits, a colon, and the last key.
 //
-// Each partition is read from one owner, with failover to the next. In a multi-node cluster,
-// several partitions are queried concurrently.
+// Each partition is read from one owner, with failover to the next, or with `all_replicas` from
+// all reachable owners. In a multi-node cluster, several partitions are queried concurrently.
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "core/cluster/config/ring.h"
@@ -17,6 +18,17 @@ namespace {
 
 constexpr uint32_t kDefaultPage = 1000;
 constexpr uint32_t kMaxPage = 10000;
+// With `all_replicas`, an owner that ignores this many requests counts as unreachable.
+constexpr uint8_t kMaxAttempts = 2;
+
+bool has_node(const std::vector<NodeNumber>& nodes, NodeNumber node) {
+  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+}
+
+// The order of the keys within a partition (core/storage/record_keys.h).
+bool precedes_in_storage(const std::string& a, const std::string& b) {
+  return a.size() != b.size() ? a.size() < b.size() : a < b;
+}
 
 std::string make_cursor(uint32_t partition, std::string_view key) {
   static constexpr char kDigits[] = "0123456789abcdef";
@@ -61,6 +73,8 @@ void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
   }
   listing.bucket = bucket->id;
   listing.replication_n = bucket->config.replication_n;
+  listing.wants_all_replicas = request.all_replicas;
+  listing.min_responses = bucket->config.read_quorum;
   RequestState pending;
   pending.client = request.client;
   pending.locks = request.locks;
@@ -80,6 +94,8 @@ void Coordinator::request_next_parts(OpId op, std::string after, Turn& turn) {
   for (;;) {
     RequestState& pending = *pending_ops_.find(op);
     ListingState& listing = *pending.listing;
+    // Each part may return a whole page from every owner, so these listings start with one part.
+    if (listing.wants_all_replicas && listing.parts.size() >= listing.max_parts) return;
     if (listing.parts.size() >= parallelism ||
         listing.next_partition >= turn.configuration.ring_size)
       return;
@@ -101,24 +117,84 @@ void Coordinator::request_next_parts(OpId op, std::string after, Turn& turn) {
 void Coordinator::request_part(OpId op, Turn& turn) {
   const RequestState& pending = *pending_ops_.find(op);
   ListingPart& part = *pending_ops_.find(op)->part;
+  const ListingState& listing = *pending_ops_.find(part.listing)->listing;
   const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
-  const bool self_last = should_avoid_local(pending.placement, turn);
-  NodeNumber to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
-  if (to == 0) to = choose_replica(sets, sets.owners, part.tried_owners = 0, self_last, turn);
   part.retry_us = turn.env.clock.monotonic_us();
   if (!turn.env.buggify(CoordinatorFaultPoint::kFailOverListEarly))
     part.retry_us += turn.env.knobs.coordinator.list_failover_us;
-  if (to == 0) return;  // no owner is left: the listing will time out
-  part.tried_owners |= sets.bit(to);
   KeyList list;
   list.op = op;
   list.shard = shard_;
   list.placement = pending.placement;
-  list.bucket = pending_ops_.find(part.listing)->listing->bucket;
+  list.bucket = listing.bucket;
   list.after = part.after;
   list.limit = part.limit;
   list.now_ms = pending.now_ms;
+  if (listing.wants_all_replicas) {
+    // An early retry would only add work for an owner that is slow.
+    part.retry_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn) / 4;
+    part.attempts += part.attempts <= kMaxAttempts;
+    if (try_complete_part(op, turn)) return;
+    for (const NodeNumber node : sets.nodes) {
+      if ((sets.bit(node) & sets.owners & sets.members) != 0 && !has_node(part.responders, node))
+        turn.outbox.push_back(to_owner(node, list, turn));
+    }
+    return;
+  }
+  const bool self_last = should_avoid_local(pending.placement, turn);
+  NodeNumber to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
+  if (to == 0) to = choose_replica(sets, sets.owners, part.tried_owners = 0, self_last, turn);
+  if (to == 0) return;  // no owner is left: the listing will time out
+  part.tried_owners |= sets.bit(to);
   turn.outbox.push_back(to_owner(to, std::move(list), turn));
+}
+
+// Each owner returns its first `limit` keys, so the first `limit` keys of their union have no gaps.
+void Coordinator::merge_part(KeyListReply&& reply, Turn& turn) {
+  const RequestState& pending = *pending_ops_.find(reply.op);
+  ListingPart& part = *pending_ops_.find(reply.op)->part;
+  const NodeNumber node = reply.node == 0 ? turn.node : reply.node;
+  if (OwnerSets::of(turn.configuration, pending.placement).bit(node) == 0 ||
+      has_node(part.responders, node))
+    return;
+  if (!reply.error) {
+    part.responders.push_back(node);
+    std::move(reply.keys.begin(), reply.keys.end(), std::back_inserter(part.keys));
+    std::stable_sort(part.keys.begin(), part.keys.end(), precedes_in_storage);
+    part.keys.erase(std::unique(part.keys.begin(), part.keys.end()), part.keys.end());
+    if (part.keys.size() > part.limit) part.keys.resize(part.limit);
+  } else if (reply.error->code == ErrorCode::kBucketNotFound && node == turn.node) {
+    return end_listing(part.listing, ClientReply::from_error(*std::move(reply.error)), turn);
+  } else if (!has_node(part.failed_nodes, node)) {
+    part.failed_nodes.push_back(node);
+  }
+  try_complete_part(reply.op, turn);
+}
+
+// Completes a part of a listing on all replicas, unless it has to wait for a reachable owner.
+bool Coordinator::try_complete_part(OpId op, Turn& turn) {
+  const RequestState& pending = *pending_ops_.find(op);
+  ListingPart& part = *pending_ops_.find(op)->part;
+  ListingState& listing = *pending_ops_.find(part.listing)->listing;
+  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
+  // A cluster with fewer members than R can still list the bucket.
+  const size_t needed = std::clamp<size_t>(sets.max_quorum(), 1, listing.min_responses);
+  if (part.responders.size() < needed) return false;
+  std::vector<NodeNumber> missing;
+  for (const NodeNumber node : sets.nodes) {
+    if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node) ||
+        has_node(listing.missing_nodes, node))
+      continue;
+    if (part.attempts <= kMaxAttempts && !turn.peers.is_suspected(node) &&
+        !has_node(part.failed_nodes, node))
+      return false;
+    missing.push_back(node);
+  }
+  listing.missing_nodes.insert(listing.missing_nodes.end(), missing.begin(), missing.end());
+  ++listing.max_parts;
+  part.is_done = true;
+  collect_parts(part.listing, turn);
+  return true;
 }
 
 void Coordinator::step(KeyListReply reply, Turn& turn) {
@@ -126,6 +202,8 @@ void Coordinator::step(KeyListReply reply, Turn& turn) {
   if (!pending || !pending->part || pending->part->is_done) return;
   ListingPart& part = *pending->part;
   const OpId listing = part.listing;
+  if (pending_ops_.find(listing)->listing->wants_all_replicas)
+    return merge_part(std::move(reply), turn);
   if (reply.error) {
     const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
     const bool all_tried = choose_replica(sets, sets.owners, part.tried_owners, false, turn) == 0;
@@ -152,6 +230,7 @@ void Coordinator::collect_parts(OpId op, Turn& turn) {
     if (listing.keys.size() < pending.limit) continue;
     ClientReply full;
     full.next = make_cursor(child.placement.partition, listing.keys.back());
+    full.progress = uint16_t(1000U * child.placement.partition / turn.configuration.ring_size);
     return end_listing(op, std::move(full), turn);
   }
   if (listing.parts.empty() && listing.next_partition >= turn.configuration.ring_size) {
@@ -166,6 +245,11 @@ void Coordinator::end_listing(OpId op, ClientReply reply, Turn& turn) {
   if (reply.kind != ClientReply::Kind::kError) {
     reply.kind = ClientReply::Kind::kKeys;
     reply.items = std::move(listing.keys);
+    reply.bucket_id = listing.bucket;
+    for (const NodeNumber node : listing.missing_nodes) {
+      if (const Member* member = turn.configuration.member(node))
+        reply.missing_replicas.push_back(member->node_id);
+    }
   }
   finish(op, std::move(reply), turn);
 }

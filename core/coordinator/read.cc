@@ -62,6 +62,17 @@ OwnerMask minimal_quorum(const QuorumState& quorum, OwnerMask candidates, const 
   return chosen;
 }
 
+// An owner counts as unreachable if it is suspected, has returned an error, or has not responded
+// within half of the timeout.
+bool awaits_reachable_owner(const RequestState& pending, const Turn& turn) {
+  const QuorumState& quorum = *pending.quorum;
+  const OwnerMask done =
+      quorum.responders | quorum.tried_owners | suspected_replicas(quorum.sets, turn);
+  return (quorum.sets.owners & quorum.sets.members & ~done) != 0 &&
+         turn.env.clock.monotonic_us() + timeout_us(pending.operation, turn) / 2 <
+             pending.deadline_us;
+}
+
 // Picks one owner from the mask, preferring this node.
 OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn) {
   const OwnerMask self = sets.bit(turn.node) & mask;
@@ -101,6 +112,7 @@ void Coordinator::begin_quorum_read(OpId op, Turn& turn) {
   quorum.reported_subkeys.clear();
   quorum.uncovered_subkeys.clear();
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
+  if (quorum.wants_all_replicas) return send_reads(op, quorum.sets.members, turn);
   OwnerMask to = preferred_quorum(quorum, turn);
   if (pending.reserved_bytes > turn.options.max_bytes_in_flight / kLargeReadDivisor)
     to = minimal_quorum(quorum, to, turn);
@@ -216,19 +228,28 @@ void Coordinator::handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn) 
     if (reply.error->code == ErrorCode::kTooLarge) return fail(op, *reply.error, turn);
     quorum.error = *std::move(reply.error);
     quorum.tried_owners |= bit;  // it would reject a mutation too
-    return;
+    if (!quorum.wants_all_replicas) return;
+  } else {
+    add_read_response(quorum, bit, std::move(reply));
   }
-  add_read_response(quorum, bit, std::move(reply));
-  if (!quorum.sets.has_quorum(quorum.responders, quorum.responses_needed)) return;
+  try_merge_reads(op, turn);
+}
+
+bool Coordinator::try_merge_reads(OpId op, Turn& turn) {
+  RequestState& pending = *pending_ops_.find(op);
+  QuorumState& quorum = *pending.quorum;
+  if (!quorum.sets.has_quorum(quorum.responders, quorum.responses_needed)) return false;
+  if (quorum.wants_all_replicas && awaits_reachable_owner(pending, turn)) return false;
   const CausalToken* causal_context = quorum.causal_context.get();
   if (causal_context && causal_context->placement == pending.placement &&
       !quorum.merged_token.past.covers(causal_context->past)) {
     quorum.error =
         ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                     "the replicas have not caught up with the request's causal context", "retry"};
-    return;
+    return false;
   }
   merge_reads(op, turn);
+  return true;
 }
 
 void Coordinator::merge_reads(OpId op, Turn& turn) {
@@ -257,6 +278,13 @@ void Coordinator::complete_read(OpId op, const MergedResponses& merged, Turn& tu
   quorum.reply = to_reply(pending.operation, *merged.state, pending.now_ms, pending.limit,
                           merged.more, merged.last_subkey);
   quorum.reply.context = encode_token(quorum.merged_token);
+  if (quorum.wants_all_replicas) {
+    const OwnerMask missing = quorum.sets.owners & quorum.sets.members & ~quorum.responders;
+    for (const NodeNumber node : quorum.sets.nodes) {
+      if ((quorum.sets.bit(node) & missing) != 0)
+        quorum.reply.missing_replicas.push_back(turn.configuration.member(node)->node_id);
+    }
+  }
   OwnerMask holders = quorum.responders;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (!quorum.is_strict || quorum.sets.has_quorum(entry.holders, quorum.w)) continue;

@@ -330,6 +330,61 @@ TEST_CASE(
   check_page_past_end("orswot 2,2", {1, 2});
 }
 
+TEST_CASE(
+    "coordinator: a read of all replicas waits for each reachable one, and names the others") {
+  Harness harness({1, 2, 3});
+  ClientRequest request = harness.request(Operation::kGet, "lww 1,1");
+  request.all_replicas = true;
+  const ClientId client = harness.submit(request);
+  harness.respond_to_read(1);
+  harness.respond_to_read(2, Harness::register_state("old", kDot1, 5));
+  CHECK_FALSE(harness.has_reply(client));
+  std::string value = "old";
+  std::vector<std::string> missing = {"node3"};
+  SUBCASE("the last replica responds") {
+    harness.respond_to_read(3, Harness::register_state(value = "new", kDot2, 6));
+    missing.clear();
+  }
+  SUBCASE("it returns an error") {
+    KeyReadReply error = harness.read_reply(harness.take<KeyRead>(3), 3);
+    error.error = ClientError{ErrorCode::kCorrupt, Outcome::kRejected, "", ""};
+    harness.deliver(error);
+  }
+  SUBCASE("it is silent") { harness.advance_ms(2900); }
+  CHECK(harness.reply(client).value == value);
+  CHECK(harness.reply(client).missing_replicas == missing);
+}
+
+TEST_CASE("coordinator: a listing of all replicas returns their union, and needs a read quorum") {
+  Harness harness({2, 3, 4});
+  ClientRequest request = harness.request(Operation::kListKeys, "lww 2,2");
+  request.all_replicas = true;
+  request.limit = 3;
+  const ClientId client = harness.submit(request);
+  const auto respond = [&](NodeNumber node, std::vector<std::string> keys) {
+    harness.deliver(KeyListReply{harness.take<KeyList>(node).op, {}, std::move(keys), false, node});
+  };
+  respond(2, {"b", "aa", "cc"});
+  SUBCASE("one replica is too few") {
+    harness.suspect({3, 4});
+    harness.advance_ms(3100);
+    CHECK(harness.has_failed(client, Outcome::kRejected));
+    return;
+  }
+  respond(3, {"b", "z"});
+  CHECK_FALSE(harness.has_reply(client));
+  SUBCASE("all respond") {
+    respond(4, {"a"});
+    CHECK(harness.reply(client).items == std::vector<std::string>{"a", "b", "z"});
+    CHECK(harness.reply(client).missing_replicas.empty());
+  }
+  SUBCASE("one is silent") {
+    harness.advance_ms(1600);
+    CHECK(harness.reply(client).items == std::vector<std::string>{"b", "z", "aa"});
+    CHECK(harness.reply(client).missing_replicas == std::vector<std::string>{"node4"});
+  }
+}
+
 TEST_CASE("coordinator: a key listing queries one owner per partition, and fails over") {
   Harness harness({2, 3, 4});
   ClientRequest list = harness.request(Operation::kListKeys, "lww 1,1");

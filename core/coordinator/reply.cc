@@ -19,6 +19,7 @@ ClientReply register_reply(const KeyState& state, uint64_t now_ms) {
   if (!payload) return reply;
   reply.kind = ReplyKind::kValue;
   reply.value = payload->value;
+  reply.expires_at_ms = payload->expires_at_ms;
   reply.timestamp_ms = payload->hlc.ms();
   return reply;
 }
@@ -84,16 +85,14 @@ ClientReply Coordinator::to_reply(Operation operation, const KeyState& state, ui
                                   uint32_t limit, bool more, std::string_view last) {
   const crdt::Entry* meta = state.find(crdt::meta_subkey());
   const bool expired = meta && crdt::is_expired_at(*meta, now_ms);
-  switch (operation) {
-    case Operation::kSetMembers:
-      return members_reply(state, expired, limit, more, last);
-    case Operation::kSetContains:
-      return contains_reply(state, expired);
-    case Operation::kCounterValue:
-      return counter_reply(state, expired);
-    default:
-      return register_reply(state, now_ms);
-  }
+  if (operation == Operation::kSetContains) return contains_reply(state, expired);
+  if (operation != Operation::kSetMembers && operation != Operation::kCounterValue)
+    return register_reply(state, now_ms);
+  ClientReply reply = operation == Operation::kSetMembers
+                          ? members_reply(state, expired, limit, more, last)
+                          : counter_reply(state, expired);
+  if (meta && reply.kind != ReplyKind::kNotFound) reply.expires_at_ms = crdt::meta_expiry_ms(*meta);
+  return reply;
 }
 
 }  // namespace vordb::coordinator

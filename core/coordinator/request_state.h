@@ -34,12 +34,13 @@ enum class Stage : uint8_t {
 
 struct QuorumState {
   Stage stage = Stage::kReadingOne;
-  OwnerSets sets;                // of the current attempt
-  uint8_t responses_needed = 1;  // read responses required per owner set
-  uint8_t w = 1;                 // owners per set that must hold the result before the reply
-  bool is_strict = false;        // a read with W+R > N
-  bool is_probing_set = false;   // the page was empty: checking whether the set exists
-  bool needs_read = false;       // a mutation that needs a quorum read first (C16)
+  OwnerSets sets;                   // of the current attempt
+  uint8_t responses_needed = 1;     // read responses required per owner set
+  uint8_t w = 1;                    // owners per set that must hold the result before the reply
+  bool is_strict = false;           // a read with W+R > N
+  bool is_probing_set = false;      // the page was empty: checking whether the set exists
+  bool needs_read = false;          // a mutation that needs a quorum read first (C16)
+  bool wants_all_replicas = false;  // a read that also waits for the other reachable owners
 
   KeyRead read;  // the read that is sent to owners
   std::shared_ptr<const CausalToken>
@@ -95,9 +96,10 @@ struct QuorumState {
   uint64_t retry_us = UINT64_MAX;  // when to retry
   uint8_t retry_round = 0;
   VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_probing_set, needs_read,
-               read, causal_context, mutation, tried_owners, responders, responses, merged_token,
-               error, subkeys, senders, holders, acked_senders, mutator, was_resent, ignore_acks,
-               reported_subkeys, uncovered_subkeys, dot, reply, retry_us, retry_round)
+               wants_all_replicas, read, causal_context, mutation, tried_owners, responders,
+               responses, merged_token, error, subkeys, senders, holders, acked_senders, mutator,
+               was_resent, ignore_acks, reported_subkeys, uncovered_subkeys, dot, reply, retry_us,
+               retry_round)
 };
 
 // The state of a key listing (list_keys.cc). Each partition is a separate operation (ListingPart).
@@ -107,7 +109,14 @@ struct ListingState {
   std::vector<OpId> parts;  // in partition order
   uint32_t next_partition = 0;
   std::vector<std::string> keys;
-  VORDB_FIELDS(ListingState, bucket, replication_n, parts, next_partition, keys)
+  // With `wants_all_replicas`, each partition is listed on all reachable owners, and on at least
+  // `min_responses`. Owners that did not respond are not waited for again.
+  bool wants_all_replicas = false;
+  uint8_t min_responses = 1;
+  std::vector<NodeNumber> missing_nodes;
+  uint32_t max_parts = 1;  // in flight
+  VORDB_FIELDS(ListingState, bucket, replication_n, parts, next_partition, keys, wants_all_replicas,
+               min_responses, missing_nodes, max_parts)
 };
 
 struct ListingPart {
@@ -118,7 +127,12 @@ struct ListingPart {
   uint64_t retry_us = 0;
   bool is_done = false;
   std::vector<std::string> keys;
-  VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, retry_us, is_done, keys)
+  // Only with `wants_all_replicas`.
+  std::vector<NodeNumber> responders;
+  std::vector<NodeNumber> failed_nodes;
+  uint8_t attempts = 0;
+  VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, retry_us, is_done, keys,
+               responders, failed_nodes, attempts)
 };
 
 struct RequestState {

@@ -21,6 +21,8 @@ std::string fingerprint_of(const KeyMutation& m) {
   for (const std::string& element : m.elements) add(element);
   bytes.append(reinterpret_cast<const char*>(&m.amount), sizeof m.amount);
   bytes.append(reinterpret_cast<const char*>(&m.bucket), sizeof m.bucket);
+  if (m.expires_at_ms != 0)
+    bytes.append(reinterpret_cast<const char*>(&m.expires_at_ms), sizeof m.expires_at_ms);
   const XXH128_hash_t hash = XXH3_128bits(bytes.data(), bytes.size());
   XXH128_canonical_t canonical;
   XXH128_canonicalFromHash(&canonical, hash);

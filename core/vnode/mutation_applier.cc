@@ -22,6 +22,19 @@ namespace vordb::vnode {
 using crdt::Dot;
 using crdt::Entry;
 
+namespace {
+
+// Returns 0 if the bucket has no TTL. Otherwise the result is after the mutation's timestamp,
+// because garbage collection assumes that all writes of an expired key precede its expiry (D12).
+uint64_t expiration_ms(const KeyMutation& mutation, const Bucket& bucket, Hlc hlc) {
+  if (bucket.config.ttl_seconds == 0) return 0;
+  const uint64_t latest_ms = hlc.ms() + bucket.ttl_ms();
+  if (mutation.expires_at_ms == 0) return latest_ms;
+  return std::clamp<uint64_t>(mutation.expires_at_ms, hlc.ms() + 1, latest_ms);
+}
+
+}  // namespace
+
 bool MutationApplier::apply(KeyTask& task, const Bucket& bucket, Hlc hlc) {
   const Operation operation = std::get<MutateTask>(task.action).mutation.operation;
   if (bucket.config.type == BucketType::kLww) return apply_register(task, bucket, hlc);
@@ -45,7 +58,7 @@ bool MutationApplier::apply_register(KeyTask& task, const Bucket& bucket, Hlc hl
     }
   }
   const Dot dot = ChangeWriter(*this).assign_dot(task, hlc);
-  const uint64_t expires = bucket.config.ttl_seconds == 0 ? 0 : hlc.ms() + bucket.ttl_ms();
+  const uint64_t expires = expiration_ms(m, bucket, hlc);
   // This must come first: the stored result's fingerprint covers the value, which is moved below.
   AckSender(*this).acknowledge(task, dot, hlc);
   const Entry delta = deletes ? crdt::register_delete(current, dot, hlc)
@@ -218,7 +231,8 @@ void MutationApplier::extend_expiry(KeyTask& task, const Bucket& bucket, Hlc hlc
   const std::string subkey = crdt::meta_subkey();
   const Entry* found = task.load.state.find(subkey);
   const Entry current = found ? *found : Entry{};
-  merge_delta(task, subkey, crdt::meta_extend_expiry(current, dot, hlc.ms() + bucket.ttl_ms()),
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
+  merge_delta(task, subkey, crdt::meta_extend_expiry(current, dot, expiration_ms(m, bucket, hlc)),
               affected_subkeys);
 }
 

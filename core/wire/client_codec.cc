@@ -30,12 +30,14 @@ bool encode_small(uint32_t request_id, std::string_view key, const ClientReply& 
                   size_t max_bytes, std::string* out) {
   const bool is_value = reply.kind == ClientReply::Kind::kValue;
   if (!is_value && reply.kind != ClientReply::Kind::kOk) return false;
+  if (!reply.missing_replicas.empty()) return false;
   constexpr size_t kFieldsBytes = 64;  // upper bound for everything except the strings
   const size_t size_bound = kFieldsBytes + key.size() + reply.value.size() + reply.context.size();
   if (size_bound > max_bytes) return false;
   MessageWriter message(size_bound);
   if (is_value) {
     message.write_message(pb::Response::kValueFieldNumber, [&] {
+      message.write_uint64(pb::ValueResponse::kExpiresAtFieldNumber, reply.expires_at_ms);
       message.write_bytes(pb::ValueResponse::kContextFieldNumber, reply.context);
       message.write_bytes(pb::ValueResponse::kValueFieldNumber, reply.value);
       message.write_bytes(pb::ValueResponse::kKeyFieldNumber, key);

@@ -114,6 +114,8 @@ absl::Status decode_body(Body* body, ClientRequest* request) {
   VORDB_TAKE(request_token, request_token)
   if constexpr (requires { body->w(); }) request->w = body->w();
   if constexpr (requires { body->r(); }) request->r = body->r();
+  if constexpr (requires { body->all_replicas(); }) request->all_replicas = body->all_replicas();
+  if constexpr (requires { body->expires_at(); }) request->expires_at_ms = body->expires_at();
   if constexpr (requires { body->limit(); }) request->limit = body->limit();
   if constexpr (requires { body->after(); }) {
     if (body->has_after()) request->after = std::move(*body->mutable_after());
@@ -171,29 +173,32 @@ void set_error_body(ClientError error, pb::ErrorResponse* message) {
 }
 
 template <typename Body>
-void set_key_and_context(std::string_view key, ClientReply* reply, Body* body) {
+void set_key_fields(std::string_view key, ClientReply* reply, Body* body) {
   body->set_key(key.data(), key.size());
   if (!reply->context.empty()) body->set_context(std::move(reply->context));
+  if constexpr (requires { body->expires_at(); }) body->set_expires_at(reply->expires_at_ms);
 }
 
 }  // namespace
 
 void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
+  for (std::string& node_id : reply.missing_replicas)
+    message->add_missing_replicas(std::move(node_id));
   switch (reply.kind) {
     case ClientReply::Kind::kOk:
       message->mutable_ok()->set_timestamp(int64_t(reply.timestamp_ms));
       if (!reply.context.empty()) message->mutable_ok()->set_context(std::move(reply.context));
       break;
     case ClientReply::Kind::kValue:
-      set_key_and_context(key, &reply, message->mutable_value());
+      set_key_fields(key, &reply, message->mutable_value());
       message->mutable_value()->set_value(std::move(reply.value));
       break;
     case ClientReply::Kind::kNotFound:
-      set_key_and_context(key, &reply, message->mutable_not_found());
+      set_key_fields(key, &reply, message->mutable_not_found());
       break;
     case ClientReply::Kind::kMembers: {
       auto* body = message->mutable_set_members();
-      set_key_and_context(key, &reply, body);
+      set_key_fields(key, &reply, body);
       body->mutable_members()->Reserve(int(reply.items.size()));
       for (std::string& item : reply.items) body->add_members(std::move(item));
       if (reply.next) body->set_next(*std::move(reply.next));
@@ -205,18 +210,20 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
         message->mutable_set_contains()->set_context(std::move(reply.context));
       break;
     case ClientReply::Kind::kCounter:
-      set_key_and_context(key, &reply, message->mutable_counter_value());
+      set_key_fields(key, &reply, message->mutable_counter_value());
       message->mutable_counter_value()->set_value(reply.counter);
       message->mutable_counter_value()->set_saturated(reply.saturated);
       break;
     case ClientReply::Kind::kBuckets:
       for (const BucketConfig& bucket : reply.buckets)
         to_pb(bucket, message->mutable_buckets()->add_buckets());
-      message->mutable_buckets();
+      message->mutable_buckets()->set_member_count(reply.member_count);
       break;
     case ClientReply::Kind::kKeys: {
       pb::KeysResponse* body = message->mutable_keys();
       for (std::string& item : reply.items) body->add_keys(std::move(item));
+      body->set_bucket_id(reply.bucket_id);
+      body->set_progress(reply.progress);
       if (reply.next) body->set_next(*std::move(reply.next));
       break;
     }

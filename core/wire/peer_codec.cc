@@ -103,6 +103,7 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_request_token(from.request_token);
   to->set_wants_acks(from.wants_acks);
   to->set_timeout_ms(from.timeout_ms);
+  to->set_expires_at_ms(from.expires_at_ms);
 }
 
 void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
@@ -208,6 +209,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   to->request_token = from.request_token();
   to->wants_acks = from.wants_acks();
   to->timeout_ms = from.timeout_ms();
+  to->expires_at_ms = from.expires_at_ms();
   return decode_context(from.context(), &to->causal_context);
 }
 
@@ -271,6 +273,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyListReply* to) {
   const pb::ListReply& from = message.list_reply();
   to->op = from.op();
   to->error = decode_error(from);
+  to->node = message.from_node();
   to->keys.assign(from.keys().begin(), from.keys().end());
   to->more = from.more();
   return absl::OkStatus();

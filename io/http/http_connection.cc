@@ -469,6 +469,8 @@ void append_response(const HttpResponse& response, bool head_only, bool keep_ali
   add_field("Content-Length", std::to_string(response.body.size()));
   if (!response.context.empty())
     add_field("X-Vordb-Context", absl::WebSafeBase64Escape(response.context));
+  if (response.expires_at_ms != 0)
+    add_field("X-Vordb-Expires-At", std::to_string(response.expires_at_ms));
   if (!response.allow.empty()) add_field("Allow", response.allow);
   if (response.status == 401) add_field("WWW-Authenticate", R"(Basic realm="VorDB")");
   if (response.status == 503) add_field("Retry-After", "1");

@@ -154,7 +154,9 @@ HttpResponse http_error(int status, const std::string& code, const std::string& 
 
 HttpResponse to_http(const HttpEcho& echo, ClientReply reply) {
   std::string context = std::move(reply.context);
+  const uint64_t expires_at_ms = reply.expires_at_ms;
   HttpResponse response = reply_response(echo, std::move(reply));
+  response.expires_at_ms = expires_at_ms;
   response.context = std::move(context);
   return response;
 }

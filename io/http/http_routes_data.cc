@@ -21,7 +21,8 @@ constexpr size_t kMaxBucketNameBytes = 64;
 constexpr size_t kMaxIdempotencyKeyBytes = 64;
 
 // Parses a decimal integer in [1, max].
-bool parse_number(const std::string& text, uint32_t max, uint32_t* out) {
+template <typename Number>
+bool parse_number(const std::string& text, uint64_t max, Number* out) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *out);
   return error == std::errc() && end == text.data() + text.size() && *out >= 1 && *out <= max;
 }
@@ -31,6 +32,7 @@ struct Parameters {
   uint32_t w = 0;
   uint32_t r = 0;
   uint32_t limit = 0;
+  uint64_t expires_at_ms = 0;
   std::optional<std::string> after;
 
   Problem read(const HttpTarget& target) {
@@ -44,6 +46,9 @@ struct Parameters {
     if (text != nullptr && !parse_number(*text, std::numeric_limits<uint32_t>::max(), &limit)) {
       return "limit must be an integer from 1 to 4294967295";
     }
+    text = target.parameter("expires_at");
+    if (text != nullptr && !parse_number(*text, UINT64_MAX, &expires_at_ms))
+      return "expires_at must be a positive integer, in milliseconds since the Unix epoch";
     text = target.parameter("after");
     if (text != nullptr) after = *text;
     return {};
@@ -130,6 +135,7 @@ std::vector<std::string_view> accepted_parameters(const Body* body) {
   // Both quorums are accepted on every key request, so that clients can always send the pair.
   if constexpr (requires { body->key(); }) names = {"w", "r"};
   if constexpr (requires { body->limit(); }) names.insert(names.end(), {"limit", "after"});
+  if constexpr (requires { body->expires_at(); }) names.emplace_back("expires_at");
   if constexpr (std::is_same_v<Body, pb::SetContainsRequest>) names.emplace_back("element");
   return names;
 }
@@ -156,6 +162,7 @@ Problem fill(DataTarget& target, HttpRequest& request, const Parameters& paramet
   }
   if constexpr (requires { body->set_w(0); }) body->set_w(parameters.w);
   if constexpr (requires { body->set_r(0); }) body->set_r(parameters.r);
+  if constexpr (requires { body->expires_at(); }) body->set_expires_at(parameters.expires_at_ms);
   if constexpr (requires { body->set_limit(0); }) body->set_limit(parameters.limit);
   if constexpr (requires { body->set_after(""); }) {
     if (parameters.after && kHasKey) body->set_after(*parameters.after);

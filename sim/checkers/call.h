@@ -58,6 +58,9 @@ struct Call {
   std::string request_token;
   uint32_t w = 0;  // quorum overrides; 0: the bucket's default
   uint32_t r = 0;
+  bool all_replicas = false;
+  uint64_t lifetime_ms = 0;  // if not 0, `expires_at_ms` is set to this long after the start
+  uint64_t expires_at_ms = 0;
   uint32_t attempts = 0;
   bool spans_crash = false;  // a node crashed between two attempts
   bool is_drained = false;   // got no response, and is no longer queued on any node
@@ -65,6 +68,11 @@ struct Call {
   ClockBounds clock_bounds;  // `low_ms` at the start of the call, `high_ms` at its end
 
   bool is_mutation() const { return mutates(operation); }
+  // Returns the expiration time that the mutation sets if it is applied at `timestamp_ms`.
+  uint64_t expiry_ms(uint64_t timestamp_ms, uint64_t ttl_ms) const {
+    if (expires_at_ms == 0 || expires_at_ms > timestamp_ms + ttl_ms) return timestamp_ms + ttl_ms;
+    return expires_at_ms > timestamp_ms ? expires_at_ms : timestamp_ms + 1;
+  }
 };
 
 // Identifies the call, its client and its key in violation messages.

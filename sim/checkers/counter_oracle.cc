@@ -46,9 +46,10 @@ void CounterOracle::acknowledge(const Call& call, const ClientReply& reply) {
   key.model.on_acknowledged(call.id, call.span);
   // It is unspecified whether deleting an absent counter renews the deadline.
   if (call.operation == Operation::kDelete) {
-    key.expiry.on_possible_renewal(call.span.end, reply.timestamp_ms + ttl + 1);
+    key.expiry.on_possible_renewal(call.span.end, call.expiry_ms(reply.timestamp_ms, ttl) + 1);
   } else {
-    key.expiry.on_renewal(call.span, reply.timestamp_ms + ttl, reply.timestamp_ms + ttl + 1);
+    key.expiry.on_renewal(call.span, call.expiry_ms(reply.timestamp_ms, ttl),
+                          call.expiry_ms(reply.timestamp_ms, ttl) + 1);
   }
   key.last_write = call.span.end;
   key.last_node = call.node;
@@ -113,14 +114,16 @@ void CounterOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
   if (!call.is_drained)
-    key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
+    key.expiry.on_unknown_outcome(call.id, end,
+                                  call.expiry_ms(call.clock_bounds.high_ms, ttl_ms(call)));
   key.model.on_indeterminate(call.id, end);
 }
 
 void CounterOracle::on_drained(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
+  key.expiry.on_unknown_outcome(call.id, end,
+                                call.expiry_ms(call.clock_bounds.high_ms, ttl_ms(call)));
   key.model.on_drained(call.id, end);
 }
 

@@ -37,7 +37,8 @@ uint32_t OracleContext::executing_node(const Call& call) const {
   // A mutation of an expired set or counter that is still being purged may be forwarded too.
   const bool purges =
       call.is_mutation() && plan.config.ttl_seconds > 0 && plan.config.type != BucketType::kLww;
-  const bool reads_one = call.is_mutation() || (plan.config.read_quorum == 1 && call.r <= 1);
+  const bool reads_one =
+      call.is_mutation() || (plan.config.read_quorum == 1 && call.r <= 1 && !call.all_replicas);
   return own && reads_one && !anywhere && !purges && !may_be_forwarded ? call.node : kNodeUnknown;
 }
 

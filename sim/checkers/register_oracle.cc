@@ -13,10 +13,13 @@ RegisterModel::ExpiryBounds RegisterOracle::expiry_of(const Call& call,
                                                       const ClientReply* reply) const {
   const uint64_t ttl_ms = context_->keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
   if (ttl_ms == 0) return {};
-  if (reply != nullptr) return {reply->timestamp_ms + ttl_ms, reply->timestamp_ms + ttl_ms + 1};
+  if (reply != nullptr)
+    return {call.expiry_ms(reply->timestamp_ms, ttl_ms),
+            call.expiry_ms(reply->timestamp_ms, ttl_ms) + 1};
   // While the call can still be executed, its deadline has no upper bound.
   const bool ended = call.is_drained || call.span.end != kNever;
-  return {call.clock_bounds.low_ms + ttl_ms, ended ? call.clock_bounds.high_ms + ttl_ms : kNever};
+  return {call.expiry_ms(call.clock_bounds.low_ms, ttl_ms),
+          ended ? call.expiry_ms(call.clock_bounds.high_ms, ttl_ms) : kNever};
 }
 
 void RegisterOracle::on_begin(const Call& call) {

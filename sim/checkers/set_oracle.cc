@@ -95,9 +95,10 @@ void SetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   });
   // It is unspecified whether removing an absent element renews the deadline.
   if (removes) {
-    key.expiry.on_possible_renewal(call.span.end, reply.timestamp_ms + ttl + 1);
+    key.expiry.on_possible_renewal(call.span.end, call.expiry_ms(reply.timestamp_ms, ttl) + 1);
   } else {
-    key.expiry.on_renewal(call.span, reply.timestamp_ms + ttl, reply.timestamp_ms + ttl + 1);
+    key.expiry.on_renewal(call.span, call.expiry_ms(reply.timestamp_ms, ttl),
+                          call.expiry_ms(reply.timestamp_ms, ttl) + 1);
   }
   key.last_write = call.span.end;
   key.last_node = call.node;
@@ -190,7 +191,8 @@ void SetOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
   if (!call.is_drained)
-    key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
+    key.expiry.on_unknown_outcome(call.id, end,
+                                  call.expiry_ms(call.clock_bounds.high_ms, ttl_ms(call)));
   for_each_affected(call, key.elements, [&](Element& element) {
     element.presence.on_indeterminate(call.id, end);
     element.was_ever_added |= call.operation == Operation::kSetAdd;
@@ -202,7 +204,8 @@ void SetOracle::on_indeterminate(const Call& call, Step end) {
 void SetOracle::on_drained(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + ttl_ms(call));
+  key.expiry.on_unknown_outcome(call.id, end,
+                                call.expiry_ms(call.clock_bounds.high_ms, ttl_ms(call)));
   for_each_affected(call, key.elements,
                     [&](Element& element) { element.presence.on_drained(call.id, end); });
   for_each_cleared(call, key, [&](PresenceModel& presence) { presence.on_drained(call.id, end); });

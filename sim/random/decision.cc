@@ -139,7 +139,10 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "tampering_kind",
                                           "faulty_nodes",
                                           "permanent_fault",
-                                          "model_checker_step"};
+                                          "model_checker_step",
+                                          "read_all_replicas",
+                                          "has_expiry",
+                                          "expiry"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);
 

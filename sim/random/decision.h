@@ -178,8 +178,11 @@ enum class Decision : uint8_t {
   kFaultyNodes,
   kPermanentFault,
   kModelCheckerStep,
+  kReadAllReplicas,
+  kHasExpiry,
+  kExpiry,
 };
-inline constexpr size_t kDecisions = size_t(Decision::kModelCheckerStep) + 1;
+inline constexpr size_t kDecisions = size_t(Decision::kExpiry) + 1;
 const char* to_string(Decision decision);
 
 // The inverses of to_string(); nullopt for an unknown name.

@@ -70,6 +70,8 @@ void read_clients(const Json& json, WorkloadPlan& workload) {
   read_number(json, "idempotency_key_per_million", workload.idempotency_key_per_million);
   read_number(json, "causal_context_per_million", workload.causal_context_per_million);
   read_number(json, "quorum_per_million", workload.quorum_per_million);
+  read_number(json, "all_replicas_per_million", workload.all_replicas_per_million);
+  read_number(json, "expires_at_per_million", workload.expires_at_per_million);
   read_number(json, "disconnect_per_million", workload.disconnect_per_million);
   read_number(json, "pipeline_per_million", workload.pipeline_per_million);
   read_number(json, "resend_per_million", workload.resend_per_million);

@@ -538,6 +538,7 @@ void SimClient::switch_node() {
 // Adds a user to the call, and possibly an idempotency key and a saved causal token.
 void SimClient::add_request_options(Call& call, const ChoiceStream& choices) {
   call.user = host_->pick_user(choices);
+  if (call.lifetime_ms != 0) call.expires_at_ms = host_->clock_bounds().low_ms + call.lifetime_ms;
   const bool on_key = row_of(call.operation).is_key_op;
   const bool recreate_during_run = keyspace_.bucket(call.bucket).recreate_during_run;
   // Idempotency keys are dropped with their bucket, so a retry would execute again in a recreated

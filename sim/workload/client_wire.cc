@@ -29,8 +29,8 @@ void fill(const WorkloadKeyspace& keyspace, const Call& call, Body* body) {
   if constexpr (requires { body->set_bucket(""); }) {
     // An empty name selects the default bucket of the operation's type; for a delete, that of
     // registers.
-    const bool must_name =
-        !row_of(call.operation).is_key_op || call.operation == Operation::kDelete;
+    const bool must_name = !row_of(call.operation).is_key_op ||
+                           call.operation == Operation::kDelete || call.all_replicas;
     if (must_name || !plan.is_default) body->set_bucket(plan.config.name);
   }
   if constexpr (requires { body->set_key(""); }) {
@@ -41,6 +41,8 @@ void fill(const WorkloadKeyspace& keyspace, const Call& call, Body* body) {
     body->set_request_token(call.request_token);
   if constexpr (requires { body->set_w(0); }) body->set_w(call.w);
   if constexpr (requires { body->set_r(0); }) body->set_r(call.r);
+  if constexpr (requires { body->all_replicas(); }) body->set_all_replicas(call.all_replicas);
+  if constexpr (requires { body->expires_at(); }) body->set_expires_at(call.expires_at_ms);
   if constexpr (requires { body->set_limit(0); }) body->set_limit(call.limit);
   if constexpr (requires { body->set_after(""); }) {
     if (call.after) body->set_after(*call.after);
@@ -125,7 +127,10 @@ void decode_read(const pb::Response& response, ClientReply& reply) {
 std::string encode_call(const WorkloadKeyspace& keyspace, const Call& call, uint32_t request_id) {
   pb::Request request;
   request.set_request_id(request_id);
-  with_body(call.operation, &request, [&](auto* body) { fill(keyspace, call, body); });
+  // Only the generic read has the field `all_replicas`.
+  const bool is_get = call.all_replicas && call.operation != Operation::kListKeys;
+  with_body(is_get ? Operation::kGet : call.operation, &request,
+            [&](auto* body) { fill(keyspace, call, body); });
   return request.SerializeAsString();
 }
 

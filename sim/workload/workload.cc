@@ -103,6 +103,14 @@ void Workload::pick_operation_and_args(Call& call, const ChoiceStream& choices) 
       constexpr bool kSeveral = requires { body->elements(); };
       pick_elements(kSeveral, plan, choices, call);
     }
+    // Only the oracles of strict buckets model explicit expiration times.
+    if constexpr (requires { body->expires_at(); }) {
+      const BucketConfig& config = plan.config;
+      if (plan_.expires_at_per_million != 0 && config.ttl_seconds != 0 &&
+          config.write_quorum + config.read_quorum > config.replication_n &&
+          choices.chance(Decision::kHasExpiry, plan_.expires_at_per_million))
+        call.lifetime_ms = choices.between(Decision::kExpiry, 1, config.ttl_seconds * 1250);
+    }
     if constexpr (requires { body->amount(); })
       call.amount = choices.between(Decision::kAmount, 1, 1'000'000);
   });
@@ -115,6 +123,9 @@ void Workload::pick_operation_and_args(Call& call, const ChoiceStream& choices) 
   }
   if (call.operation == Operation::kListKeys && choices.chance(Decision::kHasLimit, 500'000))
     call.limit = uint32_t(choices.between(Decision::kLimit, 1, kMaxPage));
+  if (plan_.all_replicas_per_million != 0 &&
+      (call.operation == Operation::kListKeys || call.operation == row_of(plan.config.type).read))
+    call.all_replicas = choices.chance(Decision::kReadAllReplicas, plan_.all_replicas_per_million);
   // Request more replicas than a single node has. Never go below the bucket's quorums, because the
   // checked guarantees depend on them.
   if (choices.chance(Decision::kRaiseQuorum, plan_.quorum_per_million) &&

@@ -23,6 +23,8 @@ struct WorkloadPlan {
   uint32_t idempotency_key_per_million = 300'000;  // mutations with an idempotency key
   uint32_t causal_context_per_million = 200'000;   // calls that send a saved causal context
   uint32_t quorum_per_million = 10'000;            // calls that raise W and R to at least 2
+  uint32_t all_replicas_per_million = 0;
+  uint32_t expires_at_per_million = 0;
   uint32_t disconnect_per_million = 5'000;  // calls whose client disconnects before the response
   uint32_t pipeline_per_million = 100'000;  // calls followed by a pipelined call
   // Acknowledged calls with an idempotency key that are resent.
@@ -37,9 +39,9 @@ struct WorkloadPlan {
   uint32_t malicious_clients = 0;  // see malicious_client.h
   VORDB_FIELDS(WorkloadPlan, buckets, weights, clients, max_think_us, hot_key_per_million, hot_keys,
                idempotency_key_per_million, causal_context_per_million, quorum_per_million,
-               disconnect_per_million, pipeline_per_million, resend_per_million,
-               response_deadline_ms, sticky_per_million, switch_node_per_million,
-               timeout_per_million, timeout_ms, users, malicious_clients)
+               all_replicas_per_million, expires_at_per_million, disconnect_per_million,
+               pipeline_per_million, resend_per_million, response_deadline_ms, sticky_per_million,
+               switch_node_per_million, timeout_per_million, timeout_ms, users, malicious_clients)
 };
 
 class Workload {

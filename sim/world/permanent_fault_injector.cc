@@ -203,8 +203,8 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
   const BucketConfig& config = bucket->config;
   if (call.operation == Operation::kListKeys) {
     for (uint32_t partition = 0; partition < configuration.ring_size; ++partition) {
-      if (!has_healthy_quorum(configuration.owners({config.replication_n, uint16_t(partition)}), 1,
-                              sent_at_us))
+      if (!has_healthy_quorum(configuration.owners({config.replication_n, uint16_t(partition)}),
+                              call.all_replicas ? config.read_quorum : 1, sent_at_us))
         return false;
     }
   }

@@ -209,4 +209,31 @@ TEST_CASE("expiry: background work does not use a clock that no peer has confirm
   }
 }
 
+TEST_CASE("shard: expires_at shortens the TTL of a write, and reads report the expiration time") {
+  for (const BucketTypeRow& row : kBucketTypes) {
+    NodeOptions options = ShardHarness::small_node_options();
+    options.features = supported_features();
+    ShardHarness harness(options);
+    harness.create_bucket("b", row.type, 60);
+    const uint64_t now_ms = harness.env().clock.wall_ms();
+    const auto write = [&](const std::string& key, uint64_t expires_at_ms,
+                           const char* bucket = "b") {
+      ClientRequest request = key_request(row.write, key, bucket);
+      request.elements = {"x"};
+      request.expires_at_ms = expires_at_ms;
+      return harness.execute(request);
+    };
+    CHECK(is_rejected(write("k", now_ms, row.default_bucket), ErrorCode::kBadRequest));
+    write("past", 1);
+    write("soon", now_ms + 5000);
+    write("late", now_ms + kHourMs);
+    CHECK(harness.get("soon", "b").expires_at_ms == now_ms + 5000);
+    CHECK(harness.get("late", "b").expires_at_ms == now_ms + 60'000);
+    harness.run_for(100);
+    CHECK(harness.get("past", "b").kind == Kind::kNotFound);
+    harness.run_for(5000);
+    CHECK(keys_of(harness, "b") == Names{"late"});
+  }
+}
+
 }  // namespace shard_time_test
