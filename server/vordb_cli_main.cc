@@ -14,6 +14,7 @@ int main(int argc, char** argv) {
   vordb::server::Cli cli{std::cin, std::cout, std::cerr};
   cli.in_is_terminal = isatty(STDIN_FILENO) == 1;
   cli.out_is_terminal = isatty(STDOUT_FILENO) == 1;
+  cli.err_is_terminal = isatty(STDERR_FILENO) == 1;
   const int status = vordb::server::run_cli(std::vector<std::string>(argv + 1, argv + argc), cli);
   std::cout.flush();
   if (!std::cout) {

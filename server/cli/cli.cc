@@ -8,10 +8,12 @@
 #include <istream>
 #include <ostream>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "io/tcp/frame_client.h"
 #include "proto/client.pb.h"
 #include "server/cli/cli_json.h"
+#include "server/cli/command_error.h"
 #include "server/cli/text_table.h"
 #include "server/common/decimal_options.h"
 #include "server/common/printable.h"
@@ -24,7 +26,7 @@ namespace {
 
 constexpr const char* kFooter =
     "Pass - as a value or element to read it from standard input.\n"
-    "Exit status: 0 success, 1 not found (or contains is false), 2 invalid arguments,\n"
+    "Exit status: 0 success, 1 not found, contains is false or invalid dump, 2 invalid arguments,\n"
     "3 rejected (not applied), 4 unknown outcome (may have been applied), 5 connection failed.\n"
     "See docs/reference/cli.md for details.";
 
@@ -105,13 +107,14 @@ int report_parse_error(Cli& cli, const CLI::App& app, const CLI::ParseError& par
 void print_error(Cli& cli, const std::string& code, const std::string& message,
                  const std::string& hint, const char* outcome) {
   if (cli.json) {
-    Json json = {{"error", code}, {"message", message}, {"outcome", outcome}};
+    Json json = {{"error", code}, {"message", message}};
+    if (outcome) json["outcome"] = outcome;
     if (!hint.empty()) json["hint"] = hint;
     print_json(cli, json);
     return;
   }
-  cli.err << fmt::format("vordb-cli: {}: {} (outcome: {})\n", printable(code), printable(message),
-                         outcome);
+  cli.err << fmt::format("vordb-cli: {}: {}{}\n", printable(code), printable(message),
+                         outcome ? fmt::format(" (outcome: {})", outcome) : "");
   if (!hint.empty()) cli.err << "  hint: " << printable(hint) << '\n';
 }
 
@@ -204,6 +207,8 @@ void declare_commands(CLI::App& app, Cli& cli) {
   declare_cluster_commands(app, cli);
   declare_user_commands(app, cli);
   declare_security_commands(app, cli);
+  declare_dump_command(app, cli);
+  declare_load_command(app, cli);
 }
 
 int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
@@ -236,6 +241,12 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
                         app.count("--http-port") > 0};
   try {
     return cli.action();
+  } catch (const CommandError& error) {
+    // Such a command may have completed some of its steps, so it has no single outcome.
+    if (!error.code.empty())
+      print_error(cli, error.code, error.what(),
+                  std::string(absl::StripAsciiWhitespace(error.hint)), nullptr);
+    return error.exit_status;
   } catch (const std::exception& error) {
     // The response is JSON, but does not have the expected structure.
     print_error(cli, "NO_ANSWER", fmt::format("unexpected response: {}", error.what()),

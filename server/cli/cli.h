@@ -17,6 +17,7 @@ class App;
 }
 
 namespace vordb::pb {
+class BucketConfig;
 class Request;
 class Response;
 }  // namespace vordb::pb
@@ -27,6 +28,7 @@ namespace vordb::server {
 enum CliExit : int {
   kCliOk = 0,
   kCliNotFound = 1,     // not found, or `contains` is false
+  kCliDamaged = 1,      // dump and load: the dump is invalid, or a file cannot be written
   kCliUsage = 2,        // invalid arguments
   kCliRejected = 3,     // rejected by the node: nothing was applied
   kCliUnknown = 4,      // unknown outcome: it may have been applied, or may still be
@@ -43,6 +45,7 @@ struct Cli {
   std::ostream& err;
   bool in_is_terminal = false;
   bool out_is_terminal = false;
+  bool err_is_terminal = false;
 
   std::string host = "127.0.0.1";
   uint16_t tcp_port = 5001;
@@ -79,9 +82,11 @@ void declare_bucket_commands(CLI::App& app, Cli& cli);
 void declare_cluster_commands(CLI::App& app, Cli& cli);
 void declare_user_commands(CLI::App& app, Cli& cli);
 void declare_security_commands(CLI::App& app, Cli& cli);
+void declare_dump_command(CLI::App& app, Cli& cli);
+void declare_load_command(CLI::App& app, Cli& cli);
 
-// Prints an error to stderr or, with --json, as one object to stdout. `outcome` is "rejected" or
-// "unknown".
+// Prints an error to stderr or, with --json, as one object to stdout. `outcome` is "rejected",
+// "unknown" or null.
 void print_error(Cli& cli, const std::string& code, const std::string& message,
                  const std::string& hint, const char* outcome);
 

@@ -15,17 +15,6 @@
 namespace vordb::server {
 namespace {
 
-Json to_json(const pb::BucketConfig& config) {
-  Json json;
-  set_bytes(json, "name", config.name());
-  json["type"] = config.type();
-  json["ttl_seconds"] = config.ttl_seconds();
-  json["replication_n"] = config.replication_n();
-  json["write_quorum"] = config.write_quorum();
-  json["read_quorum"] = config.read_quorum();
-  return json;
-}
-
 int print_buckets(Cli& cli, const pb::BucketsResponse& response) {
   TextTable table({"name", "type", ">ttl (s)", ">replicas", ">write quorum", ">read quorum"});
   for (const pb::BucketConfig& config : response.buckets()) {
@@ -46,7 +35,7 @@ int list_buckets(Cli& cli) {
   if (!cli.json) return print_buckets(cli, response.buckets());
   Json json = Json::array();
   for (const pb::BucketConfig& config : response.buckets().buckets())
-    json.push_back(to_json(config));
+    json.push_back(bucket_json(config));
   return print_json(cli, json);
 }
 
@@ -59,7 +48,7 @@ int show_bucket(Cli& cli, const std::string& name) {
     print_error(cli, "NOT_FOUND", "bucket not found", "", "rejected");
     return kCliNotFound;
   }
-  return cli.json ? print_json(cli, to_json(response.buckets().buckets(0)))
+  return cli.json ? print_json(cli, bucket_json(response.buckets().buckets(0)))
                   : print_buckets(cli, response.buckets());
 }
 
@@ -127,6 +116,17 @@ void declare_create(CLI::App& bucket, Cli& cli) {
 }
 
 }  // namespace
+
+Json bucket_json(const pb::BucketConfig& config) {
+  Json json;
+  set_bytes(json, "name", config.name());
+  json["type"] = config.type();
+  json["ttl_seconds"] = config.ttl_seconds();
+  json["replication_n"] = config.replication_n();
+  json["write_quorum"] = config.write_quorum();
+  json["read_quorum"] = config.read_quorum();
+  return json;
+}
 
 void declare_bucket_commands(CLI::App& app, Cli& cli) {
   CLI::App* command = app.add_subcommand("ping", "Check that the node responds");

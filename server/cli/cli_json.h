@@ -33,6 +33,8 @@ inline int print_json(Cli& cli, const Json& json) {
   return kCliOk;
 }
 
+Json bucket_json(const pb::BucketConfig& config);
+
 // Sends one HTTP request. Returns kCliOk with the response in `json`, or prints the error and
 // returns its exit status.
 int cli_http_call(Cli& cli, const std::string& method, const std::string& target,

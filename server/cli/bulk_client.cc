@@ -1,0 +1,190 @@
+#include "server/cli/bulk_client.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+#include <thread>
+#include <utility>
+
+#include "server/cli/cli_json.h"
+#include "server/cli/command_error.h"
+
+namespace vordb::server {
+namespace {
+
+constexpr size_t kMaxWindow = 1000;
+constexpr size_t kMaxWindowResponseBytes = 8 << 20;
+constexpr std::chrono::milliseconds kMinBackoff(20);
+constexpr std::chrono::milliseconds kMaxBackoff(1000);
+
+pb::Request probe_request(const std::string& bucket) {
+  pb::Request request;
+  request.mutable_get()->set_bucket(bucket);
+  request.mutable_get()->set_key("vordb-cli-probe");
+  request.mutable_get()->set_r(1);
+  return request;
+}
+
+}  // namespace
+
+void require_success(const pb::Response& response, const std::string& action) {
+  if (!response.has_error()) return;
+  const pb::ErrorResponse& error = response.error();
+  throw CommandError(error.outcome() == pb::REJECTED ? kCliRejected : kCliUnknown, error.code(),
+                     fmt::format("cannot {}: {}", action, error.message()), error.hint());
+}
+
+pb::Request read_all_replicas(const std::string& bucket, const std::string& key, uint32_t limit) {
+  pb::Request request;
+  pb::GetRequest* get = request.mutable_get();
+  get->set_bucket(bucket);
+  get->set_key(key);
+  get->set_limit(limit);
+  get->set_all_replicas(true);
+  return request;
+}
+
+BulkClient::BulkClient(Cli& cli, int retry_seconds) : cli_(cli), retry_time_(retry_seconds) {
+  pb::Request request;
+  pb::Response response;
+  request.mutable_list_buckets();
+  exit_on_failure(cli_call(cli, request, &response));
+  buckets_ = response.buckets();
+  // An older node would silently ignore `all_replicas` and `expires_at`.
+  if (buckets_.member_count() == 0)
+    throw CommandError(kCliRejected, "UNSUPPORTED", "the node does not support dump and load",
+                       "Upgrade VorDB on all members.");
+}
+
+bool BulkClient::connect() {
+  if (connection_) return true;
+  absl::StatusOr<io::FrameClient> client =
+      io::FrameClient::connect(cli_.host, cli_.tcp_port, cli_.timeout_ms, *cli_.client);
+  if (client.ok()) {
+    connection_.emplace(*std::move(client));
+    return true;
+  }
+  last_error_ = std::string(client.status().message());
+  if (absl::IsUnauthenticated(client.status()))
+    throw CommandError(kCliRejected, "UNAUTHENTICATED", last_error_);
+  return false;
+}
+
+size_t BulkClient::run_window(const std::vector<pb::Request>& requests, std::deque<size_t>& queue,
+                              const Handler& handle, OnUnknown on_unknown) {
+  const size_t count = std::min(window_, queue.size());
+  for (size_t i = 0; i < count; ++i) connection_->queue(requests[queue[i]]);
+  absl::Status status = connection_->flush();
+  size_t completed = 0;
+  size_t bytes = 1;
+  for (size_t i = 0; i < count; ++i) {
+    const size_t index = queue.front();
+    queue.pop_front();
+    pb::Response response;
+    if (status.ok()) status = connection_->receive(&response);
+    if (!status.ok()) {
+      response.mutable_error()->set_code("UNAVAILABLE");
+      response.mutable_error()->set_outcome(pb::UNKNOWN);
+      response.mutable_error()->set_message(std::string(status.message()));
+    }
+    const bool is_unknown = response.error().outcome() == pb::UNKNOWN;
+    unknown_outcomes_ += is_unknown;
+    const bool is_transient = is_unknown || response.error().code() == "UNAVAILABLE";
+    if (is_transient) last_error_ = response.error().message();
+    if (is_transient && (!is_unknown || on_unknown == OnUnknown::kRetry)) {
+      queue.push_back(index);
+      continue;
+    }
+    completed += !is_transient;
+    bytes += response.ByteSizeLong();
+    handle(index, response);
+  }
+  if (!status.ok()) connection_.reset();
+  if (completed < count) {
+    window_ = std::max<size_t>(1, count / 4);
+  } else if (count == window_ || bytes > kMaxWindowResponseBytes) {
+    window_ = std::clamp<size_t>(count * kMaxWindowResponseBytes / bytes, 1,
+                                 std::min(2 * count, kMaxWindow));
+  }
+  return completed;
+}
+
+void BulkClient::run(const std::vector<pb::Request>& requests, const Handler& handle,
+                     OnUnknown on_unknown) {
+  std::deque<size_t> queue(requests.size());
+  std::iota(queue.begin(), queue.end(), 0);
+  // The node closes idle connections, which would make the outcome of a whole window unknown.
+  if (Clock::now() - last_use_ > std::chrono::seconds(1)) connection_.reset();
+  Clock::time_point last_progress = Clock::now();
+  std::chrono::milliseconds backoff = kMinBackoff;
+  while (!queue.empty()) {
+    const bool is_connected = connect();
+    if (is_connected && run_window(requests, queue, handle, on_unknown) > 0) {
+      last_progress = Clock::now();
+      backoff = kMinBackoff;
+    } else if (Clock::now() - last_progress >= retry_time_) {
+      throw CommandError(
+          is_connected ? kCliUnknown : kCliUnreachable,
+          is_connected ? "UNAVAILABLE" : "UNREACHABLE",
+          fmt::format("no request has succeeded for {} s: {}", retry_time_.count(), last_error_),
+          "Check the cluster with `vordb-cli cluster members`, or raise --retry-seconds.");
+    } else {
+      std::this_thread::sleep_for(std::exchange(backoff, std::min(2 * backoff, kMaxBackoff)));
+    }
+  }
+  last_use_ = Clock::now();
+}
+
+pb::Response BulkClient::call(const pb::Request& request) {
+  pb::Response result;
+  run({request}, [&](size_t, pb::Response& response) { result = std::move(response); });
+  return result;
+}
+
+pb::Response BulkClient::list_keys(const std::string& bucket, const std::string& after,
+                                   uint32_t limit) {
+  pb::Request request;
+  pb::ListKeysRequest* list = request.mutable_list_keys();
+  list->set_bucket(bucket);
+  list->set_all_replicas(true);
+  if (!after.empty()) list->set_after(after);
+  for (;; limit /= 2) {
+    list->set_limit(limit);
+    pb::Response response = call(request);
+    if (response.error().code() != "TOO_LARGE" || limit == 1) return response;
+  }
+}
+
+std::string BulkClient::cluster_token(const std::string& bucket) {
+  const pb::Response response = call(probe_request(bucket));
+  require_success(response, "read the bucket " + bucket);
+  return response.not_found().context();
+}
+
+bool BulkClient::accepts_token(const std::string& bucket, const std::string& token) {
+  pb::Request request = probe_request(bucket);
+  request.mutable_get()->set_context(token);
+  const std::string code = call(request).error().code();
+  return code != "BAD_REQUEST" && code != "NOT_FOUND";
+}
+
+std::vector<pb::DumpUser> BulkClient::list_users() {
+  Json response;
+  exit_on_failure(cli_http_call(cli_, "GET", "/admin/users", "", cli_.timeout_ms, &response));
+  std::vector<pb::DumpUser> users;
+  for (const Json& json : response.at("users")) {
+    pb::DumpUser& user = users.emplace_back();
+    user.set_name(json.at("name").get<std::string>());
+    for (const Json& grant : json.at("grants")) user.add_grants(grant.get<std::string>());
+    for (const Json& hash : json.at("secrets_sha256"))
+      user.add_secrets_sha256(hash.get<std::string>());
+  }
+  return users;
+}
+
+void BulkClient::wait_for_requests_in_flight() const {
+  std::this_thread::sleep_for(std::chrono::milliseconds(cli_.timeout_ms));
+}
+
+}  // namespace vordb::server

@@ -1,0 +1,77 @@
+// A client for long sequences of requests, such as those of dump and load. It pipelines requests,
+// reconnects, and retries with backoff. All functions throw CommandError on failure.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "io/tcp/frame_client.h"
+#include "proto/dump.pb.h"
+#include "server/cli/cli.h"
+
+namespace vordb::server {
+
+class BulkClient {
+ public:
+  // What to do with a request whose outcome is unknown.
+  enum class OnUnknown : uint8_t { kRetry, kReport };
+  // Receives the index of a request and its final response, which may be an error.
+  using Handler = std::function<void(size_t, pb::Response&)>;
+
+  // Gives up once no request has completed for `retry_seconds`. The first connection attempt is not
+  // retried.
+  BulkClient(Cli& cli, int retry_seconds);
+
+  // The buckets that were visible to the user at the start, and the number of members.
+  const pb::BucketsResponse& initial_buckets() const { return buckets_; }
+
+  // Runs the requests in any order, and calls `handle` once for each.
+  void run(const std::vector<pb::Request>& requests, const Handler& handle,
+           OnUnknown on_unknown = OnUnknown::kRetry);
+  pb::Response call(const pb::Request& request);
+
+  // Lists a page of keys on all replicas. `after` is empty for the first page.
+  pb::Response list_keys(const std::string& bucket, const std::string& after, uint32_t limit);
+  // Returns a value that only this cluster accepts. The user must be able to read `bucket`.
+  std::string cluster_token(const std::string& bucket);
+  bool accepts_token(const std::string& bucket, const std::string& token);
+  std::vector<pb::DumpUser> list_users();
+
+  // The number of attempts so far whose outcome was unknown.
+  uint64_t unknown_outcomes() const { return unknown_outcomes_; }
+  // Waits until a request with an unknown outcome can no longer be applied by a running node.
+  void wait_for_requests_in_flight() const;
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  bool connect();
+  // Sends up to `window_` requests and moves the failed ones to the back of `queue`. Returns the
+  // number of completed requests.
+  size_t run_window(const std::vector<pb::Request>& requests, std::deque<size_t>& queue,
+                    const Handler& handle, OnUnknown on_unknown);
+
+  Cli& cli_;
+  std::chrono::seconds retry_time_;
+  pb::BucketsResponse buckets_;
+  std::optional<io::FrameClient> connection_;
+  Clock::time_point last_use_;
+  size_t window_ = 4;
+  uint64_t unknown_outcomes_ = 0;
+  std::string last_error_;
+};
+
+// Throws if the response is an error. `action` completes the phrase "cannot ...".
+void require_success(const pb::Response& response, const std::string& action);
+
+// Returns a request that reads a key, or the first `limit` elements of a set, from all replicas.
+pb::Request read_all_replicas(const std::string& bucket, const std::string& key,
+                              uint32_t limit = 0);
+
+}  // namespace vordb::server

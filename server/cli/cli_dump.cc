@@ -1,0 +1,296 @@
+// The vordb-cli command `dump`. It lists each bucket page by page and reads the keys of each page,
+// both from all reachable replicas.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <memory>
+#include <optional>
+
+#include "server/cli/bulk_client.h"
+#include "server/cli/cli_json.h"
+#include "server/cli/command_error.h"
+#include "server/cli/dump_file.h"
+#include "server/cli/staged_file.h"
+#include "server/cli/transfer_progress.h"
+
+namespace vordb::server {
+namespace {
+
+constexpr uint32_t kKeysPerPage = 1000;
+
+struct DumpArguments {
+  std::vector<std::string> buckets;
+  std::string output;
+  std::string format = "binary";
+  bool users = false;
+  bool resume = false;
+  bool quiet = false;
+  int retry_seconds = 60;
+};
+
+class Dumper {
+ public:
+  Dumper(Cli& cli, const DumpArguments& arguments)
+      : cli_(cli),
+        arguments_(arguments),
+        client_(cli, arguments.retry_seconds),
+        progress_(cli, arguments.quiet) {}
+
+  int run() {
+    header_ = make_header();
+    if (!arguments_.output.empty()) file_.emplace(arguments_.output);
+    const DumpPosition position = arguments_.resume ? find_last_checkpoint() : DumpPosition{};
+    writer_.emplace(file_ ? file_->write_from(position.bytes) : cli_.out,
+                    arguments_.format == "jsonl" ? DumpFormat::kJsonLines : DumpFormat::kBinary,
+                    position);
+    if (!arguments_.resume) writer_->write_header(header_);
+    try {
+      while (checkpoint_.bucket() < uint32_t(header_.buckets_size())) dump_page();
+      writer_->write_trailer(totals());
+    } catch (CommandError& error) {
+      if (file_ && arguments_.format != "jsonl")
+        error.hint += " To continue the dump, repeat the command with --resume.";
+      throw;
+    }
+    if (file_) file_->commit();
+    return print_summary();
+  }
+
+ private:
+  pb::DumpTrailer& totals() { return *checkpoint_.mutable_totals(); }
+  const std::string& bucket() const { return header_.buckets(int(checkpoint_.bucket())).name(); }
+
+  pb::DumpHeader make_header() {
+    pb::DumpHeader header;
+    header.set_version(kDumpVersion);
+    header.set_created_at(uint64_t(std::chrono::system_clock::now().time_since_epoch() /
+                                   std::chrono::milliseconds(1)));
+    std::vector<std::string> unmatched = arguments_.buckets;
+    for (const pb::BucketConfig& bucket : client_.initial_buckets().buckets()) {
+      if (arguments_.buckets.empty() || std::erase(unmatched, bucket.name()) > 0)
+        *header.add_buckets() = bucket;
+    }
+    if (!unmatched.empty()) {
+      throw CommandError(kCliRejected, "NOT_FOUND", "no such bucket: " + unmatched[0],
+                         "`vordb-cli bucket list` shows the buckets that this user can access.");
+    }
+    if (header.buckets().empty())
+      throw CommandError(kCliRejected, "FORBIDDEN", "this user cannot access any bucket",
+                         "Grant it read:*.");
+    header.set_cluster_token(client_.cluster_token(header.buckets(0).name()));
+    header.set_includes_users(arguments_.users);
+    if (arguments_.users) {
+      for (pb::DumpUser& user : client_.list_users()) *header.add_users() = std::move(user);
+    }
+    return header;
+  }
+
+  // Continues with the header and the last checkpoint of the partial file.
+  DumpPosition find_last_checkpoint() {
+    std::ifstream in(StagedFile::partial_path(arguments_.output), std::ios::binary);
+    DumpReader reader(in);
+    header_ = reader.header();
+    if (header_.cluster_token().empty() || header_.buckets().empty() ||
+        !client_.accepts_token(header_.buckets(0).name(), header_.cluster_token())) {
+      throw CommandError(kCliUsage, "BAD_USAGE",
+                         "the partial file is not a binary dump of this cluster",
+                         "Connect to the same cluster, or start again without --resume.");
+    }
+    DumpPosition position = reader.position();
+    try {
+      for (pb::DumpFrame frame; reader.next(&frame);) {
+        if (!frame.has_checkpoint()) continue;
+        checkpoint_ = frame.checkpoint();
+        position = reader.position();
+      }
+    } catch (const CommandError&) {
+      progress_.inform(fmt::format("resuming after {} keys", totals().keys()));
+    }
+    return position;
+  }
+
+  void dump_page() {
+    pb::Response page = client_.list_keys(bucket(), checkpoint_.after(), kKeysPerPage);
+    const bool was_recreated = page.has_keys() && !checkpoint_.after().empty() &&
+                               page.keys().bucket_id() != checkpoint_.bucket_id();
+    if (was_recreated || page.error().code() == "NOT_FOUND") {
+      page.clear_keys();
+      totals().add_deleted_buckets(bucket());
+    } else {
+      require_success(page, "list the bucket " + bucket());
+      record_missing_replicas(page);
+      if (std::exchange(is_first_page_, false))
+        progress_.restart_estimate(page.keys().progress() / 1000.0);
+      if (page.keys().has_next()) fraction_ = page.keys().progress() / 1000.0;
+      // If the bucket was deleted, listing the same page again reports that.
+      if (!dump_keys(page.keys())) return;
+    }
+    checkpoint_.set_after(page.keys().next());
+    checkpoint_.set_bucket_id(page.keys().bucket_id());
+    if (!page.keys().has_next()) {
+      checkpoint_.set_bucket(checkpoint_.bucket() + 1);
+      is_first_page_ = true;
+      fraction_ = 0;
+    }
+    writer_->write_checkpoint(checkpoint_);
+  }
+
+  // Returns false if the bucket has been deleted.
+  bool dump_keys(const pb::KeysResponse& page) {
+    const bool has_sets =
+        type_of(header_.buckets(int(checkpoint_.bucket()))) == BucketType::kOrswot;
+    std::vector<pb::Request> requests;
+    for (const std::string& key : page.keys())
+      requests.push_back(read_all_replicas(bucket(), key, has_sets ? kMaxFrameItems : 0));
+    std::vector<size_t> large_sets;
+    bool is_deleted = false;
+    client_.run(requests, [&](size_t index, pb::Response& response) {
+      if (response.error().code() == "NOT_FOUND") {
+        is_deleted = true;
+      } else if (response.set_members().has_next()) {
+        large_sets.push_back(index);  // read again below, so that its records are consecutive
+      } else if (write_record(page.keys(int(index)), response)) {
+        totals().set_keys(totals().keys() + 1);
+      }
+    });
+    return !is_deleted && std::all_of(large_sets.begin(), large_sets.end(), [&](size_t index) {
+      return dump_large_set(requests[index]);
+    });
+  }
+
+  bool dump_large_set(pb::Request& request) {
+    bool has_elements = false;
+    for (;;) {
+      pb::Response response = client_.call(request);
+      if (response.error().code() == "NOT_FOUND") return false;
+      has_elements = write_record(request.get().key(), response) || has_elements;
+      if (!response.set_members().has_next()) break;
+      request.mutable_get()->set_after(response.set_members().next());
+    }
+    totals().set_keys(totals().keys() + has_elements);
+    return true;
+  }
+
+  // Returns false if the key has been deleted or has expired since it was listed.
+  bool write_record(const std::string& key, pb::Response& response) {
+    if (response.has_error())
+      require_success(response, fmt::format("read the key {} in the bucket {}", key, bucket()));
+    record_missing_replicas(response);
+    pb::DumpRecord record;
+    record.set_key(key);
+    if (response.has_value()) {
+      record.set_value(std::move(*response.mutable_value()->mutable_value()));
+      record.set_expires_at(response.value().expires_at());
+    } else if (response.has_counter_value()) {
+      record.set_counter(response.counter_value().value());
+      record.set_expires_at(response.counter_value().expires_at());
+      if (response.counter_value().saturated())
+        progress_.warn(
+            fmt::format("the counter {} in the bucket {} has overflowed and is saved as {}", key,
+                        bucket(), record.counter()));
+    } else if (!response.set_members().members().empty()) {
+      record.mutable_elements()->Swap(response.mutable_set_members()->mutable_members());
+      record.set_expires_at(response.set_members().expires_at());
+    } else {
+      return false;
+    }
+    progress_.advance(bucket(), item_count(record), fraction_);
+    writer_->add(bucket(), std::move(record));
+    return true;
+  }
+
+  void record_missing_replicas(const pb::Response& response) {
+    const auto& known = totals().missing_replicas();
+    for (const std::string& node : response.missing_replicas()) {
+      if (std::find(known.begin(), known.end(), node) == known.end())
+        totals().add_missing_replicas(node);
+    }
+  }
+
+  int print_summary() {
+    for (const std::string& warning : warnings_of(totals())) progress_.warn(warning);
+    if (cli_.json) {
+      return print_json(cli_, {{"ok", true},
+                               {"buckets", header_.buckets_size()},
+                               {"keys", totals().keys()},
+                               {"bytes", writer_->bytes()},
+                               {"missing_replicas", totals().missing_replicas()},
+                               {"deleted_buckets", totals().deleted_buckets()}});
+    }
+    progress_.inform(fmt::format("dumped {} keys from {} buckets ({:.1f} MB) in {:.1f} s",
+                                 totals().keys(), header_.buckets_size(),
+                                 double(writer_->bytes()) / 1e6, progress_.elapsed_seconds()));
+    return kCliOk;
+  }
+
+  Cli& cli_;
+  const DumpArguments& arguments_;
+  BulkClient client_;
+  TransferProgress progress_;
+  std::optional<StagedFile> file_;
+  std::optional<DumpWriter> writer_;
+  pb::DumpHeader header_;
+  pb::DumpCheckpoint checkpoint_;  // the next page
+  bool is_first_page_ = true;      // of the current bucket in this process
+  double fraction_ = 0;            // of the current bucket
+};
+
+int dump(Cli& cli, DumpArguments arguments) {
+  const auto reject = [](const std::string& problem, const char* hint) {
+    throw CommandError(kCliUsage, "BAD_USAGE", problem, hint);
+  };
+  if (arguments.output == "-") arguments.output.clear();
+  std::error_code ignored;
+  const auto existing = std::filesystem::symlink_status(arguments.output, ignored);
+  if (exists(existing) && !is_regular_file(existing))
+    reject(arguments.output + " is not a regular file",
+           "Pass a file name, or redirect the standard output instead.");
+  if (arguments.output.empty() && cli.json)
+    reject("--json would mix messages into the dump",
+           "Pass --output FILE, or use --format jsonl for a dump in JSON.");
+  if (arguments.output.empty() && cli.out_is_terminal && arguments.format != "jsonl")
+    reject("a binary dump cannot be written to a terminal",
+           "Pass --output FILE, or redirect the standard output.");
+  if (arguments.resume && (arguments.output.empty() || arguments.format == "jsonl"))
+    reject("only a binary dump to a file can be resumed", "Start again without --resume.");
+  if (const std::string partial = StagedFile::partial_path(arguments.output);
+      arguments.resume && !std::filesystem::exists(partial, ignored))
+    reject("there is no interrupted dump: " + partial + " does not exist",
+           "Start again without --resume.");
+  return Dumper(cli, arguments).run();
+}
+
+}  // namespace
+
+void declare_dump_command(CLI::App& app, Cli& cli) {
+  const auto arguments = std::make_shared<DumpArguments>();
+  CLI::App* const command = app.add_subcommand("dump", "Write a backup of a running cluster");
+  command->add_option("bucket", arguments->buckets, "Buckets to dump; default: all");
+  command
+      ->add_option("-o,--output", arguments->output,
+                   "Write to this file instead of the standard output")
+      ->check(reject_empty);
+  command
+      ->add_option("--format", arguments->format,
+                   "Write the checksummed binary format, or JSON Lines")
+      ->check(CLI::IsMember({"binary", "jsonl"}))
+      ->capture_default_str();
+  command->add_flag("--users", arguments->users,
+                    "Include users, their grants and the hashes of their secrets");
+  command->add_flag("--resume", arguments->resume,
+                    "Continue an interrupted dump to the --output file");
+  command
+      ->add_option("--retry-seconds", arguments->retry_seconds,
+                   "Give up when no request succeeds for this long")
+      ->check(CLI::Range(0, 86400))
+      ->capture_default_str();
+  command->add_flag("-q,--quiet", arguments->quiet, "Print only warnings and errors");
+  command->callback(
+      [&cli, arguments] { cli.action = [&cli, arguments] { return dump(cli, *arguments); }; });
+}
+
+}  // namespace vordb::server

@@ -1,0 +1,424 @@
+// The vordb-cli command `load`. It writes the records of a dump as new writes, so the target may
+// have any size and history. A state file records its progress for --resume.
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <set>
+#include <system_error>
+
+#include "server/cli/cli_json.h"
+#include "server/cli/command_error.h"
+#include "server/cli/dump_file.h"
+#include "server/cli/load_target.h"
+#include "server/cli/record_loader.h"
+#include "server/cli/staged_file.h"
+#include "server/common/printable.h"
+
+namespace vordb::server {
+namespace {
+
+// More unverified counters than this are verified before the load continues.
+constexpr size_t kMaxUnverifiedCounters = 10'000;
+constexpr std::chrono::seconds kStateInterval(1);
+
+struct LoadArguments {
+  std::string file = "-";
+  std::vector<std::string> buckets;
+  std::string into;
+  std::vector<int> quorums;  // W, R, N
+  std::string state_file;
+  bool check = false;
+  bool replace = false;
+  bool resume = false;
+  bool users = false;
+  bool quiet = false;
+  int retry_seconds = 60;
+};
+
+// Counts keys. The records of a large set are consecutive.
+class KeyCounter {
+ public:
+  void add(const pb::DumpData& data) {
+    for (const pb::DumpRecord& record : data.records()) {
+      count_ += record.key() != last_key_ || data.bucket() != last_bucket_;
+      last_key_ = record.key();
+      last_bucket_ = data.bucket();
+    }
+  }
+  uint64_t count() const { return count_; }
+
+ private:
+  uint64_t count_ = 0;
+  std::string last_bucket_;
+  std::string last_key_;
+};
+
+// The result of reading a whole dump.
+struct DumpSummary {
+  std::map<std::string, pb::BucketConfig> buckets;
+  pb::DumpHeader header;
+  pb::DumpTrailer trailer;
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+};
+
+DumpSummary verify_dump(std::istream& in) {
+  DumpReader reader(in);
+  KeyCounter keys;
+  for (pb::DumpFrame frame; reader.next(&frame);) keys.add(frame.data());
+  return {reader.buckets(), reader.header(), reader.trailer(), keys.count(),
+          reader.position().bytes};
+}
+
+int check_dump(Cli& cli, std::istream& in) {
+  const DumpSummary summary = verify_dump(in);
+  const std::vector<std::string> warnings = warnings_of(summary.trailer);
+  if (cli.json) {
+    Json buckets = Json::array();
+    for (const auto& [name, bucket] : summary.buckets) buckets.push_back(name);
+    return print_json(cli, {{"ok", true},
+                            {"created_at", summary.header.created_at()},
+                            {"buckets", buckets},
+                            {"keys", summary.keys},
+                            {"users", summary.header.users_size()},
+                            {"warnings", warnings}});
+  }
+  for (const std::string& warning : warnings) cli.err << "warning: " << printable(warning) << '\n';
+  cli.out << fmt::format("ok: {} keys in {} buckets, {} users\n", summary.keys,
+                         summary.buckets.size(), summary.header.users_size());
+  return kCliOk;
+}
+
+class Loader {
+ public:
+  // `summary` is null for a pipe, which can be read only once.
+  Loader(Cli& cli, const LoadArguments& arguments, std::istream& in, const DumpSummary* summary)
+      : cli_(cli),
+        arguments_(arguments),
+        summary_(summary),
+        reader_(in),
+        client_(cli, arguments.retry_seconds),
+        progress_(cli, arguments.quiet),
+        target_(cli, client_, progress_, arguments.replace) {}
+
+  int run() {
+    if (arguments_.resume) read_state();
+    check_target();
+    try {
+      load_frames();
+      for (const auto& [name, bucket] : reader_.buckets()) {
+        if (is_selected(name)) prepare_bucket(bucket);
+      }
+      require_selected_buckets(reader_.buckets());
+      verify_unverified_counters();
+      if (arguments_.users) target_.load_users(reader_.header());
+    } catch (CommandError& error) {
+      if (state_.prepared_buckets().empty()) throw;
+      error.hint += " The load is incomplete; to continue it, repeat the command with --resume.";
+      throw;
+    }
+    std::error_code ignored;
+    std::filesystem::remove(arguments_.state_file, ignored);
+    return print_summary();
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  bool is_selected(const std::string& bucket) const {
+    const std::vector<std::string>& selected = arguments_.buckets;
+    return selected.empty() ||
+           std::find(selected.begin(), selected.end(), bucket) != selected.end();
+  }
+
+  pb::BucketConfig target_config(pb::BucketConfig bucket) const {
+    const bool is_default = bucket.name() == row_of(type_of(bucket)).default_bucket;
+    if (!arguments_.into.empty()) bucket.set_name(arguments_.into);
+    if (arguments_.quorums.empty() || (is_default && arguments_.into.empty())) return bucket;
+    bucket.set_write_quorum(arguments_.quorums[0]);
+    bucket.set_read_quorum(arguments_.quorums[1]);
+    bucket.set_replication_n(arguments_.quorums[2]);
+    return bucket;
+  }
+
+  void require_selected_buckets(const std::map<std::string, pb::BucketConfig>& buckets) const {
+    for (const std::string& name : arguments_.buckets) {
+      if (!buckets.contains(name))
+        throw CommandError(kCliUsage, "BAD_USAGE", "the dump has no bucket " + name,
+                           "`vordb-cli --json load --check` lists its buckets.");
+    }
+  }
+
+  void check_target() {
+    const auto& buckets = summary_ ? summary_->buckets : reader_.buckets();
+    if (summary_ || reader_.format() == DumpFormat::kBinary) require_selected_buckets(buckets);
+    std::vector<pb::BucketConfig> unprepared;
+    for (const auto& [name, bucket] : buckets) {
+      const pb::BucketConfig config = target_config(bucket);
+      if (!is_selected(name) || prepared_.contains(config.name())) continue;
+      unprepared.push_back(config);
+      checked_.insert(config.name());
+    }
+    target_.check_buckets(unprepared);
+    if (!arguments_.users) return;
+    if (!reader_.header().includes_users())
+      throw CommandError(kCliUsage, "BAD_USAGE", "the dump does not include users",
+                         "Omit --users, or use a dump that was made with --users.");
+    target_.check_users(reader_.header());
+  }
+
+  void prepare_bucket(const pb::BucketConfig& source) {
+    const pb::BucketConfig config = target_config(source);
+    if (prepared_.contains(config.name())) return;
+    if (!checked_.contains(config.name())) target_.check_buckets({config});
+    if (prepared_.empty()) save_state();  // fails early if the file cannot be written
+    target_.prepare_bucket(config);
+    if (prepared_.empty()) state_.set_cluster_token(client_.cluster_token(config.name()));
+    prepared_.insert(config.name());
+    state_.add_prepared_buckets(config.name());
+    save_state();
+  }
+
+  void load_frames() {
+    uint64_t frames = 0;
+    uint64_t hash = 0;
+    for (pb::DumpFrame frame; reader_.next(&frame);) {
+      if (frame.data().records().empty() || !is_selected(frame.data().bucket())) continue;
+      pb::DumpData& data = *frame.mutable_data();
+      const pb::BucketConfig& source = reader_.buckets().at(data.bucket());
+      if (!arguments_.into.empty()) data.set_bucket(arguments_.into);
+      hash = hash_of(data, hash);
+      if (++frames <= state_.frames()) {
+        if (frames == state_.frames() && hash != state_.hash()) fail_other_input();
+        progress_.restart_estimate(fraction());
+        continue;
+      }
+      prepare_bucket(source);
+      load_frame(std::move(data));
+      state_.set_frames(frames);
+      state_.set_hash(hash);
+      if (counter_count(state_.unverified_counters()) > kMaxUnverifiedCounters)
+        verify_unverified_counters();
+      if (Clock::now() - last_save_ >= kStateInterval) save_state();
+    }
+    if (frames < state_.frames()) fail_other_input();
+  }
+
+  void load_frame(pb::DumpData&& data) {
+    const bool has_counters = data.records(0).has_counter();
+    drop_expired_records(data);
+    keys_.add(data);
+    size_t items = 0;
+    for (const pb::DumpRecord& record : data.records()) items += item_count(record);
+    const std::string bucket = data.bucket();
+    if (has_counters && state_.has_counters_in_flight()) {
+      *state_.add_unverified_counters() =
+          std::move(data);  // the interrupted run may have sent them
+    } else {
+      state_.set_has_counters_in_flight(has_counters);
+      if (has_counters) save_state();
+      load_records(client_, std::move(data), *state_.mutable_unverified_counters());
+    }
+    state_.set_has_counters_in_flight(false);
+    progress_.advance(bucket, items, fraction());
+  }
+
+  void drop_expired_records(pb::DumpData& data) {
+    auto& records = *data.mutable_records();
+    const auto end = std::remove_if(records.begin(), records.end(), has_expired);
+    expired_records_ += uint64_t(records.end() - end);
+    records.erase(end, records.end());
+    if (target_.has_ttl(data.bucket())) return;
+    for (pb::DumpRecord& record : records) {
+      if (record.expires_at() != 0 && warned_.insert(data.bucket()).second)
+        progress_.warn("the bucket " + data.bucket() + " has no TTL, so its keys will not expire");
+      record.clear_expires_at();
+    }
+  }
+
+  void verify_unverified_counters() {
+    if (state_.unverified_counters().empty()) return;
+    save_state();
+    verify_counters(client_, *state_.mutable_unverified_counters(), arguments_.retry_seconds,
+                    progress_);
+    save_state();
+    if (state_.unverified_counters().empty()) return;
+    for (const pb::DumpData& data : state_.unverified_counters()) {
+      for (const pb::DumpRecord& record : data.records())
+        progress_.warn(
+            fmt::format("unverified counter: bucket {}, key {}", data.bucket(), record.key()));
+    }
+    throw CommandError(
+        kCliUnknown, "UNVERIFIED",
+        fmt::format("{} counters may have wrong values, because a replica is unreachable",
+                    counter_count(state_.unverified_counters())),
+        "Restart or remove the node that `vordb-cli cluster members` shows as down.");
+  }
+
+  static uint64_t hash_of(const pb::DumpData& data, uint64_t previous) {
+    const std::string bytes = data.SerializeAsString();
+    return XXH3_64bits_withSeed(bytes.data(), bytes.size(), previous);
+  }
+
+  [[noreturn]] void fail_other_input() {
+    state_.clear_prepared_buckets();
+    throw CommandError(
+        kCliUsage, "BAD_USAGE",
+        arguments_.state_file + " belongs to another dump or selection of buckets",
+        "Resume with the same dump, --bucket and --into, or start again with --replace.");
+  }
+
+  void read_state() {
+    std::ifstream file(arguments_.state_file, std::ios::binary);
+    if (!file || !state_.ParseFromIstream(&file)) {
+      throw CommandError(
+          kCliUsage, "BAD_USAGE",
+          "cannot read the state of the interrupted load from " + arguments_.state_file,
+          "Run the command in the same directory or pass --state, or start again with --replace.");
+    }
+    prepared_.insert(state_.prepared_buckets().begin(), state_.prepared_buckets().end());
+    if (prepared_.empty() ||
+        client_.accepts_token(state_.prepared_buckets(0), state_.cluster_token()))
+      return;
+    throw CommandError(kCliUsage, "BAD_USAGE",
+                       arguments_.state_file + " belongs to a load into another cluster",
+                       "Connect to the same cluster, or delete the file and start again.");
+  }
+
+  void save_state() {
+    StagedFile file(arguments_.state_file);
+    state_.SerializeToOstream(&file.write_from(0));
+    file.commit();
+    last_save_ = Clock::now();
+  }
+
+  double fraction() const {
+    return summary_ ? double(reader_.position().bytes) / double(summary_->bytes) : 0;
+  }
+
+  int print_summary() {
+    for (const std::string& warning : warnings_of(reader_.trailer())) progress_.warn(warning);
+    const int users = arguments_.users ? reader_.header().users_size() : 0;
+    if (!arguments_.users && !reader_.header().users().empty())
+      progress_.inform("the users in the dump were skipped; --users loads them");
+    if (cli_.json) {
+      return print_json(cli_, {{"ok", true},
+                               {"buckets", prepared_.size()},
+                               {"keys", keys_.count()},
+                               {"users", users},
+                               {"expired_records", expired_records_}});
+    }
+    progress_.inform(fmt::format(
+        "loaded {} keys into {} buckets in {:.1f} s{}", keys_.count(), prepared_.size(),
+        progress_.elapsed_seconds(),
+        expired_records_ == 0 ? ""
+                              : fmt::format("; skipped {} expired records", expired_records_)));
+    return kCliOk;
+  }
+
+  Cli& cli_;
+  const LoadArguments& arguments_;
+  const DumpSummary* summary_;
+  DumpReader reader_;
+  BulkClient client_;
+  TransferProgress progress_;
+  LoadTarget target_;
+  pb::LoadState state_;
+  Clock::time_point last_save_;
+  // Names in the target cluster.
+  std::set<std::string> checked_;
+  std::set<std::string> prepared_;
+  std::set<std::string> warned_;
+  KeyCounter keys_;
+  uint64_t expired_records_ = 0;
+};
+
+void check_arguments(const Cli& cli, const LoadArguments& arguments) {
+  const auto reject = [](const std::string& problem, const char* hint) {
+    throw CommandError(kCliUsage, "BAD_USAGE", problem, hint);
+  };
+  if (arguments.file == "-" && cli.in_is_terminal)
+    reject("no dump was given", "Pass a file name, or redirect the standard input.");
+  if (!arguments.into.empty() && arguments.buckets.size() != 1)
+    reject("--into needs exactly one --bucket", "Load each bucket separately.");
+  if (!arguments.quorums.empty() &&
+      std::max(arguments.quorums[0], arguments.quorums[1]) > arguments.quorums[2])
+    reject("--quorums W,R,N: W and R must be at most N", "For example, use --quorums 2,2,3.");
+  std::error_code ignored;
+  if (!arguments.check && !arguments.resume && !arguments.replace &&
+      std::filesystem::exists(arguments.state_file, ignored)) {
+    reject("another load is running or was interrupted: " + arguments.state_file + " exists",
+           "Continue it with --resume, start again with --replace, or pass another --state file.");
+  }
+}
+
+int load(Cli& cli, LoadArguments arguments) {
+  const bool is_stdin = arguments.file == "-";
+  if (arguments.state_file.empty())
+    arguments.state_file =
+        (is_stdin ? "stdin" : std::filesystem::path(arguments.file).filename().string()) +
+        ".load-state";
+  check_arguments(cli, arguments);
+  std::ifstream file;
+  if (!is_stdin) file.open(arguments.file, std::ios::binary);
+  if (!is_stdin && !file) {
+    const std::string reason = std::generic_category().message(errno);
+    throw CommandError(kCliUsage, "BAD_USAGE",
+                       fmt::format("cannot open {}: {}", arguments.file, reason));
+  }
+  std::istream& in = is_stdin ? cli.in : file;
+  if (arguments.check) return check_dump(cli, in);
+  std::optional<DumpSummary> summary;
+  if (const std::streampos start = in.tellg(); start != std::streampos(-1)) {
+    summary = verify_dump(in);
+    in.clear();
+    in.seekg(start);
+  }
+  return Loader(cli, arguments, in, summary ? &*summary : nullptr).run();
+}
+
+}  // namespace
+
+void declare_load_command(CLI::App& app, Cli& cli) {
+  const auto arguments = std::make_shared<LoadArguments>();
+  CLI::App* const command = app.add_subcommand("load", "Restore a dump into a running cluster");
+  command->add_option("file", arguments->file, "The dump, or - for the standard input")
+      ->check(reject_empty);
+  command->add_option("--bucket", arguments->buckets, "Load only this bucket; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option("--into", arguments->into, "Load the bucket under this name")
+      ->check(reject_empty);
+  command
+      ->add_option("--quorums", arguments->quorums,
+                   "Create buckets with these quorums and replicas: W,R,N")
+      ->delimiter(',')
+      ->expected(3)
+      ->allow_extra_args(false)
+      ->check(CLI::Range(1, 9));
+  command->add_flag("--replace", arguments->replace,
+                    "Delete the existing contents of the loaded buckets");
+  command->add_flag("--users", arguments->users, "Also load the users");
+  command->add_flag("--resume", arguments->resume, "Continue an interrupted load");
+  command
+      ->add_option("--state", arguments->state_file,
+                   "Record the progress in this file; default: NAME.load-state")
+      ->check(reject_empty);
+  command
+      ->add_option("--retry-seconds", arguments->retry_seconds,
+                   "Give up when no request succeeds for this long")
+      ->check(CLI::Range(0, 86400))
+      ->capture_default_str();
+  command->add_flag("-q,--quiet", arguments->quiet, "Print only warnings and errors");
+  command->add_flag("--check", arguments->check, "Only verify the dump, without a cluster");
+  command->callback(
+      [&cli, arguments] { cli.action = [&cli, arguments] { return load(cli, *arguments); }; });
+}
+
+}  // namespace vordb::server

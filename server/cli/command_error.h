@@ -1,0 +1,28 @@
+// The failure of a vordb-cli command that consists of many steps. run_cli() prints it.
+#pragma once
+
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+namespace vordb::server {
+
+struct CommandError : std::runtime_error {
+  CommandError(int status, std::string error_code, const std::string& message,
+               std::string remedy = "")
+      : std::runtime_error(message),
+        exit_status(status),
+        code(std::move(error_code)),
+        hint(std::move(remedy)) {}
+
+  int exit_status;   // a CliExit
+  std::string code;  // empty if the error has been printed already
+  std::string hint;
+};
+
+// Ends the command if `status`, the result of a function that prints its own errors, is not 0.
+inline void exit_on_failure(int status) {
+  if (status != 0) throw CommandError(status, "", "");
+}
+
+}  // namespace vordb::server

@@ -1,0 +1,109 @@
+// Reads and writes dumps, in the binary format (proto/dump.proto) or as JSON Lines
+// (docs/operations/backup.md). Memory use does not depend on the size of the dump. All functions
+// throw CommandError, with the exit status kCliDamaged, on invalid input or an I/O error.
+#pragma once
+
+#include <cstdint>
+#include <iosfwd>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/api/operations.h"
+#include "proto/dump.pb.h"
+
+namespace vordb::server {
+
+enum class DumpFormat : uint8_t { kBinary, kJsonLines };
+
+inline constexpr uint32_t kDumpVersion = 1;
+inline constexpr size_t kMaxFrameItems = 1000;  // values, counters or set elements
+inline constexpr size_t kMaxFrameDataBytes = 1 << 20;
+
+// The position after a complete frame.
+struct DumpPosition {
+  uint64_t bytes = 0;
+  uint64_t frames = 0;
+  uint64_t checksum = 0;  // of the last frame
+};
+
+BucketType type_of(const pb::DumpRecord& record);
+// Returns the type of a bucket that DumpReader or a node has validated.
+BucketType type_of(const pb::BucketConfig& bucket);
+// Returns the number of values, counters or set elements.
+size_t item_count(const pb::DumpRecord& record);
+// Describes the ways in which a dump with this trailer may be incomplete.
+std::vector<std::string> warnings_of(const pb::DumpTrailer& trailer);
+
+class DumpWriter {
+ public:
+  // To append to a binary dump, pass the position at which `out` continues.
+  DumpWriter(std::ostream& out, DumpFormat format, DumpPosition position = {})
+      : out_(out), format_(format), position_(position) {}
+
+  void write_header(const pb::DumpHeader& header);
+  // Buffers the record until a frame is full. A large set is split between frames.
+  void add(const std::string& bucket, pb::DumpRecord&& record);
+  // These also write all buffered records, and flush the stream.
+  void write_checkpoint(const pb::DumpCheckpoint& checkpoint);
+  void write_trailer(const pb::DumpTrailer& trailer);
+
+  uint64_t bytes() const { return position_.bytes; }
+
+ private:
+  // Starts a new frame unless the current one has room for another item of this size.
+  void make_room(size_t bytes);
+  void write_buffered_records();
+  void write_frame(const pb::DumpFrame& frame);
+  void write_bytes(std::string_view bytes);
+  void flush();
+
+  std::ostream& out_;
+  DumpFormat format_;
+  DumpPosition position_;
+  pb::DumpData data_;
+  size_t item_count_ = 0;  // in `data_`
+  size_t data_bytes_ = 0;
+};
+
+class DumpReader {
+ public:
+  // Detects the format and reads the header. JSON Lines need not have one.
+  explicit DumpReader(std::istream& in);
+
+  DumpFormat format() const { return format_; }
+  const pb::DumpHeader& header() const { return header_; }
+  // The buckets of the header, and those of the records read so far. The latter have only a name
+  // and a type.
+  const std::map<std::string, pb::BucketConfig>& buckets() const { return buckets_; }
+
+  // Reads and validates the next data or checkpoint frame. Returns false at the end of the dump.
+  bool next(pb::DumpFrame* frame);
+  const DumpPosition& position() const { return position_; }
+  // Valid at the end of the dump.
+  const pb::DumpTrailer& trailer() const { return trailer_; }
+
+ private:
+  [[noreturn]] void fail(const std::string& problem) const;
+  bool is_at_end();
+  std::string read_bytes(size_t count);
+  void read_binary_frame(pb::DumpFrame* frame);
+  std::optional<pb::DumpFrame> read_line();
+  bool read_json_frame(pb::DumpFrame* frame);
+  void validate(const pb::DumpFrame& frame);
+  void add_bucket(const pb::BucketConfig& bucket);
+
+  std::istream& in_;
+  DumpFormat format_ = DumpFormat::kBinary;
+  DumpPosition position_;
+  uint64_t line_ = 0;
+  std::optional<pb::DumpFrame> next_line_;  // read ahead
+  pb::DumpHeader header_;
+  pb::DumpTrailer trailer_;
+  std::map<std::string, pb::BucketConfig> buckets_;
+  std::string current_bucket_;
+};
+
+}  // namespace vordb::server

@@ -1,0 +1,45 @@
+// Checks and prepares the buckets and users of the cluster that a dump is loaded into. All
+// functions throw CommandError on failure.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/cli/bulk_client.h"
+#include "server/cli/transfer_progress.h"
+
+namespace vordb::server {
+
+class LoadTarget {
+ public:
+  // `replace`: existing keys and users may be deleted.
+  LoadTarget(Cli& cli, BulkClient& client, TransferProgress& progress, bool replace);
+
+  // Fails, naming every problem, unless all of the buckets can be loaded. Changes nothing.
+  void check_buckets(const std::vector<pb::BucketConfig>& buckets);
+  // Ensures that a checked bucket exists and is empty. An existing bucket that is not replaced
+  // keeps its settings.
+  void prepare_bucket(const pb::BucketConfig& bucket);
+  bool has_ttl(const std::string& bucket) const;
+
+  void check_users(const pb::DumpHeader& header);
+  // Creates the users of the header, except those that exist and are identical.
+  void load_users(const pb::DumpHeader& header);
+
+ private:
+  // Returns the settings of the bucket if it exists and will not be deleted, or else null.
+  const pb::BucketConfig* retained_bucket(const pb::BucketConfig& bucket) const;
+  std::string find_problem(const pb::BucketConfig& bucket);
+  bool is_empty(const std::string& bucket);
+  void delete_keys(const std::string& bucket);
+  void change_user(const char* verb, const pb::DumpUser& user, int secret_index);
+
+  Cli& cli_;
+  BulkClient& client_;
+  TransferProgress& progress_;
+  bool replace_;
+  std::map<std::string, pb::BucketConfig> existing_;
+};
+
+}  // namespace vordb::server

@@ -1,0 +1,166 @@
+#include "server/cli/record_loader.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <optional>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "absl/numeric/int128.h"
+#include "server/cli/dump_file.h"
+
+namespace vordb::server {
+namespace {
+
+template <typename Body>
+Body* address(Body* body, const std::string& bucket, const pb::DumpRecord& record) {
+  body->set_bucket(bucket);
+  body->set_key(record.key());
+  body->set_expires_at(record.expires_at());
+  return body;
+}
+
+void append_set_additions(const std::string& bucket, pb::DumpRecord& record,
+                          std::vector<pb::Request>& requests) {
+  pb::SetAddRequest* add = nullptr;
+  size_t bytes = 0;
+  for (std::string& element : *record.mutable_elements()) {
+    if (!add || size_t(add->elements_size()) == kMaxFrameItems || bytes >= kMaxFrameDataBytes) {
+      add = address(requests.emplace_back().mutable_set_add(), bucket, record);
+      bytes = 0;
+    }
+    bytes += element.size();
+    add->add_elements(std::move(element));
+  }
+}
+
+// Appends the updates that take a counter from `current`, which is nullopt if the counter does not
+// exist, to the record's value.
+void append_counter_updates(const std::string& bucket, const pb::DumpRecord& record,
+                            std::optional<int64_t> current, std::vector<pb::Request>& requests) {
+  const auto append = [&](int64_t amount) {
+    pb::Request& request = requests.emplace_back();
+    if (amount > 0)
+      address(request.mutable_counter_increment(), bucket, record)->set_amount(amount);
+    if (amount < 0)
+      address(request.mutable_counter_decrement(), bucket, record)->set_amount(-amount);
+  };
+  // No single update creates a counter with the value 0.
+  if (!current && record.counter() == 0) return append(1), append(-1);
+  constexpr absl::int128 kMaxAmount = std::numeric_limits<int64_t>::max();
+  for (absl::int128 rest = absl::int128(record.counter()) - current.value_or(0); rest != 0;) {
+    const absl::int128 amount = std::clamp(rest, -kMaxAmount, kMaxAmount);
+    append(int64_t(amount));
+    rest -= amount;
+  }
+}
+
+using CounterValues = std::vector<std::optional<int64_t>>;
+
+// Returns the records whose outcome is unknown.
+pb::DumpData update_counters(BulkClient& client, const pb::DumpData& data,
+                             const CounterValues& current) {
+  std::vector<pb::Request> requests;
+  std::vector<int> record_of_request;
+  for (int i = 0; i < data.records_size(); ++i) {
+    append_counter_updates(data.bucket(), data.records(i), current[size_t(i)], requests);
+    record_of_request.resize(requests.size(), i);
+  }
+  std::set<int> unknown;
+  const auto handle = [&](size_t index, const pb::Response& response) {
+    if (response.error().outcome() == pb::UNKNOWN) {
+      unknown.insert(record_of_request[index]);
+    } else if (response.has_error()) {
+      require_success(response, "write to the bucket " + data.bucket());
+    }
+  };
+  client.run(requests, handle, BulkClient::OnUnknown::kReport);
+  pb::DumpData result;
+  result.set_bucket(data.bucket());
+  for (const int i : unknown) *result.add_records() = data.records(i);
+  return result;
+}
+
+// Returns nullopt if a replica did not respond.
+std::optional<CounterValues> read_counters(BulkClient& client, const pb::DumpData& data) {
+  std::vector<pb::Request> requests;
+  for (const pb::DumpRecord& record : data.records())
+    requests.push_back(read_all_replicas(data.bucket(), record.key()));
+  CounterValues values(requests.size());
+  bool is_complete = true;
+  client.run(requests, [&](size_t index, const pb::Response& response) {
+    require_success(response, "read a counter in the bucket " + data.bucket());
+    is_complete = is_complete && response.missing_replicas().empty();
+    if (response.has_counter_value()) values[index] = response.counter_value().value();
+  });
+  return is_complete ? std::optional(values) : std::nullopt;
+}
+
+}  // namespace
+
+bool has_expired(const pb::DumpRecord& record) {
+  const auto now_ms =
+      uint64_t(std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
+  return record.expires_at() != 0 && record.expires_at() <= now_ms;
+}
+
+size_t counter_count(const UnverifiedCounters& unverified) {
+  size_t count = 0;
+  for (const pb::DumpData& data : unverified) count += size_t(data.records_size());
+  return count;
+}
+
+void load_records(BulkClient& client, pb::DumpData&& data, UnverifiedCounters& unverified) {
+  if (data.records().empty()) return;
+  if (data.records(0).has_counter()) {
+    pb::DumpData unknown =
+        update_counters(client, data, CounterValues(size_t(data.records_size())));
+    if (!unknown.records().empty()) unverified.Add(std::move(unknown));
+    return;
+  }
+  std::vector<pb::Request> requests;
+  for (pb::DumpRecord& record : *data.mutable_records()) {
+    append_set_additions(data.bucket(), record, requests);
+    if (record.has_value())
+      address(requests.emplace_back().mutable_put(), data.bucket(), record)
+          ->set_value(std::move(*record.mutable_value()));
+  }
+  const std::string action = "write to the bucket " + data.bucket();
+  client.run(requests,
+             [&](size_t, const pb::Response& response) { require_success(response, action); });
+}
+
+// A replica that was paused or cut off may apply an update as soon as it returns. The values are
+// therefore used only if all replicas already responded one timeout earlier.
+void verify_counters(BulkClient& client, UnverifiedCounters& unverified, int retry_seconds,
+                     TransferProgress& progress) {
+  if (unverified.empty()) return;
+  progress.inform(fmt::format("verifying {} counters whose updates had an unknown outcome",
+                              counter_count(unverified)));
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(retry_seconds);
+  do {
+    const bool all_respond = std::all_of(
+        unverified.begin(), unverified.end(),
+        [&](const pb::DumpData& data) { return read_counters(client, data).has_value(); });
+    if (!all_respond) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(500));
+      continue;
+    }
+    client.wait_for_requests_in_flight();
+    UnverifiedCounters remaining;
+    for (pb::DumpData data : unverified) {
+      auto& records = *data.mutable_records();
+      records.erase(std::remove_if(records.begin(), records.end(), has_expired), records.end());
+      if (const std::optional<CounterValues> values = read_counters(client, data))
+        data = update_counters(client, data, *values);
+      if (!data.records().empty()) remaining.Add(std::move(data));
+    }
+    unverified = std::move(remaining);
+  } while (!unverified.empty() && std::chrono::steady_clock::now() < deadline);
+}
+
+}  // namespace vordb::server

@@ -1,0 +1,28 @@
+// Writes the records of a dump to a cluster. Registers and set elements can be sent again after a
+// failure. An update of a counter with an unknown outcome cannot, because it may still be applied.
+// Such a counter is *unverified*: it is later read from all replicas and corrected. Idempotency
+// keys are not used, because they expire and depend on a single replica.
+#pragma once
+
+#include <cstddef>
+
+#include "server/cli/bulk_client.h"
+#include "server/cli/transfer_progress.h"
+
+namespace vordb::server {
+
+using UnverifiedCounters = google::protobuf::RepeatedPtrField<pb::DumpData>;
+
+// Writes the records, which must all have the same type. Counters must not exist yet. Appends
+// unverified counters to `unverified`.
+void load_records(BulkClient& client, pb::DumpData&& data, UnverifiedCounters& unverified);
+
+// Corrects and removes the unverified counters. Those with a replica that stays unreachable for
+// `retry_seconds` remain. It is safe to call this again after any failure.
+void verify_counters(BulkClient& client, UnverifiedCounters& unverified, int retry_seconds,
+                     TransferProgress& progress);
+
+size_t counter_count(const UnverifiedCounters& unverified);
+bool has_expired(const pb::DumpRecord& record);
+
+}  // namespace vordb::server
