@@ -79,8 +79,8 @@ class Dumper {
                          "`vordb-cli bucket list` shows the buckets that this user can access.");
     }
     if (header.buckets().empty())
-      throw CommandError(kCliRejected, "FORBIDDEN", "this user cannot access any bucket",
-                         "Grant it read:*.");
+      throw CommandError(kCliRejected, "FORBIDDEN",
+                         "the user lacks the permission to read any bucket", "Grant it read:*.");
     header.set_cluster_token(client_.cluster_token(header.buckets(0).name()));
     header.set_includes_users(arguments_.users);
     if (arguments_.users) {

@@ -68,6 +68,8 @@ struct CommandPermission {
 
 // A `cluster` command that has a hidden top-level alias is listed, and run, under that alias.
 const std::map<std::string, CommandPermission> kCommands = {
+    {"dump", {"read", ""}},
+    {"load", {"", " --check /dev/null"}},  // a real load needs several permissions
     {"get", {"read", " k"}},
     {"members", {"read", " k"}},
     {"contains", {"read", " k e"}},
