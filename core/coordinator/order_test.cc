@@ -24,6 +24,7 @@ ClientId submit(Harness& harness, uint64_t connection, Operation operation,
 
 TEST_CASE("order: a read is sent once the preceding mutation has completed") {
   Harness harness({1, 2, 3});
+  harness.warm_up("lww 1,1");
   const ClientId put = submit(harness, 7, Operation::kPut, "lww 1,1");
   const ClientId get = submit(harness, 7, Operation::kGet, "lww 1,1");
   const ClientId other = submit(harness, 8, Operation::kGet, "lww 1,1");
@@ -47,6 +48,7 @@ TEST_CASE("order: a read is sent once the preceding mutation has completed") {
     CHECK(harness.reply(get).error.code == ErrorCode::kBucketNotFound);
     return;
   }
+  CHECK(harness.count<KeyRead>() == 3);
   for (int i = 0; i < 3; ++i) harness.respond_to_read(1);
   for (const ClientId client : {get, other, none}) CHECK(harness.has_succeeded(client));
   CHECK(harness.unfinished_requests() == 0);

@@ -54,6 +54,7 @@ TEST_CASE("coordinator: an R=1 read fails over to the next owner") {
 
 TEST_CASE("coordinator: a replica that is catching up does not serve an R=1 read alone (D18)") {
   Harness harness({1, 2, 3});
+  harness.warm_up("lww 1,1");
   const ClientId client = harness.submit(Operation::kGet, "lww 1,1");
   KeyReadReply stale = harness.read_reply(harness.take<KeyRead>(1), 1,
                                           Harness::register_state("local", kDot1, 5), {kDot1});
@@ -70,7 +71,7 @@ TEST_CASE("coordinator: a replica that is catching up does not serve an R=1 read
   SUBCASE("the other replica does not respond") {
     harness.deliver(stale);
     CHECK_FALSE(harness.has_reply(client));
-    harness.advance_ms(1000);  // the first read of a bucket allows time for a large value
+    harness.advance_ms(350);
   }
   SUBCASE("all other replicas are suspected") {
     harness.suspect({2, 3});

@@ -154,6 +154,11 @@ class CoordinatorHarness {
                        const std::vector<crdt::Dot>& clock_dots = {}) {
     deliver(read_reply(take<KeyRead>(node), node, std::move(state), clock_dots));
   }
+  // Completes a small local read, so that later reads of the bucket are past their slow start.
+  void warm_up(const std::string& bucket) {
+    submit(Operation::kGet, bucket);
+    respond_to_read(node_, std::make_shared<KeyState>());
+  }
   // Takes the push sent to `sender`, and acknowledges it for each target in `acks`.
   KeyPush ack_push(NodeNumber sender, const std::vector<NodeNumber>& acks) {
     KeyPush push = take<KeyPush>(sender);
