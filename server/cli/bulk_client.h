@@ -19,7 +19,7 @@ namespace vordb::server {
 
 class BulkClient {
  public:
-  // What to do with a request whose outcome is unknown.
+  // The policy for requests with an unknown outcome.
   enum class OnUnknown : uint8_t { kRetry, kReport };
   // Receives the index of a request and its final response, which may be an error.
   using Handler = std::function<void(size_t, pb::Response&)>;

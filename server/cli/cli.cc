@@ -201,6 +201,15 @@ void declare_connection_options(CLI::App& app, Cli& cli) {
       ->envname("VORDB_ALLOW_PLAINTEXT");
 }
 
+void declare_transfer_options(CLI::App& command, TransferOptions& options) {
+  command
+      .add_option("--retry-seconds", options.retry_seconds,
+                  "Give up when no request succeeds for this long")
+      ->check(CLI::Range(0, 86400))
+      ->capture_default_str();
+  command.add_flag("-q,--quiet", options.quiet, "Print only warnings and errors");
+}
+
 void declare_commands(CLI::App& app, Cli& cli) {
   declare_data_commands(app, cli);
   declare_bucket_commands(app, cli);

@@ -85,6 +85,13 @@ void declare_security_commands(CLI::App& app, Cli& cli);
 void declare_dump_command(CLI::App& app, Cli& cli);
 void declare_load_command(CLI::App& app, Cli& cli);
 
+// The options that dump and load share.
+struct TransferOptions {
+  bool quiet = false;
+  int retry_seconds = 60;
+};
+void declare_transfer_options(CLI::App& command, TransferOptions& options);
+
 // Prints an error to stderr or, with --json, as one object to stdout. `outcome` is "rejected",
 // "unknown" or null.
 void print_error(Cli& cli, const std::string& code, const std::string& message,

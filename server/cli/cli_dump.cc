@@ -5,11 +5,11 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <chrono>
 #include <filesystem>
 #include <memory>
 #include <optional>
 
+#include "io/node/system_clock.h"
 #include "server/cli/bulk_client.h"
 #include "server/cli/cli_json.h"
 #include "server/cli/command_error.h"
@@ -22,14 +22,12 @@ namespace {
 
 constexpr uint32_t kKeysPerPage = 1000;
 
-struct DumpArguments {
+struct DumpArguments : TransferOptions {
   std::vector<std::string> buckets;
   std::string output;
   std::string format = "binary";
   bool users = false;
   bool resume = false;
-  bool quiet = false;
-  int retry_seconds = 60;
 };
 
 class Dumper {
@@ -67,8 +65,7 @@ class Dumper {
   pb::DumpHeader make_header() {
     pb::DumpHeader header;
     header.set_version(kDumpVersion);
-    header.set_created_at(uint64_t(std::chrono::system_clock::now().time_since_epoch() /
-                                   std::chrono::milliseconds(1)));
+    header.set_created_at(io::SystemClock().wall_ms());
     std::vector<std::string> unmatched = arguments_.buckets;
     for (const pb::BucketConfig& bucket : client_.initial_buckets().buckets()) {
       if (arguments_.buckets.empty() || std::erase(unmatched, bucket.name()) > 0)
@@ -96,9 +93,8 @@ class Dumper {
     header_ = reader.header();
     if (header_.cluster_token().empty() || header_.buckets().empty() ||
         !client_.accepts_token(header_.buckets(0).name(), header_.cluster_token())) {
-      throw CommandError(kCliUsage, "BAD_USAGE",
-                         "the partial file is not a binary dump of this cluster",
-                         "Connect to the same cluster, or start again without --resume.");
+      fail_usage("the partial file is not a binary dump of this cluster",
+                 "Connect to the same cluster, or start again without --resume.");
     }
     DumpPosition position = reader.position();
     try {
@@ -240,27 +236,24 @@ class Dumper {
 };
 
 int dump(Cli& cli, DumpArguments arguments) {
-  const auto reject = [](const std::string& problem, const char* hint) {
-    throw CommandError(kCliUsage, "BAD_USAGE", problem, hint);
-  };
   if (arguments.output == "-") arguments.output.clear();
   std::error_code ignored;
   const auto existing = std::filesystem::symlink_status(arguments.output, ignored);
   if (exists(existing) && !is_regular_file(existing))
-    reject(arguments.output + " is not a regular file",
-           "Pass a file name, or redirect the standard output instead.");
+    fail_usage(arguments.output + " is not a regular file",
+               "Pass a file name, or redirect the standard output instead.");
   if (arguments.output.empty() && cli.json)
-    reject("--json would mix messages into the dump",
-           "Pass --output FILE, or use --format jsonl for a dump in JSON.");
+    fail_usage("--json would mix messages into the dump",
+               "Pass --output FILE, or use --format jsonl for a dump in JSON.");
   if (arguments.output.empty() && cli.out_is_terminal && arguments.format != "jsonl")
-    reject("a binary dump cannot be written to a terminal",
-           "Pass --output FILE, or redirect the standard output.");
+    fail_usage("a binary dump cannot be written to a terminal",
+               "Pass --output FILE, or redirect the standard output.");
   if (arguments.resume && (arguments.output.empty() || arguments.format == "jsonl"))
-    reject("only a binary dump to a file can be resumed", "Start again without --resume.");
+    fail_usage("only a binary dump to a file can be resumed", "Start again without --resume.");
   if (const std::string partial = StagedFile::partial_path(arguments.output);
       arguments.resume && !std::filesystem::exists(partial, ignored))
-    reject("there is no interrupted dump: " + partial + " does not exist",
-           "Start again without --resume.");
+    fail_usage("there is no interrupted dump: " + partial + " does not exist",
+               "Start again without --resume.");
   return Dumper(cli, arguments).run();
 }
 
@@ -283,12 +276,7 @@ void declare_dump_command(CLI::App& app, Cli& cli) {
                     "Include users, their grants and the hashes of their secrets");
   command->add_flag("--resume", arguments->resume,
                     "Continue an interrupted dump to the --output file");
-  command
-      ->add_option("--retry-seconds", arguments->retry_seconds,
-                   "Give up when no request succeeds for this long")
-      ->check(CLI::Range(0, 86400))
-      ->capture_default_str();
-  command->add_flag("-q,--quiet", arguments->quiet, "Print only warnings and errors");
+  declare_transfer_options(*command, *arguments);
   command->callback(
       [&cli, arguments] { cli.action = [&cli, arguments] { return dump(cli, *arguments); }; });
 }

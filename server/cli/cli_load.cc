@@ -28,7 +28,7 @@ namespace {
 constexpr size_t kMaxUnverifiedCounters = 10'000;
 constexpr std::chrono::seconds kStateInterval(1);
 
-struct LoadArguments {
+struct LoadArguments : TransferOptions {
   std::string file = "-";
   std::vector<std::string> buckets;
   std::string into;
@@ -38,8 +38,6 @@ struct LoadArguments {
   bool replace = false;
   bool resume = false;
   bool users = false;
-  bool quiet = false;
-  int retry_seconds = 60;
 };
 
 // Counts keys. The records of a large set are consecutive.
@@ -151,8 +149,8 @@ class Loader {
   void require_selected_buckets(const std::map<std::string, pb::BucketConfig>& buckets) const {
     for (const std::string& name : arguments_.buckets) {
       if (!buckets.contains(name))
-        throw CommandError(kCliUsage, "BAD_USAGE", "the dump has no bucket " + name,
-                           "`vordb-cli --json load --check` lists its buckets.");
+        fail_usage("the dump has no bucket " + name,
+                   "`vordb-cli --json load --check` lists its buckets.");
     }
   }
 
@@ -169,8 +167,8 @@ class Loader {
     target_.check_buckets(unprepared);
     if (!arguments_.users) return;
     if (!reader_.header().includes_users())
-      throw CommandError(kCliUsage, "BAD_USAGE", "the dump does not include users",
-                         "Omit --users, or use a dump that was made with --users.");
+      fail_usage("the dump does not include users",
+                 "Omit --users, or use a dump that was made with --users.");
     target_.check_users(reader_.header());
   }
 
@@ -269,17 +267,14 @@ class Loader {
 
   [[noreturn]] void fail_other_input() {
     state_.clear_prepared_buckets();
-    throw CommandError(
-        kCliUsage, "BAD_USAGE",
-        arguments_.state_file + " belongs to another dump or selection of buckets",
-        "Resume with the same dump, --bucket and --into, or start again with --replace.");
+    fail_usage(arguments_.state_file + " belongs to another dump or selection of buckets",
+               "Resume with the same dump, --bucket and --into, or start again with --replace.");
   }
 
   void read_state() {
     std::ifstream file(arguments_.state_file, std::ios::binary);
     if (!file || !state_.ParseFromIstream(&file)) {
-      throw CommandError(
-          kCliUsage, "BAD_USAGE",
+      fail_usage(
           "cannot read the state of the interrupted load from " + arguments_.state_file,
           "Run the command in the same directory or pass --state, or start again with --replace.");
     }
@@ -287,9 +282,8 @@ class Loader {
     if (prepared_.empty() ||
         client_.accepts_token(state_.prepared_buckets(0), state_.cluster_token()))
       return;
-    throw CommandError(kCliUsage, "BAD_USAGE",
-                       arguments_.state_file + " belongs to a load into another cluster",
-                       "Connect to the same cluster, or delete the file and start again.");
+    fail_usage(arguments_.state_file + " belongs to a load into another cluster",
+               "Connect to the same cluster, or delete the file and start again.");
   }
 
   void save_state() {
@@ -341,21 +335,19 @@ class Loader {
 };
 
 void check_arguments(const Cli& cli, const LoadArguments& arguments) {
-  const auto reject = [](const std::string& problem, const char* hint) {
-    throw CommandError(kCliUsage, "BAD_USAGE", problem, hint);
-  };
   if (arguments.file == "-" && cli.in_is_terminal)
-    reject("no dump was given", "Pass a file name, or redirect the standard input.");
+    fail_usage("no dump was given", "Pass a file name, or redirect the standard input.");
   if (!arguments.into.empty() && arguments.buckets.size() != 1)
-    reject("--into needs exactly one --bucket", "Load each bucket separately.");
+    fail_usage("--into needs exactly one --bucket", "Load each bucket separately.");
   if (!arguments.quorums.empty() &&
       std::max(arguments.quorums[0], arguments.quorums[1]) > arguments.quorums[2])
-    reject("--quorums W,R,N: W and R must be at most N", "For example, use --quorums 2,2,3.");
+    fail_usage("--quorums W,R,N: W and R must be at most N", "For example, use --quorums 2,2,3.");
   std::error_code ignored;
   if (!arguments.check && !arguments.resume && !arguments.replace &&
       std::filesystem::exists(arguments.state_file, ignored)) {
-    reject("another load is running or was interrupted: " + arguments.state_file + " exists",
-           "Continue it with --resume, start again with --replace, or pass another --state file.");
+    fail_usage(
+        "another load is running or was interrupted: " + arguments.state_file + " exists",
+        "Continue it with --resume, start again with --replace, or pass another --state file.");
   }
 }
 
@@ -370,8 +362,7 @@ int load(Cli& cli, LoadArguments arguments) {
   if (!is_stdin) file.open(arguments.file, std::ios::binary);
   if (!is_stdin && !file) {
     const std::string reason = std::generic_category().message(errno);
-    throw CommandError(kCliUsage, "BAD_USAGE",
-                       fmt::format("cannot open {}: {}", arguments.file, reason));
+    fail_usage(fmt::format("cannot open {}: {}", arguments.file, reason));
   }
   std::istream& in = is_stdin ? cli.in : file;
   if (arguments.check) return check_dump(cli, in);
@@ -410,12 +401,7 @@ void declare_load_command(CLI::App& app, Cli& cli) {
       ->add_option("--state", arguments->state_file,
                    "Record the progress in this file; default: NAME.load-state")
       ->check(reject_empty);
-  command
-      ->add_option("--retry-seconds", arguments->retry_seconds,
-                   "Give up when no request succeeds for this long")
-      ->check(CLI::Range(0, 86400))
-      ->capture_default_str();
-  command->add_flag("-q,--quiet", arguments->quiet, "Print only warnings and errors");
+  declare_transfer_options(*command, *arguments);
   command->add_flag("--check", arguments->check, "Only verify the dump, without a cluster");
   command->callback(
       [&cli, arguments] { cli.action = [&cli, arguments] { return load(cli, *arguments); }; });

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "server/cli/cli.h"
+
 namespace vordb::server {
 
 struct CommandError : std::runtime_error {
@@ -19,6 +21,10 @@ struct CommandError : std::runtime_error {
   std::string code;  // empty if the error has been printed already
   std::string hint;
 };
+
+[[noreturn]] inline void fail_usage(const std::string& problem, const std::string& remedy = "") {
+  throw CommandError(kCliUsage, "BAD_USAGE", problem, remedy);
+}
 
 // Ends the command if `status`, the result of a function that prints its own errors, is not 0.
 inline void exit_on_failure(int status) {

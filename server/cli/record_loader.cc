@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/numeric/int128.h"
+#include "io/node/system_clock.h"
 #include "server/cli/dump_file.h"
 
 namespace vordb::server {
@@ -103,9 +104,7 @@ std::optional<CounterValues> read_counters(BulkClient& client, const pb::DumpDat
 }  // namespace
 
 bool has_expired(const pb::DumpRecord& record) {
-  const auto now_ms =
-      uint64_t(std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
-  return record.expires_at() != 0 && record.expires_at() <= now_ms;
+  return record.expires_at() != 0 && record.expires_at() <= io::SystemClock().wall_ms();
 }
 
 size_t counter_count(const UnverifiedCounters& unverified) {

@@ -21,8 +21,8 @@ StagedFile::StagedFile(std::string path)
   if (fd_ < 0) fail("create");
   if (::flock(fd_, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
     ::close(fd_);
-    throw CommandError(kCliUsage, "BAD_USAGE", "another process is writing " + partial_path(path_),
-                       "Wait until it ends, or use another file name.");
+    fail_usage("another process is writing " + partial_path(path_),
+               "Wait until it ends, or use another file name.");
   }
 }
 

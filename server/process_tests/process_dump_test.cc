@@ -3,16 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 #include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <future>
 #include <nlohmann/json.hpp>
-#include <sstream>
 
 #include "absl/strings/str_split.h"
 #include "io/access/secret_file.h"
+#include "io/node/system_clock.h"
 #include "server/process_tests/cluster_harness.h"
 
 namespace vordb::server::process_dump_test {
@@ -29,12 +28,6 @@ std::string succeed(NodeProcess& node, const std::string& command) {
   const ProgramResult result = run(node, command);
   REQUIRE_MESSAGE(result.exit_status == 0, command, ": ", result.err);
   return result.out;
-}
-
-std::string read_file(const std::string& path) {
-  std::ostringstream bytes;
-  bytes << std::ifstream(path).rdbuf();
-  return bytes.str();
 }
 
 // The sorted records of a dump in JSON Lines.
@@ -88,9 +81,7 @@ TEST_CASE("dump: all types, expiration times and settings survive a move to a sm
   succeed(source.node(), "bucket create sessions --ttl 3600 --consistency consistent");
   succeed(source.node(), "bucket create carts --type orswot --ttl 3600");
   succeed(source.node(), "bucket create empty --type pn_counter --n 2");
-  const int64_t soon =
-      std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1) +
-      1'000'000;
+  const uint64_t soon = io::SystemClock().wall_ms() + 1'000'000;
   const std::string lines = fmt::format(
       R"({{"bucket":"sessions","key":"binary","value_base64":"AP8K","expires_at":{0}}}
 {{"bucket":"carts","key":"cart","elements":["","a"],"expires_at":{0}}}
