@@ -27,9 +27,6 @@ using crdt::Entry;
 
 namespace {
 
-// Larger reads are subject to the coordinator's byte budget.
-constexpr uint64_t kMaxCachedReadBytes = 32 << 10;
-constexpr size_t kMaxCachedReadEntries = 1024;  // bounds the cost of computing the size
 constexpr uint64_t kMinPageBytes = 64 << 10;
 
 ClientError read_error(bool corrupt) { return corrupt ? corrupt_partition() : read_failed(); }
@@ -94,8 +91,6 @@ std::optional<CachedKey> ReadHandler::find_cached(const CachedRead& read) {
     return std::nullopt;
   const KeyState* state = turn.cache.peek(read.key_hash, read.bucket, read.key);
   if (!state || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) return std::nullopt;
-  if (state->entries.size() > kMaxCachedReadEntries || state->bytes() > kMaxCachedReadBytes)
-    return std::nullopt;
   const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
   if (exposes_expiry(*state, now_ms)) return std::nullopt;
   std::string context = causal_token_of(*state, now_ms, *vnode.durable.token(vnode.id));
