@@ -28,6 +28,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 include(cmake/flags.cmake)
 include(cmake/dependencies.cmake)
+include(cmake/embed.cmake)
 include(cmake/precompile.cmake)
 include(cmake/targets.cmake)
 include(cmake/version.cmake)
@@ -53,14 +54,13 @@ vordb_program(vordb-cli server/vordb_cli_main.cc vordb_server)
 vordb_program(vordb-bench server/vordb_bench_main.cc vordb_server)
 
 if(VORDB_SIMULATOR)
-  include(cmake/embed.cmake)
   vordb_library(vordb_core_testing core INCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
     PUBLIC vordb_core)
   vordb_library(vordb_sim sim EXCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
     PUBLIC vordb_core_testing nlohmann_json::nlohmann_json xxhash::xxhash zstd::zstd
            SQLite::SQLite3 valijson)
-  vordb_embed_page(vordb_sim sim/report)
-  vordb_embed_schema(vordb_sim scenarios/schema.json)
+  vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)
+  vordb_embed(vordb_sim vordb::sim::schema_files scenarios/schema.json)
   vordb_library(vordb_server_sim server/sim PUBLIC vordb_server_common vordb_sim edit::edit)
   vordb_program(vordb-sim server/vordb_sim_main.cc vordb_server_sim vordb_allocator)
 endif()

@@ -7,7 +7,7 @@ namespace vordb::sim {
 namespace {
 
 std::string_view file_named(std::string_view name) {
-  for (const PageFile& file : page_files()) {
+  for (const EmbeddedFile& file : page_files()) {
     if (file.name == name) return file.text;
   }
   VORDB_ASSERT(false, "every file that page.html includes must be embedded");

@@ -6,15 +6,12 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/embedded_file.h"
+
 namespace vordb::sim {
 
-struct PageFile {
-  std::string_view name;
-  std::string_view text;
-};
-
 // Defined in a generated source file.
-std::span<const PageFile> page_files();
+std::span<const EmbeddedFile> page_files();
 
 // Returns the page for `data`, the output of page_data(). The result is deterministic.
 std::string render_page(std::string_view data);

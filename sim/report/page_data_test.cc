@@ -203,7 +203,7 @@ TEST_CASE("report: the page is self-contained") {
   CHECK(page.find(data) != std::string::npos);
   for (const char* external : {"http://", "https://", " src=", " href=", "@import", "url("})
     CHECK_MESSAGE(page.find(external) == std::string::npos, external);
-  for (const PageFile& file : page_files()) {
+  for (const EmbeddedFile& file : page_files()) {
     const bool is_included = file.name == "page.html" || page.find(file.text) != std::string::npos;
     CHECK_MESSAGE(is_included, file.name);
     // The embedded file matches the source tree.

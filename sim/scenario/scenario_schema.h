@@ -4,15 +4,18 @@
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "core/base/embedded_file.h"
 
 namespace vordb::sim {
 
 // Defined in a generated source file.
-std::string_view schema_text();
+std::span<const EmbeddedFile> schema_files();
+inline std::string_view schema_text() { return schema_files().front().text; }
 
 // Checks names, types and ranges. Returns InvalidArgument with the setting and its constraint, such
 // as "/faults/crash_every_ms: must be an integer in [0, 1000000000]".
