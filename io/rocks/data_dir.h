@@ -26,7 +26,7 @@ class DataDir {
   DataDir& operator=(DataDir&& other) noexcept;
   ~DataDir();
 
-  // The path of the RocksDB store, which is the only persistent data in the directory.
+  // The path of the RocksDB store, which holds all of the node's data.
   std::string store_path() const { return store_path_in(path_); }
   static std::string store_path_in(const std::string& path) { return path + "/store"; }
 

@@ -20,6 +20,7 @@
 
 #include "core/base/host_port.h"
 #include "core/cluster/membership/bootstrap.h"
+#include "io/access/secret_file.h"
 #include "server/common/read_bytes.h"
 #include "server/common/version.h"
 
@@ -265,10 +266,32 @@ std::string host_name() {
   return name;
 }
 
+std::string node_id_path(const Settings& settings) { return settings.data_dir + "/node_id"; }
+
+// Returns an empty string if the data directory has no valid name.
+std::string stored_node_id(const Settings& settings) {
+  std::string text;
+  if (read_bytes(node_id_path(settings), 128, &text) != 0 || !text.ends_with('\n')) return "";
+  text.pop_back();
+  return is_node_id(text) ? text : "";
+}
+
+void derive_node_id(Config& config) {
+  Settings& s = config.settings;
+  // After --fresh-start, a cloned disk must not take the name of its original.
+  const bool uses_disk = !config.fresh_start && s.data_dir.find("{node_id}") == std::string::npos;
+  s.node_id = uses_disk ? stored_node_id(s) : "";
+  if (s.node_id.empty()) {
+    s.node_id = host_name();
+  } else {
+    config.origins["node_id"] = node_id_path(s);
+  }
+}
+
 void fill_derived(Config& config, const ResourceLimits& limits) {
   Settings& s = config.settings;
   const auto absent = [&](const char* name) { return !config.origins.contains(name); };
-  if (absent("node_id")) s.node_id = host_name();
+  if (absent("node_id")) derive_node_id(config);
   s.host = without_brackets(s.host);
   s.advertise = without_brackets(absent("advertise") ? s.host : s.advertise);
   if (absent("cluster_port")) s.cluster_port = s.tcp_port + 2000;
@@ -315,10 +338,16 @@ void check_combinations(Config& config) {
   if (!is_host(s.host)) add_error("host", "must be a host name or IP address without a port");
   const bool advertises = config.origins.contains("advertise");
   if (!advertises && is_wildcard_address(s.host)) {
+    const bool is_secured =
+        !s.cluster_secret_file.empty() && !s.tls_cert_file.empty() && !s.admin_secret_file.empty();
     add_error("host",
               fmt::format("= \"{}\" is a wildcard address, which other nodes cannot connect "
-                          "to; set advertise to this machine's host name or IP address",
-                          s.host));
+                          "to; set advertise to this machine's host name or IP address{}",
+                          s.host,
+                          s.insecure || is_secured
+                              ? ""
+                              : ", and either set cluster_secret_file, tls_cert_file, tls_key_file "
+                                "and admin_secret_file, or insecure = true"));
   } else if (advertises && (!is_host(s.advertise) || is_wildcard_address(s.advertise))) {
     add_error("advertise",
               "must be a host name or IP address that other nodes can reach, without a port");
@@ -361,6 +390,12 @@ void check_combinations(Config& config) {
 }
 
 }  // namespace
+
+absl::Status store_node_id(const Settings& settings) {
+  if (stored_node_id(settings) == settings.node_id) return absl::OkStatus();
+  unlink(node_id_path(settings).c_str());
+  return io::create_file(node_id_path(settings), settings.node_id + "\n", 0600);
+}
 
 bool is_service_url(std::string_view value) {
   return value.starts_with("tcp://") || value.starts_with("udp://") || value.starts_with("sctp://");

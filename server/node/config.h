@@ -3,14 +3,15 @@
 //
 // Values from all sources are validated. Each invalid or unknown one adds a line to `errors` with
 // its origin (file:line:column, variable or flag) and the allowed values. An unknown variable is
-// only a warning, since other programs also set variables. Loading touches neither the data
-// directory nor the network.
+// only a warning, since other programs also set variables. Loading changes no files
+// and does not use the network.
 #pragma once
 
 #include <map>
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "server/common/settings.h"
 #include "server/node/resource_limits.h"
 
@@ -41,6 +42,10 @@ struct Config {
 Config load_config(const std::vector<std::string>& arguments, const Environment& environment,
                    const std::string& default_file = "vordb.toml",
                    const ResourceLimits& limits = process_limits());
+
+// Records node_id in the data directory, where load_config() finds it if none is configured. The
+// node then keeps its name when the host name changes, as it does in a recreated container.
+absl::Status store_node_id(const Settings& settings);
 
 // Whether a variable's value is a Kubernetes or Docker service link, such as tcp://10.0.0.1:80. A
 // service named vordb-http produces one in VORDB_HTTP_PORT.

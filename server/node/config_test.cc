@@ -319,4 +319,17 @@ TEST_CASE("docs/reference/configuration.md contains the generated settings table
 }
 
 }  // namespace
+TEST_CASE("config: a node keeps the name in its data directory unless one is configured") {
+  const io::TempDir dir;
+  const std::string host_name = load({}).settings.node_id;
+  CHECK(load({"--data-dir", dir.path()}).settings.node_id == host_name);
+  for (const std::string name : {"first", "second"}) {
+    const Config configured = load({"--data-dir", dir.path(), "--node-id", name});
+    CHECK(configured.settings.node_id == name);
+    REQUIRE(store_node_id(configured.settings).ok());
+    CHECK(load({"--data-dir", dir.path()}).settings.node_id == name);
+  }
+  CHECK(load({"--data-dir", dir.path(), "--fresh-start"}).settings.node_id == host_name);
+}
+
 }  // namespace vordb::server::config_test
