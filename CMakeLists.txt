@@ -14,6 +14,7 @@ option(VORDB_SIMULATOR "Build the simulator, vordb-sim" ON)
 option(VORDB_WERROR "Treat compiler warnings as errors" OFF)
 option(VORDB_STATIC_LIBS "Link RocksDB, protobuf and jemalloc statically" OFF)
 option(VORDB_JEMALLOC "Use jemalloc as the allocator" ON)
+option(VORDB_SYSTEMD "Report readiness to systemd" ON)
 option(VORDB_LTO "Enable link-time optimization" OFF)
 set(VORDB_SANITIZE "" CACHE STRING "Value of -fsanitize=, for example address,undefined")
 
@@ -49,7 +50,7 @@ vordb_library(vordb_server_common server/common PUBLIC vordb_core vordb_version 
 vordb_library(vordb_server server EXCLUDE "^server/(common|sim)/" PRECOMPILE ${VORDB_SERVER_HEADERS}
   PUBLIC vordb_server_common vordb_io tomlplusplus::tomlplusplus)
 
-vordb_program(vordb server/vordb_main.cc vordb_server vordb_allocator)
+vordb_program(vordb server/vordb_main.cc vordb_server vordb_allocator vordb_systemd)
 vordb_program(vordb-cli server/vordb_cli_main.cc vordb_server)
 vordb_program(vordb-bench server/vordb_bench_main.cc vordb_server)
 

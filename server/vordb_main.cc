@@ -8,6 +8,9 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#ifdef VORDB_SYSTEMD
+#include <systemd/sd-daemon.h>
+#endif
 
 #include <algorithm>
 #include <csignal>
@@ -213,6 +216,27 @@ std::optional<absl::StatusOr<io::IpAddresses>> resolve_own_host(const std::strin
   }
 }
 
+// Reports a state such as "READY=1" to systemd. Does nothing outside a service of Type=notify.
+void notify_service_manager([[maybe_unused]] const char* state) {
+#ifdef VORDB_SYSTEMD
+  sd_notify(0, state);
+#endif
+}
+
+// Readiness means that the store is recovered and the ports are open. It does not wait for the
+// other members, or starting the first node of a new cluster would block.
+void announce_startup(const Settings& settings, spdlog::logger& log) {
+  log.info(
+      "vordb started: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, shards {}, "
+      "durability {}, cluster port {}",
+      version(), settings.node_id, format_address(settings.host, uint16_t(settings.http_port)),
+      format_address(settings.host, uint16_t(settings.tcp_port)), settings.data_dir,
+      settings.ring_size, settings.shards, settings.durability, settings.cluster_port);
+  log.info("web console: {}://{}/console", settings.tls_cert_file.empty() ? "http" : "https",
+           format_address(settings.advertise, uint16_t(settings.http_port)));
+  notify_service_manager("READY=1");
+}
+
 // Starts the node, serves until a stop signal arrives, and returns the exit status.
 int serve(const Config& config, const std::vector<std::string>& arguments,
           const std::shared_ptr<spdlog::logger>& log) {
@@ -260,16 +284,14 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   // previous settings.
   if (exempt && (scope != AddressScope::kPublic || exposure.missing_protections.empty()))
     try_end_exemption(settings, *log);
-  log->info(
-      "vordb started: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, shards {}, "
-      "durability {}, cluster port {}",
-      version(), settings.node_id, format_address(settings.host, uint16_t(settings.http_port)),
-      format_address(settings.host, uint16_t(settings.tcp_port)), settings.data_dir,
-      settings.ring_size, settings.shards, settings.durability, settings.cluster_port);
+  if (const absl::Status status = store_node_id(settings); !status.ok())
+    log->warn("{}", std::string(status.message()));
+  announce_startup(settings, *log);
   const int signal = wait_for_stop_signal(arguments, settings, runtime, *log);
   log->info("{}: draining requests and shutting down", signal == SIGTERM  ? "SIGTERM"
                                                        : signal == SIGINT ? "SIGINT"
                                                                           : "terminal closed");
+  notify_service_manager("STOPPING=1");
   if (!runtime.drain(kDrainMs))
     log->warn("requests or disk writes were still in flight after {} ms", kDrainMs);
   return 0;
