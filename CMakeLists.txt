@@ -46,6 +46,7 @@ vordb_compile_rules()
 vordb_library(vordb_io io EXCLUDE "/testing/" PRECOMPILE ${VORDB_IO_HEADERS}
   PUBLIC vordb_core rocksdb::rocksdb Boost::headers OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog
          fmt::fmt prometheus-cpp::core nlohmann_json::nlohmann_json Threads::Threads)
+vordb_embed(vordb_io vordb::io::static_files io/console/console.* docs/reference/openapi.yaml)
 vordb_library(vordb_server_common server/common PUBLIC vordb_core vordb_version CLI11::CLI11)
 vordb_library(vordb_server server EXCLUDE "^server/(common|sim)/" PRECOMPILE ${VORDB_SERVER_HEADERS}
   PUBLIC vordb_server_common vordb_io tomlplusplus::tomlplusplus)

@@ -59,4 +59,5 @@ done
 "$bin/vordb-cli" --http-port 4001 cluster members
 echo
 echo "ready: HTTP on localhost:4001, 4002 and 4003. Ctrl-C stops all nodes."
+echo "web console: http://localhost:4001/console"
 wait

@@ -120,6 +120,7 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
                                    const io::DescriptorShares& descriptors) {
   io::RuntimeOptions options;
   options.node = node_options(settings);
+  options.version = version();
   options.http_port = uint16_t(settings.http_port);
   options.tcp_port = uint16_t(settings.tcp_port);
   options.cluster_port = uint16_t(settings.cluster_port);

@@ -410,6 +410,11 @@ void HttpConnection::start_admin_call() {
         response.allow = "GET";
         return response;
       }));
+    case AdminCall::kHealth:
+      return admin.health(response_callback<ClusterHealth>(as_http));
+    case AdminCall::kStaticFile:
+      // Moved out, because responding destroys the route.
+      return on_admin_response(HttpResponse(std::move(routed.file)));
     case AdminCall::kListMembers:
       return admin.members(response_callback<MembersInfo>(as_http));
     case AdminCall::kRingStatus:
@@ -474,6 +479,7 @@ void append_response(const HttpResponse& response, bool head_only, bool keep_ali
   if (!response.allow.empty()) add_field("Allow", response.allow);
   if (response.status == 401) add_field("WWW-Authenticate", R"(Basic realm="VorDB")");
   if (response.status == 503) add_field("Retry-After", "1");
+  *out += response.extra_headers;
   if (!keep_alive) add_field("Connection", "close");
   *out += "\r\n\r\n";
   if (!head_only) *out += response.body;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "io/http/http_target.h"
 
@@ -19,9 +20,10 @@ struct HttpResponse {
   int status = 200;
   std::string body;
   std::string content_type = "application/json";
-  std::string context;         // causal context, encoded into the X-Vordb-Context header
-  uint64_t expires_at_ms = 0;  // the X-Vordb-Expires-At header; 0: none
-  std::string allow;           // the Allow header, for 405 and OPTIONS responses
+  std::string context;                  // causal context, encoded into the X-Vordb-Context header
+  uint64_t expires_at_ms = 0;           // the X-Vordb-Expires-At header; 0: none
+  std::string allow;                    // the Allow header, for 405 and OPTIONS responses
+  std::string_view extra_headers = {};  // constant header lines, each preceded by CRLF
 };
 
 // Returns a response with the body {"error": code, "message": message, "outcome": "rejected"}.

@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "core/base/utf8.h"
 #include "io/http/http_json.h"
+#include "io/net/backend.h"
 
 namespace vordb::io {
 namespace {
@@ -49,10 +50,7 @@ HttpResponse error_response(const HttpEcho& echo, const ClientError& error) {
   if (!error.message.empty()) json["message"] = error.message;
   json["outcome"] = error.outcome == Outcome::kUnknown ? "unknown" : "rejected";
   if (!error.hint.empty()) json["hint"] = error.hint;
-  int status = status_of(error.code, echo.operation);
-  // Clients may assume that a 4xx had no effect, so an unknown outcome is never reported as one.
-  if (error.outcome == Outcome::kUnknown && status < 500) status = 503;
-  return json_response(status, json);
+  return json_response(is_unavailable(error) ? 503 : status_of(error.code, echo.operation), json);
 }
 
 OrderedJson bucket_json(const BucketConfig& bucket) {

@@ -24,6 +24,7 @@ HttpResponse to_http(const ClientError& error);
 HttpResponse to_http(const std::vector<User>& users);
 HttpResponse to_http(const NodeStatus& status);
 HttpResponse to_http(const MembersInfo& info);
+HttpResponse to_http(const ClusterHealth& health);
 HttpResponse to_http(const RingInfo& ring);
 HttpResponse to_http(const HandoffInfo& handoff);
 HttpResponse to_http(const RepairInfo& repair);

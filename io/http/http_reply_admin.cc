@@ -11,7 +11,57 @@ void append_stats(OrderedJson& json, const std::vector<std::pair<std::string, ui
   for (const auto& [name, value] : stats) json[name] = value;
 }
 
+OrderedJson member_json(const MemberHealth& health) {
+  const MemberObservation& seen = health.observation;
+  const char* const state_without_report = seen.is_reachable ? "running" : "unreachable";
+  OrderedJson json = {{"node_id", health.member.node_id},
+                      {"address", health.member.address},
+                      {"zone", health.member.zone},
+                      {"state", seen.report ? seen.report->state() : state_without_report},
+                      {"partitions", health.partitions}};
+  if (seen.is_reachable && seen.clock_offset_ms) json["clock_offset_ms"] = *seen.clock_offset_ms;
+  if (!seen.report) return json;
+  json["version"] = seen.report->version();
+  json["uptime_ms"] = seen.report->uptime_ms();
+  json["replication_lag_ms"] = seen.report->replication_lag_ms();
+  json["disk_free_bytes"] = seen.report->disk_free_bytes();
+  if (seen.report->has_certificate_seconds_left())
+    json["certificate_expires_seconds"] = seen.report->certificate_seconds_left();
+  return json;
+}
+
 }  // namespace
+
+HttpResponse to_http(const ClusterHealth& health) {
+  OrderedJson checks, problems = OrderedJson::array(), members = OrderedJson::array();
+  for (const char* check : kHealthChecks) checks[check] = "ok";
+  for (const HealthProblem& problem : health.problems) {
+    // The worst problem comes first.
+    if (checks[problem.check] == "ok") checks[problem.check] = to_string(problem.severity);
+    problems.push_back({{"severity", to_string(problem.severity)},
+                        {"check", problem.check},
+                        {"message", problem.message},
+                        {"remedy", problem.remedy},
+                        {"blocks_restart", problem.blocks_restart}});
+    if (!problem.node_id.empty()) problems.back()["node_id"] = problem.node_id;
+  }
+  for (const MemberHealth& member : health.members) members.push_back(member_json(member));
+  std::vector<uint32_t> replicas, available;
+  for (const PartitionHealth& partition : health.partitions) {
+    replicas.push_back(partition.replicas);
+    available.push_back(partition.available);
+  }
+  return json_response(200, {{"status", to_string(health.severity)},
+                             {"summary", health.summary},
+                             {"node_id", health.node_id},
+                             {"safe_to_restart", health.is_safe_to_restart},
+                             {"buckets_without_spare", health.buckets_without_spare},
+                             {"checks", std::move(checks)},
+                             {"problems", std::move(problems)},
+                             {"members", std::move(members)},
+                             {"replicas", replicas},
+                             {"available_replicas", available}});
+}
 
 HttpResponse to_http(const ClientError& error) {
   return to_http(HttpEcho{}, ClientReply::from_error(error));

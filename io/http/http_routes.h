@@ -17,6 +17,8 @@ enum class AdminCall : uint8_t {
   kReadiness,
   kHealthProbe,  // like kReadiness, but without a body
   kMetrics,
+  kHealth,
+  kStaticFile,
   kListMembers,
   kRingStatus,
   kHandoffStatus,
@@ -39,6 +41,7 @@ struct HttpRoute {
   std::string action;             // for admin calls: the path, for the audit log
   ClusterChange change;           // for kChangeCluster
   PlanRequest plan;               // for kPlanChange
+  HttpResponse file;              // for kStaticFile
   HttpEcho echo;                  // for data requests
   bool count_in_metrics = false;  // under echo.operation, even if the request was rejected
 };

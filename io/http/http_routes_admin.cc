@@ -6,6 +6,7 @@
 #include "core/base/host_port.h"
 #include "io/http/http_routes_data.h"
 #include "io/http/json.h"
+#include "io/http/static_files.h"
 
 namespace vordb::io {
 namespace {
@@ -154,6 +155,7 @@ struct AdminPath {
 constexpr AdminPath kAdminPaths[] = {{"status", nullptr, "GET", AdminCall::kStatus},
                                      {"readyz", nullptr, "GET", AdminCall::kReadiness},
                                      {"metrics", nullptr, "GET", AdminCall::kMetrics},
+                                     {"admin", "health", "GET", AdminCall::kHealth},
                                      {"admin", "members", "GET", AdminCall::kListMembers},
                                      {"admin", "ring", "GET", AdminCall::kRingStatus},
                                      {"admin", "handoff", "GET", AdminCall::kHandoffStatus},
@@ -171,6 +173,8 @@ Permission required_permission(AdminCall call) {
       return Permission::kNone;
     case AdminCall::kStatus:
     case AdminCall::kMetrics:
+    case AdminCall::kHealth:
+    case AdminCall::kStaticFile:
     case AdminCall::kListMembers:
     case AdminCall::kRingStatus:
     case AdminCall::kHandoffStatus:
@@ -202,6 +206,12 @@ HttpRoute route_admin(HttpRequest& request) {
     HttpResponse alive;
     alive.body = R"({"status":"alive"})";
     return immediate_response(std::move(alive));
+  }
+  if (std::optional<HttpResponse> file = static_file_response(path)) {
+    if (request.method != "GET") return method_not_allowed("GET");
+    HttpRoute routed = make_admin_route(AdminCall::kStaticFile);
+    routed.file = *std::move(file);
+    return routed;
   }
   for (const AdminPath& each : kAdminPaths) {
     if (path.size() != (each.second == nullptr ? 1u : 2u) || path[0] != each.first) continue;

@@ -4,12 +4,14 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "io/net/steady_time.h"
 
 namespace vordb::io {
 
 RequestStatus status_of(const ClientReply& reply) {
   if (reply.kind == ClientReply::Kind::kNotFound) return RequestStatus::kNotFound;
-  return reply.kind == ClientReply::Kind::kError ? RequestStatus::kError : RequestStatus::kOk;
+  if (reply.kind != ClientReply::Kind::kError) return RequestStatus::kOk;
+  return is_unavailable(reply.error) ? RequestStatus::kUnavailable : RequestStatus::kError;
 }
 
 Operation operation_for_metrics(Operation requested_operation, bool by_bucket_type,
@@ -24,12 +26,13 @@ Operation operation_for_metrics(Operation requested_operation, bool by_bucket_ty
 
 void ShardMetrics::record_request(Operation operation, Protocol protocol, RequestStatus status,
                                   uint64_t duration_us) {
+  if (status == RequestStatus::kUnavailable) {
+    ++unavailable_responses_;
+    last_unavailable_us_ = steady_us();
+    status = RequestStatus::kError;
+  }
   ++requests_[int(operation)][int(protocol)][int(status)];
-  LatencyHistogram& durations = durations_[int(operation)][int(protocol)];
-  size_t bucket = 0;
-  while (bucket < kDurationBoundsUs.size() && duration_us > kDurationBoundsUs[bucket]) ++bucket;
-  ++durations.buckets[bucket];
-  durations.sum_us += duration_us;
+  durations_[int(operation)][int(protocol)].record(duration_us);
 }
 
 void ShardMetrics::on_connection_opened(Protocol protocol, bool is_plaintext) {
@@ -51,10 +54,7 @@ void ShardMetrics::add(const ShardMetrics& other) {
       for (int status = 0; status < kRequestStatuses; ++status) {
         requests_[operation][protocol][status] += other.requests_[operation][protocol][status];
       }
-      LatencyHistogram& into = durations_[operation][protocol];
-      const LatencyHistogram& from = other.durations_[operation][protocol];
-      for (size_t i = 0; i < into.buckets.size(); ++i) into.buckets[i] += from.buckets[i];
-      into.sum_us += from.sum_us;
+      durations_[operation][protocol].add(other.durations_[operation][protocol]);
     }
   }
   for (int protocol = 0; protocol < kProtocols; ++protocol) {
@@ -66,6 +66,14 @@ void ShardMetrics::add(const ShardMetrics& other) {
     into.plaintext_total += from.plaintext_total;
     into.failed_logins += from.failed_logins;
   }
+  unavailable_responses_ += other.unavailable_responses_;
+  last_unavailable_us_ = std::max(last_unavailable_us_, other.last_unavailable_us_);
+}
+
+ShardMetrics sum_metrics(const std::vector<ShardSample>& samples) {
+  ShardMetrics sum;
+  for (const ShardSample& sample : samples) sum.add(sample.metrics);
+  return sum;
 }
 
 struct MetricsCollector::ScrapeState {
@@ -74,7 +82,7 @@ struct MetricsCollector::ScrapeState {
   std::function<void(std::vector<ShardSample>)> done;
 };
 
-MetricsCollector::MetricsCollector(std::vector<Source> sources, std::function<NodeStats()> node)
+MetricsCollector::MetricsCollector(std::vector<Source> sources, NodeSource node)
     : sources_(std::move(sources)), node_(std::move(node)) {
   VORDB_ASSERT(!sources_.empty(), "a metrics collector needs at least one source");
 }
@@ -96,7 +104,7 @@ void MetricsCollector::sample_next_shard(std::shared_ptr<ScrapeState> visit) con
 
 void MetricsCollector::scrape(std::function<void(std::string)> done) const {
   gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
-    done(render_metrics(samples, node_()));
+    done(render_metrics(samples, node_(samples)));
   });
 }
 

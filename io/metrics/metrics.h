@@ -3,7 +3,6 @@
 // and renders the totals in the Prometheus text format.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -16,12 +15,14 @@
 #include "core/shard/shard_stats.h"
 #include "io/metrics/log_telemetry.h"
 #include "io/net/backend.h"
+#include "io/net/latency_histogram.h"
 #include "io/peer/shared_peer_state.h"
 #include "io/rocks/store_stats.h"
 
 namespace vordb::io {
 
-enum class RequestStatus : uint8_t { kOk, kNotFound, kError };
+// kUnavailable is an error with HTTP status 503. It is also counted as kError.
+enum class RequestStatus : uint8_t { kOk, kNotFound, kError, kUnavailable };
 inline constexpr int kRequestStatuses = 3;
 
 RequestStatus status_of(const ClientReply& reply);
@@ -35,16 +36,6 @@ Operation operation_for_metrics(Operation requested_operation, bool by_bucket_ty
 // and a scrape copies them on that thread.
 class ShardMetrics {
  public:
-  // Inclusive upper bounds of the latency histogram's buckets. A final +Inf bucket follows.
-  static constexpr std::array<uint64_t, 18> kDurationBoundsUs = {
-      10,    25,    50,    100,    250,    500,    1000,    2500,    5000,
-      10000, 25000, 50000, 100000, 250000, 500000, 1000000, 5000000, 10000000};
-
-  struct LatencyHistogram {
-    std::array<uint64_t, kDurationBoundsUs.size() + 1> buckets{};  // not cumulative
-    uint64_t sum_us = 0;
-  };
-
   struct ConnectionCounts {
     uint64_t open = 0;
     uint64_t rejected = 0;
@@ -72,6 +63,10 @@ class ShardMetrics {
     return connections_[int(protocol)];
   }
 
+  uint64_t unavailable_responses() const { return unavailable_responses_; }
+  // The steady_us() of the last response with kUnavailable; 0: none.
+  uint64_t last_unavailable_us() const { return last_unavailable_us_; }
+
   // Adds another shard's counts.
   void add(const ShardMetrics& other);
 
@@ -79,6 +74,8 @@ class ShardMetrics {
   uint64_t requests_[kOperations][kProtocols][kRequestStatuses] = {};
   LatencyHistogram durations_[kOperations][kProtocols] = {};
   ConnectionCounts connections_[kProtocols] = {};
+  uint64_t unavailable_responses_ = 0;
+  uint64_t last_unavailable_us_ = 0;
 };
 
 // Another cluster member, and the state of the link to it.
@@ -96,11 +93,14 @@ struct NodeStats {
   uint64_t partitions_owned = 0;
   std::vector<PeerSample> other_members;
   uint64_t moving_partitions = 0;
-  uint64_t draining_partitions = 0;  // still being handed off by former owners
-  bool is_insecure = false;          // exposed to the network without full security
+  uint64_t draining_partitions = 0;     // still being handed off by former owners
+  uint64_t unavailable_partitions = 0;  // the quorum of some bucket cannot be met
+  bool is_ready = false;                // as in /readyz
+  bool is_insecure = false;             // exposed to the network without full security
   std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null if there is no peer transport
   StoreStats store;
+  std::string version;  // of the binary
 };
 
 struct ShardSample {
@@ -110,6 +110,7 @@ struct ShardSample {
 };
 
 ShardStats sum_stats(const std::vector<ShardSample>& samples);
+ShardMetrics sum_metrics(const std::vector<ShardSample>& samples);
 
 // Renders the metrics in the Prometheus text format, version 0.0.4.
 std::string render_metrics(const std::vector<ShardSample>& samples, const NodeStats& node);
@@ -129,8 +130,10 @@ class MetricsCollector {
     const TelemetryCounts* telemetry = nullptr;
   };
 
+  using NodeSource = std::function<NodeStats(const std::vector<ShardSample>&)>;
+
   // `sources` must not be empty. `node` is called on the last source's thread.
-  MetricsCollector(std::vector<Source> sources, std::function<NodeStats()> node);
+  MetricsCollector(std::vector<Source> sources, NodeSource node);
 
   // gather() collects one sample per shard, and scrape() also renders them. Both are thread-safe
   // and call `done` on the last source's thread. The collector must outlive all pending calls.
@@ -142,7 +145,7 @@ class MetricsCollector {
   void sample_next_shard(std::shared_ptr<ScrapeState> visit) const;
 
   std::vector<Source> sources_;
-  std::function<NodeStats()> node_;
+  NodeSource node_;
 };
 
 }  // namespace vordb::io

@@ -126,15 +126,6 @@ constexpr StatMetric kStatMetrics[] = {
      "Entries received in snapshots (full copies) of partition replicas.", MetricType::Counter},
 };
 
-MetricFamily single_value_family(const char* name, const char* help, MetricType type,
-                                 double value) {
-  MetricFamily result = family(name, help, type);
-  result.metric.emplace_back();
-  result.metric.back().counter.value = value;
-  result.metric.back().gauge.value = value;
-  return result;
-}
-
 void add(MetricFamily& result, std::vector<ClientMetric::Label> labels, double value) {
   result.metric.emplace_back();
   result.metric.back().label = std::move(labels);
@@ -228,6 +219,38 @@ void append_other_members(const ShardStats& stats, const std::vector<PeerSample>
     families->push_back(std::move(*result));
 }
 
+void append_disk_families(const DiskBacklog& disk, const StoreStats& store,
+                          std::vector<MetricFamily>* families) {
+  const auto append = [families](const char* name, const char* help, MetricType type,
+                                 double value) {
+    families->push_back(single_value_family(name, help, type, value));
+  };
+  constexpr MetricType kGauge = MetricType::Gauge, kCounter = MetricType::Counter;
+  append("vordb_disk_pending_seconds",
+         "Age of the oldest incomplete disk operation, in seconds; at 5 or more the disk is "
+         "considered stalled.",
+         kGauge, double(disk.age_us) / 1e6);
+  append("vordb_disk_pending_bytes", "Bytes in commits that are waiting for the disk.", kGauge,
+         double(disk.bytes));
+  append("vordb_disk_free_bytes", "Free space on the device of data_dir.", kGauge,
+         double(store.free_bytes));
+  append("vordb_disk_reserve_bytes",
+         "Free space below which writes that add data are rejected (min_free_mb).", kGauge,
+         double(store.reserve_bytes));
+  append("vordb_store_write_stall_seconds_total",
+         "Time during which RocksDB delayed or stopped writes, in seconds.", kCounter,
+         double(store.write_stall_us) / 1e6);
+  append("vordb_store_compaction_debt_bytes",
+         "RocksDB's estimate of the bytes that pending compactions must rewrite.", kGauge,
+         double(store.compaction_debt_bytes));
+  append("vordb_store_compactions_aborted_total", "Compactions aborted for lack of free space.",
+         kCounter, double(store.aborted_compactions));
+  families->push_back(family("vordb_disk_sync_duration_seconds",
+                             "Duration of syncs (fdatasync) of the write-ahead log, in seconds.",
+                             MetricType::Histogram));
+  families->back().metric.emplace_back().histogram = histogram(store.sync_durations);
+}
+
 MetricFamily convergence_lags(const LagHistogram& lags) {
   MetricFamily result = family("vordb_convergence_seconds",
                                "Time from a local commit until all replicas have acknowledged the "
@@ -246,6 +269,15 @@ MetricFamily family(std::string name, std::string help, MetricType type) {
   result.name = std::move(name);
   result.help = std::move(help);
   result.type = type;
+  return result;
+}
+
+MetricFamily single_value_family(const char* name, const char* help, MetricType type,
+                                 double value) {
+  MetricFamily result = family(name, help, type);
+  result.metric.emplace_back();
+  result.metric.back().counter.value = value;
+  result.metric.back().gauge.value = value;
   return result;
 }
 
@@ -337,22 +369,17 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
   append("vordb_cluster_alone",
          "1 if the cluster has other members and this node suspects all of them to be down.",
          !samples.empty() && samples.front().stats.is_isolated);
-  const DiskBacklog disk = samples.empty() ? DiskBacklog{} : samples.front().stats.disk;
-  families->push_back(single_value_family("vordb_disk_pending_seconds",
-                                          "Age of the oldest incomplete disk operation, in "
-                                          "seconds; at 5 or more the disk is considered stalled.",
-                                          kGauge, double(disk.age_us) / 1e6));
-  append("vordb_disk_pending_bytes", "Bytes in commits that are waiting for the disk.", disk.bytes);
+  append_disk_families(samples.empty() ? DiskBacklog{} : samples.front().stats.disk, node.store,
+                       families);
+  append("vordb_ready", "1 if this node serves requests, as reported by /readyz, otherwise 0.",
+         node.is_ready);
+  append(
+      "vordb_unavailable_partitions",
+      "Partitions in which this node cannot reach the read or write quorum of at least one bucket.",
+      node.unavailable_partitions);
   families->push_back(
-      single_value_family("vordb_store_write_stall_seconds_total",
-                          "Time during which RocksDB delayed or stopped writes, in seconds.",
-                          MetricType::Counter, double(node.store.write_stall_us) / 1e6));
-  append("vordb_store_compaction_debt_bytes",
-         "RocksDB's estimate of the bytes that pending compactions must rewrite.",
-         node.store.compaction_debt_bytes);
-  families->push_back(single_value_family(
-      "vordb_store_compactions_aborted_total", "Compactions aborted for lack of free space.",
-      MetricType::Counter, double(node.store.aborted_compactions)));
+      family("vordb_build_info", "Always 1; the label is the version of this node.", kGauge));
+  add(families->back(), {{"version", node.version}}, 1);
   append("vordb_moving_partitions", "Partitions that are moving to new owners.",
          node.moving_partitions);
   append("vordb_draining_partitions",

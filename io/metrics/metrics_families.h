@@ -15,6 +15,8 @@
 namespace vordb::io {
 
 prometheus::MetricFamily family(std::string name, std::string help, prometheus::MetricType type);
+prometheus::MetricFamily single_value_family(const char* name, const char* help,
+                                             prometheus::MetricType type, double value);
 
 // Builds a histogram in seconds from non-cumulative `counts`, the last of which is the +Inf bucket.
 // `units_per_second` gives the unit of `bounds` and `sum`: 1000 for milliseconds.
@@ -31,6 +33,10 @@ prometheus::ClientMetric::Histogram histogram(const std::array<uint64_t, kBounds
   }
   result.sample_sum = double(sum) / double(units_per_second);
   return result;
+}
+
+inline prometheus::ClientMetric::Histogram histogram(const LatencyHistogram& durations) {
+  return histogram(durations.buckets, LatencyHistogram::kBoundsUs, durations.sum_us, 1'000'000);
 }
 
 void append_node_families(const std::vector<ShardSample>& samples, const NodeStats& node,

@@ -18,12 +18,7 @@ using prometheus::MetricType;
 
 void append(std::vector<prometheus::MetricFamily>* families, const char* name, const char* help,
             MetricType type, double value) {
-  prometheus::MetricFamily result = family(name, help, type);
-  prometheus::ClientMetric metric;
-  metric.counter.value = value;
-  metric.gauge.value = value;
-  result.metric.push_back(std::move(metric));
-  families->push_back(std::move(result));
+  families->push_back(single_value_family(name, help, type, value));
 }
 
 // Returns 0 if unknown.

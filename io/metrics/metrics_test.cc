@@ -101,7 +101,8 @@ TEST_CASE("metrics: a scrape visits the shards one at a time through their task 
   MetricsCollector::Source source{
       [&](std::function<void()> task) { queue.push_back(std::move(task)); }, &metrics,
       [] { return ShardStats{}; }, &telemetry};
-  const MetricsCollector collector({source, source, source}, [] { return NodeStats{}; });
+  const MetricsCollector collector({source, source, source},
+                                   [](const auto&) { return NodeStats{}; });
   std::string text;
   collector.scrape([&](std::string result) { text = std::move(result); });
   for (int visits = 0; visits < 3; ++visits) {

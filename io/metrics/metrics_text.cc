@@ -53,10 +53,7 @@ MetricFamily request_durations(const ShardMetrics& sum) {
       ClientMetric metric;
       metric.label = {{"operation", to_string(Operation(operation))},
                       {"protocol", kProtocolNames[protocol]}};
-      const ShardMetrics::LatencyHistogram& durations =
-          sum.durations(Operation(operation), Protocol(protocol));
-      metric.histogram = histogram(durations.buckets, ShardMetrics::kDurationBoundsUs,
-                                   durations.sum_us, 1'000'000);
+      metric.histogram = histogram(sum.durations(Operation(operation), Protocol(protocol)));
       if (metric.histogram.sample_count > 0) result.metric.push_back(std::move(metric));
     }
   }
@@ -81,8 +78,7 @@ MetricFamily per_protocol(const char* name, const char* help, MetricType type,
 }  // namespace
 
 std::string render_metrics(const std::vector<ShardSample>& samples, const NodeStats& node) {
-  ShardMetrics sum;
-  for (const ShardSample& sample : samples) sum.add(sample.metrics);
+  const ShardMetrics sum = sum_metrics(samples);
   constexpr MetricType kCounter = MetricType::Counter;
   constexpr MetricType kGauge = MetricType::Gauge;
   using Connections = ShardMetrics::ConnectionCounts;
@@ -95,6 +91,10 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeSt
                      "protocol and status.",
                      false, sum),
       request_durations(sum),
+      single_value_family("vordb_unavailable_responses_total",
+                          "Requests that failed with HTTP status 503, or with its equivalent in "
+                          "the binary protocol.",
+                          kCounter, double(sum.unavailable_responses())),
       per_protocol("vordb_connections", "Open client connections.", kGauge, sum,
                    &Connections::open),
       per_protocol("vordb_plain_clients", "Open client connections that are not encrypted.", kGauge,

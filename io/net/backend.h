@@ -60,4 +60,14 @@ constexpr uint64_t connection_of(ClientId id) { return (id >> 32) + 1; }
 
 constexpr bool is_http(ClientId id) { return (id & kHttpBit) != 0; }
 
+// Whether the error is caused by the state of the node or cluster instead of by the request. Such
+// an error has the HTTP status 503. That includes every unknown outcome, because clients may assume
+// that a 4xx had no effect.
+inline bool is_unavailable(const ClientError& error) {
+  using enum ErrorCode;
+  const ErrorCode code = error.code;
+  return error.outcome == Outcome::kUnknown || code == kUnavailable || code == kDiskFull ||
+         code == kCorrupt || code == kPurging || code == kNotReady || code == kLeftCluster;
+}
+
 }  // namespace vordb::io

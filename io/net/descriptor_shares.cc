@@ -30,6 +30,7 @@ absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& r
   const uint64_t min_limit = reserved + kMinStoreFiles + with_lingering(kMinConnections);
   const uint64_t clients = uint64_t{request.tcp_connections} + request.http_connections;
   DescriptorShares shares;
+  shares.limit = request.limit;
   shares.recommended_limit = reserved + kStoreFilesShare + with_lingering(kMaxPeers + clients);
   if (request.limit < min_limit) {
     return absl::FailedPreconditionError(absl::StrCat(

@@ -15,6 +15,7 @@
 
 #include "core/api/client_api.h"
 #include "core/api/messages.h"
+#include "io/health/cluster_health.h"
 
 namespace vordb::io {
 
@@ -130,6 +131,8 @@ class NodeAdmin {
 
   virtual void status(AdminCallback<NodeStatus> done) = 0;
   virtual void members(AdminCallback<MembersInfo> done) = 0;
+  // Queries all members, which takes up to 2 s if one does not respond.
+  virtual void health(AdminCallback<ClusterHealth> done) = 0;
   virtual void ring(AdminCallback<RingInfo> done) = 0;
   virtual void handoff_status(AdminCallback<HandoffInfo> done) = 0;
   virtual void repair_status(AdminCallback<RepairInfo> done) = 0;

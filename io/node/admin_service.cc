@@ -1,6 +1,7 @@
 #include "io/node/admin_service.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_join.h"
@@ -22,7 +23,8 @@ constexpr std::chrono::seconds kChangeTimeout{35};
 // How long a user change waits for confirmation from the members: three default heartbeat
 // intervals.
 constexpr uint64_t kConfirmationUs = 3'000'000;
-constexpr std::chrono::milliseconds kConfirmationPoll{50};
+constexpr uint64_t kReportTimeoutUs = 2'000'000;
+constexpr std::chrono::milliseconds kMemberPollInterval{50};
 
 std::string name_of(const Configuration& configuration, NodeNumber node) {
   const Member* member = configuration.member(node);
@@ -71,7 +73,9 @@ void AdminService::attach(std::vector<ShardLoop*> shards, const RocksStore& stor
                        &(*shard)->metrics(), [loop = *shard] { return loop->stats(); },
                        &(*shard)->telemetry()});
   }
-  collector_ = std::make_unique<MetricsCollector>(std::move(sources), [this] { return stats(); });
+  collector_ = std::make_unique<MetricsCollector>(
+      std::move(sources),
+      [this](const std::vector<ShardSample>& samples) { return stats(samples); });
 }
 
 void AdminService::with_configuration(std::function<void(const Configuration&)> task) {
@@ -84,33 +88,53 @@ const Member* AdminService::local_member(const Configuration& configuration) con
   return configuration.member(shards_.front()->node());
 }
 
-NodeStats AdminService::stats() {
+std::vector<const Member*> AdminService::other_members(const Configuration& configuration) const {
+  std::vector<const Member*> others;
+  for (const Member& member : configuration.members) {
+    if (member.node != shards_.front()->node() && member.status != MemberStatus::kRemoved)
+      others.push_back(&member);
+  }
+  return others;
+}
+
+bool AdminService::is_reachable(const Member& member, const ShardStats& first_shard) const {
+  return peers_.is_connected(member.address) &&
+         !contains_node(first_shard.suspected_members, member.node);
+}
+
+NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
   NodeStats stats;
   stats.ring_version = configuration->epoch;
   const Member* own = local_member(*configuration);
   if (own) stats.partitions_owned = partitions_of(*configuration, own->node);
-  for (const Member& member : configuration->members) {
-    if (&member == own || member.status == MemberStatus::kRemoved) continue;
-    const LinkStats link = peers_.stats(member.address);
-    stats.other_members.push_back(
-        {member.node, member.node_id, link.is_connected, link.queued_bytes, link.queue_full_drops});
+  std::set<NodeNumber> available;
+  stats.is_ready = status_of(samples).is_serving;
+  if (own && stats.is_ready) available.insert(own->node);
+  for (const Member* member : other_members(*configuration)) {
+    const LinkStats link = peers_.stats(member->address);
+    stats.other_members.push_back({member->node, member->node_id, link.is_connected,
+                                   link.queued_bytes, link.queue_full_drops});
+    if (is_reachable(*member, samples.front().stats)) available.insert(member->node);
   }
+  stats.unavailable_partitions = count_unavailable_partitions(
+      *configuration, [&](NodeNumber node) { return available.contains(node); });
+  stats.version = process_.version;
   const HandoffInfo handoff = handoff_of(*configuration);
   stats.moving_partitions = handoff.moves.size();
   stats.draining_partitions = handoff.draining_partitions;
   if (const auto& certificate = shards_.front()->certificate())
     stats.certificate_seconds_left = certificate->seconds_left();
-  stats.is_insecure = !missing_protections_.empty();
+  stats.is_insecure = !process_.missing_protections.empty();
   stats.peers = &peers_.shared().counters;
   stats.store = store_->stats();
   return stats;
 }
 
-NodeStatus AdminService::status_of(const Configuration& configuration) const {
+NodeStatus AdminService::membership_status(const Configuration& configuration) const {
   NodeStatus status;
   status.node_id = options_.node_id;
-  status.missing_protections = missing_protections_;
+  status.missing_protections = process_.missing_protections;
   status.ring_version = configuration.epoch;
   const Member* own = local_member(configuration);
   status.is_serving = false;
@@ -160,30 +184,133 @@ std::string AdminService::not_serving_reason(const std::string& state,
              : "this node has not yet been admitted by any of the seed_nodes";
 }
 
+NodeStatus AdminService::status_of(const std::vector<ShardSample>& samples) const {
+  const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
+  NodeStatus status = membership_status(*configuration);
+  uint32_t vnodes = 0;
+  for (const ShardSample& sample : samples) {
+    vnodes += sample.stats.vnodes;
+    const ServiceLevel service = sample.stats.service;
+    if (is_waiting_to_serve(service)) status.state = "starting";
+    if (service == ServiceLevel::kQuarantined) status.state = "quarantined";
+    if (service == ServiceLevel::kNoData) status.state = "joining";
+    if (service == ServiceLevel::kClone) status.state = "copy";
+    if (is_waiting_to_serve(service) || has_no_vnodes(service)) status.is_serving = false;
+  }
+  const ShardStats& first = samples.front().stats;
+  if (first.disk.is_stalled()) {
+    status.state = "disk_stalled";
+    status.is_serving = false;
+  }
+  status.is_isolated = status.is_serving && first.is_isolated;
+  if (!status.is_serving) status.reason = not_serving_reason(status.state, *configuration, first);
+  status.num_vnodes = std::max(status.num_vnodes, vnodes);
+  return status;
+}
+
 void AdminService::status(AdminCallback<NodeStatus> done) {
-  collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
-    const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
-    NodeStatus status = status_of(*configuration);
-    uint32_t vnodes = 0;
-    for (const ShardSample& sample : samples) {
-      vnodes += sample.stats.vnodes;
-      const ServiceLevel service = sample.stats.service;
-      if (is_waiting_to_serve(service)) status.state = "starting";
-      if (service == ServiceLevel::kQuarantined) status.state = "quarantined";
-      if (service == ServiceLevel::kNoData) status.state = "joining";
-      if (service == ServiceLevel::kClone) status.state = "copy";
-      if (is_waiting_to_serve(service) || has_no_vnodes(service)) status.is_serving = false;
-    }
-    const ShardStats& first = samples.front().stats;
-    if (first.disk.is_stalled()) {
-      status.state = "disk_stalled";
-      status.is_serving = false;
-    }
-    status.is_isolated = status.is_serving && first.is_isolated;
-    if (!status.is_serving) status.reason = not_serving_reason(status.state, *configuration, first);
-    status.num_vnodes = std::max(status.num_vnodes, vnodes);
-    done(std::move(status));
+  collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
+    done(status_of(samples));
   });
+}
+
+pb::NodeReport AdminService::report_of(const std::vector<ShardSample>& samples) const {
+  const ShardStats& first = samples.front().stats;
+  const uint64_t now_us = steady_us();
+  pb::NodeReport report;
+  report.set_node_id(options_.node_id);
+  report.set_version(process_.version);
+  report.set_uptime_ms((now_us - start_us_) / 1000);
+  const NodeStatus status = status_of(samples);
+  report.set_state(status.state);
+  report.set_is_serving(status.is_serving);
+  report.set_reason(status.reason);
+  for (const Member* member : other_members(*shards_.front()->configuration())) {
+    if (!is_reachable(*member, first)) report.add_unreachable_members(member->node_id);
+  }
+
+  const ShardStats stats = sum_stats(samples);
+  report.set_replication_lag_ms(stats.stable_lag_ms);
+  report.set_catching_up_vnodes(stats.catching_up_vnodes);
+  report.set_corrupt_vnodes(stats.corrupt_vnodes);
+  report.set_scrub_differences(stats.scrub_differences);
+  const StoreStats store = store_->stats();
+  report.set_disk_free_bytes(store.free_bytes);
+  report.set_disk_reserve_bytes(store.reserve_bytes);
+  report.set_disk_pending_ms(first.disk.age_us / 1000);
+
+  const DescriptorShares& limits = process_.descriptors;
+  report.set_open_file_limit(limits.limit);
+  if (limits.is_reduced) report.set_recommended_open_file_limit(limits.recommended_limit);
+  const ShardMetrics metrics = sum_metrics(samples);
+  const auto percent = [&](Protocol protocol, uint32_t limit) {
+    return uint32_t(100 * metrics.connections(protocol).open / std::max(limit, 1u));
+  };
+  report.set_connections_percent(std::max(percent(Protocol::kTcp, limits.tcp_connections),
+                                          percent(Protocol::kHttp, limits.http_connections)));
+  if (metrics.last_unavailable_us() != 0)
+    report.set_ms_since_unavailable((now_us - metrics.last_unavailable_us()) / 1000);
+
+  if (const auto& certificate = shards_.front()->certificate())
+    report.set_certificate_seconds_left(certificate->seconds_left());
+  for (const std::string& name : process_.missing_protections) report.add_missing_protections(name);
+  return report;
+}
+
+void AdminService::report(std::function<void(const pb::NodeReport&)> done) {
+  collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
+    done(report_of(samples));
+  });
+}
+
+void AdminService::health(AdminCallback<ClusterHealth> done) {
+  with_configuration([this, done = std::move(done)](const Configuration& configuration) {
+    const uint64_t start_us = steady_us();
+    for (const Member* member : other_members(configuration)) {
+      if (PeerLink* link = peers_.link(member->address)) link->request_report();
+    }
+    await_reports(start_us, done);
+  });
+}
+
+void AdminService::await_reports(uint64_t start_us, const AdminCallback<ClusterHealth>& done) {
+  ShardLoop& first = *shards_.front();
+  const auto is_awaited = [&](const Member* member) {
+    const PeerLink* link = peers_.link(member->address);
+    return link && link->is_connected() && link->supports_reports() &&
+           !link->report_since(start_us);
+  };
+  if (steady_us() >= start_us + kReportTimeoutUs ||
+      std::ranges::none_of(other_members(*first.configuration()), is_awaited)) {
+    return collector_->gather([this, start_us, done](const std::vector<ShardSample>& samples) {
+      done(health_of(samples, start_us));
+    });
+  }
+  const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kMemberPollInterval);
+  pause->async_wait(
+      [this, pause, start_us, done](boost::system::error_code) { await_reports(start_us, done); });
+}
+
+ClusterHealth AdminService::health_of(const std::vector<ShardSample>& samples,
+                                      uint64_t reports_since_us) const {
+  const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
+  const ShardStats& first = samples.front().stats;
+  HealthInput input{*configuration, report_of(samples), {}, options_.max_clock_drift_ms};
+  input.members[shards_.front()->node()] = {true, input.local, 0};
+  for (const Member* member : other_members(*configuration)) {
+    const PeerLink* link = peers_.link(member->address);
+    if (!link) continue;
+    MemberObservation& seen = input.members[member->node];
+    seen.report = link->report_since(reports_since_us);
+    // Another node may have taken over the member's address.
+    if (seen.report && seen.report->node_id() != member->node_id) seen.report.reset();
+    seen.is_reachable =
+        link->supports_reports() ? seen.report.has_value() : is_reachable(*member, first);
+    const auto peer = first.peers.find(member->node);
+    if (peer != first.peers.end() && peer->second.clock_ahead_ms)
+      seen.clock_offset_ms = -*peer->second.clock_ahead_ms;
+  }
+  return evaluate_health(input);
 }
 
 void AdminService::members(AdminCallback<MembersInfo> done) {
@@ -309,13 +436,12 @@ void AdminService::await_members(uint64_t epoch, uint64_t deadline_us,
   ShardLoop& first = *shards_.front();
   std::map<NodeNumber, PeerStats> peers = first.stats().peers;
   std::vector<std::string> unconfirmed;
-  for (const Member& member : first.configuration()->members) {
-    if (member.node == first.node() || member.status == MemberStatus::kRemoved) continue;
-    if (peers[member.node].epoch < epoch) unconfirmed.push_back(member.node_id);
+  for (const Member* member : other_members(*first.configuration())) {
+    if (peers[member->node].epoch < epoch) unconfirmed.push_back(member->node_id);
   }
   if (unconfirmed.empty() || steady_us() >= deadline_us)
     return done({.unconfirmed_members = unconfirmed});
-  const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kConfirmationPoll);
+  const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kMemberPollInterval);
   pause->async_wait([this, pause, epoch, deadline_us, done](boost::system::error_code) {
     await_members(epoch, deadline_us, done);
   });

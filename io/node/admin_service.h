@@ -13,7 +13,9 @@
 #include "core/cluster/config/configuration.h"
 #include "io/metrics/metrics.h"
 #include "io/net/asio.h"
+#include "io/net/descriptor_shares.h"
 #include "io/net/node_admin.h"
+#include "io/net/steady_time.h"
 
 namespace vordb::io {
 
@@ -21,13 +23,17 @@ class PeerLinkPool;
 class RocksStore;
 class ShardLoop;
 
+// Facts about the process that do not change while it runs.
+struct ProcessInfo {
+  std::string version;
+  std::vector<std::string> missing_protections;  // see NodeStatus
+  DescriptorShares descriptors;
+};
+
 class AdminService final : public NodeAdmin {
  public:
-  AdminService(NodeOptions options, std::vector<std::string> missing_protections,
-               PeerLinkPool& peers)
-      : options_(std::move(options)),
-        missing_protections_(std::move(missing_protections)),
-        peers_(peers) {}
+  AdminService(NodeOptions options, ProcessInfo process, PeerLinkPool& peers)
+      : options_(std::move(options)), process_(std::move(process)), peers_(peers) {}
 
   // Must be called before any request. The shards and the store must outlive all requests.
   void attach(std::vector<ShardLoop*> shards, const RocksStore& store);
@@ -39,7 +45,11 @@ class AdminService final : public NodeAdmin {
   // thread.
   void complete_command(ClusterChangeReply reply);
 
+  // Describes this node for the health check of a peer. Thread-safe.
+  void report(std::function<void(const pb::NodeReport&)> done);
+
   void status(AdminCallback<NodeStatus> done) override;
+  void health(AdminCallback<ClusterHealth> done) override;
   void members(AdminCallback<MembersInfo> done) override;
   void ring(AdminCallback<RingInfo> done) override;
   void handoff_status(AdminCallback<HandoffInfo> done) override;
@@ -61,20 +71,30 @@ class AdminService final : public NodeAdmin {
   // Calls `done` once every member is known to use configuration `epoch` or a later one, or at
   // `deadline_us` with the members that have not confirmed it.
   void await_members(uint64_t epoch, uint64_t deadline_us, const AdminCallback<AdminOutcome>& done);
+  // Calls `done` once the connected members have sent reports since `start_us`, or after a timeout.
+  void await_reports(uint64_t start_us, const AdminCallback<ClusterHealth>& done);
   // Joins via a seed node. Fails early if the seed is unreachable or has an unexpected node ID.
   void join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done);
 
   // Calls `task` on shard 0's thread.
   void with_configuration(std::function<void(const Configuration&)> task);
   const Member* local_member(const Configuration& configuration) const;
-  NodeStats stats();
-  NodeStatus status_of(const Configuration& configuration) const;
+  // The members other than this node.
+  std::vector<const Member*> other_members(const Configuration& configuration) const;
+  // Whether this node is connected to another member and does not suspect it.
+  bool is_reachable(const Member& member, const ShardStats& first_shard) const;
+  NodeStats stats(const std::vector<ShardSample>& samples);
+  NodeStatus membership_status(const Configuration& configuration) const;
+  NodeStatus status_of(const std::vector<ShardSample>& samples) const;
+  pb::NodeReport report_of(const std::vector<ShardSample>& samples) const;
+  ClusterHealth health_of(const std::vector<ShardSample>& samples, uint64_t reports_since_us) const;
   std::string not_serving_reason(const std::string& state, const Configuration& configuration,
                                  const ShardStats& stats) const;
   HandoffInfo handoff_of(const Configuration& configuration) const;
 
   NodeOptions options_;
-  const std::vector<std::string> missing_protections_;
+  const ProcessInfo process_;
+  const uint64_t start_us_ = steady_us();
   PeerLinkPool& peers_;
   std::vector<ShardLoop*> shards_;
   const RocksStore* store_ = nullptr;

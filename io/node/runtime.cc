@@ -62,7 +62,8 @@ struct Runtime::Impl {
         audit(*logger),
         files(options.security, *logger, audit),
         peers(peer_shared),
-        admin_service(options.node, options.missing_protections, peers) {}
+        admin_service(options.node,
+                      {options.version, options.missing_protections, options.descriptors}, peers) {}
 
   // The loops must stop before the shards are destroyed, and the shards must be destroyed before
   // the store.
@@ -147,6 +148,7 @@ void Runtime::Impl::make_shards() {
     contexts.push_back(&shards.back()->loop());
   }
   admin_service.attach(std::move(loops), *store);
+  peer_shared->report_source = [this](auto done) { admin_service.report(std::move(done)); };
   peers.attach(std::move(contexts));
 }
 

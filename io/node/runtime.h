@@ -23,7 +23,8 @@ class logger;
 namespace vordb::io {
 
 struct RuntimeOptions {
-  NodeOptions node;  // includes the number of shards
+  NodeOptions node;     // includes the number of shards
+  std::string version;  // of the binary
   std::string host = "127.0.0.1";
   uint16_t http_port = 4001;
   uint16_t tcp_port = 5001;

@@ -59,7 +59,9 @@ std::string single_batch(NodeNumber to, const google::protobuf::MessageLite& mes
   return header(to, uint32_t(payload.size()), hash) + payload;
 }
 
-std::string empty_batch() { return header(0, 0, XXH3_64bits_withSeed(nullptr, 0, 0)); }
+std::string empty_batch(NodeNumber to) {
+  return header(to, 0, XXH3_64bits_withSeed(nullptr, 0, to));
+}
 
 BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, PeerBatch* batch,
                             size_t* batch_bytes, const char** error) {

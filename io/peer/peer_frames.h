@@ -4,6 +4,9 @@
 // a keepalive ping or its response.
 //
 // The first batch in each direction is the handshake: a PeerHello, and a PeerWelcome in response.
+//
+// From version 2, an empty batch addressed to kReportRequest asks for the peer's NodeReport, which
+// is returned as a batch of one message.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +27,10 @@ inline constexpr size_t kPeerHeaderBytes = 20;
 
 // The range of protocol versions that this binary supports.
 inline constexpr uint32_t kMinPeerVersion = 1;
-inline constexpr uint32_t kMaxPeerVersion = 1;
+inline constexpr uint32_t kMaxPeerVersion = 2;
+inline constexpr uint32_t kReportsPeerVersion = 2;
+
+inline constexpr NodeNumber kReportRequest = UINT32_MAX;  // not a member number
 
 // Appends a length-prefixed message. Returns false and appends nothing if the message is longer
 // than `max_bytes`.
@@ -36,7 +42,7 @@ std::string batch_header(NodeNumber to, const std::vector<std::string>& chunks);
 
 // Returns a complete batch that contains one message.
 std::string single_batch(NodeNumber to, const google::protobuf::MessageLite& message);
-std::string empty_batch();
+std::string empty_batch(NodeNumber to = 0);
 
 struct PeerBatch {
   NodeNumber to = 0;

@@ -20,7 +20,7 @@ namespace {
 // Limits on the data that one write takes from the queue.
 constexpr size_t kWriteBytes = 1u << 20;
 constexpr size_t kWriteChunks = 64;
-// A peer responds only with handshakes and pings, which are small.
+// A peer responds only with handshakes, pings and reports, which are small.
 constexpr size_t kMaxPeerResponseBytes = 64u << 10;
 
 // Returns a random value in [ms / 2, ms], so that nodes that lost the same peer do not retry in
@@ -77,6 +77,19 @@ void PeerLink::ensure_connected(ConnectCallback done) {
     // Skip the backoff, since a caller is waiting for the result.
     if (self->state_ == State::kIdle || self->state_ == State::kBackoff) self->connect();
   });
+}
+
+void PeerLink::request_report() {
+  boost::asio::dispatch(loop_, [self = shared_from_this()] {
+    if (self->state_ != State::kOpen || !self->supports_reports()) return;
+    self->ping_due_ = self->report_due_ = true;
+    self->write();
+  });
+}
+
+std::optional<pb::NodeReport> PeerLink::report_since(uint64_t since_us) const {
+  const std::lock_guard lock(report_mutex_);
+  return report_us_ >= since_us ? std::optional(report_) : std::nullopt;
 }
 
 void PeerLink::reconnect_if_revoked() {
@@ -252,7 +265,7 @@ void PeerLink::on_read(size_t bytes) {
 // Returns false if the payload is invalid. May also fail the connection attempt and return true.
 bool PeerLink::handle_batch(std::string_view payload) {
   last_received_us_ = steady_us();
-  if (state_ == State::kOpen) return payload.empty();
+  if (state_ == State::kOpen) return payload.empty() || store_report(payload);
   std::string_view message;
   pb::PeerWelcome welcome;
   if (!next_message(&payload, &message) ||
@@ -274,6 +287,7 @@ bool PeerLink::handle_batch(std::string_view payload) {
   is_self_ = socket_.is_encrypted() && responder.node_id() == self.node_id &&
              responder.start_id() == self.start_id;
   state_ = State::kOpen;
+  supports_reports_ = welcome.version() >= kReportsPeerVersion;
   is_connected_ = true;
   is_encrypted_ = socket_.is_encrypted();
   if (!is_encrypted()) ++shared_->counters.plaintext_connections;
@@ -287,6 +301,18 @@ bool PeerLink::handle_batch(std::string_view payload) {
   schedule_keepalive();
   write();
   notify_waiters(&peer_hello_, "");
+  return true;
+}
+
+bool PeerLink::store_report(std::string_view payload) {
+  std::string_view message;
+  pb::NodeReport report;
+  if (!supports_reports() || !next_message(&payload, &message) ||
+      !report.ParseFromArray(message.data(), int(message.size())))
+    return false;
+  const std::lock_guard lock(report_mutex_);
+  report_ = std::move(report);
+  report_us_ = last_received_us_;
   return true;
 }
 
@@ -324,7 +350,7 @@ void PeerLink::write() {
     last_used_us_ = steady_us();
   }
   if (std::exchange(ping_due_, false)) {
-    ping_ = empty_batch();
+    ping_ = empty_batch(std::exchange(report_due_, false) ? kReportRequest : 0);
     buffers.emplace_back(boost::asio::buffer(ping_));
   }
   is_writing_ = true;
@@ -405,7 +431,7 @@ void PeerLink::close_socket() {
   socket_.close();
   if (is_connected() && !is_encrypted()) --shared_->counters.plaintext_connections;
   is_connected_ = is_encrypted_ = false;
-  ping_due_ = false;
+  ping_due_ = report_due_ = false;
   if (std::exchange(is_writing_, false)) {
     queued_bytes_ -= writing_bytes_;
     shared_->counters.dropped_unreachable += writing_messages_;

@@ -14,6 +14,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,6 +23,7 @@
 #include "io/net/frame_buffer.h"
 #include "io/net/socket.h"
 #include "io/peer/shared_peer_state.h"
+#include "proto/node_report.pb.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::io {
@@ -50,6 +52,12 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // with null and the reason why the connection failed or was rejected.
   using ConnectCallback = std::function<void(const pb::PeerHello* peer, const std::string& reason)>;
   void ensure_connected(ConnectCallback done);
+  // Whether the peer of the current connection can send reports.
+  bool supports_reports() const { return supports_reports_.load(std::memory_order_relaxed); }
+  // Asks the peer for its report, ahead of the queued messages. Does nothing while disconnected.
+  void request_report();
+  // Returns the last report if it arrived at `since_us` (steady_us()) or later.
+  std::optional<pb::NodeReport> report_since(uint64_t since_us) const;
   // Reconnects if the connection was authenticated with a secret that has been revoked.
   void reconnect_if_revoked();
 
@@ -85,6 +93,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void read();
   void on_read(size_t bytes);
   bool handle_batch(std::string_view payload);
+  bool store_report(std::string_view payload);
   void drop_member_messages();
   void write();
   void on_written(Error error);
@@ -105,6 +114,11 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::atomic<uint64_t> queue_full_drops_{0};
   std::atomic<bool> is_connected_{false};
   std::atomic<bool> is_encrypted_{false};
+  std::atomic<bool> supports_reports_{false};
+
+  mutable std::mutex report_mutex_;
+  pb::NodeReport report_;
+  uint64_t report_us_ = 0;
 
   // Used only on the loop's thread.
   State state_ = State::kIdle;
@@ -130,6 +144,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   uint32_t writing_messages_ = 0;
   bool is_writing_ = false;
   bool ping_due_ = false;
+  bool report_due_ = false;
   FrameBuffer in_;
   uint64_t last_received_us_ = 0;
   uint64_t last_used_us_ = 0;

@@ -8,6 +8,7 @@
 #include <string>
 #include <thread>
 
+#include "io/net/steady_time.h"
 #include "io/testing/peer_fixture.h"
 
 namespace vordb::io::peer_link_test {
@@ -222,6 +223,37 @@ TEST_CASE("peer link: host names are resolved, and messages to invalid addresses
     CHECK(TestReceiver::wait_until(
         [&] { return sending.shared->counters.dropped_unreachable > before; }));
   }
+}
+
+TEST_CASE("peer link: a report is requested only from a peer that supports reports") {
+  TestReceiver receiving;
+  receiving.shared->report_source = [](const auto& done) {
+    pb::NodeReport report;
+    report.set_version("current");
+    done(report);
+  };
+  TestSender sending;
+  PeerLink& link = *sending.links->link(receiving.address());
+  sending.send(receiving.address(), 2, delta_message(1));
+  REQUIRE(receiving.wait_for(1));
+  const uint64_t start_us = steady_us();
+  CHECK(!link.report_since(start_us));
+  link.request_report();
+  REQUIRE(TestReceiver::wait_until([&] { return link.report_since(start_us).has_value(); }));
+  CHECK(link.report_since(start_us).value().version() == "current");
+  CHECK(!link.report_since(steady_us() + 1));
+
+  RawListener old_peer;
+  PeerLink& old_link = *sending.links->link(old_peer.address());
+  old_link.ensure_connected([](const pb::PeerHello*, const std::string&) {});
+  boost::asio::ip::tcp::socket socket = old_peer.accept();
+  read_hello(socket);
+  write_welcome(socket, 1);
+  REQUIRE(TestReceiver::wait_until([&] { return old_link.is_connected(); }));
+  old_link.request_report();
+  std::string ping(kPeerHeaderBytes, '\0');
+  boost::asio::read(socket, boost::asio::buffer(ping));
+  CHECK(ping == empty_batch());
 }
 
 }  // namespace vordb::io::peer_link_test

@@ -16,6 +16,7 @@
 #include "io/net/socket.h"
 #include "io/net/steady_time.h"
 #include "io/peer/peer_frames.h"
+#include "proto/node_report.pb.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::io {
@@ -185,6 +186,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       }
       if (!handshake_done_) {
         handle_hello(batch.payload);
+      } else if (batch.payload.empty() && batch.to == kReportRequest) {
+        send_report();
       } else if (batch.payload.empty()) {
         if (out_.empty()) respond(empty_batch());  // one queued reply serves all pings
       } else {
@@ -237,6 +240,20 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
           peer_name(hello));
     }
     respond(single_batch(0, welcome));
+  }
+
+  // Requests that arrive while a report is being prepared or is queued share that report.
+  void send_report() {
+    const auto& source = receiver_->shared->report_source;
+    if (!source || out_.size() > kPeerHeaderBytes || std::exchange(preparing_report_, true)) return;
+    source([weak = weak_from_this(), &loop = receiver_->loop](const pb::NodeReport& report) {
+      boost::asio::post(loop, [weak, batch = single_batch(0, report)] {
+        const auto self = weak.lock();
+        if (!self || self->closed_) return;
+        self->preparing_report_ = false;
+        self->respond(batch);
+      });
+    });
   }
 
   void deliver(const PeerBatch& batch) {
@@ -298,6 +315,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   uint64_t last_received_us_;
   bool handshake_done_ = false;
   bool write_active_ = false;
+  bool preparing_report_ = false;
   bool closing_ = false;  // rejected; further input is discarded
   bool counted_plain_ = false;
   bool closed_ = false;

@@ -119,13 +119,13 @@ TEST_CASE("peer receiver: an unsupported version is rejected with the supported 
   client.send(hello_batch(7, 9));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 0);
-  CHECK(welcome.reject_reason() == "supported protocol versions are 1 to 1");
+  CHECK(welcome.reject_reason() == "supported protocol versions are 1 to 2");
   CHECK(client.read_to_end() == "");
   CHECK(side.shared->counters.connections_rejected == 1);
   // A newer node that still supports this version is accepted.
   RawClient newer(side.port);
   newer.send(hello_batch(1, 5));
-  CHECK(read_single<pb::PeerWelcome>(newer).version() == 1);
+  CHECK(read_single<pb::PeerWelcome>(newer).version() == kMaxPeerVersion);
 }
 
 TEST_CASE("peer receiver: a silent connection is closed") {

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -19,8 +20,9 @@ class logger;
 }
 
 namespace vordb::pb {
+class NodeReport;
 class PeerHello;
-}
+}  // namespace vordb::pb
 
 namespace vordb::io {
 
@@ -85,6 +87,9 @@ class SharedPeerState {
   PeerSecurity security;
   Resolver resolver = resolve_host;  // tests replace it before the first link is created
   LogThrottle rejection_throttle;
+  // Produces this node's report for a peer. Must be set before connections are accepted. It is
+  // called on any thread, and calls its argument once, on any thread.
+  std::function<void(std::function<void(const pb::NodeReport&)>)> report_source;
 
   PeerIdentity identity() const {
     const std::lock_guard<std::mutex> lock(mutex_);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -22,6 +23,7 @@
 #include "io/rocks/rocks_options.h"
 #include "io/rocks/space_guard.h"
 #include "io/rocks/space_reclaimer.h"
+#include "io/rocks/sync_monitor.h"
 #include "rocksdb/db.h"
 #include "rocksdb/env.h"
 #include "rocksdb/listener.h"
@@ -72,6 +74,13 @@ bool is_store_locked(const std::string& directory) {
   return false;
 }
 
+// The free space that an unprivileged user can allocate on the device of `directory`.
+std::optional<uint64_t> available_bytes(const std::string& directory) {
+  struct statvfs stats;
+  if (::statvfs(directory.c_str(), &stats) != 0) return std::nullopt;
+  return uint64_t(stats.f_bavail) * stats.f_frsize;
+}
+
 }  // namespace
 
 absl::Status to_absl(const rocksdb::Status& status, Family family) {
@@ -111,7 +120,8 @@ RocksStore::RocksStore(RocksStoreOptions options, FatalErrorHandler on_fatal_err
           (options_.env ? options_.env : rocksdb::Env::Default())->GetFileSystem(),
           options_.directory, (options_.min_free_mb << 20) / 4)),
       env_(rocksdb::NewCompositeEnv(space_guard_)),
-      monitor_(std::make_shared<CompactionMonitor>()) {}
+      monitor_(std::make_shared<CompactionMonitor>()),
+      sync_monitor_(std::make_shared<SyncMonitor>()) {}
 
 RocksStore::~RocksStore() {
   const DiskWatchdog::Operation closing = watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
@@ -135,7 +145,12 @@ uint16_t RocksStore::column_families() const { return uint16_t(families_->size()
 bool RocksStore::has_corruption() { return families_->has_corruption(); }
 
 StoreStats RocksStore::stats() const {
-  return {monitor_->stalled_us(), monitor_->debt_bytes(), space_guard_->aborted_compactions()};
+  return {monitor_->stalled_us(),
+          monitor_->debt_bytes(),
+          space_guard_->aborted_compactions(),
+          available_bytes(options_.directory).value_or(0),
+          options_.min_free_mb << 20,
+          sync_monitor_->durations()};
 }
 
 absl::Status RocksStore::open_database() {
@@ -206,8 +221,11 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   const auto listener = std::make_shared<CorruptionListener>(kDataFamilyPrefix);
   rocksdb::DBOptions database = database_options(options_);
   database.env = env_.get();
-  database.listeners = {listener, watchdog_.new_progress_listener(), space_guard_->new_listener(),
+  database.listeners = {listener,
+                        watchdog_.new_progress_listener(),
+                        space_guard_->new_listener(),
                         monitor_,
+                        sync_monitor_,
                         std::make_shared<WalFailureListener>(has_committed_, on_fatal_error_)};
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
@@ -299,13 +317,11 @@ FreeSpace RocksStore::free_space() {
   }
   space_checked_us_.store(now_us, std::memory_order_relaxed);
   bytes_since_space_check_.store(0, std::memory_order_relaxed);
-  struct statvfs stats;
-  // If statvfs() fails, the file system is treated as full.
-  const bool has_stats = ::statvfs(options_.directory.c_str(), &stats) == 0;
-  const uint64_t free = has_stats ? uint64_t(stats.f_bavail) * stats.f_frsize : 0;
-  const FreeSpace space = has_stats && free >= reserve       ? FreeSpace::kEnough
-                          : has_stats && free >= reserve / 2 ? FreeSpace::kLow
-                                                             : FreeSpace::kCritical;
+  // If the free space is unknown, the file system is treated as full.
+  const std::optional<uint64_t> free = available_bytes(options_.directory);
+  const FreeSpace space = free >= reserve       ? FreeSpace::kEnough
+                          : free >= reserve / 2 ? FreeSpace::kLow
+                                                : FreeSpace::kCritical;
   free_space_.store(space, std::memory_order_relaxed);
   return space;
 }

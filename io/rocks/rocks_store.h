@@ -38,6 +38,7 @@ class ReadPool;
 class RocksFamilySet;
 class SpaceGuard;
 class SpaceReclaimer;
+class SyncMonitor;
 
 struct RocksStoreOptions {
   std::string directory;          // created if missing
@@ -129,6 +130,7 @@ class RocksStore {
   const std::shared_ptr<SpaceGuard> space_guard_;
   const std::unique_ptr<rocksdb::Env> env_;  // with space_guard_ as its file system
   const std::shared_ptr<CompactionMonitor> monitor_;
+  const std::shared_ptr<SyncMonitor> sync_monitor_;
   std::unique_ptr<rocksdb::DB> db_;
   std::unique_ptr<RocksFamilySet> families_;
   std::atomic<uint64_t> space_checked_us_{0};

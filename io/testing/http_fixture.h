@@ -37,6 +37,7 @@ class FakeNodeAdmin : public NodeAdmin {
     member.features = {"short-replicas"};
     done({{member}});
   }
+  void health(AdminCallback<ClusterHealth> done) override { done({}); }
   void ring(AdminCallback<RingInfo> done) override {
     done({4, 2, {"short-replicas"}, {{4, {"node1"}, {}}, {4, {"node1"}, {"node2"}}}});
   }

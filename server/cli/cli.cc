@@ -214,6 +214,7 @@ void declare_commands(CLI::App& app, Cli& cli) {
   declare_data_commands(app, cli);
   declare_bucket_commands(app, cli);
   declare_cluster_commands(app, cli);
+  declare_check_command(app, cli);
   declare_user_commands(app, cli);
   declare_security_commands(app, cli);
   declare_dump_command(app, cli);

@@ -29,10 +29,12 @@ enum CliExit : int {
   kCliOk = 0,
   kCliNotFound = 1,     // not found, or `contains` is false
   kCliDamaged = 1,      // dump and load: the dump is invalid, or a file cannot be written
+  kCliWarning = 1,      // check: the cluster needs attention
   kCliUsage = 2,        // invalid arguments
   kCliRejected = 3,     // rejected by the node: nothing was applied
   kCliUnknown = 4,      // unknown outcome: it may have been applied, or may still be
   kCliUnreachable = 5,  // connection failed: nothing was sent
+  kCliCritical = 6,     // check: requests are failing
 };
 
 // The timeout for cluster configuration changes, to which a node responds within 40 s.
@@ -80,6 +82,7 @@ void declare_commands(CLI::App& app, Cli& cli);
 void declare_data_commands(CLI::App& app, Cli& cli);
 void declare_bucket_commands(CLI::App& app, Cli& cli);
 void declare_cluster_commands(CLI::App& app, Cli& cli);
+void declare_check_command(CLI::App& app, Cli& cli);
 void declare_user_commands(CLI::App& app, Cli& cli);
 void declare_security_commands(CLI::App& app, Cli& cli);
 void declare_dump_command(CLI::App& app, Cli& cli);

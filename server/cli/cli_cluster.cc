@@ -376,7 +376,7 @@ void declare_cluster_operations(CLI::App& app, Cli& cli) {
 }  // namespace
 
 int cli_http_call(Cli& cli, const std::string& method, const std::string& target,
-                  const std::string& body, int timeout_ms, Json* json) {
+                  const std::string& body, int timeout_ms, Json* json, std::string* no_response) {
   if (const int status = prepare_connection(cli); status != kCliOk) return status;
   const absl::StatusOr<io::HttpClientResponse> response =
       io::http_call(cli.host, cli.http_port, method, target, body, timeout_ms, *cli.client);
@@ -384,6 +384,10 @@ int cli_http_call(Cli& cli, const std::string& method, const std::string& target
     return report_tls_error(cli, response.status());
   if (absl::IsPermissionDenied(response.status()))
     return report_secret_not_sent(cli, response.status());
+  if (!response.ok() && no_response) {
+    *no_response = std::string(response.status().message());
+    return kCliUnreachable;
+  }
   if (!response.ok()) {
     const bool sent =
         absl::IsDeadlineExceeded(response.status()) || absl::IsAborted(response.status());

@@ -36,8 +36,10 @@ inline int print_json(Cli& cli, const Json& json) {
 Json bucket_json(const pb::BucketConfig& config);
 
 // Sends one HTTP request. Returns kCliOk with the response in `json`, or prints the error and
-// returns its exit status.
+// returns its exit status. If `no_response` is given and the node does not respond, the error is
+// stored there instead of being printed.
 int cli_http_call(Cli& cli, const std::string& method, const std::string& target,
-                  const std::string& body, int timeout_ms, Json* json);
+                  const std::string& body, int timeout_ms, Json* json,
+                  std::string* no_response = nullptr);
 
 }  // namespace vordb::server

@@ -86,6 +86,7 @@ const std::map<std::string, CommandPermission> kCommands = {
     {"bucket show", {"any", " b"}},
     {"bucket list", {"", ""}},
     {"status", {"monitor", ""}},
+    {"check", {"monitor", ""}},
     {"ring", {"monitor", ""}},
     {"handoff", {"monitor", ""}},
     {"repair", {"monitor", ""}},

@@ -1,0 +1,1173 @@
+openapi: 3.0.3
+info:
+  title: VorDB HTTP API
+  version: 0.1.0
+  description: |
+    Any node accepts requests for any key. Request bodies are JSON objects, and unknown fields and query parameters
+    are rejected. Responses may gain fields in later versions. The reference in docs/reference/http-api.md has details.
+  license: { name: MIT }
+servers:
+  - url: /
+security:
+  - basic: []
+  - {}
+
+paths:
+  /kv/{key}:
+    parameters:
+      - $ref: "#/components/parameters/key"
+    get:
+      operationId: getRegister
+      tags: [registers]
+      summary: Read a register
+      parameters:
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/context"
+      responses:
+        "200": { $ref: "#/components/responses/Register" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        default: { $ref: "#/components/responses/Error" }
+    put:
+      operationId: putRegister
+      tags: [registers]
+      summary: Write a register
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expiresAt"
+      requestBody: { $ref: "#/components/requestBodies/Value" }
+      responses:
+        "200": { $ref: "#/components/responses/Written" }
+        default: { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: deleteRegister
+      tags: [registers]
+      summary: Delete a register
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+      responses:
+        "200": { $ref: "#/components/responses/Deleted" }
+        default: { $ref: "#/components/responses/Error" }
+  /set/{key}:
+    parameters:
+      - $ref: "#/components/parameters/key"
+    get:
+      operationId: getSet
+      tags: [sets]
+      summary: Read a set, or one page of it
+      parameters:
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/elementLimit"
+        - $ref: "#/components/parameters/afterElement"
+      responses:
+        "200": { $ref: "#/components/responses/Set" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        default: { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: deleteSet
+      tags: [sets]
+      summary: Delete a set
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+      responses:
+        "200": { $ref: "#/components/responses/Deleted" }
+        default: { $ref: "#/components/responses/Error" }
+  /set/{key}/add:
+    parameters:
+      - $ref: "#/components/parameters/key"
+    post:
+      operationId: addElements
+      tags: [sets]
+      summary: Add elements to a set
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expiresAt"
+      requestBody: { $ref: "#/components/requestBodies/Elements" }
+      responses:
+        "200": { $ref: "#/components/responses/Updated" }
+        default: { $ref: "#/components/responses/Error" }
+  /set/{key}/remove:
+    parameters:
+      - $ref: "#/components/parameters/key"
+    post:
+      operationId: removeElements
+      tags: [sets]
+      summary: Remove elements from a set
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+      requestBody: { $ref: "#/components/requestBodies/Elements" }
+      responses:
+        "200": { $ref: "#/components/responses/Updated" }
+        default: { $ref: "#/components/responses/Error" }
+  /set/{key}/contains:
+    parameters:
+      - $ref: "#/components/parameters/key"
+    get:
+      operationId: containsElement
+      tags: [sets]
+      summary: Test whether a set contains an element
+      parameters:
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/element"
+      responses:
+        "200": { $ref: "#/components/responses/Contains" }
+        default: { $ref: "#/components/responses/Error" }
+  /counter/{key}:
+    parameters:
+      - $ref: "#/components/parameters/key"
+    get:
+      operationId: getCounter
+      tags: [counters]
+      summary: Read a counter
+      parameters:
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/context"
+      responses:
+        "200": { $ref: "#/components/responses/Counter" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        default: { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: deleteCounter
+      tags: [counters]
+      summary: Delete a counter
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+      responses:
+        "200": { $ref: "#/components/responses/Deleted" }
+        default: { $ref: "#/components/responses/Error" }
+  /counter/{key}/increment:
+    parameters:
+      - $ref: "#/components/parameters/key"
+    post:
+      operationId: incrementCounter
+      tags: [counters]
+      summary: Increment a counter
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expiresAt"
+      requestBody: { $ref: "#/components/requestBodies/Amount" }
+      responses:
+        "200": { $ref: "#/components/responses/Updated" }
+        default: { $ref: "#/components/responses/Error" }
+  /counter/{key}/decrement:
+    parameters:
+      - $ref: "#/components/parameters/key"
+    post:
+      operationId: decrementCounter
+      tags: [counters]
+      summary: Decrement a counter
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expiresAt"
+      requestBody: { $ref: "#/components/requestBodies/Amount" }
+      responses:
+        "200": { $ref: "#/components/responses/Updated" }
+        default: { $ref: "#/components/responses/Error" }
+  /bucket/{bucket}:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+    get:
+      operationId: listKeys
+      tags: [keys]
+      summary: List one page of the keys of a bucket, in no particular order
+      parameters:
+        - $ref: "#/components/parameters/keyLimit"
+        - $ref: "#/components/parameters/afterKey"
+      responses:
+        "200": { $ref: "#/components/responses/Keys" }
+        default: { $ref: "#/components/responses/Error" }
+  /bucket/{bucket}/{key}:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+    get:
+      operationId: getKey
+      tags: [keys]
+      summary: Read a key according to the type of its bucket
+      parameters:
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/elementLimit"
+        - $ref: "#/components/parameters/afterElement"
+      responses:
+        "200": { $ref: "#/components/responses/AnyValue" }
+        "404": { $ref: "#/components/responses/NotFound" }
+        default: { $ref: "#/components/responses/Error" }
+    put:
+      operationId: putRegisterInBucket
+      tags: [keys]
+      summary: Write a register
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expiresAt"
+      requestBody: { $ref: "#/components/requestBodies/Value" }
+      responses:
+        "200": { $ref: "#/components/responses/Written" }
+        default: { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: deleteKey
+      tags: [keys]
+      summary: Delete a key of any type
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+      responses:
+        "200": { $ref: "#/components/responses/Deleted" }
+        default: { $ref: "#/components/responses/Error" }
+  /bucket/{bucket}/{key}/add:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+    post:
+      operationId: addElementsInBucket
+      tags: [keys]
+      summary: Add elements to a set
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expiresAt"
+      requestBody: { $ref: "#/components/requestBodies/Elements" }
+      responses:
+        "200": { $ref: "#/components/responses/Updated" }
+        default: { $ref: "#/components/responses/Error" }
+  /bucket/{bucket}/{key}/remove:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+    post:
+      operationId: removeElementsInBucket
+      tags: [keys]
+      summary: Remove elements from a set
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+      requestBody: { $ref: "#/components/requestBodies/Elements" }
+      responses:
+        "200": { $ref: "#/components/responses/Updated" }
+        default: { $ref: "#/components/responses/Error" }
+  /bucket/{bucket}/{key}/contains:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+    get:
+      operationId: containsElementInBucket
+      tags: [keys]
+      summary: Test whether a set contains an element
+      parameters:
+        - $ref: "#/components/parameters/r"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/element"
+      responses:
+        "200": { $ref: "#/components/responses/Contains" }
+        default: { $ref: "#/components/responses/Error" }
+  /bucket/{bucket}/{key}/increment:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+    post:
+      operationId: incrementCounterInBucket
+      tags: [keys]
+      summary: Increment a counter
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expiresAt"
+      requestBody: { $ref: "#/components/requestBodies/Amount" }
+      responses:
+        "200": { $ref: "#/components/responses/Updated" }
+        default: { $ref: "#/components/responses/Error" }
+  /bucket/{bucket}/{key}/decrement:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+      - $ref: "#/components/parameters/key"
+    post:
+      operationId: decrementCounterInBucket
+      tags: [keys]
+      summary: Decrement a counter
+      parameters:
+        - $ref: "#/components/parameters/w"
+        - $ref: "#/components/parameters/context"
+        - $ref: "#/components/parameters/idempotencyKey"
+        - $ref: "#/components/parameters/expiresAt"
+      requestBody: { $ref: "#/components/requestBodies/Amount" }
+      responses:
+        "200": { $ref: "#/components/responses/Updated" }
+        default: { $ref: "#/components/responses/Error" }
+  /buckets:
+    get:
+      operationId: listBuckets
+      tags: [buckets]
+      summary: List the buckets that are visible to the user
+      responses:
+        "200": { $ref: "#/components/responses/Buckets" }
+        default: { $ref: "#/components/responses/Error" }
+    post:
+      operationId: createBucket
+      tags: [buckets]
+      summary: Create a bucket
+      requestBody: { $ref: "#/components/requestBodies/NewBucket" }
+      responses:
+        "201": { $ref: "#/components/responses/BucketCreated" }
+        default: { $ref: "#/components/responses/Error" }
+  /buckets/{bucket}:
+    parameters:
+      - $ref: "#/components/parameters/bucket"
+    get:
+      operationId: getBucket
+      tags: [buckets]
+      summary: Read the settings of a bucket
+      responses:
+        "200": { $ref: "#/components/responses/Bucket" }
+        default: { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: deleteBucket
+      tags: [buckets]
+      summary: Delete a bucket and its keys
+      responses:
+        "200": { $ref: "#/components/responses/BucketDeleted" }
+        default: { $ref: "#/components/responses/Error" }
+  /healthz:
+    get:
+      operationId: getLiveness
+      tags: [monitoring]
+      summary: Check that the process responds
+      security: []
+      responses:
+        "200": { $ref: "#/components/responses/Alive" }
+        default: { $ref: "#/components/responses/Error" }
+  /readyz:
+    get:
+      operationId: getReadiness
+      tags: [monitoring]
+      summary: Check that the node serves requests
+      security: []
+      responses:
+        "200": { $ref: "#/components/responses/Readiness" }
+        "503": { $ref: "#/components/responses/Readiness" }
+        default: { $ref: "#/components/responses/Error" }
+  /status:
+    get:
+      operationId: getStatus
+      tags: [monitoring]
+      summary: Read the status of the node
+      responses:
+        "200": { $ref: "#/components/responses/Status" }
+        default: { $ref: "#/components/responses/Error" }
+  /metrics:
+    get:
+      operationId: getMetrics
+      tags: [monitoring]
+      summary: Read the Prometheus metrics
+      responses:
+        "200": { $ref: "#/components/responses/Metrics" }
+        default: { $ref: "#/components/responses/Error" }
+  /console:
+    get:
+      operationId: getConsole
+      tags: [monitoring]
+      summary: Open the web console
+      responses:
+        "200": { $ref: "#/components/responses/Console" }
+        default: { $ref: "#/components/responses/Error" }
+  /openapi.yaml:
+    get:
+      operationId: getOpenApi
+      tags: [monitoring]
+      summary: Read this document
+      responses:
+        "200": { $ref: "#/components/responses/OpenApi" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/health:
+    get:
+      operationId: getHealth
+      tags: [cluster]
+      summary: Check the health of all members
+      responses:
+        "200": { $ref: "#/components/responses/Health" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/members:
+    get:
+      operationId: getMembers
+      tags: [cluster]
+      summary: List the members
+      responses:
+        "200": { $ref: "#/components/responses/Members" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/ring:
+    get:
+      operationId: getRing
+      tags: [cluster]
+      summary: List the owners of each partition
+      responses:
+        "200": { $ref: "#/components/responses/Ring" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/handoff:
+    get:
+      operationId: getHandoff
+      tags: [cluster]
+      summary: Read the progress of partition transfers
+      responses:
+        "200": { $ref: "#/components/responses/Handoff" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/repair:
+    get:
+      operationId: getRepair
+      tags: [cluster]
+      summary: Read the replication and scrub statistics of the node
+      responses:
+        "200": { $ref: "#/components/responses/Repair" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/plan:
+    post:
+      operationId: planChange
+      tags: [cluster]
+      summary: Preview a membership change
+      requestBody: { $ref: "#/components/requestBodies/Plan" }
+      responses:
+        "200": { $ref: "#/components/responses/Plan" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/join:
+    post:
+      operationId: joinCluster
+      tags: [cluster]
+      summary: Join this node, which must be empty, to a cluster
+      requestBody: { $ref: "#/components/requestBodies/Join" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/leave:
+    post:
+      operationId: leaveCluster
+      tags: [cluster]
+      summary: Hand off the data of a member and remove it
+      requestBody: { $ref: "#/components/requestBodies/Leave" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/down:
+    post:
+      operationId: markMemberDown
+      tags: [cluster]
+      summary: Mark a member as down
+      requestBody: { $ref: "#/components/requestBodies/Member" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/remove:
+    post:
+      operationId: removeMember
+      tags: [cluster]
+      summary: Remove a member whose disk is lost
+      requestBody: { $ref: "#/components/requestBodies/Member" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/replace:
+    post:
+      operationId: replaceMember
+      tags: [cluster]
+      summary: Remove a member whose disk is lost, if others can take over its replicas
+      requestBody: { $ref: "#/components/requestBodies/Member" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/force:
+    post:
+      operationId: forceCluster
+      tags: [cluster]
+      summary: Turn this node into a single-node cluster, losing the data of the others
+      requestBody: { $ref: "#/components/requestBodies/Force" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/full-sync:
+    post:
+      operationId: startScrub
+      tags: [cluster]
+      summary: Start anti-entropy and a scrub of the partitions of this node
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/users:
+    get:
+      operationId: listUsers
+      tags: [users]
+      summary: List the users
+      responses:
+        "200": { $ref: "#/components/responses/Users" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/users/create:
+    post:
+      operationId: createUser
+      tags: [users]
+      summary: Create a user
+      requestBody: { $ref: "#/components/requestBodies/NewUser" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/users/grant:
+    post:
+      operationId: grantPermissions
+      tags: [users]
+      summary: Add permissions to a user
+      requestBody: { $ref: "#/components/requestBodies/Grants" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/users/revoke:
+    post:
+      operationId: revokePermissions
+      tags: [users]
+      summary: Remove permissions from a user
+      requestBody: { $ref: "#/components/requestBodies/Grants" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/users/rotate:
+    post:
+      operationId: addSecret
+      tags: [users]
+      summary: Add a second secret to a user
+      requestBody: { $ref: "#/components/requestBodies/Secret" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/users/finish-rotation:
+    post:
+      operationId: finishRotation
+      tags: [users]
+      summary: Revoke the older secret of a user
+      requestBody: { $ref: "#/components/requestBodies/UserName" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/users/delete:
+    post:
+      operationId: deleteUser
+      tags: [users]
+      summary: Delete a user
+      requestBody: { $ref: "#/components/requestBodies/UserName" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+
+components:
+  securitySchemes:
+    basic: { type: http, scheme: basic, description: Required if the node has an admin_secret_file. }
+
+  parameters:
+    bucket:
+      name: bucket
+      in: path
+      required: true
+      description: The name of the bucket, up to 64 bytes.
+      schema: { type: string, minLength: 1, maxLength: 64 }
+    key:
+      name: key
+      in: path
+      required: true
+      description: Up to 65,535 bytes of UTF-8.
+      schema: { type: string, minLength: 1 }
+    w:
+      name: w
+      in: query
+      description: Overrides the write quorum of the bucket.
+      schema: { type: integer, minimum: 1, maximum: 9 }
+    r:
+      name: r
+      in: query
+      description: Overrides the read quorum of the bucket.
+      schema: { type: integer, minimum: 1, maximum: 9 }
+    expiresAt:
+      name: expires_at
+      in: query
+      description: In a bucket with a TTL, the expiration time in milliseconds since the Unix epoch.
+      schema: { type: integer, format: int64 }
+    element:
+      name: element
+      in: query
+      required: true
+      description: The element to test for.
+      schema: { type: string }
+    elementLimit:
+      name: limit
+      in: query
+      description: For sets, the page size. By default, the whole set is returned.
+      schema: { type: integer, minimum: 1 }
+    afterElement:
+      name: after
+      in: query
+      description: For sets, the field next of the previous page.
+      schema: { type: string }
+    keyLimit:
+      name: limit
+      in: query
+      description: The page size.
+      schema: { type: integer, minimum: 1, maximum: 10000, default: 1000 }
+    afterKey:
+      name: after
+      in: query
+      description: The field next of the previous page.
+      schema: { type: string }
+    context:
+      name: X-Vordb-Context
+      in: header
+      description: The causal context from an earlier response for the same key.
+      schema: { type: string, maxLength: 4096 }
+    idempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: Makes a retry of this write take effect at most once.
+      schema: { type: string, minLength: 1, maxLength: 64 }
+
+  requestBodies:
+    Value:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/ValueBody" } } }
+    Elements:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/ElementsBody" } } }
+    Amount:
+      content: { application/json: { schema: { $ref: "#/components/schemas/AmountBody" } } }
+    NewBucket:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/NewBucketBody" } } }
+    Plan:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/PlanBody" } } }
+    Join:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/JoinBody" } } }
+    Leave:
+      content: { application/json: { schema: { $ref: "#/components/schemas/LeaveBody" } } }
+    Member:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/MemberBody" } } }
+    Force:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/ForceBody" } } }
+    NewUser:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/NewUserBody" } } }
+    Grants:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/GrantsBody" } } }
+    Secret:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/SecretBody" } } }
+    UserName:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/UserNameBody" } } }
+
+  headers:
+    context: { description: The causal context of the key., schema: { type: string } }
+    expiresAt:
+      description: In a bucket with a TTL, the expiration time in milliseconds since the Unix epoch.
+      schema: { type: integer, format: int64 }
+
+  responses:
+    Error:
+      description: The request failed. A 4xx status means that it had no effect.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
+    NotFound:
+      description: The key is absent, deleted or expired, or the bucket does not exist.
+      headers:
+        X-Vordb-Context: { $ref: "#/components/headers/context" }
+      content:
+        application/json:
+          schema:
+            oneOf:
+              - $ref: "#/components/schemas/MissingKey"
+              - $ref: "#/components/schemas/Error"
+    Register:
+      description: The value of the register.
+      headers:
+        X-Vordb-Context: { $ref: "#/components/headers/context" }
+        X-Vordb-Expires-At: { $ref: "#/components/headers/expiresAt" }
+      content: { application/json: { schema: { $ref: "#/components/schemas/Register" } } }
+    Set:
+      description: The elements, in byte order.
+      headers:
+        X-Vordb-Context: { $ref: "#/components/headers/context" }
+        X-Vordb-Expires-At: { $ref: "#/components/headers/expiresAt" }
+      content: { application/json: { schema: { $ref: "#/components/schemas/Set" } } }
+    Counter:
+      description: The value of the counter.
+      headers:
+        X-Vordb-Context: { $ref: "#/components/headers/context" }
+        X-Vordb-Expires-At: { $ref: "#/components/headers/expiresAt" }
+      content: { application/json: { schema: { $ref: "#/components/schemas/Counter" } } }
+    AnyValue:
+      description: The register, set or counter.
+      headers:
+        X-Vordb-Context: { $ref: "#/components/headers/context" }
+        X-Vordb-Expires-At: { $ref: "#/components/headers/expiresAt" }
+      content:
+        application/json:
+          schema:
+            oneOf:
+              - $ref: "#/components/schemas/Register"
+              - $ref: "#/components/schemas/Set"
+              - $ref: "#/components/schemas/Counter"
+    Contains:
+      description: The result, which is false if the set is absent.
+      headers:
+        X-Vordb-Context: { $ref: "#/components/headers/context" }
+      content: { application/json: { schema: { $ref: "#/components/schemas/Contains" } } }
+    Written:
+      description: The write quorum has stored the value.
+      headers:
+        X-Vordb-Context: { $ref: "#/components/headers/context" }
+      content: { application/json: { schema: { $ref: "#/components/schemas/Written" } } }
+    Deleted:
+      description: The write quorum has stored the deletion.
+      headers:
+        X-Vordb-Context: { $ref: "#/components/headers/context" }
+      content: { application/json: { schema: { $ref: "#/components/schemas/Deleted" } } }
+    Updated:
+      description: The write quorum has stored the update.
+      headers:
+        X-Vordb-Context: { $ref: "#/components/headers/context" }
+      content: { application/json: { schema: { $ref: "#/components/schemas/Updated" } } }
+    Keys:
+      description: One page of keys.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Keys" } } }
+    Buckets:
+      description: The buckets, sorted by name.
+      content: { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Bucket" } } } }
+    Bucket:
+      description: The settings.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Bucket" } } }
+    BucketCreated:
+      description: The bucket was created.
+      content: { application/json: { schema: { $ref: "#/components/schemas/BucketCreated" } } }
+    BucketDeleted:
+      description: The bucket was deleted.
+      content: { application/json: { schema: { $ref: "#/components/schemas/BucketDeleted" } } }
+    Alive:
+      description: The process responds.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Alive" } } }
+    Readiness:
+      description: The status is 503 if the node does not serve requests.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Readiness" } } }
+    Status:
+      description: The status.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Status" } } }
+    Health:
+      description: The result of the health checks.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Health" } } }
+    Members:
+      description: The members, as this node sees them.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Members" } } }
+    Ring:
+      description: The arrays are indexed by partition.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Ring" } } }
+    Handoff:
+      description: The transfers in progress.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Handoff" } } }
+    Repair:
+      description: The statistics.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Repair" } } }
+    Plan:
+      description: The predicted effect.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Plan" } } }
+    Done:
+      description: The command succeeded.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Done" } } }
+    Users:
+      description: The users, without the built-in user admin.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Users" } } }
+    Metrics:
+      description: The Prometheus text format.
+      content: { text/plain: { schema: { type: string } } }
+    Console:
+      description: An HTML page.
+      content: { text/html: { schema: { type: string } } }
+    OpenApi:
+      description: This document.
+      content: { application/yaml: { schema: { type: string } } }
+
+  schemas:
+    NodeState:
+      type: string
+      enum: [running, leaving, starting, founding, joining, left, quarantined, disk_stalled, copy]
+    Severity: { type: string, enum: [ok, warning, critical] }
+    ValueBody:
+      type: object
+      properties:
+        value: { type: string, description: "Required unless value_base64 is given." }
+        value_base64: { type: string, description: "For binary data." }
+        context: { type: string, description: "An alternative to the header X-Vordb-Context." }
+    ElementsBody:
+      type: object
+      properties:
+        element: { type: string, description: "Required unless elements is given." }
+        elements: { type: array, items: { type: string }, minItems: 1, maxItems: 1000 }
+    AmountBody:
+      type: object
+      properties:
+        amount: { type: integer, format: int64, minimum: 1, default: 1 }
+    NewBucketBody:
+      type: object
+      required: [name]
+      properties:
+        name: { type: string, minLength: 1, maxLength: 64 }
+        type: { type: string, enum: [lww, orswot, pn_counter], default: lww }
+        ttl_seconds: { type: integer, format: int64, minimum: 0, maximum: 3153600000 }
+        replication_n: { type: integer, minimum: 0, maximum: 9 }
+        write_quorum: { type: integer, minimum: 0, maximum: 9 }
+        read_quorum: { type: integer, minimum: 0, maximum: 9 }
+        consistency: { type: string, enum: [eventual, session, consistent, paranoid] }
+    PlanBody:
+      type: object
+      required: [change, node_id]
+      properties:
+        change: { type: string, enum: [join, leave, remove, replace] }
+        node_id: { type: string }
+        zone: { type: string }
+    JoinBody:
+      type: object
+      required: [seed_node]
+      properties:
+        seed_node: { type: string, description: "The cluster address of a member: host:port or name@host[:port]." }
+    LeaveBody:
+      type: object
+      properties:
+        node_id: { type: string, description: "The default is the node that receives the request." }
+    MemberBody:
+      type: object
+      required: [node_id]
+      properties:
+        node_id: { type: string }
+        accept_loss: { type: boolean, description: "Proceed even if acknowledged writes may be lost." }
+    ForceBody:
+      type: object
+      required: [accept_loss]
+      properties:
+        accept_loss: { type: boolean, description: "Must be true." }
+        node_id: { type: string }
+    NewUserBody:
+      type: object
+      required: [name]
+      properties:
+        name: { type: string }
+        secret_sha256: { type: string, pattern: "^[0-9a-fA-F]{64}$" }
+        grants: { type: array, items: { type: string } }
+    GrantsBody:
+      type: object
+      required: [name, grants]
+      properties:
+        name: { type: string }
+        grants: { type: array, items: { type: string }, example: ["read,write:cart*", monitor] }
+    SecretBody:
+      type: object
+      required: [name, secret_sha256]
+      properties:
+        name: { type: string }
+        secret_sha256: { type: string, pattern: "^[0-9a-fA-F]{64}$" }
+    UserNameBody:
+      type: object
+      required: [name]
+      properties:
+        name: { type: string }
+    Error:
+      type: object
+      required: [error, outcome]
+      properties:
+        error: { type: string, description: "The error code." }
+        message: { type: string }
+        outcome: { type: string, enum: [rejected, unknown], description: "With unknown, a write may still take effect." }
+        hint: { type: string }
+        expected: { type: string }
+        got: { type: string }
+    MissingKey:
+      type: object
+      required: [error, key]
+      properties:
+        error: { type: string, enum: [not_found] }
+        key: { type: string }
+    Register:
+      type: object
+      required: [key, value]
+      properties:
+        key: { type: string }
+        value: { type: string }
+        value_base64: { type: string, description: "Present if the value is not UTF-8." }
+    Set:
+      type: object
+      required: [key, members]
+      properties:
+        key: { type: string }
+        members: { type: array, items: { type: string } }
+        next: { type: string, description: "Absent on the last page." }
+    Counter:
+      type: object
+      required: [key, value]
+      properties:
+        key: { type: string }
+        value: { type: integer, format: int64 }
+        saturated: { type: boolean, description: "The value is clamped to 64 bits." }
+    Contains:
+      type: object
+      required: [key, contains]
+      properties:
+        key: { type: string }
+        contains: { type: boolean }
+    Written:
+      type: object
+      required: [ok, key, timestamp]
+      properties:
+        ok: { type: boolean }
+        key: { type: string }
+        timestamp: { type: integer, format: int64, description: "Milliseconds since the Unix epoch." }
+    Deleted:
+      type: object
+      required: [deleted, key, timestamp]
+      properties:
+        deleted: { type: boolean }
+        key: { type: string }
+        timestamp: { type: integer, format: int64, description: "Milliseconds since the Unix epoch." }
+    Updated:
+      type: object
+      required: [ok, key]
+      properties:
+        ok: { type: boolean }
+        key: { type: string }
+    Keys:
+      type: object
+      required: [bucket, keys]
+      properties:
+        bucket: { type: string }
+        keys: { type: array, items: { type: string } }
+        next: { type: string, description: "Absent on the last page." }
+    Bucket:
+      type: object
+      required: [name, type, ttl_seconds, replication_n, write_quorum, read_quorum]
+      properties:
+        name: { type: string }
+        type: { type: string, enum: [lww, orswot, pn_counter] }
+        ttl_seconds: { type: integer, format: int64 }
+        replication_n: { type: integer }
+        write_quorum: { type: integer }
+        read_quorum: { type: integer }
+    BucketCreated:
+      type: object
+      required: [ok, bucket]
+      properties:
+        ok: { type: boolean }
+        bucket: { type: string }
+    BucketDeleted:
+      type: object
+      required: [ok, deleted]
+      properties:
+        ok: { type: boolean }
+        deleted: { type: string }
+    Alive:
+      type: object
+      required: [status]
+      properties:
+        status: { type: string, enum: [alive] }
+    Readiness:
+      type: object
+      required: [ready, status, alone]
+      properties:
+        ready: { type: boolean }
+        status: { $ref: "#/components/schemas/NodeState" }
+        alone: { type: boolean }
+        reason: { type: string }
+    Status:
+      type: object
+      required: [status, num_vnodes, node_id, ring_version, alone]
+      properties:
+        status: { $ref: "#/components/schemas/NodeState" }
+        num_vnodes: { type: integer }
+        node_id: { type: string }
+        ring_version: { type: integer, format: int64 }
+        alone: { type: boolean }
+        insecure: { type: array, items: { type: string } }
+    Health:
+      type: object
+      required: [status, summary, node_id, safe_to_restart, buckets_without_spare, checks, problems, members, replicas,
+        available_replicas]
+      properties:
+        status: { $ref: "#/components/schemas/Severity" }
+        summary: { type: string }
+        node_id: { type: string }
+        safe_to_restart: { type: boolean }
+        buckets_without_spare: { type: array, items: { type: string } }
+        checks: { type: object, additionalProperties: { $ref: "#/components/schemas/Severity" } }
+        problems: { type: array, items: { $ref: "#/components/schemas/Problem" } }
+        members: { type: array, items: { $ref: "#/components/schemas/MemberHealth" } }
+        replicas: { type: array, items: { type: integer } }
+        available_replicas: { type: array, items: { type: integer } }
+    Problem:
+      type: object
+      required: [severity, check, message, remedy, blocks_restart]
+      properties:
+        severity: { $ref: "#/components/schemas/Severity" }
+        check: { type: string }
+        message: { type: string }
+        remedy: { type: string }
+        blocks_restart: { type: boolean }
+        node_id: { type: string }
+    MemberHealth:
+      type: object
+      required: [node_id, address, zone, state, partitions]
+      properties:
+        node_id: { type: string }
+        address: { type: string }
+        zone: { type: string }
+        state: { type: string, description: "A NodeState, or unreachable." }
+        partitions: { type: integer }
+        clock_offset_ms: { type: integer, format: int64 }
+        version: { type: string }
+        uptime_ms: { type: integer, format: int64 }
+        replication_lag_ms: { type: integer, format: int64 }
+        disk_free_bytes: { type: integer, format: int64 }
+        certificate_expires_seconds: { type: integer, format: int64 }
+    Members:
+      type: object
+      required: [members, plain_links, plain_clients]
+      properties:
+        members: { type: array, items: { $ref: "#/components/schemas/Member" } }
+        plain_links: { type: integer }
+        plain_clients: { type: integer }
+    Member:
+      type: object
+      required: [node_id, address, status, zone, partitions, connected, encrypted, node, incarnation, features]
+      properties:
+        node_id: { type: string }
+        address: { type: string }
+        status: { type: string, enum: [joining, up, leaving, down] }
+        zone: { type: string }
+        partitions: { type: integer }
+        connected: { type: boolean }
+        encrypted: { type: boolean }
+        node: { type: integer }
+        incarnation: { type: integer, format: int64 }
+        features: { type: array, items: { type: string } }
+    Ring:
+      type: object
+      required: [version, ring_size, partitions_owned, owners, partition_versions, moves, features]
+      properties:
+        version: { type: integer, format: int64 }
+        ring_size: { type: integer }
+        partitions_owned: { type: integer }
+        owners: { type: array, items: { type: array, items: { type: string } } }
+        partition_versions: { type: array, items: { type: integer } }
+        moves: { type: array, items: { $ref: "#/components/schemas/PendingOwners" } }
+        features: { type: array, items: { type: string } }
+    PendingOwners:
+      type: object
+      required: [partition, next]
+      properties:
+        partition: { type: integer }
+        next: { type: array, items: { type: string } }
+    Handoff:
+      type: object
+      required: [version, moving, draining, draining_here, joining, waits_for, receiving_here, counting_here,
+        fetching_here, handing_over_here, received_bytes, received_entries, sent_bytes, moves]
+      properties:
+        version: { type: integer, format: int64 }
+        moving: { type: integer }
+        draining: { type: integer }
+        draining_here: { type: integer }
+        joining: { type: array, items: { type: string } }
+        waits_for: { type: array, items: { type: string } }
+        receiving_here: { type: integer }
+        counting_here: { type: integer }
+        fetching_here: { type: integer }
+        handing_over_here: { type: integer }
+        received_bytes: { type: integer, format: int64 }
+        received_entries: { type: integer, format: int64 }
+        sent_bytes: { type: integer, format: int64 }
+        moves: { type: array, items: { $ref: "#/components/schemas/Move" } }
+    Move:
+      type: object
+      required: [partition, begun, from, to]
+      properties:
+        partition: { type: integer }
+        begun: { type: integer, format: int64 }
+        from: { type: array, items: { type: string } }
+        to: { type: array, items: { type: string } }
+    Repair:
+      type: object
+      required: [unacknowledged_dots, convergence_lag_ms, delta_messages_sent, delta_keys_sent, delta_bytes_sent,
+        repair_keys_sent, repair_bytes_sent, read_repairs, due_entries, scrubs_under_way, scrubs_given_up,
+        scrub_ranges_equal, scrub_entries_equal, scrub_ranges_different, corrupt_vnodes]
+      properties:
+        unacknowledged_dots: { type: integer, format: int64 }
+        convergence_lag_ms: { type: integer, format: int64 }
+        delta_messages_sent: { type: integer, format: int64 }
+        delta_keys_sent: { type: integer, format: int64 }
+        delta_bytes_sent: { type: integer, format: int64 }
+        repair_keys_sent: { type: integer, format: int64 }
+        repair_bytes_sent: { type: integer, format: int64 }
+        read_repairs: { type: integer, format: int64 }
+        due_entries: { type: integer, format: int64 }
+        scrubs_under_way: { type: integer, format: int64 }
+        scrubs_given_up: { type: integer, format: int64 }
+        scrub_ranges_equal: { type: integer, format: int64 }
+        scrub_entries_equal: { type: integer, format: int64 }
+        scrub_ranges_different: { type: integer, format: int64 }
+        corrupt_vnodes: { type: integer, format: int64 }
+    Plan:
+      type: object
+      required: [change, node_id, partitions_moved, replicas_moved, members]
+      properties:
+        change: { type: string, enum: [join, leave, remove, replace] }
+        node_id: { type: string }
+        partitions_moved: { type: integer }
+        replicas_moved: { type: integer }
+        members: { type: array, items: { $ref: "#/components/schemas/PlannedLoad" } }
+    PlannedLoad:
+      type: object
+      required: [node_id, before, after]
+      properties:
+        node_id: { type: string }
+        before: { type: integer }
+        after: { type: integer }
+    Done:
+      type: object
+      required: [ok]
+      properties:
+        ok: { type: boolean }
+        action: { type: string }
+        unconfirmed: { type: array, items: { type: string }, description: "Members that have not confirmed a user change." }
+        warnings: { type: array, items: { type: string } }
+    Users:
+      type: object
+      required: [users]
+      properties:
+        users: { type: array, items: { $ref: "#/components/schemas/User" } }
+    User:
+      type: object
+      required: [name, id, grants, secrets_sha256]
+      properties:
+        name: { type: string }
+        id: { type: integer, format: int64 }
+        grants: { type: array, items: { type: string } }
+        secrets_sha256: { type: array, items: { type: string } }

@@ -1,0 +1,412 @@
+#include "io/health/cluster_health.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <set>
+#include <span>
+#include <utility>
+
+namespace vordb::io {
+namespace {
+
+// Replication normally lags by a few anti-entropy rounds of 1 s.
+constexpr uint64_t kMaxLagMs = 30'000;
+constexpr uint64_t kSlowDiskMs = 1000;
+constexpr uint32_t kMaxConnectionsPercent = 80;
+constexpr uint64_t kRecentFailureMs = 10'000;
+constexpr int64_t kSecondsPerDay = 86'400;
+constexpr int64_t kCertificateWarningSeconds = 14 * kSecondsPerDay;
+constexpr size_t kMaxListedNames = 5;
+
+uint8_t highest_quorum(const BucketConfig& bucket) {
+  return std::max(bucket.read_quorum, bucket.write_quorum);
+}
+
+std::string abbreviated_list(const std::vector<std::string>& names) {
+  const size_t shown = std::min(names.size(), kMaxListedNames);
+  return fmt::format("{}{}", fmt::join(std::span(names).first(shown), ", "),
+                     shown < names.size() ? fmt::format(" and {} more", names.size() - shown) : "");
+}
+
+std::string count_of(size_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+class HealthEvaluator {
+ public:
+  explicit HealthEvaluator(const HealthInput& input)
+      : input_(input), configuration_(input.configuration) {}
+
+  ClusterHealth evaluate() && {
+    health_.node_id = input_.local.node_id();
+    list_members();
+    list_partitions();
+    check_local_node();
+    check_quorums();
+    for (const MemberHealth& member : health_.members) check_member(member);
+    check_handoff();
+    check_replication();
+    check_clocks();
+    check_versions();
+    summarize();
+    return std::move(health_);
+  }
+
+ private:
+  void warn(const char* check, const std::string& node_id, std::string message,
+            std::string remedy) {
+    health_.problems.push_back(
+        {Severity::kWarning, check, node_id, std::move(message), std::move(remedy)});
+  }
+  // These two qualify the problem that was added last.
+  void mark_critical() { health_.problems.back().severity = Severity::kCritical; }
+  void block_restart() { health_.problems.back().blocks_restart = true; }
+
+  bool is_available(NodeNumber node) const { return available_.contains(node); }
+  bool are_all_available() const { return available_.size() == health_.members.size(); }
+
+  void list_members() {
+    std::map<NodeNumber, uint32_t> owned;
+    for (const Partition& partition : configuration_.partitions) {
+      for (const NodeNumber node : partition.owners) ++owned[node];
+    }
+    for (const Member& member : configuration_.members) {
+      if (member.status == MemberStatus::kRemoved) continue;
+      const auto found = input_.members.find(member.node);
+      const MemberObservation seen =
+          found == input_.members.end() ? MemberObservation{} : found->second;
+      if (seen.is_reachable && (!seen.report || seen.report->is_serving()))
+        available_.insert(member.node);
+      health_.members.push_back({member, owned[member.node], seen});
+    }
+  }
+
+  void list_partitions() {
+    size_t fewest_replicas = kMaxReplication;
+    for (const Partition& partition : configuration_.partitions) {
+      const auto available = std::count_if(partition.owners.begin(), partition.owners.end(),
+                                           [this](NodeNumber node) { return is_available(node); });
+      health_.partitions.push_back({uint32_t(partition.owners.size()), uint32_t(available)});
+      fewest_replicas = std::min(fewest_replicas, partition.owners.size());
+    }
+    for (const auto& [id, bucket] : configuration_.buckets) {
+      const size_t replicas = std::min<size_t>(bucket.config.replication_n, fewest_replicas);
+      if (highest_quorum(bucket.config) >= replicas)
+        health_.buckets_without_spare.push_back(bucket.config.name);
+    }
+  }
+
+  void check_local_node() {
+    const pb::NodeReport& local = input_.local;
+    if (local.is_serving()) return;
+    warn_not_serving(local);
+    mark_critical();
+  }
+
+  void warn_not_serving(const pb::NodeReport& report) {
+    warn("members", report.node_id(),
+         fmt::format("{} is not serving requests ({}): {}.", report.node_id(), report.state(),
+                     report.reason()),
+         fmt::format("If this persists, read the log on {}: `journalctl -u vordb`.",
+                     report.node_id()));
+    block_restart();
+  }
+
+  void check_quorums() {
+    std::vector<std::string> buckets;
+    const uint32_t unavailable = count_unavailable_partitions(
+        configuration_, [this](NodeNumber node) { return is_available(node); }, &buckets);
+    if (unavailable == 0) return;
+    warn("replicas", "",
+         fmt::format("{} of {} partitions have too few available replicas for the quorums of {}.",
+                     unavailable, configuration_.partitions.size(), abbreviated_list(buckets)),
+         are_all_available()
+             ? "Add members, or use lower quorums. `vordb-cli bucket list` shows the quorums."
+             : "Start the unavailable members. Until then, only lower quorums (w, r) can succeed.");
+    mark_critical();
+    block_restart();
+  }
+
+  void check_member(const MemberHealth& health) {
+    const std::string& name = health.member.node_id;
+    if (!health.observation.is_reachable) {
+      warn(
+          "members", name, fmt::format("{} does not respond at {}.", name, health.member.address),
+          fmt::format("Start it with `systemctl start vordb`, or check the network. If its disk is "
+                      "lost, start it with an empty data directory and seed_nodes, or run "
+                      "`vordb-cli cluster remove {}`.",
+                      name));
+      return block_restart();
+    }
+    if (!health.observation.report) return;
+    const pb::NodeReport& report = *health.observation.report;
+    if (!report.is_serving() && name != health_.node_id) warn_not_serving(report);
+    check_links(report);
+    check_data(report);
+    check_disk(report);
+    check_limits(report);
+    check_security(report);
+  }
+
+  // Finds failed links between members that are both reachable from this node.
+  void check_links(const pb::NodeReport& report) {
+    std::vector<std::string> names;
+    for (const MemberHealth& other : health_.members) {
+      if (is_available(other.member.node) &&
+          std::ranges::count(report.unreachable_members(), other.member.node_id) > 0)
+        names.push_back(other.member.node_id);
+    }
+    if (names.empty() || !report.is_serving()) return;
+    warn("members", report.node_id(),
+         fmt::format("{} cannot reach {}.", report.node_id(), abbreviated_list(names)),
+         "Check the firewall rules for the cluster port. `vordb-cli cluster members` shows the "
+         "addresses. This is normal for a few seconds after a restart.");
+    block_restart();
+  }
+
+  void check_data(const pb::NodeReport& report) {
+    const std::string& name = report.node_id();
+    if (report.corrupt_vnodes() > 0) {
+      warn("replicas", name,
+           fmt::format("{} has {}.", name,
+                       count_of(report.corrupt_vnodes(), "corrupt partition replica")),
+           "Check its disk. In a cluster, the node rebuilds itself while all other members are "
+           "reachable. A single node needs a backup: `vordb-cli load FILE`.");
+      block_restart();
+      if (health_.members.size() == 1) mark_critical();
+    }
+    if (report.scrub_differences() > 0) {
+      warn("replicas", name,
+           fmt::format("A scrub on {} found {} with different contents on another replica.", name,
+                       count_of(report.scrub_differences(), "key range")),
+           "Check the disks and memory of the members, and take a backup: `vordb-cli dump -o "
+           "FILE`. Restarting the node clears this warning.");
+    }
+  }
+
+  void check_disk(const pb::NodeReport& report) {
+    const std::string& name = report.node_id();
+    if (report.disk_free_bytes() < 2 * report.disk_reserve_bytes()) {
+      const bool is_full = report.disk_free_bytes() < report.disk_reserve_bytes();
+      warn("disk", name,
+           fmt::format("{} has {} MiB of free disk space, and {} new data below {} MiB.", name,
+                       report.disk_free_bytes() >> 20, is_full ? "rejects" : "will reject",
+                       report.disk_reserve_bytes() >> 20),
+           "Enlarge the device, add members, or delete data: `vordb-cli bucket delete NAME`.");
+      if (is_full) mark_critical();
+    }
+    if (report.disk_pending_ms() >= kSlowDiskMs) {
+      warn("disk", name,
+           fmt::format("A disk operation on {} has been pending for {} s.", name,
+                       report.disk_pending_ms() / 1000),
+           "Check the device of data_dir: `dmesg`, `iostat -x 1`.");
+      block_restart();
+    }
+  }
+
+  void check_limits(const pb::NodeReport& report) {
+    const std::string& name = report.node_id();
+    if (report.recommended_open_file_limit() > 0) {
+      warn("limits", name,
+           fmt::format("The open file limit of {} is {}, too low for the configured connections.",
+                       name, report.open_file_limit()),
+           fmt::format("Restart it with `ulimit -n {0}`, or with LimitNOFILE={0} in systemd.",
+                       report.recommended_open_file_limit()));
+    }
+    if (report.connections_percent() >= kMaxConnectionsPercent) {
+      warn("limits", name,
+           fmt::format("{} is using {}% of its client connections.", name,
+                       report.connections_percent()),
+           "Reduce the size of the clients' connection pools, or raise tcp_max_connections.");
+    }
+    if (report.has_ms_since_unavailable() && report.ms_since_unavailable() < kRecentFailureMs) {
+      warn("limits", name,
+           fmt::format("{} has failed requests with status 503 in the last {} s.", name,
+                       kRecentFailureMs / 1000),
+           "Resolve any other problems first. If vordb_shed_requests_total increases, the node is "
+           "overloaded: reduce the load, or add members.");
+    }
+  }
+
+  void check_security(const pb::NodeReport& report) {
+    const std::string& name = report.node_id();
+    const int64_t seconds = report.certificate_seconds_left();
+    if (report.has_certificate_seconds_left() && seconds < kCertificateWarningSeconds) {
+      warn("certificates", name,
+           seconds <= 0 ? fmt::format("The certificate of {} has expired.", name)
+                        : fmt::format("The certificate of {} expires in less than {}.", name,
+                                      count_of(size_t(seconds / kSecondsPerDay + 1), "day")),
+           "Renew it with `vordb-cli cert create DIRECTORY NAME...` and replace the node's files. "
+           "No restart is needed.");
+      if (seconds <= 0) mark_critical();
+    }
+    if (!report.missing_protections().empty()) {
+      warn("security", name,
+           fmt::format("{} is reachable from other machines without full security ({}).", name,
+                       fmt::join(report.missing_protections(), ", ")),
+           "Set cluster_secret_file, tls_cert_file, tls_key_file and admin_secret_file, and unset "
+           "accept_plaintext. See docs/operations/security.md.");
+    }
+  }
+
+  void check_handoff() {
+    const auto moving = std::ranges::count_if(configuration_.partitions, [](const Partition& p) {
+      return p.move_epoch != 0 || !p.draining_owners.empty();
+    });
+    const bool is_changing = std::ranges::any_of(health_.members, [](const MemberHealth& health) {
+      return health.member.status == MemberStatus::kJoining ||
+             health.member.status == MemberStatus::kLeaving;
+    });
+    if (moving == 0 && !is_changing) return;
+    warn("replicas", "",
+         fmt::format("A membership change is in progress, with {} left to transfer.",
+                     count_of(size_t(moving), "partition")),
+         "Follow it with `vordb-cli cluster handoff --watch`.");
+    block_restart();
+  }
+
+  // A member has all writes from before `now - lag`. A restarted member has therefore caught up
+  // once every lag is shorter than its uptime, which also holds under continuous writes.
+  void check_replication() {
+    if (!are_all_available()) return;  // the lag is then expected
+    const pb::NodeReport *newest = nullptr, *slowest = nullptr;
+    for (const MemberHealth& member : health_.members) {
+      if (!member.observation.report) continue;
+      const pb::NodeReport& report = *member.observation.report;
+      if (report.catching_up_vnodes() > 0) return warn_catching_up(report.node_id());
+      if (!newest || report.uptime_ms() < newest->uptime_ms()) newest = &report;
+      if (!slowest || report.replication_lag_ms() > slowest->replication_lag_ms())
+        slowest = &report;
+    }
+    if (!slowest || slowest->replication_lag_ms() == 0) return;
+    if (slowest->replication_lag_ms() >= newest->uptime_ms())
+      return warn_catching_up(newest->node_id());
+    if (slowest->replication_lag_ms() <= kMaxLagMs) return;
+    warn("replicas", slowest->node_id(),
+         fmt::format("Replication lags by {} s on {}.", slowest->replication_lag_ms() / 1000,
+                     slowest->node_id()),
+         "Follow it with `vordb-cli cluster repair`. If it grows, reduce the write rate, and check "
+         "the members' disks and network.");
+    block_restart();
+  }
+
+  void warn_catching_up(const std::string& name) {
+    warn("replicas", name, fmt::format("{} is catching up on missed writes.", name),
+         "Wait for it with `vordb-cli check --wait`. handoff_mb_per_s limits the rate.");
+    block_restart();
+  }
+
+  // Like the nodes, treats the median clock as correct.
+  void check_clocks() {
+    std::vector<std::pair<int64_t, std::string>> offsets;
+    for (const MemberHealth& member : health_.members) {
+      if (member.observation.is_reachable && member.observation.clock_offset_ms)
+        offsets.emplace_back(*member.observation.clock_offset_ms, member.member.node_id);
+    }
+    if (offsets.empty()) return;
+    std::ranges::sort(offsets);
+    const int64_t median_ms = offsets[(offsets.size() - 1) / 2].first;
+    const auto limit_ms = double(input_.max_clock_drift_ms);
+    for (const auto& [offset_ms, name] : offsets) {
+      const double error_ms = double(offset_ms) - double(median_ms);
+      if (std::abs(error_ms) <= limit_ms / 2) continue;
+      warn("clocks", name,
+           fmt::format("The clock of {} is {:.1f} s {} the cluster's. A node that is more than "
+                       "{:.1f} s ahead rejects writes.",
+                       name, std::abs(error_ms) / 1000, error_ms > 0 ? "ahead of" : "behind",
+                       limit_ms / 1000),
+           "Enable time synchronization on its host: `timedatectl set-ntp true`.");
+      if (error_ms > limit_ms) mark_critical();
+    }
+  }
+
+  void check_versions() {
+    std::map<std::string, std::vector<std::string>> by_version;
+    for (const MemberHealth& member : health_.members) {
+      const MemberObservation& seen = member.observation;
+      if (!seen.is_reachable) continue;
+      by_version[seen.report ? seen.report->version() : "an older version"].push_back(
+          member.member.node_id);
+    }
+    if (by_version.size() <= 1) return;
+    std::vector<std::string> groups;
+    groups.reserve(by_version.size());
+    for (const auto& [version, names] : by_version)
+      groups.push_back(fmt::format("{} on {}", version, abbreviated_list(names)));
+    warn("versions", "",
+         fmt::format("The members run different versions: {}.", fmt::join(groups, "; ")),
+         "Complete the upgrade. Restart one node at a time, after `vordb-cli check --wait`.");
+  }
+
+  void summarize() {
+    std::vector<HealthProblem>& problems = health_.problems;
+    std::ranges::stable_sort(problems, std::greater{}, [](const HealthProblem& problem) {
+      return std::pair(problem.severity, problem.blocks_restart);
+    });
+    health_.severity = problems.empty() ? Severity::kOk : problems.front().severity;
+    health_.is_safe_to_restart = std::ranges::none_of(problems, &HealthProblem::blocks_restart);
+    constexpr const char* kVerdicts[] = {"The cluster is healthy",
+                                         "The cluster is serving requests but needs attention",
+                                         "Requests are failing"};
+    health_.summary =
+        health_.members.empty()
+            ? fmt::format("{} is not a member of a cluster.", health_.node_id)
+            : fmt::format("{}: {} of {} available.", kVerdicts[size_t(health_.severity)],
+                          available_.size(), count_of(health_.members.size(), "member"));
+  }
+
+  const HealthInput& input_;
+  const Configuration& configuration_;
+  std::set<NodeNumber> available_;
+  ClusterHealth health_;
+};
+
+}  // namespace
+
+const char* to_string(Severity severity) {
+  constexpr const char* kNames[] = {"ok", "warning", "critical"};
+  return kNames[size_t(severity)];
+}
+
+ClusterHealth evaluate_health(const HealthInput& input) {
+  return HealthEvaluator(input).evaluate();
+}
+
+uint32_t count_unavailable_partitions(const Configuration& configuration,
+                                      const std::function<bool(NodeNumber)>& is_available,
+                                      std::vector<std::string>* buckets) {
+  // By replication factor. Buckets are grouped because there can be thousands.
+  struct Demand {
+    ptrdiff_t quorum = 0;
+    ptrdiff_t fewest_available = kMaxReplication;
+  };
+  std::map<uint8_t, Demand> demands;
+  for (const auto& [id, bucket] : configuration.buckets) {
+    ptrdiff_t& quorum = demands[bucket.config.replication_n].quorum;
+    quorum = std::max<ptrdiff_t>(quorum, highest_quorum(bucket.config));
+  }
+  uint32_t unavailable = 0;
+  for (size_t partition = 0; partition < configuration.partitions.size(); ++partition) {
+    bool lacks_quorum = false;
+    for (auto& [n, demand] : demands) {
+      const PlacementId placement{n, uint16_t(partition)};
+      ptrdiff_t available = std::ranges::count_if(configuration.owners(placement), is_available);
+      // During a move, a request needs a quorum of both owner sets (C13, C14).
+      if (const auto pending = configuration.next_owners(placement); !pending.empty())
+        available = std::min(available, std::ranges::count_if(pending, is_available));
+      demand.fewest_available = std::min(demand.fewest_available, available);
+      lacks_quorum |= available < demand.quorum;
+    }
+    unavailable += lacks_quorum;
+  }
+  for (const auto& [id, bucket] : configuration.buckets) {
+    const Demand& demand = demands[bucket.config.replication_n];
+    if (buckets && demand.fewest_available < highest_quorum(bucket.config))
+      buckets->push_back(bucket.config.name);
+  }
+  return unavailable;
+}
+
+}  // namespace vordb::io

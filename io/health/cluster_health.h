@@ -1,0 +1,82 @@
+// The health rules behind GET /admin/health, which `vordb-cli check` and the web console display.
+// Performs no I/O.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/cluster/config/configuration.h"
+#include "proto/node_report.pb.h"
+
+namespace vordb::io {
+
+// What this node knows about a member, which may be itself.
+struct MemberObservation {
+  bool is_reachable = false;
+  std::optional<pb::NodeReport> report;    // absent if unreachable, or too old to send one
+  std::optional<int64_t> clock_offset_ms;  // its wall clock minus this node's
+};
+
+struct HealthInput {
+  const Configuration& configuration;
+  pb::NodeReport local;  // this node's own report, also if it is not a member
+  std::map<NodeNumber, MemberObservation> members;  // a missing member is unreachable
+  uint64_t max_clock_drift_ms = 0;
+};
+
+enum class Severity : uint8_t {
+  kOk,
+  kWarning,  // needs attention, but the cluster serves requests
+  kCritical  // requests fail
+};
+const char* to_string(Severity severity);
+
+struct HealthProblem {
+  Severity severity = Severity::kWarning;
+  std::string check;    // one of kHealthChecks
+  std::string node_id;  // empty if the problem concerns the whole cluster
+  std::string message;
+  std::string remedy;
+  bool blocks_restart = false;  // stopping another member now would add to the damage
+};
+
+inline constexpr const char* kHealthChecks[] = {"members", "replicas", "clocks",       "disk",
+                                                "limits",  "versions", "certificates", "security"};
+
+struct MemberHealth {
+  Member member;
+  uint32_t partitions = 0;
+  MemberObservation observation;
+};
+
+struct PartitionHealth {
+  uint32_t replicas = 0;
+  uint32_t available = 0;  // on members that are reachable and serving
+};
+
+struct ClusterHealth {
+  std::string node_id;                  // the observer
+  Severity severity = Severity::kOk;    // of the worst problem
+  std::string summary;                  // one sentence
+  std::vector<HealthProblem> problems;  // worst first
+  // No member is missing or behind, and no partition is moving.
+  bool is_safe_to_restart = false;
+  // Buckets with a quorum that needs every replica, so that any restart makes requests fail.
+  std::vector<std::string> buckets_without_spare;
+  std::vector<MemberHealth> members;
+  std::vector<PartitionHealth> partitions;
+};
+
+ClusterHealth evaluate_health(const HealthInput& input);
+
+// Returns the number of partitions in which the available members cannot meet the read or write
+// quorum of at least one bucket. The names of those buckets are appended to `buckets`, if given.
+uint32_t count_unavailable_partitions(const Configuration& configuration,
+                                      const std::function<bool(NodeNumber)>& is_available,
+                                      std::vector<std::string>* buckets = nullptr);
+
+}  // namespace vordb::io
