@@ -230,7 +230,7 @@ function chart([title, format, series], points) {
     element("figcaption", {}, title),
     element("ul", { class: "legend" }, ...series.map(([field, label, color]) =>
       element("li", { class: `dot ${color}` }, `${label} ${optional(points.at(-1)?.[field], format)}`))),
-    svg("svg", { viewBox: `0 0 ${width} 108`, role: "img", "aria-label": title },
+    svg("svg", { viewBox: `0 0 ${width} 110`, role: "img", "aria-label": title },
       ...[top, bottom].map((y) => svg("line", { x2: width, y1: y, y2: y })),
       svg("text", { y: 10 }, max > 0 ? format(max) : ""),
       svg("text", { y: 106 }, `${minutes} min ago`),

@@ -118,7 +118,7 @@ class HealthEvaluator {
     std::vector<std::string> buckets;
     const uint32_t unavailable = count_unavailable_partitions(
         configuration_, [this](NodeNumber node) { return is_available(node); }, &buckets);
-    if (unavailable == 0) return;
+    if (unavailable == 0) return check_redundancy();
     warn("replicas", "",
          fmt::format("{} of {} partitions have too few available replicas for the quorums of {}.",
                      unavailable, configuration_.partitions.size(), abbreviated_list(buckets)),
@@ -127,6 +127,16 @@ class HealthEvaluator {
              : "Start the unavailable members. Until then, only lower quorums (w, r) can succeed.");
     mark_critical();
     block_restart();
+  }
+
+  void check_redundancy() {
+    const auto degraded = std::ranges::count_if(
+        health_.partitions, [](const PartitionHealth& p) { return p.available < p.replicas; });
+    if (degraded == 0) return;
+    warn("replicas", "",
+         fmt::format("{} of {} partitions have an unavailable replica.", degraded,
+                     health_.partitions.size()),
+         "Start or replace the missing members. All quorums can still be met.");
   }
 
   void check_member(const MemberHealth& health) {

@@ -59,7 +59,7 @@ TEST_CASE("health: a lost member is a warning until a quorum cannot be met") {
   CHECK(f.problems() == "");
   CHECK(f.health().summary == "The cluster is healthy: 3 of 3 members available.");
   f.seen.erase(3);
-  CHECK(f.problems() == "warning members n3!");
+  CHECK(f.problems() == "warning members n3!, warning replicas");
   CHECK(f.health().partitions.at(0).available == 2);
   f.report(2).set_is_serving(false);
   CHECK(f.problems() == "critical replicas!, warning members n2!, warning members n3!");
@@ -105,7 +105,7 @@ TEST_CASE("health: handoffs, failed links, corruption and slow disks block a res
     f.report(2).add_unreachable_members("n3");
     CHECK(f.problems() == "warning members n2!");
     f.seen.erase(3);
-    CHECK(f.problems() == "warning members n3!");
+    CHECK(f.problems() == "warning members n3!, warning replicas");
   }
   SUBCASE("corruption") {
     f.report(2).set_corrupt_vnodes(1);
