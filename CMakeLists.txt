@@ -90,6 +90,8 @@ if(BUILD_TESTING)
   vordb_tests(properties PRIVATE vordb_properties_support vordb_prover vordb_server_sim rapidcheck
     RUNS core_test sim_test vordb-sim vordb-proofs vordb-request-cost)
 
+  vordb_system_test(api_test)
+
   vordb_check_headers(core vordb_core_testing)
   vordb_check_headers(io vordb_io)
   vordb_check_headers(sim vordb_sim)

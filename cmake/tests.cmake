@@ -60,6 +60,15 @@ function(vordb_tests directory)
   set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES "${include_file}")
 endfunction()
 
+# Registers a test of server/system_tests. Debian installs Python modules for /usr/bin/python3 only.
+function(vordb_system_test name)
+  find_program(VORDB_PYTHON python3 HINTS /usr/bin)
+  add_test(NAME "server: ${name}"
+    COMMAND "${VORDB_PYTHON}" -B "${CMAKE_SOURCE_DIR}/server/system_tests/${name}.py")
+  set_tests_properties("server: ${name}" PROPERTIES LABELS server
+    ENVIRONMENT "BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+endfunction()
+
 function(vordb_fuzzer)
   if(NOT VORDB_SANITIZE MATCHES fuzzer)
     return()

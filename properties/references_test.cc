@@ -26,9 +26,10 @@ using Names = std::set<std::string>;
 // Returns the contents of a file ("" for a directory), or nullopt if the path does not exist.
 using ReadFile = std::function<std::optional<std::string>(const std::string& path)>;
 
-const Names kSourceDirectories = {"cmake", "core",      "docs",    "io",     "properties",
+const Names kSourceDirectories = {"cmake", "core",      "deploy",  "docs",   "io", "properties",
                                   "proto", "scenarios", "scripts", "server", "sim"};
-const Names kExtensions = {".cc", ".cmake", ".h", ".js", ".json", ".md", ".patch", ".proto", ".sh"};
+const Names kExtensions = {".cc",    ".cmake", ".h",  ".js", ".json", ".md",
+                           ".patch", ".proto", ".py", ".sh", ".yaml", ".yml"};
 
 bool is_word(char c) { return std::isalnum(uint8_t(c)) != 0 || c == '_'; }
 

@@ -1,0 +1,150 @@
+"""Runs real nodes for the system tests.
+
+These tests are written in Python because they drive third-party programs and libraries: a browser,
+Prometheus, dpkg and schema validators. BIN_DIR names the directory of the VorDB programs, and
+OUT_DIR one for screenshots and logs.
+"""
+
+import base64
+import http.client
+import json
+import os
+import random
+import shutil
+import socket
+import subprocess
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+SOURCE_DIR = Path(__file__).resolve().parents[2]
+BIN_DIR = Path(os.environ.get("BIN_DIR", SOURCE_DIR / "build/release/bin"))
+OUT_DIR = Path(os.environ.get("OUT_DIR", SOURCE_DIR / "build/nightly"))
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("VORDB_")}
+
+# Below the ephemeral range, so that no outgoing connection takes a port while its node is down.
+_ports = iter(random.sample(range(5100, 9900), 1000))
+
+
+def free_port():
+    for port in _ports:
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", port)) != 0:
+                return port
+    raise RuntimeError("no free port")
+
+
+def run(*command, status=0, timeout=600, **options):
+    """Returns the combined output. Fails unless the exit status is `status`; None accepts any."""
+    options.setdefault("env", ENVIRONMENT)
+    if "input" not in options:
+        options["stdin"] = subprocess.DEVNULL
+    result = subprocess.run([str(word) for word in command], stdout=subprocess.PIPE,
+                            stderr=subprocess.STDOUT, text=True, timeout=timeout, **options)
+    if status is not None and result.returncode != status:
+        raise AssertionError(f"{result.args} exited with {result.returncode}:\n{result.stdout[-4000:]}")
+    return result.stdout
+
+
+def wait_until(description, condition, timeout=60):
+    """Returns the first true result of `condition`. Connection errors count as false."""
+    deadline = time.monotonic() + timeout
+    while True:
+        try:
+            if result := condition():
+                return result
+        except (OSError, http.client.HTTPException):
+            pass
+        if time.monotonic() > deadline:
+            raise AssertionError(f"timed out waiting until {description}")
+        time.sleep(0.1)
+
+
+class Response:
+    def __init__(self, raw):
+        self.status, self.headers, self.text = raw.status, raw.headers, raw.read().decode()
+
+    def json(self):
+        return json.loads(self.text)
+
+
+def request(port, method, target, body=None, headers=None, login=None):
+    """Sends a request to a loopback port. `body` is encoded as JSON, and `login` is "user:secret"."""
+    headers = dict(headers or {})
+    if login:
+        headers["Authorization"] = "Basic " + base64.b64encode(login.encode()).decode()
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+    try:
+        connection.request(method, target, None if body is None else json.dumps(body), headers)
+        return Response(connection.getresponse())
+    finally:
+        connection.close()
+
+
+class SystemTest(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        self.directory = Path(tempfile.mkdtemp(prefix="vordb-system-test-"))
+        self.addCleanup(shutil.rmtree, self.directory)
+
+    def spawn(self, name, *command, **options):
+        """Starts a process that logs to NAME.log and is killed at the end of the test."""
+        options.setdefault("env", ENVIRONMENT)
+        with open(self.directory / f"{name}.log", "ab") as log:
+            process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL,
+                                       stdout=log, stderr=log, **options)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def start_cluster(self, size, *flags):
+        nodes = [Node(self, f"node{number + 1}", *flags) for number in range(size)]
+        self.start_nodes(nodes)
+        return nodes
+
+    def start_nodes(self, nodes):
+        for node in nodes:
+            if len(nodes) > 1:
+                node.flags += ["--seed-nodes", ",".join(each.cluster_address for each in nodes)]
+            node.start()
+        for node in nodes:
+            node.wait_until_ready()
+
+
+class Node:
+    def __init__(self, test, name, *flags):
+        self.test, self.name = test, name
+        self.http_port, self.tcp_port, cluster_port = free_port(), free_port(), free_port()
+        self.cluster_address = f"127.0.0.1:{cluster_port}"
+        self.data_dir = test.directory / name
+        self.environment = dict(ENVIRONMENT)
+        self.flags = ["--node-id", name, "--data-dir", self.data_dir, "--http-port", self.http_port,
+                      "--tcp-port", self.tcp_port, "--cluster-port", cluster_port, "--shards", 1,
+                      "--ring-size", 64, "--column-families", 2, *flags]
+        self.process = None
+
+    def start(self):
+        self.process = self.test.spawn(self.name, BIN_DIR / "vordb", *self.flags,
+                                       env=self.environment, cwd=self.test.directory)
+
+    def wait_until_ready(self):
+        wait_until(f"{self.name} is ready", lambda: self.request("GET", "/readyz").status == 200)
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def request(self, *arguments, **options):
+        return request(self.http_port, *arguments, **options)
+
+    def cli(self, *arguments, **options):
+        return run(BIN_DIR / "vordb-cli", "--http-port", self.http_port, "--tcp-port", self.tcp_port,
+                   *arguments, **options)
+
+    def start_load(self, rate):
+        """Sends `rate` reads and writes per second until the end of the test."""
+        return self.test.spawn(f"{self.name}-load", BIN_DIR / "vordb-bench", "--tcp-port", self.tcp_port,
+                               "--http-port", self.http_port, "--keys", 200, "--reads", 50,
+                               "--clients", 4, "--rate", rate, "--seconds", 900)
