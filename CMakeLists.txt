@@ -54,6 +54,7 @@ vordb_library(vordb_server server EXCLUDE "^server/(common|sim)/" PRECOMPILE ${V
 vordb_program(vordb server/vordb_main.cc vordb_server vordb_allocator vordb_systemd)
 vordb_program(vordb-cli server/vordb_cli_main.cc vordb_server)
 vordb_program(vordb-bench server/vordb_bench_main.cc vordb_server)
+include(cmake/package.cmake)
 
 if(VORDB_SIMULATOR)
   vordb_library(vordb_core_testing core INCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}

@@ -9,6 +9,10 @@ JOBS ?= $(shell nproc)
 TEST_JOBS ?= $(shell expr $(JOBS) + 1)
 # make run: arguments of the node, for example ARGS="--config my.toml".
 ARGS ?=
+# make install: the installation directory. DESTDIR is also supported.
+PREFIX ?= /usr/local
+# make package: the Debian revision, as in 0.1.0-1. Increase it for each build that you deploy.
+REVISION ?= 1
 # make check: a pattern such as 'merge*' or 'server: merged*'. The default is all tests of core.
 T ?=
 # make lint: check only the files changed since this commit. The default is all files.
@@ -46,6 +50,21 @@ run: ## Build and start one node, with its data in ./data
 cluster: ## Build and start three nodes, with their data in ./data/cluster
 	$(call build_server,vordb vordb-cli vordb-bench)
 	exec scripts/cluster.sh build/release/bin
+
+.PHONY: install
+install: ## Install vordb, vordb-cli and vordb-bench below PREFIX (default: /usr/local)
+	$(call build_server,vordb vordb-cli vordb-bench)
+	cmake --install build/release --prefix "$(PREFIX)" --component programs --strip
+
+.PHONY: package
+package: ## Build a Debian package in build/package
+	@scripts/install_deps.sh package
+	$(call build_server,vordb vordb-cli vordb-bench)
+	cmake -B build/release --log-level=WARNING -DVORDB_PACKAGE_REVISION=$(REVISION) >/dev/null
+	cmake --build build/release --target package_documents
+	rm -rf build/package
+	umask 022 && cpack --config build/release/CPackConfig.cmake -B build/package
+	rm -rf build/package/_CPack_Packages
 
 .PHONY: build
 build: deps compile_commands.json ## Build all programs and tests into build/release/bin

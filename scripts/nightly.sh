@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the checks that are too slow for every change: sanitizers, fuzzing, long simulations, model
-# checking, mutation testing, benchmarks, the soak test, and a build on a minimal Debian system.
+# checking, mutation testing, benchmarks, the soak test, the web console, the deployment
+# files, and a build on a minimal Debian system.
 #
 #   scripts/nightly.sh JOBS SEEDS SEEDS_CROSS SCENARIO [STEP]
 #
@@ -10,7 +11,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
 steps=(asan tsan fuzz disk headers analyze lto proofs properties explore canary seeds histories many
-  mutants page compilers bench soak fresh)
+  mutants page console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
 limited() {
@@ -153,6 +154,23 @@ step_mutants() {
 
 # Opens the HTML report in a browser.
 step_page() { build release vordb-sim && limited 1800 scripts/page_test.sh build/release/bin "$out"; }
+
+# system_test NAME PACKAGE_GROUP: runs a test of server/system_tests.
+system_test() {
+  scripts/install_deps.sh "$2" &&
+    BIN_DIR=$PWD/build/release/bin OUT_DIR=$PWD/$out/$1 \
+      limited 3600 /usr/bin/python3 -B "server/system_tests/$1_test.py" --verbose
+}
+
+step_console() { build release vordb vordb-cli vordb-bench && system_test console browser; }
+
+step_monitoring() {
+  build release vordb vordb-cli vordb-bench vordb_disk_faults && system_test monitoring monitoring
+}
+
+# These two need root.
+step_package() { system_test package package-test; }
+step_containers() { system_test containers container-test; }
 
 # Debug and release builds of both compilers. Argument evaluation order, uninitialized memory or floating
 # point would make the same seed behave differently between them.

@@ -1,4 +1,6 @@
 // Resolves the address, TLS settings and credentials that vordb-cli and vordb-bench connect with.
+#include <unistd.h>
+
 #include <ostream>
 
 #include "core/base/host_port.h"
@@ -9,16 +11,22 @@
 namespace vordb::server {
 namespace {
 
-// Returns the local node's settings if it has security files and the target host is this machine.
-// Its admin secret is never sent to another host.
+constexpr const char* kPackageConfigFile = "/etc/vordb/vordb.toml";
+
+// Returns the local node's settings if it has security files or is installed as a package, and the
+// target host is this machine. Its admin secret is never sent to another host.
 std::optional<Settings> local_node_settings(const Cli& cli) {
   Environment environment = process_environment();
   environment.erase("VORDB_HOST");  // here it names the target node, which may be remote
-  const Config config = load_config({}, environment);
+  const bool is_packaged = !environment.contains("VORDB_CONFIG") &&
+                           access("vordb.toml", F_OK) != 0 && access(kPackageConfigFile, R_OK) == 0;
+  const Config config =
+      load_config({}, environment, is_packaged ? kPackageConfigFile : "vordb.toml");
   if (!config.untrusted_file_error.empty())
     cli.err << "warning: " << config.untrusted_file_error << '\n';
   const Settings& settings = config.settings;
-  if (settings.admin_secret_file.empty() && settings.tls_cert_file.empty()) return std::nullopt;
+  if (!is_packaged && settings.admin_secret_file.empty() && settings.tls_cert_file.empty())
+    return std::nullopt;
   const std::string_view host = without_brackets(cli.host);
   const bool is_local = host == settings.host || host == "127.0.0.1" || host == "::1" ||
                         host == "localhost" || is_wildcard_address(host);

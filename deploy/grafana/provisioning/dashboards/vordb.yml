@@ -1,0 +1,6 @@
+apiVersion: 1
+providers:
+  - name: VorDB
+    type: file
+    options:
+      path: /etc/grafana/dashboards
