@@ -467,6 +467,8 @@ void Shard::tick(Env& env) {
   if (!is_waiting_to_serve(s.service) && !pauses_replication(s.backlog)) {
     vnode::Turn vnodes = call.vnode_turn();
     s.vnodes.tick(vnodes);
+    if (s.ticks % (1000 / kTickMs) == 0 && s.vnodes.is_converged(*s.configuration))
+      s.last_converged_ms = env.clock.wall_ms();
   }
   call.drain();
 }
@@ -579,6 +581,9 @@ ShardStats Shard::stats(uint64_t now_ms) const {
     }
   }
   s.vnodes.add_to(stats, *s.configuration, now_ms, (s.ticks - s.last_config_tick) * kTickMs);
+  // The stable time stands still while the shard is idle, which is not lag.
+  if (s.last_converged_ms != 0 && s.last_converged_ms <= now_ms)
+    stats.stable_lag_ms = std::min(stats.stable_lag_ms, now_ms - s.last_converged_ms);
   return stats;
 }
 
@@ -590,7 +595,8 @@ void Shard::Impl::add_to(Fingerprint& fingerprint) const {
       [&](std::string_view name, const auto& field) {
         const bool included =
             name != "cache" && name != "ticks" && name != "last_report_tick" &&
-            name != "last_config_tick" && name != "commits" && name != "rejected_messages" &&
+            name != "last_config_tick" && name != "last_converged_ms" && name != "commits" &&
+            name != "rejected_messages" &&
             (name != "configuration" || !membership);  // already covered by the membership actor
         if (included) add_fields(field, fingerprint);
       },

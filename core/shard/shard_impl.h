@@ -50,7 +50,8 @@ struct Shard::Impl {
   KeyCache cache;
   uint64_t ticks = 0;
   uint64_t last_config_tick = 0;
-  ShardReport last_report;  // sent to the membership actor
+  uint64_t last_converged_ms = 0;  // wall time at which all vnodes were last seen in sync; 0: never
+  ShardReport last_report;         // sent to the membership actor
   uint64_t last_report_tick = 0;
 
   std::vector<Envelope> outbox;
@@ -68,8 +69,9 @@ struct Shard::Impl {
 
   VORDB_FIELDS(Impl, index, options, start_state, configuration, membership, coordinator, vnodes,
                peer_health, backlog, endpoints, service, clock, cache, ticks, last_config_tick,
-               last_report, last_report_tick, outbox, requests, queued_requests, next_out,
-               next_request, is_dispatching, committed_in_turn, commits, rejected_messages)
+               last_converged_ms, last_report, last_report_tick, outbox, requests, queued_requests,
+               next_out, next_request, is_dispatching, committed_in_turn, commits,
+               rejected_messages)
 };
 
 }  // namespace vordb

@@ -202,6 +202,14 @@ bool VnodeSet::is_idle() const {
   return all_idle;
 }
 
+bool VnodeSet::is_converged(const Configuration& configuration) const {
+  bool all = true;
+  vnodes_.for_each([&](const vnode::Vnode& vnode) {
+    all = all && (vnode.roles().peers.empty() || vnode.is_converged(configuration));
+  });
+  return all;
+}
+
 void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) const {
   std::vector<uint16_t> undrained;  // partitions with a vnode that is still draining
   vnodes_.for_each([&](const vnode::Vnode& vnode) {

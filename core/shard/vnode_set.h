@@ -63,6 +63,8 @@ class VnodeSet {
   }
 
   bool is_idle() const;
+  // Whether every vnode is in sync with its peers.
+  bool is_converged(const Configuration& configuration) const;
   // Adds the progress that the membership actor needs: which vnodes have caught up in a move, which
   // partitions have been handed off, and whether any vnode has data or corruption.
   void add_to(ShardReport& report, const Configuration& configuration) const;

@@ -59,6 +59,8 @@ class ClusterHarness {
   std::vector<SentMessage> sent_messages;  // all peer messages since a test last cleared it
   // If set, messages for which it returns true are dropped.
   std::function<bool(const pb::PeerMessage&)> drop_filter;
+  uint64_t now_ms() const { return now_ms_; }
+
   // From now on, drops all data-carrying messages from this node.
   void drop_data_from(size_t node);
   // Injects a message as if it had arrived from the network. Returns false if it addresses a shard

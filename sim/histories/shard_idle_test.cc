@@ -102,6 +102,23 @@ TEST_CASE("idle: three nodes commit nothing and each send less than 2 KB per sec
   CHECK(bytes_per_s > 10);
 }
 
+TEST_CASE("idle: the replication lag of a write does not include the idle time before it") {
+  Idle idle;
+  idle.execute(0, Operation::kPut, "k");
+  idle.harness.run_for(120'000);
+  idle.harness.drop_filter = [](const pb::PeerMessage& message) {
+    return !message.has_cluster_message();
+  };
+  idle.execute(0, Operation::kPut, "k");
+  idle.harness.run_for(3000);
+  uint64_t lag_ms = 0;
+  for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard)
+    lag_ms =
+        std::max(lag_ms, idle.harness.shard(0, shard).stats(idle.harness.now_ms()).stable_lag_ms);
+  CHECK(lag_ms >= 3000);
+  CHECK(lag_ms < 5000);
+}
+
 TEST_CASE("idle: all owners purge a deleted key and then stop writing") {
   Idle idle;
   for (int key = 0; key < 10; ++key) {
