@@ -79,7 +79,7 @@ void ResponseSizes::record(const KeyRead& read, uint64_t bytes, uint64_t max_sma
   expected = std::max(bytes, expected / 2 > max_small_bytes ? expected / 2 : 0);
 }
 
-void ConcurrencyLimit::record_success(uint64_t latency_us, bool is_uncontended, uint64_t now_us) {
+void ConcurrencyLimit::record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us) {
   if (is_uncontended) base_latency_us_ = (15 * base_latency_us_ + latency_us) / 16;
   // Requests from before the last decrease do not show its effect.
   if (now_us < last_decrease_us_ + latency_us) return;
@@ -87,10 +87,11 @@ void ConcurrencyLimit::record_success(uint64_t latency_us, bool is_uncontended, 
   ++samples_;
 }
 
-void ConcurrencyLimit::adjust(size_t max, size_t demand, uint64_t now_us) {
+void ConcurrencyLimit::adjust(size_t max, size_t demand, uint64_t max_target_us, uint64_t now_us) {
   if (samples_ == 0) return;
+  demand += samples_;  // a burst may have ended all at once, by timing out
   const uint64_t latency_us = std::exchange(latency_sum_us_, 0) / std::exchange(samples_, 0);
-  const uint64_t target_us = std::max(kMinTargetUs, 2 * base_latency_us_);
+  const uint64_t target_us = std::max(kMinTargetUs, std::min(2 * base_latency_us_, max_target_us));
   const size_t limit = value(max);
   if (latency_us <= target_us) {
     limit_ = limit + limit / 8 + 1;

@@ -56,10 +56,11 @@ class ConcurrencyLimit {
   static constexpr uint64_t kMinTargetUs = 100'000;
 
   size_t value(size_t max) const { return std::min(limit_, max); }
-  // `is_uncontended`: the request was admitted with at most kMin others in flight.
-  void record_success(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
+  // `is_uncontended`: at most kMin others were in flight when the request began and when it ended.
+  void record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
   // Called every tick. `demand` is the number of requests in flight or waiting for admission.
-  void adjust(size_t max, size_t demand, uint64_t now_us);
+  // The target latency never exceeds `max_target_us`.
+  void adjust(size_t max, size_t demand, uint64_t max_target_us, uint64_t now_us);
 
  private:
   size_t limit_ = SIZE_MAX;

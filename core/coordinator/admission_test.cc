@@ -127,6 +127,30 @@ TEST_CASE("admission: slow requests lower the limit even if it has not been reac
   CHECK(admitted_after(8) == 100);  // too few to be the cause of the latency
 }
 
+TEST_CASE("admission: timeouts at responsive replicas lower the limit, and reads are not resent") {
+  Harness harness(512);
+  const auto read_page = [&] {
+    ClientRequest request = harness.request(Operation::kSetMembers, "orswot 2,2");
+    request.connection = uint64_t(++harness.puts);
+    request.limit = 1000;
+    harness.submit(std::move(request));
+  };
+  const auto advance_while_replicas_respond = [&](int ticks) {
+    for (int tick = 0; tick < ticks; ++tick) {
+      for (const NodeNumber node : {2u, 3u}) harness.deliver(harness.ack(0, node, 1));
+      harness.advance_ms(50);
+    }
+  };
+  for (int i = 0; i < 400; ++i) read_page();
+  advance_while_replicas_respond(62);
+  REQUIRE(harness.unfinished_requests() == 0);
+  harness.drop_all();
+  for (int i = 0; i < 400; ++i) read_page();
+  CHECK(harness.count<KeyRead>(1) == ConcurrencyLimit::kMin);
+  advance_while_replicas_respond(18);
+  CHECK(harness.count<KeyRead>(1) == ConcurrencyLimit::kMin);
+}
+
 TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") {
   Harness harness(512);
   harness.configuration().enabled_features = supported_features();
@@ -238,10 +262,10 @@ TEST_CASE("concurrency limit: it follows the capacity, not the distance to the r
     for (uint64_t now_us = 1'000'000; now_us < 21'000'000; now_us += 50'000) {
       const size_t in_flight = limit.value(kMax);
       for (int i = 0; i < 4; ++i) {
-        limit.record_success(std::max(round_trip_us, in_flight * service_us),
+        limit.record_latency(std::max(round_trip_us, in_flight * service_us),
                              in_flight <= ConcurrencyLimit::kMin, now_us);
       }
-      limit.adjust(kMax, 2 * kMax, now_us);
+      limit.adjust(kMax, 2 * kMax, 1'000'000, now_us);
     }
     return limit.value(kMax);
   };
@@ -249,6 +273,7 @@ TEST_CASE("concurrency limit: it follows the capacity, not the distance to the r
   CHECK(run(1'000, 1'000) < 130);
   CHECK(run(1'000, 1'000) > 70);
   CHECK(run(400'000, 50) == 512);
+  CHECK(run(1'000, 32'000) == ConcurrencyLimit::kMin);  // too slow even at the minimum
 }
 
 TEST_CASE("retry budget: late acknowledgements cause a bounded number of pushes") {

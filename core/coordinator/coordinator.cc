@@ -306,6 +306,16 @@ bool Coordinator::awaits_responsive_replica(const QuorumState& quorum, const Tur
   });
 }
 
+// Whether the missing responses are probably late rather than lost, so that a retry would only add
+// load.
+bool Coordinator::is_delayed_by_overload(const QuorumState& quorum, const Turn& turn) const {
+  const OwnerMask awaited = awaited_replicas(quorum) & ~suspected_replicas(quorum.sets, turn);
+  return turn.env.clock.monotonic_us() < load_.overloaded_until_us && awaited != 0 &&
+         std::all_of(quorum.sets.nodes.begin(), quorum.sets.nodes.end(), [&](NodeNumber node) {
+           return (quorum.sets.bit(node) & awaited) == 0 || is_responsive(node, turn);
+         });
+}
+
 // A transfer that waits only for unresponsive replicas must not hold up the others (I10). Unless
 // they are suspected, their silence may be due to the transfer itself.
 bool Coordinator::is_transfer_blocked(const RequestState& pending, const Turn& turn) const {
@@ -419,16 +429,25 @@ void Coordinator::respond(ClientId client, const LockRequest& locks, ClientReply
   turn.env.network.reply(client, std::move(reply));
 }
 
+// If every request times out, there are no successes to lower the limit. A timeout therefore counts
+// too, unless it is due to a failed replica (I10).
+void Coordinator::record_latency(const RequestState& pending, bool has_failed, const Turn& turn) {
+  if (pending.is_exempt || !row_of(pending.operation).is_key_op) return;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  if (has_failed && (now_us < pending.deadline_us || !pending.quorum ||
+                     !awaits_responsive_replica(*pending.quorum, turn)))
+    return;
+  const bool is_uncontended = !has_failed && pending.is_uncontended &&
+                              pending_ops_.size() <= ConcurrencyLimit::kMin + exempt_count_;
+  load_.limit.record_latency(elapsed_us(pending, turn), is_uncontended, now_us);
+}
+
 void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
   const RequestState pending = pending_ops_.take(op);
   exempt_count_ -= pending.is_exempt;
   if (is_exclusive_transfer(pending, turn)) record_transfer(pending, turn);
   if (pending.reserved_bytes != 0) release_when_replicated(op, pending, turn);
-  if (reply.kind != ClientReply::Kind::kError && !pending.is_exempt &&
-      row_of(pending.operation).is_key_op) {
-    load_.limit.record_success(elapsed_us(pending, turn), pending.is_uncontended,
-                               turn.env.clock.monotonic_us());
-  }
+  record_latency(pending, reply.kind == ClientReply::Kind::kError, turn);
   reply.operation = pending.operation;
   respond(pending.client, pending.locks, std::move(reply), turn);
 }
@@ -525,8 +544,11 @@ void Coordinator::tick(Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   std::erase_if(avoid_local_until_us_, [&](const auto& row) { return row.second <= now_us; });
   retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);
-  load_.limit.adjust(turn.options.max_requests_in_flight,
-                     pending_ops_.size() - exempt_count_ + admission_.size(), now_us);
+  load_.limit.adjust(
+      turn.options.max_requests_in_flight, pending_ops_.size() - exempt_count_ + admission_.size(),
+      std::min(turn.options.read_quorum_timeout_ms, turn.options.write_quorum_timeout_ms) * 1000 /
+          3,
+      now_us);
   concurrency_limit_ = load_.limit.value(turn.options.max_requests_in_flight);
   if (!admission_.empty()) {
     load_.overloaded_until_us = now_us + turn.options.write_quorum_timeout_ms * 1000;
@@ -619,6 +641,7 @@ void Coordinator::retry(OpId op, Turn& turn) {
       // they may have received more data since.
       if ((quorum.sets.members & ~quorum.responders) == 0)
         return begin_quorum_read(renew_id(op), turn);
+      if (is_delayed_by_overload(quorum, turn)) return;
       return send_reads(op, ~quorum.responders, turn);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {

@@ -160,6 +160,8 @@ class Coordinator {
   void update_replication(OpId op, NodeNumber acknowledged_by, const Turn& turn);
   void record_response(NodeNumber from, const Turn& turn);
   bool is_responsive(NodeNumber node, const Turn& turn) const;
+  void record_latency(const RequestState& pending, bool has_failed, const Turn& turn);
+  bool is_delayed_by_overload(const QuorumState& quorum, const Turn& turn) const;
   bool awaits_responsive_replica(const QuorumState& quorum, const Turn& turn) const;
   bool is_transfer_blocked(const RequestState& pending, const Turn& turn) const;
   void exempt_stuck_requests(Turn& turn);
