@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 
 namespace vordb::vnode {
 
@@ -17,6 +18,20 @@ CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) con
           crdt::VnodeClock(known)};
 }
 
+// Every write can start a push or a closed delta for a stale replica, with a size that depends on
+// earlier writes. Without these limits, they would starve the catch-up that ends the need for them
+// (I8).
+bool CausalDeltaReader::exceeds_limits(const CollectTask& task) const {
+  constexpr size_t kConcurrentLargeClosures = 4;
+  const size_t large = turn.env.knobs.vnode.max_push_entries;
+  const size_t entries = task.causal_delta.entry_count();
+  const size_t others = vnode.tasks.parked_closure_entries();
+  const bool is_over_budget = entries + others > kConcurrentLargeClosures * large;
+  if (std::holds_alternative<KeyPush>(task.purpose)) return entries > large || is_over_budget;
+  // A write's own delta is normally small, and a step of a large deletion runs alone.
+  return entries > large && others > 0 && is_over_budget;
+}
+
 std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResult* read_result) {
   absl::Status status;
   const auto* round = std::get_if<GossipRound>(&task.purpose);
@@ -25,6 +40,10 @@ std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResul
     if (round && round->is_peer_incomplete && !read_result &&
         task.causal_delta.first_unlogged_dot())
       break;
+    if (!round && !read_result && exceeds_limits(task)) {
+      status = absl::ResourceExhaustedError("the repair is left to gossip");
+      break;
+    }
     std::optional<ReadRequest> request;
     if (!read_result && !(request = task.causal_delta.next_read(column_family()))) break;
     const std::optional<ReadResult> result =

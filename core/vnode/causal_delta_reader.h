@@ -21,6 +21,9 @@ class CausalDeltaReader : Component {
   // task was suspended to wait for the disk. Otherwise closes the disk snapshot and returns the
   // final status: OK, or an error of CausalDelta::consume().
   std::optional<absl::Status> read(CollectTask& task, ReadResult* read_result);
+
+ private:
+  bool exceeds_limits(const CollectTask& task) const;
 };
 
 }  // namespace vordb::vnode

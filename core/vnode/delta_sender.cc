@@ -154,19 +154,20 @@ std::optional<Origin> DeltaSender::origin_of(const Delta& delta) const {
 // A mutation of a purged key must not arrive before the purge, or its renewed expiry would revive
 // the expired data (D12). It is therefore sent with its causal closure, which includes the purge.
 void DeltaSender::begin_closed_delta(std::span<const Delta* const> deltas) {
-  ClosedDelta delta;
-  delta.to = vnode.roles.receivers;
-  // Skip peers that are down, or the purge would be resent with every write until they return.
-  std::erase_if(delta.to, [&](NodeNumber node) { return contains(turn.suspected_peers, node); });
-  if (delta.to.empty()) return;
   std::vector<Dot> dots;
+  std::vector<Origin> origins;
   for (const Delta* each : deltas) {
     dots.push_back(each->logged_dot.dot);
-    if (const auto origin = origin_of(*each)) delta.origins.push_back(*origin);
+    if (const auto origin = origin_of(*each)) origins.push_back(*origin);
   }
-  CausalDelta causal_delta =
-      CausalDelta::of_dots(CausalDeltaReader(*this).begin(delta.to), std::move(dots));
-  vnode.tasks.start(CollectTask{std::move(delta), std::move(causal_delta)});
+  // The closure for a stale receiver can be large, and must not delay the other receivers.
+  for (const NodeNumber to : vnode.roles.receivers) {
+    // Skip peers that are down, or the purge would be resent with every write until they return.
+    if (contains(turn.suspected_peers, to)) continue;
+    vnode.tasks.start(
+        CollectTask{ClosedDelta{to, origins},
+                    CausalDelta::of_dots(CausalDeltaReader(*this).begin({&to, 1}), dots)});
+  }
 }
 
 void DeltaSender::finish_closed_delta(const ClosedDelta& delta, const CausalDelta& causal_delta) {
@@ -176,10 +177,10 @@ void DeltaSender::finish_closed_delta(const ClosedDelta& delta, const CausalDelt
   add_updates(causal_delta, message.mutable_delta());
   pb::KeyUpdate* key = message.mutable_delta()->mutable_keys(0);
   for (const Origin& origin : delta.origins) add_origin(origin, key);
-  turn.metrics.replication.delta_messages += delta.to.size();
-  turn.metrics.replication.delta_keys += delta.to.size();
-  turn.metrics.replication.delta_bytes += message.delta().ByteSizeLong() * delta.to.size();
-  for (const NodeNumber receiver : delta.to) send(receiver, message);
+  ++turn.metrics.replication.delta_messages;
+  ++turn.metrics.replication.delta_keys;
+  turn.metrics.replication.delta_bytes += message.delta().ByteSizeLong();
+  send(delta.to, message);
 }
 
 // Like gossip, a push sends a causal delta of durable data. Each target acknowledges it to the
@@ -211,10 +212,7 @@ void DeltaSender::begin_push(KeyPush push) {
 
 void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
-  size_t entries = 0;
-  for (const CausalDelta::Key& key : causal_delta.keys()) entries += key.entries.size();
   if (!ok || vnode.is_corrupt() || causal_delta.keys().empty() ||
-      entries > turn.env.knobs.vnode.max_push_entries ||
       push.partition_version != vnode.roles.partition_version) {
     return AckSender(*this).send_ack(waiter, true);
   }

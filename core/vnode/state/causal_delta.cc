@@ -51,6 +51,12 @@ CausalDelta CausalDelta::of_entries(const Bounds& bounds, BucketId bucket, std::
   return causal_delta;
 }
 
+size_t CausalDelta::entry_count() const {
+  size_t count = 0;
+  for (const PendingKey& pending : pending_keys_) count += pending.subkeys.size();
+  return count;
+}
+
 ReadRequest CausalDelta::point_read(Family data_family, Table table, std::string_view name) const {
   ReadRequest request;
   request.family = data_family;
@@ -110,7 +116,10 @@ ReadRequest CausalDelta::read_requested(Family data_family) {
 // in order.
 std::optional<ReadRequest> CausalDelta::read_for_pending_key(Family data_family) {
   PendingKey& pending = pending_keys_[next_pending_];
-  while (pending.searches.empty() && !pending.unsearched_subkeys.empty()) plan_searches(pending);
+  // Known dots are read before more entries are searched, which reveals a large closure early.
+  while (pending.searches.empty() && pending.unread_dots.empty() &&
+         !pending.unsearched_subkeys.empty())
+    plan_searches(pending);
   if (!pending.searches.empty()) {
     step_ = Step::kEntryDots;
     const DotSearch& search = pending.searches.back();

@@ -79,6 +79,8 @@ class CausalDelta {
 
   const std::vector<Key>& keys() const { return finished_keys_; }
   size_t bytes() const { return size_.bytes; }  // approximate size of `keys()` in a message
+  // The number of entries that have been found to be required so far, in all keys.
+  size_t entry_count() const;
   // The first requested dot that can only be transferred in a snapshot, because it is not in the
   // replication log (trimmed, or never logged here) or its causal delta exceeds one message.
   const std::optional<crdt::Dot>& first_unlogged_dot() const { return first_unlogged_dot_; }

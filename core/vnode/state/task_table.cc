@@ -8,6 +8,17 @@
 
 namespace vordb::vnode {
 
+namespace {
+
+size_t closure_entry_count(const Task& task) {
+  const auto* collect = std::get_if<CollectTask>(&task);
+  return collect && !std::holds_alternative<GossipRound>(collect->purpose)
+             ? collect->causal_delta.entry_count()
+             : 0;
+}
+
+}  // namespace
+
 void TaskTable::start(KeyTask&& task) {
   if (!latches_.queue_if_held(task)) key_tasks_.push(std::move(task));
 }
@@ -22,6 +33,7 @@ void TaskTable::park(Task task) {
   if (const KeyTask* key_task = std::get_if<KeyTask>(&task)) latch(*key_task);
   if (const auto* reader = std::get_if<ReadTask>(&task); reader && reader->read.is_whole_key())
     whole_key_reads_[reader->read.key_hash] = next_op_ - 1;
+  parked_closure_entries_ += closure_entry_count(task);
   parked_tasks_.emplace(next_op_ - 1, std::move(task));
 }
 
@@ -30,6 +42,7 @@ Task TaskTable::unpark(OpId read) {
   VORDB_ASSERT(it != parked_tasks_.end(), "a completed read must have a parked task");
   Task task = std::move(it->second);
   parked_tasks_.erase(it);
+  parked_closure_entries_ -= closure_entry_count(task);
   if (const auto* reader = std::get_if<ReadTask>(&task))
     whole_key_reads_.erase(reader->read.key_hash);
   return task;

@@ -42,6 +42,9 @@ class TaskTable {
   // Returns a parked task that reads all entries of the key of `read`, or null.
   ReadTask* find_whole_key_read(const KeyRead& read);
 
+  // The total entry_count() of the parked pushes and closed deltas.
+  size_t parked_closure_entries() const { return parked_closure_entries_; }
+
   // Whether the task would have to wait for another task on its key.
   bool is_latched(const KeyTask& task) const;
   // Keeps the key of a multi-step task latched beyond the current step.
@@ -90,9 +93,10 @@ class TaskTable {
   Queue<CollectTask> collect_tasks_;
   absl::btree_map<OpId, Task> parked_tasks_;
   absl::btree_map<uint64_t, OpId> whole_key_reads_;  // an index of parked_tasks_ by key hash
+  size_t parked_closure_entries_ = 0;
   KeyLatchTable latches_;
   VORDB_FIELDS(TaskTable, first_op_, next_op_, key_tasks_, collect_tasks_, parked_tasks_,
-               whole_key_reads_, latches_)
+               whole_key_reads_, parked_closure_entries_, latches_)
 };
 
 }  // namespace vordb::vnode

@@ -165,7 +165,7 @@ struct GossipRound {
 // Changed entries that must be sent with the mutations that they depend on, for example after a
 // purge of the key.
 struct ClosedDelta {
-  std::vector<NodeNumber> to;
+  NodeNumber to = 0;
   std::vector<Origin> origins;  // coordinators waiting for acknowledgements
   VORDB_FIELDS(ClosedDelta, to, origins)
 };

@@ -55,6 +55,57 @@ TEST_CASE("a batch of more than a megabyte is sent as several deltas") {
   CHECK(harness.divergence() == "");
 }
 
+// Each of them depends on the set's expiration time, and thereby on the additions that node 3
+// lacks.
+TEST_CASE("pushes and deltas for a stale replica do not each read its backlog (I8)") {
+  constexpr int kRequests = 100;
+  constexpr auto kBucket = VnodeHarness::kTtlSet;
+  bool is_purged = false;
+  int elements_per_write = 200;
+  SUBCASE("pushes that are too large") {}
+  SUBCASE("pushes that fit, but not all at once") { elements_per_write = 100; }
+  SUBCASE("deltas of a purged key") { is_purged = true; }
+  VnodeHarness harness(3);
+  harness.quiesce();
+  if (is_purged) {
+    harness.add(1, "s", {"old"}, kBucket);
+    harness.quiesce();
+    harness.advance_time(VnodeHarness::kTtlMs + 200'000);
+  }
+  for (int write = 0; write < 16; ++write) {
+    std::vector<std::string> elements(elements_per_write);
+    for (int i = 0; i < elements_per_write; ++i) elements[i] = std::to_string(1000 * write + i);
+    harness.add(1, "s", elements, kBucket);
+    harness.run_until_idle(1);
+    harness.deliver_all_except_to(3);
+  }
+  harness.run_rounds(
+      3, [](const VnodeHarness::Packet& packet, const auto&) { return packet.to != 3; });
+
+  auto& disk = harness.disk(1);
+  disk.async_reads = true;
+  disk.point_reads = disk.range_reads = 0;
+  for (int i = 0; i < kRequests; ++i) {
+    if (!is_purged) {
+      harness.begin_expiry_push(1, 3, "s");
+      continue;
+    }
+    harness.add(1, "s", {"new" + std::to_string(i)}, kBucket);
+    for (int step = 0; step < 20; ++step) {
+      harness.complete_reads(1);
+      harness.flush(1);
+      harness.make_one_durable(1);
+    }
+  }
+  harness.run_until_idle(1);
+  CHECK(disk.point_reads + disk.range_reads < 50'000);
+  disk.async_reads = false;
+  harness.deliver_all_except_to(3);
+  CHECK(harness.members(2, "s", kBucket) == harness.members(1, "s", kBucket));
+  harness.quiesce();
+  CHECK(harness.divergence() == "");
+}
+
 TEST_CASE("gossip sends a peer's missing data in messages of about a megabyte") {
   VnodeHarness harness(3);
   harness.options().handoff_bytes_per_s = 0;

@@ -539,6 +539,18 @@ OpId VnodeHarness::begin_read(NodeNumber node, const std::string& key, BucketId 
   return op;
 }
 
+void VnodeHarness::begin_expiry_push(NodeNumber from, NodeNumber to, const std::string& key) {
+  KeyPush push;
+  push.op = next_op_++;
+  push.partition_version = configuration_.partitions[0].partition_version;
+  push.placement = kPlacement;
+  push.bucket = kTtlSet;
+  push.key = key;
+  push.subkeys = {crdt::meta_subkey()};
+  push.targets = {to};
+  step(from, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(push), turn); });
+}
+
 // Reads the durable state synchronously, even if the disk is set to delay or fail reads.
 VnodeHarness::ReadResponse VnodeHarness::read(NodeNumber node, const std::string& key,
                                               BucketId bucket) {

@@ -87,6 +87,9 @@ class VnodeHarness {
   // Starts a read that may have to wait for the disk. Its result is ignored.
   OpId begin_read(NodeNumber node, const std::string& key, BucketId bucket);
 
+  // Starts a push of the expiration time of a set with a TTL, as a write through `to` requests it.
+  void begin_expiry_push(NodeNumber from, NodeNumber to, const std::string& key);
+
   // ---- disk
   // Ends the turn (event loop iteration), then completes reads and commits until the vnode is idle.
   void run_until_idle(NodeNumber node);
