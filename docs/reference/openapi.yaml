@@ -1010,12 +1010,13 @@ components:
         insecure: { type: array, items: { type: string } }
     Health:
       type: object
-      required: [status, summary, node_id, safe_to_restart, buckets_without_spare, checks, problems, members, replicas,
-        available_replicas]
+      required: [status, summary, node_id, has_left, safe_to_restart, buckets_without_spare, checks, problems, members,
+        replicas, available_replicas]
       properties:
         status: { $ref: "#/components/schemas/Severity" }
         summary: { type: string }
         node_id: { type: string }
+        has_left: { type: boolean }
         safe_to_restart: { type: boolean }
         buckets_without_spare: { type: array, items: { type: string } }
         checks: { type: object, additionalProperties: { $ref: "#/components/schemas/Severity" } }

@@ -34,6 +34,10 @@ std::string count_of(size_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
+bool is_disk_full(const pb::NodeReport& report) {
+  return report.disk_free_bytes() < report.disk_reserve_bytes();
+}
+
 class HealthEvaluator {
  public:
   explicit HealthEvaluator(const HealthInput& input)
@@ -41,11 +45,23 @@ class HealthEvaluator {
 
   ClusterHealth evaluate() && {
     health_.node_id = input_.local.node_id();
+    health_.has_left = input_.local.state() == "left";
+    if (health_.has_left) {
+      // Its configuration is outdated, and the members ignore it.
+      warn("members", health_.node_id, fmt::format("{} has left its cluster.", health_.node_id),
+           "Ask a member instead: `vordb-cli check --host MEMBER`. To rejoin, start this node with "
+           "an empty data directory and seed_nodes.");
+      mark_critical();
+      block_restart();
+      summarize();
+      return std::move(health_);
+    }
     list_members();
     list_partitions();
     check_local_node();
     check_quorums();
     for (const MemberHealth& member : health_.members) check_member(member);
+    check_majority();
     check_handoff();
     check_replication();
     check_clocks();
@@ -65,7 +81,8 @@ class HealthEvaluator {
   void block_restart() { health_.problems.back().blocks_restart = true; }
 
   bool is_available(NodeNumber node) const { return available_.contains(node); }
-  bool are_all_available() const { return available_.size() == health_.members.size(); }
+  bool are_all_writable() const { return writable_.size() == health_.members.size(); }
+  bool has_majority() const { return 2 * available_.size() > health_.members.size(); }
 
   void list_members() {
     std::map<NodeNumber, uint32_t> owned;
@@ -79,6 +96,8 @@ class HealthEvaluator {
           found == input_.members.end() ? MemberObservation{} : found->second;
       if (seen.is_reachable && (!seen.report || seen.report->is_serving()))
         available_.insert(member.node);
+      if (is_available(member.node) && !(seen.report && is_disk_full(*seen.report)))
+        writable_.insert(member.node);
       health_.members.push_back({member, owned[member.node], seen});
     }
   }
@@ -117,14 +136,15 @@ class HealthEvaluator {
   void check_quorums() {
     std::vector<std::string> buckets;
     const uint32_t unavailable = count_unavailable_partitions(
-        configuration_, [this](NodeNumber node) { return is_available(node); }, &buckets);
+        configuration_, [this](NodeNumber node) { return writable_.contains(node); }, &buckets);
     if (unavailable == 0) return check_redundancy();
     warn("replicas", "",
          fmt::format("{} of {} partitions have too few available replicas for the quorums of {}.",
                      unavailable, configuration_.partitions.size(), abbreviated_list(buckets)),
-         are_all_available()
+         are_all_writable()
              ? "Add members, or use lower quorums. `vordb-cli bucket list` shows the quorums."
-             : "Start the unavailable members. Until then, only lower quorums (w, r) can succeed.");
+             : "Restore the members that are unavailable or out of disk space. Until then, only "
+               "lower quorums (w, r) can succeed.");
     mark_critical();
     block_restart();
   }
@@ -142,12 +162,13 @@ class HealthEvaluator {
   void check_member(const MemberHealth& health) {
     const std::string& name = health.member.node_id;
     if (!health.observation.is_reachable) {
-      warn(
-          "members", name, fmt::format("{} does not respond at {}.", name, health.member.address),
-          fmt::format("Start it with `systemctl start vordb`, or check the network. If its disk is "
-                      "lost, start it with an empty data directory and seed_nodes, or run "
-                      "`vordb-cli cluster remove {}`.",
-                      name));
+      warn("members", name, fmt::format("{} does not respond at {}.", name, health.member.address),
+           fmt::format(
+               "On its host, run `systemctl status vordb` and `journalctl -u vordb`, and check the "
+               "network.{}",
+               has_majority()
+                   ? " If its disk is lost, start it with an empty data directory and seed_nodes."
+                   : ""));
       return block_restart();
     }
     if (!health.observation.report) return;
@@ -199,13 +220,13 @@ class HealthEvaluator {
   void check_disk(const pb::NodeReport& report) {
     const std::string& name = report.node_id();
     if (report.disk_free_bytes() < 2 * report.disk_reserve_bytes()) {
-      const bool is_full = report.disk_free_bytes() < report.disk_reserve_bytes();
       warn("disk", name,
            fmt::format("{} has {} MiB of free disk space, and {} new data below {} MiB.", name,
-                       report.disk_free_bytes() >> 20, is_full ? "rejects" : "will reject",
+                       report.disk_free_bytes() >> 20,
+                       is_disk_full(report) ? "stores no" : "will store no",
                        report.disk_reserve_bytes() >> 20),
            "Enlarge the device, add members, or delete data: `vordb-cli bucket delete NAME`.");
-      if (is_full) mark_critical();
+      if (is_disk_full(report)) block_restart();
     }
     if (report.disk_pending_ms() >= kSlowDiskMs) {
       warn("disk", name,
@@ -261,6 +282,16 @@ class HealthEvaluator {
     }
   }
 
+  void check_majority() {
+    if (has_majority() || !input_.local.is_serving()) return;
+    warn("members", "",
+         "Without a majority of the members, no node can be replaced, and buckets and users cannot "
+         "be changed.",
+         "Restore the missing members with their data. Only if their disks are lost permanently, "
+         "run `vordb-cli cluster force` on one survivor, after reading "
+         "docs/operations/membership.md.");
+  }
+
   void check_handoff() {
     const auto moving = std::ranges::count_if(configuration_.partitions, [](const Partition& p) {
       return p.move_epoch != 0 || !p.draining_owners.empty();
@@ -280,7 +311,7 @@ class HealthEvaluator {
   // A member has all writes from before `now - lag`. A restarted member has therefore caught up
   // once every lag is shorter than its uptime, which also holds under continuous writes.
   void check_replication() {
-    if (!are_all_available()) return;  // the lag is then expected
+    if (!are_all_writable()) return;  // the lag is then expected
     const pb::NodeReport *newest = nullptr, *slowest = nullptr;
     for (const MemberHealth& member : health_.members) {
       if (!member.observation.report) continue;
@@ -370,6 +401,7 @@ class HealthEvaluator {
   const HealthInput& input_;
   const Configuration& configuration_;
   std::set<NodeNumber> available_;
+  std::set<NodeNumber> writable_;  // available, and with disk space
   ClusterHealth health_;
 };
 

@@ -59,7 +59,8 @@ struct PartitionHealth {
 };
 
 struct ClusterHealth {
-  std::string node_id;                  // the observer
+  std::string node_id;    // the observer
+  bool has_left = false;  // the observer, which therefore knows nothing about the cluster
   Severity severity = Severity::kOk;    // of the worst problem
   std::string summary;                  // one sentence
   std::vector<HealthProblem> problems;  // worst first

@@ -62,7 +62,8 @@ TEST_CASE("health: a lost member is a warning until a quorum cannot be met") {
   CHECK(f.problems() == "warning members n3!, warning replicas");
   CHECK(f.health().partitions.at(0).available == 2);
   f.report(2).set_is_serving(false);
-  CHECK(f.problems() == "critical replicas!, warning members n2!, warning members n3!");
+  CHECK(f.problems() ==
+        "critical replicas!, warning members n2!, warning members n3!, warning members");
   CHECK(f.health().problems[0].message ==
         "16 of 16 partitions have too few available replicas for the quorums of carts.");
   CHECK(f.health().summary == "Requests are failing: 1 of 3 members available.");
@@ -117,7 +118,7 @@ TEST_CASE("health: handoffs, failed links, corruption and slow disks block a res
   }
 }
 
-TEST_CASE("health: disk space, certificates and clocks are critical once requests fail") {
+TEST_CASE("health: certificates and clocks are critical once requests fail") {
   Fixture f;
   f.report(2).set_disk_free_bytes(199 << 20);
   f.report(3).set_certificate_seconds_left(86'400);
@@ -126,7 +127,26 @@ TEST_CASE("health: disk space, certificates and clocks are critical once request
   f.report(2).set_disk_free_bytes(99 << 20);
   f.report(3).set_certificate_seconds_left(-1);
   f.seen[3].clock_offset_ms = 6000;
-  CHECK(f.problems() == "critical disk n2, critical certificates n3, critical clocks n3");
+  CHECK(f.problems() == "critical certificates n3, critical clocks n3, warning disk n2!");
+}
+
+TEST_CASE("health: a full disk blocks a restart, and is critical once it breaks a quorum") {
+  Fixture f;
+  f.add_bucket("carts", 2);
+  f.report(3).set_disk_free_bytes(0);
+  f.report(3).set_catching_up_vnodes(1);
+  CHECK(f.problems() == "warning disk n3!");
+  f.seen.erase(2);
+  CHECK(f.problems() == "critical replicas!, warning members n2!, warning disk n3!");
+}
+
+TEST_CASE("health: a node that has left does not judge the members") {
+  Fixture f;
+  f.report(1).set_state("left");
+  f.report(1).set_is_serving(false);
+  f.seen.erase(2);
+  CHECK(f.problems() == "critical members n1!");
+  CHECK(f.health().members.empty());
 }
 
 TEST_CASE("health: the observer is blamed if its own clock is the outlier") {

@@ -54,6 +54,7 @@ HttpResponse to_http(const ClusterHealth& health) {
   return json_response(200, {{"status", to_string(health.severity)},
                              {"summary", health.summary},
                              {"node_id", health.node_id},
+                             {"has_left", health.has_left},
                              {"safe_to_restart", health.is_safe_to_restart},
                              {"buckets_without_spare", health.buckets_without_spare},
                              {"checks", std::move(checks)},

@@ -40,6 +40,8 @@ enum CliExit : int {
 // The timeout for cluster configuration changes, to which a node responds within 40 s.
 inline constexpr int kChangeTimeoutMs = 45000;
 
+inline constexpr const char* kPackageConfigFile = "/etc/vordb/vordb.toml";
+
 // The streams and global options of one invocation.
 struct Cli {
   std::istream& in;

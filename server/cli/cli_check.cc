@@ -1,8 +1,11 @@
 // The vordb-cli command `check`, which displays GET /admin/health. The node evaluates the rules
 // (io/health/cluster_health.h).
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <memory>
 #include <ostream>
@@ -35,9 +38,11 @@ std::string scaled(const Json& member, const char* field, double unit, const cha
 }
 
 void print_member_table(Cli& cli, const Json& members) {
-  TextTable table({"node", "state", ">lag", ">clock", ">free disk", ">certificate", "version"});
+  TextTable table(
+      {"node", "state", ">uptime", ">lag", ">clock", ">free disk", ">certificate", "version"});
   for (const Json& member : members) {
     table.add({member.at("node_id").get<std::string>(), member.at("state").get<std::string>(),
+               scaled(member, "uptime_ms", 3'600'000, "{:.2f} h"),
                scaled(member, "replication_lag_ms", 1000, "{:.1f} s"),
                scaled(member, "clock_offset_ms", 1, "{:+.0f} ms"),
                scaled(member, "disk_free_bytes", 1 << 30, "{:.1f} GiB"),
@@ -98,6 +103,11 @@ std::string restart_blockers(const Json& health) {
 // Retries while the node does not respond, because it may be the one that is restarting.
 int wait_until_safe(Cli& cli, int wait_seconds) {
   if (const int status = prepare_connection(cli); status != kCliOk) return status;
+  if (!cli.explicitly_set.host && access(kPackageConfigFile, R_OK) != 0 && errno == EACCES)
+    cli.err << "warning: cannot read " << kPackageConfigFile << "; run as root, or pass --host\n";
+  // A frozen node must not delay the result by much. It needs 2 s to give up on a member.
+  if (wait_seconds > 0)
+    cli.timeout_ms = std::min<int64_t>(cli.timeout_ms, int64_t{wait_seconds} * 1000 + 2000);
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(wait_seconds);
   for (std::string shown;; std::this_thread::sleep_for(kCheckInterval)) {
     Json health;
@@ -111,7 +121,8 @@ int wait_until_safe(Cli& cli, int wait_seconds) {
       print_error(cli, "UNREACHABLE", failure, "Check that the node is running.", "rejected");
       return status;
     }
-    if (is_safe || timed_out) {
+    const bool has_left = status == kCliOk && health.at("has_left").get<bool>();
+    if (is_safe || timed_out || has_left) {
       if (cli.json) {
         print_json(cli, health);
       } else if (is_safe) {
@@ -119,7 +130,7 @@ int wait_until_safe(Cli& cli, int wait_seconds) {
       } else {
         print_health(cli, health);
       }
-      return is_safe ? kCliOk : kCliWarning;
+      return is_safe ? kCliOk : has_left ? kCliCritical : kCliWarning;
     }
     std::string reason = status == kCliOk ? restart_blockers(health) : printable(failure);
     if (reason != shown) cli.err << "waiting: " << reason << std::endl;

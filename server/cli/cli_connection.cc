@@ -11,8 +11,6 @@
 namespace vordb::server {
 namespace {
 
-constexpr const char* kPackageConfigFile = "/etc/vordb/vordb.toml";
-
 // Returns the local node's settings if it has security files or is installed as a package, and the
 // target host is this machine. Its admin secret is never sent to another host.
 std::optional<Settings> local_node_settings(const Cli& cli) {

@@ -64,7 +64,7 @@ class ConsoleTest(SystemTest):
         self.expect("#ring-legend .ok", "64 with 3 of 3 replicas")
         nodes[2].kill()
         self.expect("#health.warning", "node3 does not respond")
-        self.expect("#problems code", "vordb-cli cluster remove node3")
+        self.expect("#problems code", "systemctl status vordb")
         self.expect("#ring-legend .warning", "64 with 2 of 3 replicas")
         self.expect("#members .warning", "unreachable")
         self.screenshot("node-down")
