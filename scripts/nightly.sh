@@ -11,7 +11,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
 steps=(asan tsan fuzz disk headers analyze lto proofs properties explore canary seeds histories many
-  mutants page console monitoring package containers compilers bench soak fresh)
+  mutants page backup console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
 limited() {
@@ -161,6 +161,8 @@ system_test() {
     BIN_DIR=$PWD/build/release/bin OUT_DIR=$PWD/$out/$1 \
       limited 3600 /usr/bin/python3 -B "server/system_tests/$1_test.py" --verbose
 }
+
+step_backup() { build release vordb vordb-cli && system_test backup test; }
 
 step_console() { build release vordb vordb-cli vordb-bench && system_test console browser; }
 

@@ -107,7 +107,7 @@ int wait_until_safe(Cli& cli, int wait_seconds) {
     cli.err << "warning: cannot read " << kPackageConfigFile << "; run as root, or pass --host\n";
   // A frozen node must not delay the result by much. It needs 2 s to give up on a member.
   if (wait_seconds > 0)
-    cli.timeout_ms = std::min<int64_t>(cli.timeout_ms, int64_t{wait_seconds} * 1000 + 2000);
+    cli.timeout_ms = int(std::min<int64_t>(cli.timeout_ms, int64_t{wait_seconds} * 1000 + 2000));
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(wait_seconds);
   for (std::string shown;; std::this_thread::sleep_for(kCheckInterval)) {
     Json health;

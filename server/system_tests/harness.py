@@ -139,9 +139,11 @@ class Node:
     def request(self, *arguments, **options):
         return request(self.http_port, *arguments, **options)
 
+    def cli_command(self, *arguments):
+        return [BIN_DIR / "vordb-cli", "--http-port", self.http_port, "--tcp-port", self.tcp_port, *arguments]
+
     def cli(self, *arguments, **options):
-        return run(BIN_DIR / "vordb-cli", "--http-port", self.http_port, "--tcp-port", self.tcp_port,
-                   *arguments, **options)
+        return run(*self.cli_command(*arguments), **options)
 
     def start_load(self, rate):
         """Sends `rate` reads and writes per second until the end of the test."""
