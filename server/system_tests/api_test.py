@@ -1,7 +1,6 @@
 """Validates the OpenAPI document against a real node, and runs the Python example client."""
 
 import copy
-import json
 import re
 import sys
 import time
@@ -15,7 +14,7 @@ import yaml
 from harness import ENVIRONMENT, SOURCE_DIR, Node, SystemTest, run, wait_until
 
 METHODS = ("get", "put", "post", "delete")
-OPENAPI_SCHEMA = Path("/usr/share/openapi-specification/schemas/v3.0/schema.json")
+OPENAPI_SCHEMA = Path("/usr/share/openapi-specification/schemas/v3.0/schema.yaml")
 
 
 def inline_references(node, document):
@@ -152,7 +151,7 @@ class OpenApiTest(SystemTest):
         self.call("post", "/admin/force", {"accept_loss": True})
 
     def test_document_describes_every_operation_correctly(self):
-        jsonschema.validate(self.document, json.loads(OPENAPI_SCHEMA.read_text()))
+        jsonschema.validate(self.document, yaml.safe_load(OPENAPI_SCHEMA.read_text()))
         self.call("get", "/readyz")
         self.check_keys("/kv/{key}", "/set/{key}", "/counter/{key}", [{}] * 3)
         self.check_buckets()
