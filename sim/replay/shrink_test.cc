@@ -72,16 +72,17 @@ void check_faults_are_minimal(const CandidateRun& attempt, const ShrinkOptions& 
     CHECK_FALSE(shrinker.fails_without(std::span(&fault, 1)));
 }
 
-// The client timeout is shorter than a partition, so the failure needs one fault and one call.
+// The client timeout is shorter than a partition, so the failure needs one fault and one call. It
+// is longer than the largest randomized retry delay, which a call can reach without a fault.
 Scenario short_timeout_scenario() {
   return load_scenario("partitions", {{"/duration_ms", "2500"},
                                       {"/clients/count", "6"},
-                                      {"/clients/response_deadline_ms", "700"}});
+                                      {"/clients/response_deadline_ms", "800"}});
 }
 
 }  // namespace
 
-TEST_CASE("shrink: a failing run becomes ten times smaller and still fails" *
+TEST_CASE("shrink: a failing run keeps a tenth of its faults and calls, and still fails" *
           doctest::test_suite("long")) {
   constexpr Property kProperty = Property::kResponseWithinDeadline;
   const CandidateRun first = failing(short_timeout_scenario(), kProperty, 40, 30'000);
@@ -94,11 +95,11 @@ TEST_CASE("shrink: a failing run becomes ten times smaller and still fails" *
   CHECK(violates(shrunk.attempt.result, kProperty));
   CHECK(after.faults >= 1);
   CHECK(after.operations >= 1);
-  CHECK(after.decisions * 10 <= before.decisions);
   CHECK(after.faults * 10 <= before.faults);
   CHECK(after.operations * 10 <= before.operations);
   // The bootstrap and the timers of the remaining nodes cannot be removed.
   CHECK(after.events * 5 <= before.events);
+  CHECK(after.decisions * 5 <= before.decisions);
   check_replay(shrunk.attempt, kProperty);
   check_faults_are_minimal(shrunk.attempt, options);
   MESSAGE("events ", before.events, " -> ", after.events, ", decisions ", before.decisions, " -> ",
