@@ -10,37 +10,6 @@
 namespace vordb::io {
 namespace {
 
-int status_of(ErrorCode code, Operation operation) {
-  switch (code) {
-    case ErrorCode::kBadRequest:
-    case ErrorCode::kTypeMismatch:
-    case ErrorCode::kOverflow:
-    case ErrorCode::kTooLarge:
-    case ErrorCode::kTokenReused:
-    case ErrorCode::kUndecodable:
-      return 400;
-    case ErrorCode::kBucketNotFound:
-      return !mutates(operation) || operation == Operation::kDeleteBucket ? 404 : 400;
-    case ErrorCode::kBucketExists:
-      return 409;
-    case ErrorCode::kUnauthenticated:
-      return 401;
-    case ErrorCode::kForbidden:
-      return 403;
-    case ErrorCode::kNotEmpty:
-    case ErrorCode::kConflict:
-      return 409;
-    case ErrorCode::kUnavailable:
-    case ErrorCode::kDiskFull:
-    case ErrorCode::kCorrupt:
-    case ErrorCode::kPurging:
-    case ErrorCode::kNotReady:
-    case ErrorCode::kLeftCluster:
-      return 503;
-  }
-  return 500;
-}
-
 HttpResponse error_response(const HttpEcho& echo, const ClientError& error) {
   OrderedJson json = {{"error", http_error_code(error.code)}};
   if (error.code == ErrorCode::kTypeMismatch) {
@@ -50,7 +19,7 @@ HttpResponse error_response(const HttpEcho& echo, const ClientError& error) {
   if (!error.message.empty()) json["message"] = error.message;
   json["outcome"] = error.outcome == Outcome::kUnknown ? "unknown" : "rejected";
   if (!error.hint.empty()) json["hint"] = error.hint;
-  return json_response(is_unavailable(error) ? 503 : status_of(error.code, echo.operation), json);
+  return json_response(http_status(error, echo.operation), json);
 }
 
 OrderedJson bucket_json(const BucketConfig& bucket) {

@@ -11,7 +11,8 @@ namespace vordb::io {
 RequestStatus status_of(const ClientReply& reply) {
   if (reply.kind == ClientReply::Kind::kNotFound) return RequestStatus::kNotFound;
   if (reply.kind != ClientReply::Kind::kError) return RequestStatus::kOk;
-  return is_unavailable(reply.error) ? RequestStatus::kUnavailable : RequestStatus::kError;
+  return http_status(reply.error, reply.operation) == 503 ? RequestStatus::kUnavailable
+                                                          : RequestStatus::kError;
 }
 
 Operation operation_for_metrics(Operation requested_operation, bool by_bucket_type,

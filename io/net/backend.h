@@ -60,14 +60,38 @@ constexpr uint64_t connection_of(ClientId id) { return (id >> 32) + 1; }
 
 constexpr bool is_http(ClientId id) { return (id & kHttpBit) != 0; }
 
-// Whether the error is caused by the state of the node or cluster instead of by the request. Such
-// an error has the HTTP status 503. That includes every unknown outcome, because clients may assume
-// that a 4xx had no effect.
-inline bool is_unavailable(const ClientError& error) {
-  using enum ErrorCode;
-  const ErrorCode code = error.code;
-  return error.outcome == Outcome::kUnknown || code == kUnavailable || code == kDiskFull ||
-         code == kCorrupt || code == kPurging || code == kNotReady || code == kLeftCluster;
+// The HTTP status of a failed request. Metrics also classify binary protocol errors by it.
+inline int http_status(const ClientError& error, Operation operation) {
+  // Clients may assume that a 4xx had no effect, so an unknown outcome is never reported as one.
+  if (error.outcome == Outcome::kUnknown) return 503;
+  switch (error.code) {
+    case ErrorCode::kBadRequest:
+    case ErrorCode::kTypeMismatch:
+    case ErrorCode::kOverflow:
+    case ErrorCode::kTooLarge:
+    case ErrorCode::kTokenReused:
+    case ErrorCode::kUndecodable:
+      return 400;
+    case ErrorCode::kBucketNotFound:
+      return !mutates(operation) || operation == Operation::kDeleteBucket ? 404 : 400;
+    case ErrorCode::kBucketExists:
+      return 409;
+    case ErrorCode::kUnauthenticated:
+      return 401;
+    case ErrorCode::kForbidden:
+      return 403;
+    case ErrorCode::kNotEmpty:
+    case ErrorCode::kConflict:
+      return 409;
+    case ErrorCode::kUnavailable:
+    case ErrorCode::kDiskFull:
+    case ErrorCode::kCorrupt:
+    case ErrorCode::kPurging:
+    case ErrorCode::kNotReady:
+    case ErrorCode::kLeftCluster:
+      return 503;
+  }
+  return 500;
 }
 
 }  // namespace vordb::io
