@@ -13,6 +13,7 @@
 #include "io/access/remaining_access.h"
 #include "io/access/secret_file.h"
 #include "io/http/http_head.h"
+#include "io/http/static_files.h"
 #include "io/http/web_page_guard.h"
 #include "io/net/asio.h"
 #include "io/net/steady_time.h"
@@ -413,8 +414,7 @@ void HttpConnection::start_admin_call() {
     case AdminCall::kHealth:
       return admin.health(response_callback<ClusterHealth>(as_http));
     case AdminCall::kStaticFile:
-      // Moved out, because responding destroys the route.
-      return on_admin_response(HttpResponse(std::move(routed.file)));
+      return on_admin_response(static_file_response(routed.action));
     case AdminCall::kListMembers:
       return admin.members(response_callback<MembersInfo>(as_http));
     case AdminCall::kRingStatus:

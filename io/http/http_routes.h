@@ -38,10 +38,9 @@ struct HttpRoute {
   std::optional<ClientRequest> data;  // the caller sets the client and user
   std::optional<AdminCall> admin;
 
-  std::string action;             // for admin calls: the path, for the audit log
+  std::string action;             // for admin calls: the path without its leading slash
   ClusterChange change;           // for kChangeCluster
   PlanRequest plan;               // for kPlanChange
-  HttpResponse file;              // for kStaticFile
   HttpEcho echo;                  // for data requests
   bool count_in_metrics = false;  // under echo.operation, even if the request was rejected
 };

@@ -207,12 +207,9 @@ HttpRoute route_admin(HttpRequest& request) {
     alive.body = R"({"status":"alive"})";
     return immediate_response(std::move(alive));
   }
-  if (std::optional<HttpResponse> file = static_file_response(path)) {
-    if (request.method != "GET") return method_not_allowed("GET");
-    HttpRoute routed = make_admin_route(AdminCall::kStaticFile);
-    routed.file = *std::move(file);
-    return routed;
-  }
+  if (path.size() == 1 && is_static_file(path[0]))
+    return request.method == "GET" ? make_admin_route(AdminCall::kStaticFile)
+                                   : method_not_allowed("GET");
   for (const AdminPath& each : kAdminPaths) {
     if (path.size() != (each.second == nullptr ? 1u : 2u) || path[0] != each.first) continue;
     if (each.second != nullptr && path[1] != each.second) continue;

@@ -8,7 +8,7 @@ namespace vordb::io {
 namespace {
 
 struct StaticRoute {
-  const char* path;
+  std::string_view path;
   const char* file;
   const char* content_type;
 };
@@ -30,21 +30,26 @@ constexpr char kStaticHeaders[] =
     "\r\nReferrer-Policy: no-referrer"
     "\r\nCache-Control: no-cache";
 
+const StaticRoute* find_static_route(std::string_view path) {
+  const StaticRoute* route = std::ranges::find(kStaticRoutes, path, &StaticRoute::path);
+  return route == std::end(kStaticRoutes) ? nullptr : route;
+}
+
 }  // namespace
 
-std::optional<HttpResponse> static_file_response(const std::vector<std::string>& path) {
-  for (const StaticRoute& route : kStaticRoutes) {
-    if (path.size() != 1 || path[0] != route.path) continue;
-    const std::span<const EmbeddedFile> files = static_files();
-    const auto file = std::ranges::find(files, route.file, &EmbeddedFile::name);
-    VORDB_ASSERT(file != files.end(), "every static file must be embedded");
-    HttpResponse response;
-    response.body = file->text;
-    response.content_type = route.content_type;
-    response.extra_headers = kStaticHeaders;
-    return response;
-  }
-  return std::nullopt;
+bool is_static_file(std::string_view path) { return find_static_route(path) != nullptr; }
+
+HttpResponse static_file_response(std::string_view path) {
+  const StaticRoute* route = find_static_route(path);
+  VORDB_ASSERT(route != nullptr, "the path must be that of a static file");
+  const std::span<const EmbeddedFile> files = static_files();
+  const auto file = std::ranges::find(files, route->file, &EmbeddedFile::name);
+  VORDB_ASSERT(file != files.end(), "every static file must be embedded");
+  HttpResponse response;
+  response.body = file->text;
+  response.content_type = route->content_type;
+  response.extra_headers = kStaticHeaders;
+  return response;
 }
 
 }  // namespace vordb::io

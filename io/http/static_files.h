@@ -2,10 +2,8 @@
 // document.
 #pragma once
 
-#include <optional>
 #include <span>
-#include <string>
-#include <vector>
+#include <string_view>
 
 #include "core/base/embedded_file.h"
 #include "io/http/http_message.h"
@@ -15,7 +13,9 @@ namespace vordb::io {
 // Defined in a generated source file.
 std::span<const EmbeddedFile> static_files();
 
-// Returns the file at the URL path with these segments, or nullopt if there is none.
-std::optional<HttpResponse> static_file_response(const std::vector<std::string>& path);
+// `path` is a URL path without its leading slash.
+bool is_static_file(std::string_view path);
+// Requires is_static_file(path).
+HttpResponse static_file_response(std::string_view path);
 
 }  // namespace vordb::io
