@@ -14,7 +14,7 @@
 
 namespace vordb::io {
 
-// What this node knows about a member, which may be itself.
+// The observed state of a member, including the local node.
 struct MemberObservation {
   bool is_reachable = false;
   std::optional<pb::NodeReport> report;    // absent if unreachable, or too old to send one
