@@ -93,11 +93,14 @@ class Container:
 
     def start(self):
         self.process = self.test.spawn(self.name, *self.command(*self.image.entrypoint))
+        # Changing the user disables `unshare --kill-child`, so killing unshare would leave the node.
+        self.test.addCleanup(self.stop, "KILL")
 
-    def stop(self):
-        """Sends SIGTERM to the container's first process, and returns its exit status."""
-        pid = self.process.pid
-        run("kill", "-TERM", Path(f"/proc/{pid}/task/{pid}/children").read_text().strip())
+    def stop(self, signal="TERM"):
+        """Signals the container's first process if it is running, and returns its exit status."""
+        if self.process.poll() is None:
+            pid = self.process.pid
+            run("kill", f"-{signal}", Path(f"/proc/{pid}/task/{pid}/children").read_text().strip())
         return self.process.wait(60)
 
     def cli(self, *arguments, **options):
