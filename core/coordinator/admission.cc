@@ -1,5 +1,6 @@
 #include "core/coordinator/admission.h"
 
+#include <bit>
 #include <iterator>
 #include <utility>
 
@@ -57,21 +58,26 @@ void TransferBackoff::record_slow(uint64_t bytes, uint64_t base_us, uint64_t now
   min_bytes_ = bytes / 4;
 }
 
+ResponseSizes::Key ResponseSizes::key_of(uint64_t id, const KeyRead& read) {
+  return {id, uint8_t(read.is_whole_key() ? 0 : 1 + std::bit_width(read.limit))};
+}
+
 uint64_t ResponseSizes::estimate(const KeyRead& read, uint64_t initial) const {
-  if (!read.is_whole_key()) return 0;
-  if (const auto key = keys_.find(read.key_hash); key != keys_.end()) return key->second;
-  const auto bucket = buckets_.find(read.bucket);
+  if (!read.subkeys.empty()) return 0;
+  if (const auto key = keys_.find(key_of(read.key_hash, read)); key != keys_.end())
+    return key->second;
+  const auto bucket = buckets_.find(key_of(read.bucket, read));
   return bucket != buckets_.end() ? bucket->second : initial;
 }
 
 void ResponseSizes::record(const KeyRead& read, uint64_t bytes, uint64_t max_small_bytes) {
-  if (!read.is_whole_key()) return;
+  if (!read.subkeys.empty()) return;
   if (buckets_.size() >= kMaxEntries) buckets_.clear();
   if (keys_.size() >= kMaxEntries) keys_.clear();
   if (bytes <= max_small_bytes) bytes = 0;
-  uint64_t& expected = buckets_[read.bucket];
-  if (bytes == 0 && expected == 0 && !keys_.contains(read.key_hash)) return;
-  const auto [key, is_new] = keys_.try_emplace(read.key_hash, 0);
+  uint64_t& expected = buckets_[key_of(read.bucket, read)];
+  if (bytes == 0 && expected == 0 && !keys_.contains(key_of(read.key_hash, read))) return;
+  const auto [key, is_new] = keys_.try_emplace(key_of(read.key_hash, read), 0);
   const bool became_large = key->second == 0 && bytes != 0;
   key->second = bytes;
   // Repeated responses for a hot key say nothing about the other keys.

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "core/api/client_api.h"
@@ -125,9 +126,10 @@ class TransferBackoff {
   VORDB_FIELDS(TransferBackoff, exponent_, until_us_, min_bytes_)
 };
 
-// Predicts the size of the responses to whole-key reads, because a replica has to read a large
-// value just to report its size. In a bucket with recent large responses, a key is expected to have
-// its previous size, or else the size of the largest recent keys.
+// Predicts the size of the responses to reads of whole keys and of set pages, because a replica has
+// to read a large value just to report its size. In a bucket with recent large responses, a key is
+// expected to have its previous size, or else the size of the largest recent keys. Pages are
+// compared only with pages of a similar length.
 class ResponseSizes {
  public:
   // Returns the expected size in bytes, or 0 if the response is expected to be small. Returns
@@ -139,8 +141,12 @@ class ResponseSizes {
  private:
   static constexpr size_t kMaxEntries = 16384;
 
-  std::map<BucketId, uint64_t> buckets_;
-  std::map<uint64_t, uint64_t> keys_;  // by key hash
+  // A bucket ID or key hash, and the order of magnitude of the page length.
+  using Key = std::pair<uint64_t, uint8_t>;
+  static Key key_of(uint64_t id, const KeyRead& read);
+
+  std::map<Key, uint64_t> buckets_;
+  std::map<Key, uint64_t> keys_;
   VORDB_FIELDS(ResponseSizes, buckets_, keys_)
 };
 

@@ -178,6 +178,25 @@ TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") 
   CHECK(harness.unfinished_requests() == 2);  // the small write and the next large read
 }
 
+TEST_CASE("byte budget: large pages of a set need a reservation, unlike its small pages") {
+  Harness harness(512);
+  harness.configuration().enabled_features = supported_features();
+  harness.options().max_bytes_in_flight = 1 << 20;
+  const auto read_page = [&](uint32_t limit) {
+    ClientRequest request = harness.request(Operation::kSetMembers, "orswot 1,1");
+    request.limit = limit;
+    harness.submit(std::move(request));
+  };
+  read_page(1000);
+  harness.respond_to_read(1, Harness::set_state({{std::string(100'000, 'x'), Harness::dot(1, 1)}}));
+  read_page(1);
+  harness.respond_to_read(1, Harness::set_state({{"x", Harness::dot(1, 1)}}));
+  for (int i = 0; i < 100; ++i) read_page(1000);
+  CHECK(harness.count<KeyRead>() == 9);
+  for (int i = 0; i < 100; ++i) read_page(1);
+  CHECK(harness.count<KeyRead>() == 109);
+}
+
 TEST_CASE("byte budget: a large write that waits for a failed replica does not block others") {
   Harness harness(512);
   harness.options().max_bytes_in_flight = 1000;
