@@ -129,7 +129,9 @@ std::optional<ReadRequest> CausalDelta::read_for_pending_key(Family data_family)
                                      prefix + dot_name({search.replica, search.from}));
     request.end = record_key(bounds_.id, Table::kEntryDots,
                              prefix + dot_name({search.replica, search.last + 1}));
-    request.limit_records = bounds_.body.max_entry_dots;
+    // Older dots are optional, and each may add as many entries again.
+    const bool is_large = pending.subkeys.size() >= bounds_.body.max_entries;
+    request.limit_records = is_large ? 1 : bounds_.body.max_entry_dots;
     return request;
   }
   if (pending.omits_dots && !pending.has_read_purges) {
@@ -218,6 +220,7 @@ absl::Status CausalDelta::consume_requested(const ReadResult& result,
                                             const Configuration& configuration) {
   auto row = result.records.begin();
   for (; run_length_ > 0 && (row != result.records.end() || !result.more); --run_length_) {
+    if (requested_entries_ >= bounds_.body.max_entries) break;
     const Dot dot = remaining_dots_.back();
     remaining_dots_.pop_back();
     if (row == result.records.end() || dot_of(*row) != dot) {
@@ -230,7 +233,8 @@ absl::Status CausalDelta::consume_requested(const ReadResult& result,
       return status;
   }
   if (requested_size_.dots >= bounds_.body.max_requested ||
-      requested_size_.bytes >= bounds_.body.max_bytes)
+      requested_size_.bytes >= bounds_.body.max_bytes ||
+      requested_entries_ >= bounds_.body.max_entries)
     remaining_dots_.clear();
   return absl::OkStatus();
 }
@@ -272,6 +276,7 @@ absl::Status CausalDelta::consume_record(const Dot& dot, const Record& row,
   }
   size_t index = next_pending_;
   if (step_ == Step::kRequested) {
+    requested_entries_ += size_t(record.subkeys_size());
     index = index_of_key_.try_emplace({record.bucket_id(), record.key()}, pending_keys_.size())
                 .first->second;
     if (index == pending_keys_.size())

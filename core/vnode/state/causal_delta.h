@@ -140,6 +140,7 @@ class CausalDelta {
   std::optional<crdt::VnodeClock> clock_;
   std::vector<crdt::Dot> remaining_dots_;  // remaining requested dots, next one at the back
   BodySize requested_size_;                // size of their log records read so far
+  size_t requested_entries_ = 0;           // entries that those records name
   size_t run_length_ = 0;                  // kRequested: number of dots being read
   crdt::Dot dot_;                          // kRecord: the dot being read
   std::string subkey_;                     // kEntry: the subkey being read
@@ -151,9 +152,10 @@ class CausalDelta {
   absl::btree_set<crdt::Dot> included_dots_;  // dots of `finished_keys_`, and `void_dots_`
   std::vector<crdt::Dot> void_dots_;          // dots without effect: their bucket was dropped
   std::optional<crdt::Dot> first_unlogged_dot_;
-  VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_dots_, requested_size_, run_length_,
-               dot_, subkey_, pending_keys_, index_of_key_, next_pending_, finished_keys_, size_,
-               included_dots_, void_dots_, first_unlogged_dot_)
+  VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_dots_, requested_size_,
+               requested_entries_, run_length_, dot_, subkey_, pending_keys_, index_of_key_,
+               next_pending_, finished_keys_, size_, included_dots_, void_dots_,
+               first_unlogged_dot_)
 };
 
 }  // namespace vordb::vnode

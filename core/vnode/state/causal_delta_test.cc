@@ -242,6 +242,29 @@ TEST_CASE("causal delta: omits dots that the receivers already have") {
   CHECK(counters_of(causal_delta.keys().at(0)) == std::vector<uint64_t>{3, 4});
 }
 
+TEST_CASE("causal delta: dots with many entries are sent a few at a time") {
+  for (const BucketId bucket : {kNoTtl, kExpiring}) {
+    Fixture c;
+    c.set_clock(50);
+    std::vector<Dot> all;
+    for (uint64_t counter = 1; counter <= 50; ++counter) {
+      std::vector<std::string> names;
+      for (int i = 0; i < 600; ++i) names.push_back(std::to_string(counter * 1000 + i));
+      std::vector<std::string> subkeys = elements(names);
+      if (bucket == kExpiring) subkeys.push_back(vordb::crdt::meta_subkey());
+      c.log(counter, bucket, "k", subkeys);
+      all.push_back(dot(counter));
+    }
+    CausalDelta::Bounds bounds = kBounds;
+    bounds.max_key_bytes = SIZE_MAX;
+    CausalDelta causal_delta = CausalDelta::of_dots(bounds, all);
+    REQUIRE(c.collect(causal_delta).ok());
+    std::vector<uint64_t> expected{1, 2};
+    if (bucket == kExpiring) expected.push_back(50);  // the newest dot of the expiry entry
+    CHECK(counters_of(causal_delta.keys().at(0)) == expected);
+  }
+}
+
 TEST_CASE("causal delta: a body limits the requested dots and contains each key once") {
   Fixture c;
   c.set_clock(600);
