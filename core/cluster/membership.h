@@ -62,6 +62,7 @@ struct IncomingMessage {
 
 class Membership {
  public:
+  Membership() = default;  // for decoding a checkpoint
   Membership(const StartupState& start, const NodeOptions& options);
 
   // Called once at startup. Sends the first heartbeats and handshakes.

@@ -73,6 +73,7 @@ struct Turn {
 
 class Coordinator {
  public:
+  Coordinator() = default;  // for decoding a checkpoint
   // `first_op` must be random, so that responses meant for an earlier process of the node do not
   // match an operation of this process.
   Coordinator(uint16_t shard, uint64_t first_op) : shard_(shard), pending_ops_(first_op) {}

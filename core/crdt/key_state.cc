@@ -41,7 +41,8 @@ size_t KeyState::bytes() const {
   size_t total = sizeof *this;
   for (const KeyEntry& e : entries) {
     total += sizeof e + e.subkey.size() + sizeof(crdt::Entry) + 32;
-    for (const crdt::LiveDot& l : e.entry->live) total += l.payload.value.capacity();
+    // Not capacity(): it depends on the allocation history, which a replay does not reproduce.
+    for (const crdt::LiveDot& l : e.entry->live) total += l.payload.value.size();
     if (e.entry->live.size() > 1) total += e.entry->live.size() * sizeof(crdt::LiveDot);
   }
   return total;

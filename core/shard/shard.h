@@ -14,7 +14,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -29,6 +31,7 @@
 
 namespace vordb {
 
+class ByteWriter;
 struct ClusterChange;
 struct Configuration;
 struct Envelope;
@@ -105,6 +108,22 @@ class Shard {
   // Returns the state of the receiving actor that determines how it handles this message
   // (core/wire/message_table.h). The message must have passed check_peer_message().
   ReceiverState receiver_state(const Addressing& addressing, const pb::PeerMessage& message) const;
+
+  // ---- Checkpoints: the whole state between two calls, including the cache.
+
+  // Returns a copy for encode() and the diff methods. It lacks the cache's index, which would be
+  // slow to unshare, and so must not receive events.
+  Shard checkpoint() const;
+  // Unlike all other methods, this one may be called on another thread, provided that this copy is
+  // not used meanwhile. The original may continue to run.
+  void encode(ByteWriter& out) const;
+  // Frees a small part of a checkpoint's cache, because freeing all at once could take tens of
+  // milliseconds. Returns false once nothing is left. The checkpoint can then only be destroyed.
+  bool release_cache_pages();
+  // Returns the shard from which a checkpoint was encoded, or nullopt if `bytes` are malformed.
+  static std::optional<Shard> decode(std::string_view bytes);
+  // Adds the layout of encoded checkpoints (core/base/field_codec.h).
+  static void add_checkpoint_schema(Fingerprint& schema);
 
  private:
   struct Impl;

@@ -48,6 +48,7 @@ struct VnodeInit {
 };
 
 struct State {
+  State() = default;  // for decoding a checkpoint
   State(PlacementId placement, const VnodeInit& init, const Configuration& configuration);
 
   PlacementId id;

@@ -55,6 +55,7 @@ struct StoredVnode;
 
 class Vnode {
  public:
+  Vnode() = default;  // for decoding a checkpoint
   // Creates an empty vnode. If an earlier vnode of the placement was dropped, `init.generation`
   // must be higher than that vnode's.
   Vnode(PlacementId id, const VnodeInit& init, const Configuration& configuration)

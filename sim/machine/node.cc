@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/base/field_codec.h"
 #include "core/cluster/config/configuration.h"
 #include "core/env/knobs.h"
 #include "core/wire/message_names.h"
@@ -29,15 +30,6 @@ SimDiskOptions disk_options(const NodeOptions& options, uint32_t machine) {
   disk.is_buffered = options.durability_buffered;
   disk.machine = machine;
   return disk;
-}
-
-std::string text_of(const ActorId& to, const Message& message) {
-  return std::string(kTagNames[kDriverTags + message.index()]) + " for " + name_of(to);
-}
-
-std::string text_of(const DiskEvent& event) {
-  const bool read = event.kind == DiskEvent::Kind::kRead;
-  return std::string(read ? "read" : "durable batch") + " of " + name_of(event.actor);
 }
 
 std::optional<CrashPoint> crash_point_of(const pb::PeerMessage& message) {
@@ -83,6 +75,16 @@ std::string name_of(const ActorId& actor) {
              std::to_string(actor.placement.partition);
   }
   return "";
+}
+
+std::string text_of(const Envelope& envelope) {
+  return std::string(kTagNames[kDriverTags + envelope.message.index()]) + " for " +
+         name_of(envelope.to);
+}
+
+std::string text_of(const DiskEvent& event) {
+  const bool read = event.kind == DiskEvent::Kind::kRead;
+  return std::string(read ? "read" : "durable batch") + " of " + name_of(event.actor);
 }
 
 std::string address_of(uint32_t index) { return "n" + std::to_string(index) + ":7001"; }
@@ -386,6 +388,16 @@ void SimNode::tick(uint16_t shard) {
   keys_purged_ = purged;
 }
 
+void SimNode::reload_shards() {
+  for (Shard& shard : shards_) {
+    ByteWriter bytes;
+    shard.checkpoint().encode(bytes);
+    std::optional<Shard> loaded = Shard::decode(bytes.bytes());
+    VORDB_ASSERT(loaded && *loaded == shard, "a checkpoint must restore the shard");
+    shard = *std::move(loaded);
+  }
+}
+
 bool SimNode::is_idle() const {
   return std::all_of(shards_.begin(), shards_.end(),
                      [](const Shard& shard) { return shard.is_idle(); });
@@ -395,7 +407,7 @@ std::string SimNode::describe_payload(const Event& scheduled) const {
   switch (scheduled.kind) {
     case EventKind::kLocalMessage: {
       const Envelope& envelope = local_messages_.peek(scheduled.payload);
-      return text_of(envelope.to, envelope.message);
+      return text_of(envelope);
     }
     case EventKind::kCompletion:
       return text_of(completions_.peek(scheduled.payload));
@@ -455,7 +467,7 @@ void SimNode::dispatch(const Event& event) {
       return end_turn(event.shard);
     case EventKind::kLocalMessage: {
       Envelope envelope = local_messages_.take(event.payload);
-      if (host_->trace().has_observers()) trace_input(text_of(envelope.to, envelope.message));
+      if (host_->trace().has_observers()) trace_input(text_of(envelope));
       call_shard(event.shard,
                  [&](Shard& shard, Env& env) { shard.on_message(std::move(envelope), env); });
       break;

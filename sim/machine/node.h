@@ -35,6 +35,9 @@ namespace vordb::sim {
 
 // The display name of an actor, such as "vnode 3/17" (replication factor 3, partition 17).
 std::string name_of(const ActorId& actor);
+// Describe the input of a shard, such as "key_read for vnode 3/5".
+std::string text_of(const Envelope& envelope);
+std::string text_of(const DiskEvent& event);
 
 // The initial peer address of machine `index`.
 std::string address_of(uint32_t index);
@@ -119,6 +122,8 @@ class SimNode : public SimNetworkHost, private Buggify {
   const TelemetryStats& telemetry() const { return telemetry_stats_; }
   const MessageCoverage& message_coverage() const { return message_coverage_; }
   const std::vector<Shard>& shards() const { return shards_; }
+  // Replaces each shard with the result of encoding and decoding its checkpoint.
+  void reload_shards();
   bool is_idle() const;
   uint64_t paused_until_us() const { return paused_until_us_; }
   void set_cpu_cost(const CpuCost& cost) { cpu_cost_ = cost; }

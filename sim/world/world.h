@@ -66,6 +66,11 @@ class World : public ClientHost,
     chooser_.reseed(seed, std::move(prefix));
   }
 
+  // Passes all shards through their checkpoint encoding, which must not affect the run.
+  void reload_shards() {
+    for (Machine& machine : machines_) machine.node->reload_shards();
+  }
+
   // ---- Inspection of the state after the last event. Meaningless before the first event.
   const uint64_t& now_us() const override { return now_us_; }
   uint32_t node_count() const override { return uint32_t(machines_.size()); }

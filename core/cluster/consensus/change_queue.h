@@ -43,6 +43,7 @@ struct ChangeEffects {  // the actions that the caller of ChangeQueue must perfo
 
 class ChangeQueue {
  public:
+  ChangeQueue() = default;  // for decoding a checkpoint
   // `epoch`: the epoch that all shards use initially.
   ChangeQueue(uint16_t shards, uint64_t epoch) : shard_epochs_(shards, epoch) {}
 

@@ -51,6 +51,7 @@ class Paxos {
     const MembershipKnobs& knobs;
   };
 
+  Paxos() = default;  // for decoding a checkpoint
   Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current,
         AcceptorState votes);
 

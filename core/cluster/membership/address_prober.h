@@ -21,6 +21,7 @@ namespace vordb::cluster {
 
 class AddressProber {
  public:
+  AddressProber() = default;  // for decoding a checkpoint
   // Starts with the addresses in seed_nodes and initial_members.
   explicit AddressProber(const NodeOptions& options);
 

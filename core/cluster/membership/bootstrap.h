@@ -67,6 +67,7 @@ struct BootstrapEffects {
 
 class Bootstrap {
  public:
+  Bootstrap() = default;  // for decoding a checkpoint
   Bootstrap(const NodeOptions& options, BootstrapRecord record);
 
   void tick(uint64_t now_us, Random& random, BootstrapEffects& effects);

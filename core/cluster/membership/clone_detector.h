@@ -35,6 +35,7 @@ struct Timeouts {
 
 class CloneDetector {
  public:
+  CloneDetector() = default;  // for decoding a checkpoint
   // `hlc_bound_ms`: an upper bound of all timestamps that the node issued in earlier processes.
   CloneDetector(const ProcessHistory& history, ServiceLevel service, uint64_t hlc_bound_ms)
       : history_(history),

@@ -28,6 +28,7 @@ struct DiscoveredNode {
 
 class Discovery {
  public:
+  Discovery() = default;  // for decoding a checkpoint
   // `settings`: the result of bootstrap_settings().
   Discovery(const NodeOptions& options, std::string disk_id, std::string settings);
 

@@ -53,6 +53,7 @@ class JoinAttempt {
   // For a node that discards its data and rejoins its cluster through these member addresses.
   static JoinAttempt for_rejoin(const NodeOptions& options, std::vector<std::string> members,
                                 uint64_t nonce);
+  JoinAttempt() = default;  // for decoding a checkpoint
   // For a join that an operator has requested through `seed`. It fails after a timeout.
   JoinAttempt(const NodeOptions& options, const Seed& seed, uint64_t nonce, uint64_t request,
               uint64_t now_us);

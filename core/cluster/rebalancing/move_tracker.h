@@ -26,6 +26,7 @@ class MoveTracker {
     const MembershipKnobs& knobs;
   };
 
+  MoveTracker() = default;  // for decoding a checkpoint
   MoveTracker(NodeNumber self, uint16_t shards) : self_(self), reports_(shards) {}
   // Discards all reports after the node has become a new member.
   void reset(NodeNumber self);

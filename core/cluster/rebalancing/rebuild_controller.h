@@ -27,6 +27,7 @@ class RebuildController {
     bool has_other_members = false;
   };
 
+  RebuildController() = default;  // for decoding a checkpoint
   // `has_corruption`: an earlier process of the node has recorded corruption.
   explicit RebuildController(bool has_corruption)
       : is_corrupt_(has_corruption), is_leaving_(has_corruption) {}

@@ -63,6 +63,7 @@ class CausalDelta {
     VORDB_FIELDS(Bounds, id, disk_snapshot, max_key_bytes, body, receiver_dots)
   };
 
+  CausalDelta() = default;  // for decoding a checkpoint
   // Starts from `dots`, which must be ascending. Collection stops early once a message body is
   // full.
   static CausalDelta of_dots(const Bounds& bounds, std::vector<crdt::Dot> dots);

@@ -48,6 +48,7 @@ struct KeyRange {
 
 class DotLog {
  public:
+  DotLog() = default;  // for decoding a checkpoint
   explicit DotLog(PlacementId id) : id_(id) {}
 
   // Restores the number of purge rows on disk at startup.

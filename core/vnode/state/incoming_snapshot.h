@@ -142,6 +142,7 @@ class IncomingSnapshot {
 
   // A new session restarts the transfer from the beginning.
   struct Session {
+    Session() = default;  // for decoding a checkpoint
     Session(NodeNumber source, uint64_t id) : from(source), receiver_session(id) {}
 
     NodeNumber from = 0;

@@ -188,6 +188,20 @@ void KeyCache::clear() {
   }
 }
 
+void KeyCache::rebuild_index() {
+  Index& index = index_.edit();
+  index.reserve(slot_count_ - free_slots_.size());
+  for (size_t at = 0; at < slot_count_; ++at) {
+    if (slot(at).bytes > 0) index[slot(at).hash] = uint32_t(at);
+  }
+}
+
+bool KeyCache::release_pages() {
+  constexpr size_t kPagesPerStep = 16;
+  for (size_t i = 0; i < kPagesPerStep && !pages_.empty(); ++i) pages_.pop_back();
+  return !pages_.empty();
+}
+
 void KeyCache::erase(uint64_t hash) {
   const auto it = index_->find(hash);
   if (it != index_->end()) release(it->second);

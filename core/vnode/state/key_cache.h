@@ -53,6 +53,12 @@ class KeyCache {
   void erase(uint64_t hash);
   void clear();
 
+  // For checkpoints (core/shard/shard.h). A cache without its index cannot be used.
+  void drop_index() { index_ = {}; }
+  void rebuild_index();
+  // Drops the last few pages of a cache without an index. Returns whether any remain.
+  bool release_pages();
+
   uint64_t bytes() const { return bytes_; }
   uint64_t hits() const { return hits_; }
   uint64_t misses() const { return misses_; }
@@ -76,8 +82,10 @@ class KeyCache {
     }
     VORDB_FIELDS(Slot, hash, bucket, bytes, key_bytes, is_referenced, buffer, state)
   };
-  // Scratch space for peek(). Copies and fingerprints ignore it.
+  // Scratch space for peek(). Copies, fingerprints and checkpoints ignore it.
   struct UnpackBuffer {
+    static constexpr bool kIsScratch = true;
+
     KeyState state;
     std::shared_ptr<crdt::Entry> entry;  // the only entry of `state`; null before first use
 

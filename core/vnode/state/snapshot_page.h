@@ -48,6 +48,7 @@ struct SnapshotPosition {
 
 class SnapshotPage {
  public:
+  SnapshotPage() = default;  // for decoding a checkpoint
   SnapshotPage(const CausalDelta::Bounds& bounds, const PartLimits& limits,
                const SnapshotPosition& begin)
       : bounds_(bounds),

@@ -19,6 +19,7 @@ namespace vordb::vnode {
 
 class TaskTable {
  public:
+  TaskTable() = default;  // for decoding a checkpoint
   // Earlier vnodes of the partition used only operation IDs below `first_op`.
   explicit TaskTable(OpId first_op) : first_op_(first_op), next_op_(first_op) {}
 

@@ -1,0 +1,30 @@
+// The checkpoints of the flight recorder hold all state of a shard: replacing the shards with their
+// decoded checkpoints does not change a run.
+#include <doctest/doctest.h>
+
+#include "sim/replay/fresh_seed_test.h"
+#include "sim/scenario/scenario_file_test.h"
+#include "sim/world/world.h"
+
+namespace vordb::sim::checkpoint_test {
+
+TEST_CASE("checkpoints: reloading the shards leaves the trace of every scenario unchanged") {
+  constexpr uint64_t kMaxEvents = 40'000;
+  constexpr uint64_t kReloadInterval = 499;
+  const uint64_t seed = first_fresh_seed();
+  for (const std::string& name : registered_scenarios()) {
+    CAPTURE(name);
+    const Scenario scenario = load_scenario(name, {});
+    World plain(scenario, seed);
+    World reloaded(scenario, seed);
+    plain.start();
+    reloaded.start();
+    while (plain.event_count() < kMaxEvents && plain.advance() && reloaded.advance()) {
+      if (reloaded.event_count() % kReloadInterval == 0) reloaded.reload_shards();
+    }
+    CHECK(reloaded.trace_hash().hex() == plain.trace_hash().hex());
+    CHECK(reloaded.fingerprint() == plain.fingerprint());
+  }
+}
+
+}  // namespace vordb::sim::checkpoint_test
