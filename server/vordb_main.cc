@@ -129,6 +129,8 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   options.block_cache_mb = settings.block_cache_size_mb;
   options.min_free_mb = settings.min_free_mb;
   options.disk_stall_timeout_ms = settings.disk_stall_timeout_ms;
+  options.recorder_mb = settings.recorder_mb;
+  options.recorder_dir = settings.recorder_dir;
   options.descriptors = descriptors;
   options.cpus = process_limits().cpus;
   options.max_frame_bytes = uint32_t(settings.tcp_max_message_size_mb << 20);

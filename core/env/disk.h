@@ -38,6 +38,7 @@ struct ReadRequest {
   bool is_background = false;  // no client waits for the result: other reads may go first
 
   bool is_point() const { return end.empty(); }
+  VORDB_FIELDS(ReadRequest, family, begin, end, limit_records, limit_bytes, snapshot, is_background)
 };
 
 struct Record {
@@ -52,6 +53,7 @@ struct ReadResult {
   absl::Status status;
   std::vector<Record> records;
   bool more = false;  // a limit was reached before the end of the range
+  VORDB_FIELDS(ReadResult, status, records, more)
 };
 
 // The completion of an operation that `actor` started as `op`.
@@ -61,6 +63,7 @@ struct DiskEvent {
   ActorId actor;
   OpId op = 0;
   ReadResult result;  // for kRead
+  VORDB_FIELDS(DiskEvent, kind, actor, op, result)
 };
 
 // The free space of the device, compared with the configured reserve. Deleting data needs some

@@ -34,6 +34,7 @@ struct PeerDirectory {
   // Includes removed members, which must be notified of their removal and may still have data to
   // hand off.
   std::map<NodeNumber, std::string> addresses;
+  VORDB_FIELDS(PeerDirectory, cluster, epoch, self, incarnation, start_id, addresses)
 };
 
 class Network {

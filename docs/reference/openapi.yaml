@@ -511,6 +511,14 @@ paths:
       responses:
         "200": { $ref: "#/components/responses/Done" }
         default: { $ref: "#/components/responses/Error" }
+  /admin/keep-recording:
+    post:
+      operationId: keepRecording
+      tags: [cluster]
+      summary: Set the current flight recording of this node aside
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
   /admin/users:
     get:
       operationId: listUsers
@@ -1158,6 +1166,7 @@ components:
         ok: { type: boolean }
         action: { type: string }
         unconfirmed: { type: array, items: { type: string }, description: "Members that have not confirmed a user change." }
+        directory: { type: string, description: "The path of a kept flight recording on the node's host." }
         warnings: { type: array, items: { type: string } }
     Users:
       type: object

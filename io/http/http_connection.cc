@@ -431,6 +431,8 @@ void HttpConnection::start_admin_call() {
       return admin.change_cluster(routed.change, audited_callback(""));
     case AdminCall::kStartScrub:
       return admin.start_scrub(audited_callback("full_sync_triggered"));
+    case AdminCall::kKeepRecording:
+      return admin.keep_recording(audited_callback("recording_kept"));
     case AdminCall::kMetrics:
       break;
   }

@@ -181,6 +181,7 @@ HttpResponse to_http(const AdminOutcome& outcome, const std::string& action) {
   OrderedJson json = {{"ok", true}};
   if (!action.empty()) json["action"] = action;
   if (outcome.unconfirmed_members) json["unconfirmed"] = *outcome.unconfirmed_members;
+  if (!outcome.directory.empty()) json["directory"] = outcome.directory;
   if (!outcome.warnings.empty()) json["warnings"] = outcome.warnings;
   return json_response(200, json);
 }

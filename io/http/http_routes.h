@@ -25,6 +25,7 @@ enum class AdminCall : uint8_t {
   kRepairStatus,
   kListUsers,
   kStartScrub,
+  kKeepRecording,
   kPlanChange,
   kChangeCluster
 };

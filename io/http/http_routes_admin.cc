@@ -152,16 +152,18 @@ struct AdminPath {
   const char* method;
   AdminCall call;
 };
-constexpr AdminPath kAdminPaths[] = {{"status", nullptr, "GET", AdminCall::kStatus},
-                                     {"readyz", nullptr, "GET", AdminCall::kReadiness},
-                                     {"metrics", nullptr, "GET", AdminCall::kMetrics},
-                                     {"admin", "health", "GET", AdminCall::kHealth},
-                                     {"admin", "members", "GET", AdminCall::kListMembers},
-                                     {"admin", "ring", "GET", AdminCall::kRingStatus},
-                                     {"admin", "handoff", "GET", AdminCall::kHandoffStatus},
-                                     {"admin", "repair", "GET", AdminCall::kRepairStatus},
-                                     {"admin", "users", "GET", AdminCall::kListUsers},
-                                     {"admin", "full-sync", "POST", AdminCall::kStartScrub}};
+constexpr AdminPath kAdminPaths[] = {
+    {"status", nullptr, "GET", AdminCall::kStatus},
+    {"readyz", nullptr, "GET", AdminCall::kReadiness},
+    {"metrics", nullptr, "GET", AdminCall::kMetrics},
+    {"admin", "health", "GET", AdminCall::kHealth},
+    {"admin", "members", "GET", AdminCall::kListMembers},
+    {"admin", "ring", "GET", AdminCall::kRingStatus},
+    {"admin", "handoff", "GET", AdminCall::kHandoffStatus},
+    {"admin", "repair", "GET", AdminCall::kRepairStatus},
+    {"admin", "users", "GET", AdminCall::kListUsers},
+    {"admin", "full-sync", "POST", AdminCall::kStartScrub},
+    {"admin", "keep-recording", "POST", AdminCall::kKeepRecording}};
 
 }  // namespace
 
@@ -183,6 +185,7 @@ Permission required_permission(AdminCall call) {
       return Permission::kMonitor;
     case AdminCall::kListUsers:
     case AdminCall::kStartScrub:
+    case AdminCall::kKeepRecording:
     case AdminCall::kChangeCluster:
       break;
   }

@@ -100,6 +100,8 @@ struct NodeStats {
   std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null if there is no peer transport
   StoreStats store;
+  bool is_recording = false;  // the flight recorder runs on all shards
+  uint64_t recorder_errors = 0;
   std::string version;  // of the binary
 };
 

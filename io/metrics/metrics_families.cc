@@ -389,6 +389,12 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
          "1 if this node is reachable from other machines and lacks encryption or authentication, "
          "otherwise 0; /status lists the missing protections.",
          node.is_insecure);
+  append("vordb_recorder_active",
+         "1 if the flight recorder is recording on all shards, otherwise 0.", node.is_recording);
+  families->push_back(single_value_family(
+      "vordb_recorder_errors_total",
+      "Errors that stopped the flight recorder of a shard, or kept it from resuming.",
+      prometheus::MetricType::Counter, double(node.recorder_errors)));
   if (node.certificate_seconds_left) {
     families->push_back(single_value_family(
         "vordb_certificate_expires_seconds",

@@ -123,6 +123,7 @@ struct AdminOutcome {
   // For a successful user change: all users after the change.
   std::vector<User> users = {};
   std::vector<std::string> warnings = {};
+  std::string directory = {};  // of a kept flight recording
 };
 
 class NodeAdmin {
@@ -141,6 +142,8 @@ class NodeAdmin {
   virtual void change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) = 0;
   // Starts a scrub, which compares all of this node's data with the other replicas.
   virtual void start_scrub(AdminCallback<AdminOutcome> done) = 0;
+  // Sets the current window of the flight recorder aside, in a new directory.
+  virtual void keep_recording(AdminCallback<AdminOutcome> done) = 0;
 
   // Produces the body of /metrics (MetricsCollector::scrape).
   virtual void metrics(AdminCallback<std::string> done) = 0;

@@ -60,11 +60,19 @@ ClientError unreachable_error(const std::string& address, const std::string& rea
           "check that a node is running at this address and that the port is its cluster port"};
 }
 
+AdminOutcome keep_error(const absl::Status& status) {
+  return {ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
+                      "cannot keep the recording: " + std::string(status.message()),
+                      "check recorder_dir and the node's log"}};
+}
+
 }  // namespace
 
-void AdminService::attach(std::vector<ShardLoop*> shards, const RocksStore& store) {
+void AdminService::attach(std::vector<ShardLoop*> shards, const RocksStore& store,
+                          const RecorderDirectory* recordings) {
   shards_ = std::move(shards);
   store_ = &store;
+  recordings_ = recordings;
   std::vector<MetricsCollector::Source> sources;
   // Shard 0 is last, because the collector calls stats() and its completion callback on the last
   // source's thread.
@@ -128,6 +136,8 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   stats.is_insecure = !process_.missing_protections.empty();
   stats.peers = &peers_.shared().counters;
   stats.store = store_->stats();
+  stats.is_recording = recordings_ != nullptr && recordings_->stopped_shards == 0;
+  stats.recorder_errors = recordings_ != nullptr ? recordings_->errors.load() : 0;
   return stats;
 }
 
@@ -496,6 +506,29 @@ void AdminService::start_scrub(AdminCallback<AdminOutcome> done) {
     shard->post([shard] { shard->start_scrub(); });
   }
   done({});
+}
+
+void AdminService::keep_recording(AdminCallback<AdminOutcome> done) {
+  if (recordings_ == nullptr) {
+    return done({ClientError{ErrorCode::kConflict, Outcome::kRejected,
+                             "the flight recorder is not running on this node",
+                             "set recorder_mb and restart the node; if it is set, see the log"}});
+  }
+  shards_.front()->post([this, done = std::move(done)] {
+    const absl::StatusOr<std::string> directory = recordings_->create_kept_directory();
+    directory.ok() ? keep_shards(0, *directory, done) : done(keep_error(directory.status()));
+  });
+}
+
+void AdminService::keep_shards(size_t shard, const std::string& directory,
+                               const AdminCallback<AdminOutcome>& done) {
+  if (shard == shards_.size()) return done({.directory = directory});
+  shards_[shard]->post([this, shard, directory, done] {
+    const absl::Status status = shards_[shard]->recorder()->keep(directory);
+    if (status.ok()) return keep_shards(shard + 1, directory, done);
+    RecorderDirectory::remove_recording(directory);
+    done(keep_error(status));
+  });
 }
 
 void AdminService::metrics(AdminCallback<std::string> done) { collector_->scrape(std::move(done)); }

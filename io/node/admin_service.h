@@ -20,6 +20,7 @@
 namespace vordb::io {
 
 class PeerLinkPool;
+class RecorderDirectory;
 class RocksStore;
 class ShardLoop;
 
@@ -35,8 +36,10 @@ class AdminService final : public NodeAdmin {
   AdminService(NodeOptions options, ProcessInfo process, PeerLinkPool& peers)
       : options_(std::move(options)), process_(std::move(process)), peers_(peers) {}
 
-  // Must be called before any request. The shards and the store must outlive all requests.
-  void attach(std::vector<ShardLoop*> shards, const RocksStore& store);
+  // Must be called before any request. The arguments must outlive all requests. `recordings` is
+  // null without a flight recorder.
+  void attach(std::vector<ShardLoop*> shards, const RocksStore& store,
+              const RecorderDirectory* recordings);
 
   // Drops pending commands without a response. Call it before the shards are destroyed.
   void detach() { pending_commands_.clear(); }
@@ -57,6 +60,7 @@ class AdminService final : public NodeAdmin {
   void preview_change(PlanRequest request, AdminCallback<PlanInfo> done) override;
   void change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) override;
   void start_scrub(AdminCallback<AdminOutcome> done) override;
+  void keep_recording(AdminCallback<AdminOutcome> done) override;
   void metrics(AdminCallback<std::string> done) override;
 
  private:
@@ -75,6 +79,10 @@ class AdminService final : public NodeAdmin {
   void await_reports(uint64_t start_us, const AdminCallback<ClusterHealth>& done);
   // Joins via a seed node. Fails early if the seed is unreachable or has an unexpected node ID.
   void join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done);
+
+  // Links the recordings of the shards from `shard` on into `directory`, one after the other.
+  void keep_shards(size_t shard, const std::string& directory,
+                   const AdminCallback<AdminOutcome>& done);
 
   // Calls `task` on shard 0's thread.
   void with_configuration(std::function<void(const Configuration&)> task);
@@ -98,6 +106,7 @@ class AdminService final : public NodeAdmin {
   PeerLinkPool& peers_;
   std::vector<ShardLoop*> shards_;
   const RocksStore* store_ = nullptr;
+  const RecorderDirectory* recordings_ = nullptr;
   std::unique_ptr<MetricsCollector> collector_;
   // On shard 0's thread.
   std::map<uint64_t, PendingCommand> pending_commands_;

@@ -33,9 +33,16 @@ PeerOptions peer_options(const RuntimeOptions& options) {
   return peers;
 }
 
-ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index) {
+ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index,
+                                RecorderDirectory* recordings) {
   const uint16_t shards = options.node.shards;
   ShardLoop::Options loop{index, options.node, {}, {}, {}};
+  loop.recorder = {.directory = recordings,
+                   .version = options.version,
+                   .node_id = options.node.node_id,
+                   .shard = index,
+                   .max_bytes = (options.recorder_mb << 20) / shards,
+                   .min_free_bytes = options.min_free_mb << 20};
   loop.frames.max_connections = per_shard(options.descriptors.tcp_connections, shards);
   loop.frames.max_frame_bytes = options.max_frame_bytes;
   loop.frames.idle_timeout_ms = options.idle_timeout_ms;
@@ -79,6 +86,7 @@ struct Runtime::Impl {
 
   void use_cluster_secrets();
   absl::Status open_store();
+  void open_recorder_directory();
   void make_shards();
   absl::Status listen();
 
@@ -89,6 +97,7 @@ struct Runtime::Impl {
   SecurityFileLoader files;
   PeerLinkPool peers;
   AdminService admin_service;
+  std::unique_ptr<RecorderDirectory> recordings;  // null if the recorder is off or failed to start
   std::unique_ptr<RocksStore> store;
   std::vector<std::unique_ptr<ShardLoop>> shards;
   std::unique_ptr<Listener> http_listener;
@@ -126,6 +135,18 @@ absl::Status Runtime::Impl::open_store() {
   return absl::OkStatus();
 }
 
+void Runtime::Impl::open_recorder_directory() {
+  if (options.recorder_mb == 0) return;
+  auto opened = RecorderDirectory::open(options.recorder_dir, *logger);
+  if (!opened.ok()) {
+    return logger->warn("flight recorder: disabled until the next start: {}; check recorder_dir",
+                        std::string(opened.status().message()));
+  }
+  recordings = *std::move(opened);
+  logger->info("flight recorder: recording up to {} MiB in {}", options.recorder_mb,
+               recordings->current().string());
+}
+
 void Runtime::Impl::make_shards() {
   ShardLoop::Routes routes;
   routes.to_shard = [this](uint16_t shard, std::vector<Envelope> messages) {
@@ -140,14 +161,14 @@ void Runtime::Impl::make_shards() {
   std::vector<ShardLoop*> loops;
   std::vector<boost::asio::io_context*> contexts;
   for (uint16_t index = 0; index < options.node.shards; ++index) {
-    shards.push_back(std::make_unique<ShardLoop>(loop_options(options, index), *store,
-                                                 admin_service, peers, peer_shared, routes, logger,
-                                                 audit));
+    shards.push_back(std::make_unique<ShardLoop>(loop_options(options, index, recordings.get()),
+                                                 *store, admin_service, peers, peer_shared, routes,
+                                                 logger, audit));
     shards.back()->set_secrets(files.secrets());
     loops.push_back(shards.back().get());
     contexts.push_back(&shards.back()->loop());
   }
-  admin_service.attach(std::move(loops), *store);
+  admin_service.attach(std::move(loops), *store, recordings.get());
   peer_shared->report_source = [this](auto done) { admin_service.report(std::move(done)); };
   peers.attach(std::move(contexts));
 }
@@ -183,6 +204,7 @@ absl::Status Runtime::start() {
   if (absl::Status status = impl_->files.load(); !status.ok()) return status;
   impl_->use_cluster_secrets();
   impl_->files.log_changes();
+  impl_->open_recorder_directory();
   if (absl::Status status = impl_->open_store(); !status.ok()) return status;
   impl_->make_shards();
   for (const auto& shard : impl_->shards) {

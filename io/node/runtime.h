@@ -38,6 +38,9 @@ struct RuntimeOptions {
   uint64_t disk_stall_timeout_ms = 0;
   bool accept_log_loss = false;  // see RocksStoreOptions
 
+  uint64_t recorder_mb = 0;  // of all shards; 0: no flight recorder
+  std::string recorder_dir;
+
   DescriptorShares descriptors;            // total for all shards
   uint64_t max_held_bytes = 256ull << 20;  // buffered by the binary protocol on all shards
   uint32_t max_frame_bytes = 16u << 20;

@@ -5,6 +5,8 @@
 namespace vordb::io {
 namespace {
 
+using recorder::RecordKind;
+
 // If a shard's initial writes take longer than this, the disk is considered unresponsive.
 constexpr std::chrono::seconds kShardStartTimeout{60};
 // The limit on peer messages queued for this shard's thread.
@@ -19,7 +21,7 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
       routes_(std::move(routes)),
       work_guard_(boost::asio::make_work_guard(loop_)),
       tick_timer_(loop_),
-      telemetry_(options_.index, std::move(logger)),
+      telemetry_(options_.index, logger),
       network_(options_.node.shards, {routes_.to_shard,
                                       [this](ClientId client, ClientReply&& reply) {
                                         on_reply(client, std::move(reply));
@@ -32,6 +34,9 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
       access_(loop_, options_.tls, audit),
       peer_outboxes_(options_.node.shards),
       peer_shared_(std::move(peer_shared)) {
+  if (options_.recorder.directory != nullptr)
+    recorder_ =
+        std::make_unique<FlightRecorder>(options_.recorder, shard_, env_, std::move(logger));
   frame_server_ = std::make_unique<FrameServer>(loop_, *this, options_.frames, metrics_, access_);
   http_server_ =
       std::make_unique<HttpServer>(loop_, *this, admin, options_.http, metrics_, access_);
@@ -46,7 +51,8 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
 ShardLoop::~ShardLoop() { join(); }
 
 absl::Status ShardLoop::start() {
-  if (absl::Status status = shard_.start(refreshed_env()); !status.ok()) return status;
+  clock_.refresh();
+  if (absl::Status status = shard_.start(env_for(RecordKind::kStart)); !status.ok()) return status;
   end_turn();
   const auto deadline = std::chrono::steady_clock::now() + kShardStartTimeout;
   while (!shard_.is_idle()) {
@@ -73,8 +79,11 @@ void ShardLoop::post(std::function<void()> task) { boost::asio::post(loop_, std:
 
 void ShardLoop::deliver(std::vector<Envelope> messages) {
   boost::asio::post(loop_, [this, messages = std::move(messages)]() mutable {
-    Env& env = refreshed_env();
-    for (Envelope& envelope : messages) shard_.on_message(std::move(envelope), env);
+    clock_.refresh();
+    for (Envelope& envelope : messages) {
+      Env& env = env_for(envelope);
+      shard_.on_message(std::move(envelope), env);
+    }
     open_turn();
   });
 }
@@ -88,17 +97,21 @@ void ShardLoop::deliver_peer_messages(std::vector<ReceivedMessage> messages) {
   peer_messages_waiting_ += messages.size();
   boost::asio::post(loop_, [this, messages = std::move(messages)] {
     peer_messages_waiting_ -= messages.size();
-    Env& env = refreshed_env();
-    for (const ReceivedMessage& received : messages)
-      shard_.on_peer_message(received.addressing, *received.message, env);
+    clock_.refresh();
+    for (const ReceivedMessage& received : messages) handle_peer_message(received);
     open_turn();
   });
 }
 
+void ShardLoop::handle_peer_message(const ReceivedMessage& received) {
+  shard_.on_peer_message(received.addressing, *received.message,
+                         env_for(received.addressing, *received.message));
+}
+
 void ShardLoop::on_peer_message(uint16_t shard, ReceivedMessage& received) {
-  if (shard == options_.index)
-    return shard_.on_peer_message(received.addressing, *received.message, refreshed_env());
-  peer_outboxes_[shard].push_back(std::move(received));
+  if (shard != options_.index) return peer_outboxes_[shard].push_back(std::move(received));
+  clock_.refresh();
+  handle_peer_message(received);
 }
 
 void ShardLoop::end_peer_batch() {
@@ -123,19 +136,24 @@ void ShardLoop::close_revoked_clients() {
 }
 
 void ShardLoop::change_cluster(const ClusterChange& change) {
-  shard_.change_cluster(change, refreshed_env());
+  clock_.refresh();
+  shard_.change_cluster(change, env_for(change));
   open_turn();
 }
 
 void ShardLoop::start_scrub() {
-  shard_.start_scrub(refreshed_env());
+  clock_.refresh();
+  shard_.start_scrub(env_for(RecordKind::kStartScrub));
   open_turn();
 }
 
 void ShardLoop::post_disk_events(std::vector<DiskEvent> events) {
   boost::asio::post(loop_, [this, events = std::move(events)]() mutable {
-    Env& env = refreshed_env();
-    for (DiskEvent& event : events) shard_.on_disk(std::move(event), env);
+    clock_.refresh();
+    for (DiskEvent& event : events) {
+      Env& env = env_for(event);
+      shard_.on_disk(std::move(event), env);
+    }
     open_turn();
   });
 }
@@ -150,7 +168,9 @@ void ShardLoop::drain(std::function<void()> on_drained) {
 }
 
 void ShardLoop::submit(ClientRequest&& request) {
-  shard_.submit(std::move(request), refreshed_env());
+  clock_.refresh();
+  Env& env = env_for(request);
+  shard_.submit(std::move(request), env);
   // A read that was served from memory does not need a turn.
   if (shard_.turn_has_work() || network_.has_messages() || on_drained_) open_turn();
 }
@@ -172,10 +192,12 @@ void ShardLoop::open_turn() {
 
 void ShardLoop::end_turn() {
   is_turn_open_ = false;
-  shard_.end_turn(refreshed_env());
+  clock_.refresh();
+  shard_.end_turn(env_for(RecordKind::kEndTurn));
   // Must precede the flush, which notifies the other shards of a new configuration.
   if (access_.authenticator.set_configuration(shard_.configuration())) close_revoked_clients();
   network_.flush();
+  if (recorder_) recorder_->poll();
   if (shard_.turn_has_work()) open_turn();
   if (on_drained_ && is_drained()) std::exchange(on_drained_, nullptr)();
 }
@@ -184,7 +206,8 @@ void ShardLoop::schedule_tick() {
   tick_timer_.expires_after(std::chrono::milliseconds(kTickMs));
   tick_timer_.async_wait([this](boost::system::error_code error) {
     if (error) return;
-    shard_.tick(refreshed_env());
+    clock_.refresh();
+    shard_.tick(env_for(RecordKind::kTick));
     open_turn();
     schedule_tick();
   });

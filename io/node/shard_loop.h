@@ -23,6 +23,7 @@
 #include "io/node/system_random.h"
 #include "io/peer/peer_link_pool.h"
 #include "io/peer/peer_receiver.h"
+#include "io/recorder/flight_recorder.h"
 #include "io/rocks/rocks_disk.h"
 #include "io/tcp/frame_server.h"
 
@@ -36,6 +37,7 @@ class ShardLoop final : public Backend {
     FrameServerOptions frames;
     HttpServerOptions http;
     TlsAcceptorOptions tls;
+    FlightRecorder::Options recorder;  // without a directory, nothing is recorded
   };
   // Callbacks from this shard to the rest of the node.
   struct Routes {
@@ -87,10 +89,11 @@ class ShardLoop final : public Backend {
   // Shard 0 only. The reply is delivered through Routes::to_operator.
   void change_cluster(const ClusterChange& change);
   void start_scrub();
+  FlightRecorder* recorder() { return recorder_.get(); }  // null if there is none
   std::shared_ptr<const Configuration> configuration() const { return shard_.configuration(); }
   NodeNumber node() const { return shard_.node(); }
   const ShardMetrics& metrics() const { return metrics_; }
-  ShardStats stats() { return shard_.stats(refreshed_env().clock.wall_ms()); }
+  ShardStats stats() { return shard_.stats(SystemClock().wall_ms()); }
   const TelemetryCounts& telemetry() const { return telemetry_.counts(); }
 
  private:
@@ -98,10 +101,12 @@ class ShardLoop final : public Backend {
   void post_disk_events(std::vector<DiskEvent> events);
   void on_reply(ClientId client, ClientReply&& reply);
   void on_peer_message(uint16_t shard, ReceivedMessage& received);
+  void handle_peer_message(const ReceivedMessage& received);
   void end_peer_batch();
-  Env& refreshed_env() {
-    clock_.refresh();
-    return env_;
+  // Returns the Env for a call into the shard with these arguments, after recording the call.
+  template <typename... T>
+  Env& env_for(const T&... arguments) {
+    return recorder_ ? recorder_->record_call(arguments...) : env_;
   }
   void close_revoked_clients();
   void open_turn();
@@ -122,6 +127,7 @@ class ShardLoop final : public Backend {
   std::unique_ptr<RocksDisk> disk_;
   Env env_;
   Shard shard_;
+  std::unique_ptr<FlightRecorder> recorder_;
   ClientAccess access_;
   std::optional<CertificateInfo> certificate_;
   std::unique_ptr<FrameServer> frame_server_;

@@ -412,6 +412,11 @@ int cli_http_call(Cli& cli, const std::string& method, const std::string& target
 
 void declare_cluster_commands(CLI::App& app, Cli& cli) {
   add_show(app, cli, "status", "Show the status of the node", "GET", "/status");
+  CLI::App* recorder = app.add_subcommand("recorder", "Manage the flight recorder");
+  recorder->require_subcommand(1);
+  recorder->fallthrough();
+  add_show(*recorder, cli, "keep", "Set the node's current flight recording aside", "POST",
+           "/admin/keep-recording");
   CLI::App* cluster = app.add_subcommand("cluster", "Manage cluster membership");
   cluster->require_subcommand(1);
   cluster->fallthrough();

@@ -164,6 +164,23 @@ const Setting kTable[] = {
          "Exit with status 74 if a disk operation makes no progress for this long, in ms; 0 "
          "disables the exit."},
 
+    {.name = "recorder_mb",
+     .group = "Flight recorder",
+     .member = &S::recorder_mb,
+     .min = 0,
+     .max = kTebibyteMb / 2,
+     .description =
+         "Disk space for a recording of the node's most recent inputs, in MiB; 0 disables the "
+         "recorder. At least 4 times the larger of `cache_size_mb` and `shards`. Recordings of up "
+         "to two crashes take as much again each."},
+    {.name = "recorder_dir",
+     .group = "Flight recorder",
+     .member = &S::recorder_dir,
+     .default_text = "<data_dir>/recorder",
+     .description =
+         "Directory for flight recordings, which contain keys and values. `{node_id}` expands to "
+         "the node name."},
+
     {.name = "shards",
      .group = "Threads",
      .member = &S::shards,

@@ -38,6 +38,8 @@ struct Settings {
   uint64_t cache_size_mb = 256;
   uint64_t min_free_mb = 0;
   uint64_t disk_stall_timeout_ms = 60000;
+  uint64_t recorder_mb = 0;
+  std::string recorder_dir;
 
   uint64_t shards = 0;
 

@@ -305,6 +305,8 @@ void fill_derived(Config& config, const ResourceLimits& limits) {
   if (absent("shards")) s.shards = std::clamp<uint64_t>(limits.cpus - 1, 1, 256);
   if (absent("column_families")) s.column_families = std::min(s.column_families, s.ring_size);
   s.data_dir = boost::algorithm::replace_all_copy(s.data_dir, "{node_id}", s.node_id);
+  if (s.recorder_dir.empty()) s.recorder_dir = s.data_dir + "/recorder";
+  s.recorder_dir = boost::algorithm::replace_all_copy(s.recorder_dir, "{node_id}", s.node_id);
 }
 
 void warn_above_limits(Config& config, const ResourceLimits& limits) {
@@ -351,6 +353,13 @@ void check_combinations(Config& config) {
   } else if (advertises && (!is_host(s.advertise) || is_wildcard_address(s.advertise))) {
     add_error("advertise",
               "must be a host name or IP address that other nodes can reach, without a port");
+  }
+  // The window holds two checkpoints, each with a whole key cache, and as much again for inputs.
+  const uint64_t min_recorder_mb = 4 * std::max(s.cache_size_mb, s.shards);
+  if (s.recorder_mb != 0 && s.recorder_mb < min_recorder_mb) {
+    add_error("recorder_mb", fmt::format("= {} must be 0 or at least {}, which is 4 times the "
+                                         "larger of cache_size_mb and shards",
+                                         s.recorder_mb, min_recorder_mb));
   }
   if (!s.tls_cert_file.empty() && s.tls_key_file.empty())
     add_error("tls_cert_file", "requires tls_key_file");

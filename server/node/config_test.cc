@@ -96,6 +96,7 @@ TEST_CASE("every setting can be set by flag, environment variable and file") {
     if (setting.is_number() &&
         std::get<uint64_t Settings::*>(setting.member) == &Settings::replication_n)
       text = "5";
+    if (setting.member == Setting::Member(&Settings::recorder_mb)) text = "4096";
     if (setting.is_flag())
       text = setting.member == Setting::Member(&Settings::insecure) ? "true" : "false";
     if (setting.is_list()) {

@@ -99,6 +99,7 @@ const std::map<std::string, CommandPermission> kCommands = {
     {"cluster remove", {"admin", " n"}},
     {"force", {"admin", " --yes"}},
     {"full-sync", {"admin", ""}},
+    {"recorder keep", {"admin", ""}},
     {"user list", {"admin", ""}},
     {"user create", {"admin", " u"}},
     {"user grant", {"admin", " u monitor"}},

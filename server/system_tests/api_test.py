@@ -37,7 +37,7 @@ def inline_references(node, document):
 class OpenApiTest(SystemTest):
     def setUp(self):
         super().setUp()
-        (self.node,) = self.start_cluster(1)
+        (self.node,) = self.start_cluster(1, "--recorder-mb", 1024)
         self.document = yaml.safe_load(self.node.request("GET", "/openapi.yaml").text)
         self.paths = inline_references(copy.deepcopy(self.document["paths"]), self.document)
         self.untested = {(method, path) for path, item in self.paths.items()
@@ -137,6 +137,7 @@ class OpenApiTest(SystemTest):
             self.check_monitoring(self.node)  # while partitions are moving
         self.node.cli("cluster", "handoff", "--watch")
         self.call("post", "/admin/full-sync")
+        self.call("post", "/admin/keep-recording")
         for node, change in ((others[3], "replace"), (others[2], "remove")):
             node.kill()
             self.check_monitoring(self.node)
