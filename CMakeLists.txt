@@ -61,7 +61,7 @@ if(VORDB_SIMULATOR)
     PUBLIC vordb_core)
   vordb_library(vordb_sim sim EXCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
     PUBLIC vordb_core_testing nlohmann_json::nlohmann_json xxhash::xxhash zstd::zstd
-           SQLite::SQLite3 valijson)
+           SQLite::SQLite3 valijson absl::time)
   vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)
   vordb_embed(vordb_sim vordb::sim::schema_files scenarios/schema.json)
   vordb_library(vordb_server_sim server/sim PUBLIC vordb_server_common vordb_sim edit::edit)

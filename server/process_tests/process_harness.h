@@ -58,7 +58,9 @@ class FullPipe {
   int fd_ = -1;
 };
 
-// A `vordb` server process. The destructor kills it.
+// A `vordb` server process with the flight recorder on. The destructor kills it, and checks that
+// the recordings of all its starts replay. If the test fails, they are kept and their path is
+// printed.
 class NodeProcess {
  public:
   // Does not start the node. `flags` override the test defaults (small buffers, few shards).
@@ -118,16 +120,21 @@ class NodeProcess {
   uint16_t http_port() const { return http_port_; }
   uint16_t tcp_port() const { return tcp_port_; }
   const std::string& data_dir() const { return data_dir_; }
+  const std::string& recorder_dir() const { return recorder_dir_; }
   // The log output of all starts of this node.
   std::string log() const;
   // Sends SIGHUP, and fails the test unless `expected_log` is logged afterwards.
   void reload(const std::string& expected_log);
 
  private:
+  void collect_recording();
+
   std::string data_dir_;
   std::vector<std::string> flags_;
   std::map<std::string, std::string> environment_;
   std::string log_path_;
+  std::string recorder_dir_;
+  std::vector<std::string> recordings_;  // of earlier starts
   uint16_t http_port_ = free_port();
   uint16_t tcp_port_ = free_port();
   uint16_t cluster_port_ = free_port();

@@ -164,17 +164,83 @@ FullPipe::FullPipe(const std::string& path) {
 
 FullPipe::~FullPipe() { close(fd_); }
 
+namespace {
+
+// Owns the flight recordings of a test case, and deletes them if it passes.
+struct RecordingKeeper : doctest::IReporter {
+  static inline std::vector<std::string> directories;
+
+  static std::string create_directory() {
+    char name[] = "/tmp/vordb-recordings-XXXXXX";
+    REQUIRE(mkdtemp(name));
+    return directories.emplace_back(name);
+  }
+
+  explicit RecordingKeeper(const doctest::ContextOptions&) {}
+  void test_case_end(const doctest::CurrentTestCaseStats& stats) override {
+    for (const std::string& directory : std::exchange(directories, {})) {
+      std::error_code ignored;
+      if (stats.failure_flags == 0) {
+        std::filesystem::remove_all(directory, ignored);
+      } else {
+        fmt::print("flight recordings of a node of the failed test: {}\n", directory);
+      }
+    }
+  }
+  void report_query(const doctest::QueryData&) override {}
+  void test_run_start() override {}
+  void test_run_end(const doctest::TestRunStats&) override {}
+  void test_case_start(const doctest::TestCaseData&) override {}
+  void test_case_reenter(const doctest::TestCaseData&) override {}
+  void test_case_exception(const doctest::TestCaseException&) override {}
+  void subcase_start(const doctest::SubcaseSignature&) override {}
+  void subcase_end() override {}
+  void log_assert(const doctest::AssertData&) override {}
+  void log_message(const doctest::MessageData&) override {}
+  void test_case_skipped(const doctest::TestCaseData&) override {}
+};
+REGISTER_LISTENER("recording_keeper", 0, RecordingKeeper);
+
+}  // namespace
+
 NodeProcess::NodeProcess(std::string data_dir, std::vector<std::string> flags)
-    : data_dir_(std::move(data_dir)), flags_(std::move(flags)), log_path_(data_dir_ + ".log") {}
+    : data_dir_(std::move(data_dir)),
+      flags_(std::move(flags)),
+      log_path_(data_dir_ + ".log"),
+      recorder_dir_(RecordingKeeper::create_directory()) {}
 
 NodeProcess::~NodeProcess() {
   kill_hard();
   std::filesystem::remove(log_path_);
+  collect_recording();
+  for (const std::string& recording : recordings_) {
+    const ProgramResult replay =
+        run_command(fmt::format("'{}/vordb-sim' replay {} 2>&1", VORDB_BIN_DIR, recording));
+    CHECK_MESSAGE(replay.exit_status == 0, replay.out);
+  }
+}
+
+// Links the files of the last start, which the next start deletes or renames.
+void NodeProcess::collect_recording() {
+  namespace fs = std::filesystem;
+  const std::string current = recorder_dir_ + "/current";
+  // A process may end before it records anything.
+  std::error_code error;
+  if (std::none_of(fs::directory_iterator(current, error), {}, [](const fs::directory_entry& file) {
+        return file.path().extension() == ".checkpoint";
+      }))
+    return;
+  recordings_.push_back(fmt::format("{}/start-{}", recorder_dir_, recordings_.size() + 1));
+  fs::copy(current, recordings_.back(),
+           fs::copy_options::recursive | fs::copy_options::create_hard_links, error);
 }
 
 void NodeProcess::launch(const std::vector<std::string>& extra_flags) {
   REQUIRE(pid_ == -1);
+  collect_recording();
   std::map<std::string, std::string> settings = {
+      {"VORDB_RECORDER_MB", "1024"},
+      {"VORDB_RECORDER_DIR", recorder_dir_},
       {"VORDB_NODE_ID", "node1"},
       {"VORDB_DATA_DIR", data_dir_},
       {"VORDB_HOST", host_},

@@ -57,7 +57,7 @@ class Diagram {
  private:
   void name_participants() {
     for (uint32_t node = 0; node < timeline_.nodes; ++node)
-      absl::StrAppend(&text_, "    participant ", Lane{Lane::Kind::kNode, node}.name(), "\n");
+      add_participant({Lane::Kind::kNode, node});
     std::set<uint32_t> clients;  // those that appear in an arrow or a note
     for (const Arrow& arrow : arrows_) {
       if (arrow.kind != Arrow::Kind::kMessage)
@@ -68,8 +68,13 @@ class Diagram {
         if (entry.source.kind == EventSource::Kind::kClient) clients.insert(entry.source.index);
       }
     }
-    for (const uint32_t client : clients)
-      absl::StrAppend(&text_, "    participant ", Lane{Lane::Kind::kClient, client}.name(), "\n");
+    for (const uint32_t client : clients) add_participant({Lane::Kind::kClient, client});
+  }
+
+  void add_participant(const Lane& lane) {
+    const std::string name = timeline_.name_of(lane);
+    absl::StrAppend(&text_, "    participant ", lane.id(),
+                    name == lane.id() ? "" : " as " + escaped(name), "\n");
   }
 
   void add_event(const TimelineEvent& event) {
@@ -77,7 +82,7 @@ class Diagram {
       phase_ = event.phase;
       note_all("phase " + phase_);
     }
-    if (event.kind == EventKind::kBoot) note(event.lane.name(), event, "boot");
+    if (event.kind == EventKind::kBoot) note(event.lane.id(), event, "boot");
     while (arrow_ < arrows_.size() && arrows_[arrow_].end_event == &event)
       add_arrow(arrows_[arrow_++]);
     for (const TimelineNote& entry : event.notes) {
@@ -86,7 +91,7 @@ class Diagram {
                               " fault: ", entry.source.name, ", ", entry.text));
       const bool is_client = entry.source.kind == EventSource::Kind::kClient;
       if (is_client && !arrow_labels_.contains({event.number, entry.text}))
-        note(Lane{Lane::Kind::kClient, entry.source.index}.name(), event, entry.text);
+        note(Lane{Lane::Kind::kClient, entry.source.index}.id(), event, entry.text);
     }
     while (violation_ < timeline_.violations.size() &&
            timeline_.violations[violation_].step <= event.number)
@@ -101,7 +106,7 @@ class Diagram {
                                      format_seconds(arrow.end_event->time_us), " ", arrow.label);
     if (arrow.result != DeliveryResult::kArrived)
       absl::StrAppend(&label, " (", to_string(arrow.result), ")");
-    absl::StrAppend(&text_, "    ", arrow.from.name(), line, arrow.to.name(), ": ", escaped(label),
+    absl::StrAppend(&text_, "    ", arrow.from.id(), line, arrow.to.id(), ": ", escaped(label),
                     "\n");
   }
 
@@ -141,8 +146,10 @@ absl::StatusOr<std::string> to_mermaid(const Timeline& timeline) {
   return absl::InvalidArgumentError(absl::StrCat(
       "has ", diagram.arrows(), " messages, requests and responses, but the diagram limit is ",
       kMaxMermaidArrows,
-      ": export a range with --from-event and --until, or shorten the run with `vordb-sim "
-      "shrink`"));
+      timeline.is_flight_recording()
+          ? ": export a shorter span with --from and --to"
+          : ": export a range with --from-event and --until, or shorten the run with `vordb-sim "
+            "shrink`"));
 }
 
 }  // namespace vordb::sim

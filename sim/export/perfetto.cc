@@ -46,9 +46,10 @@ Track track_of(const TimelineEvent& event) {
   return {};
 }
 
-std::string process_name(const TimelineEvent& event) {
+std::string process_name(const Timeline& timeline, const TimelineEvent& event) {
   switch (event.lane.kind) {
     case Lane::Kind::kNode:
+      if (timeline.is_flight_recording()) return timeline.name_of(event.lane);
       return absl::StrCat("node ", event.lane.index);
     case Lane::Kind::kClient:
       return "clients";
@@ -58,21 +59,22 @@ std::string process_name(const TimelineEvent& event) {
   return "run";
 }
 
-std::string thread_name(const TimelineEvent& event) {
+std::string thread_name(const Timeline& timeline, const TimelineEvent& event) {
   switch (event.lane.kind) {
     case Lane::Kind::kNode:
       return absl::StrCat("shard ", event.shard);
     case Lane::Kind::kClient:
-      return absl::StrCat("client ", event.lane.index);
+      return timeline.name_of(EventSource::client(event.lane.index));
     case Lane::Kind::kRun:
       break;
   }
   return "faults and checks";
 }
 
-Json notes_of(const std::vector<TimelineNote>& notes) {
+Json notes_of(const Timeline& timeline, const std::vector<TimelineNote>& notes) {
   Json result = Json::array();
-  for (const TimelineNote& note : notes) result.push_back(note.source.text() + ": " + note.text);
+  for (const TimelineNote& note : notes)
+    result.push_back(timeline.name_of(note.source) + ": " + note.text);
   return result;
 }
 
@@ -140,7 +142,7 @@ class Document {
            {"s", "g"},
            {"args", {{"event", violation.step}, {"text", violation.text}}}});
     const Json about = {{"run", title_of(timeline_)},
-                        {"beginning", notes_of(timeline_.initial_notes)}};
+                        {"beginning", notes_of(timeline_, timeline_.initial_notes)}};
     return absl::StrCat("{\"traceEvents\":[\n", lines_, "\n],\n\"displayTimeUnit\":\"ns\",\n",
                         "\"otherData\":", dump(about), "}\n");
   }
@@ -190,9 +192,9 @@ class Document {
     uint64_t process = kRunProcess;
     for (const auto& [thread, event] : first) {
       const Track track = track_of(*event);
-      if (track.process != process) name("process_name", track, process_name(*event));
+      if (track.process != process) name("process_name", track, process_name(timeline_, *event));
       process = track.process;
-      name("thread_name", track, thread_name(*event));
+      name("thread_name", track, thread_name(timeline_, *event));
     }
   }
 
@@ -219,7 +221,7 @@ class Document {
                  {"start_id", event.start_id}};
     if (!event.input.empty()) args["input"] = event.input;
     if (!event.received_messages.empty()) args["message"] = event.received_messages[0].body;
-    if (!event.notes.empty()) args["notes"] = notes_of(event.notes);
+    if (!event.notes.empty()) args["notes"] = notes_of(timeline_, event.notes);
     const std::string kind = to_string(event.kind);
     add_slice(slice, track,
               {{"cat", kind},
@@ -252,8 +254,9 @@ class Document {
   }
 
   void add_lost(const Arrow& arrow, const Track& track, uint64_t time_ns) {
-    Json args = {
-        {"from", arrow.from.name()}, {"to", arrow.to.name()}, {"why", to_string(arrow.result)}};
+    Json args = {{"from", timeline_.name_of(arrow.from)},
+                 {"to", timeline_.name_of(arrow.to)},
+                 {"why", to_string(arrow.result)}};
     if (arrow.message) args["message"] = arrow.message->body;
     if (arrow.send_event) args["sent"] = arrow.send_event->number;
     add("i", time_ns, track,

@@ -21,11 +21,11 @@ constexpr const char* kSchema = R"sql(
 CREATE TABLE run(
   scenario TEXT NOT NULL, seed TEXT NOT NULL, outcome TEXT,
   nodes INTEGER NOT NULL, clients INTEGER NOT NULL, shards INTEGER NOT NULL,
-  first_event INTEGER, last_event INTEGER);
+  origin_us INTEGER NOT NULL, first_event INTEGER, last_event INTEGER);
 CREATE TABLE events(
   number INTEGER PRIMARY KEY, cause INTEGER, time_us INTEGER NOT NULL, lane TEXT NOT NULL,
   shard INTEGER NOT NULL, start_id INTEGER NOT NULL, kind TEXT NOT NULL, phase TEXT NOT NULL,
-  input TEXT, draws INTEGER NOT NULL, digest TEXT NOT NULL);
+  input TEXT, draws INTEGER NOT NULL, digest TEXT NOT NULL, call INTEGER);
 CREATE TABLE notes(
   id INTEGER PRIMARY KEY, event INTEGER REFERENCES events, source TEXT NOT NULL, description TEXT NOT NULL);
 CREATE TABLE messages(
@@ -60,34 +60,42 @@ void write_run(SqliteStatement& run, const Timeline& timeline) {
   run.bind_text(timeline.scenario).bind_text(absl::StrCat(timeline.seed));
   timeline.is_complete ? run.bind_text(to_string(timeline.outcome)) : run.bind_null();
   run.bind_number(timeline.nodes).bind_number(timeline.clients).bind_number(timeline.shards);
+  run.bind_number(timeline.origin_us);
   if (timeline.events.empty()) return run.bind_null().bind_null().write();
   run.bind_number(timeline.events.front().number)
       .bind_number(timeline.events.back().number)
       .write();
 }
 
-void write_event(SqliteStatement& events, const TimelineEvent& event) {
+void write_event(SqliteStatement& events, const Timeline& timeline, const TimelineEvent& event) {
   char digest[17];
   std::snprintf(digest, sizeof digest, "%016llx", static_cast<unsigned long long>(event.digest));
   events.bind_number(event.number).bind_number(event.cause).bind_number(event.time_us);
-  events.bind_text(event.lane.name()).bind_number(event.shard).bind_number(event.start_id);
+  events.bind_text(timeline.name_of(event.lane))
+      .bind_number(event.shard)
+      .bind_number(event.start_id);
   events.bind_text(to_string(event.kind)).bind_text(event.phase);
   event.input.empty() ? events.bind_null() : events.bind_text(event.input);
-  events.bind_number(event.draws).bind_text(digest).write();
+  events.bind_number(event.draws).bind_text(digest);
+  (event.call == 0 ? events.bind_null() : events.bind_number(event.call)).write();
 }
 
-void write_notes(SqliteStatement& rows, const std::vector<TimelineNote>& notes,
-                 std::optional<uint64_t> event) {
+void write_notes(SqliteStatement& rows, const Timeline& timeline,
+                 const std::vector<TimelineNote>& notes, std::optional<uint64_t> event) {
   for (const TimelineNote& note : notes)
-    rows.bind_null().bind_number(event).bind_text(note.source.text()).bind_text(note.text).write();
+    rows.bind_null()
+        .bind_number(event)
+        .bind_text(timeline.name_of(note.source))
+        .bind_text(note.text)
+        .write();
 }
 
-void write_arrow(SqliteStatement& messages, const Arrow& arrow) {
+void write_arrow(SqliteStatement& messages, const Timeline& timeline, const Arrow& arrow) {
   const bool arrived = arrow.result == DeliveryResult::kArrived;
   messages.bind_null()
       .bind_text(to_string(arrow.kind))
-      .bind_text(arrow.from.name())
-      .bind_text(arrow.to.name());
+      .bind_text(timeline.name_of(arrow.from))
+      .bind_text(timeline.name_of(arrow.to));
   messages.bind_text(arrow.label);
   arrow.send_event ? messages.bind_number(arrow.send_event->number) : messages.bind_null();
   arrived ? messages.bind_number(arrow.end_event->number) : messages.bind_null();
@@ -98,16 +106,16 @@ void write_arrow(SqliteStatement& messages, const Arrow& arrow) {
 }
 
 bool write_all(sqlite3* database, const Timeline& timeline) {
-  SqliteStatement run(database, "run", 8), events(database, "events", 11),
+  SqliteStatement run(database, "run", 9), events(database, "events", 12),
       notes(database, "notes", 4), messages(database, "messages", 11),
       faults(database, "faults", 6), violations(database, "violations", 5);
   write_run(run, timeline);
-  write_notes(notes, timeline.initial_notes, std::nullopt);
+  write_notes(notes, timeline, timeline.initial_notes, std::nullopt);
   for (const TimelineEvent& event : timeline.events) {
-    write_event(events, event);
-    write_notes(notes, event.notes, event.number);
+    write_event(events, timeline, event);
+    write_notes(notes, timeline, event.notes, event.number);
   }
-  for (const Arrow& arrow : arrows_of(timeline)) write_arrow(messages, arrow);
+  for (const Arrow& arrow : arrows_of(timeline)) write_arrow(messages, timeline, arrow);
   for (const TimelineFault& fault : timeline.faults) {
     faults.bind_null().bind_text(fault.kind).bind_text(fault.text).bind_number(fault.event);
     faults.bind_number(fault.begin_us).bind_number(fault.end_us).write();

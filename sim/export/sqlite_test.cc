@@ -50,10 +50,10 @@ TEST_CASE("export: the sample timeline in SQLite format") {
   const absl::StatusOr<std::string> bytes = to_sqlite(sample_timeline());
   REQUIRE(bytes.ok());
   const TestDatabase query(*bytes);
-  CHECK(query("SELECT * FROM run") == Rows{"sample|7|VIOLATION|2|1|2|1|9"});
+  CHECK(query("SELECT * FROM run") == Rows{"sample|7|VIOLATION|2|1|2|0|1|9"});
   CHECK(query("SELECT count(*) FROM events") == Rows{"9"});
   CHECK(query("SELECT * FROM events WHERE number = 6") ==
-        Rows{"6|4|1201|n1|1|1|peer_message|load|replicate|60|000000000000abc6"});
+        Rows{"6|4|1201|n1|1|1|peer_message|load|replicate|60|000000000000abc6|NULL"});
   CHECK(query("SELECT kind, sender, receiver, sent_event, arrived_event, lost_event, result, bytes "
               "FROM messages ORDER BY id") == Rows{"request|c0|n0|2|3|NULL|arrived|NULL",
                                                    "message|n0|n1|4|6|NULL|arrived|42",

@@ -126,7 +126,7 @@ std::vector<TimelinePhase> phases_of(const Timeline& timeline) {
 }
 
 std::string title_of(const Timeline& timeline) {
-  std::string title = absl::StrCat(timeline.scenario, " seed ", timeline.seed);
+  std::string title = timeline.title();
   if (!timeline.events.empty())
     absl::StrAppend(&title, ", events ", timeline.events.front().number, " to ",
                     timeline.events.back().number);

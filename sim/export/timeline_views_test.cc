@@ -14,7 +14,7 @@ TEST_CASE("export: arrows have their senders and are ordered by their end") {
   REQUIRE(arrows.size() == 4);
   CHECK(arrows[0].kind == Arrow::Kind::kRequest);
   CHECK(arrows[0].send_event->number == 2);
-  CHECK(arrows[0].from.name() == "c0");
+  CHECK(arrows[0].from.id() == "c0");
   CHECK(arrows[1].kind == Arrow::Kind::kMessage);
   CHECK(arrows[1].send_event->number == 4);
   CHECK(arrows[1].message->bytes == 42);

@@ -5,15 +5,13 @@
 #include "proto/peer.pb.h"
 #include "sim/replay/recording.h"
 #include "sim/replay/replay.h"
+#include "sim/replay/utc_time.h"
 #include "sim/scenario/scenario.h"
 
 namespace vordb::sim {
 
-namespace {
-
-constexpr size_t kMaxBody = 400;
-
 TimelineMessage message_of(const PeerDelivery& delivery) {
+  constexpr size_t kMaxBody = 400;
   TimelineMessage message;
   message.from = delivery.from;
   message.to = delivery.to;
@@ -26,8 +24,6 @@ TimelineMessage message_of(const PeerDelivery& delivery) {
   if (message.body.size() > kMaxBody) message.body = message.body.substr(0, kMaxBody) + " ...";
   return message;
 }
-
-}  // namespace
 
 Lane lane_of(const Event& event) {
   switch (event.kind) {
@@ -115,9 +111,25 @@ void TimelineWriter::enter_phase(std::string_view phase) {
   for (TimelineFault& fault : timeline_.faults) fault.end_us = std::min(fault.end_us, now_us_);
 }
 
-std::string Lane::name() const {
+std::string Lane::id() const {
   if (kind == Kind::kRun) return "run";
   return (kind == Kind::kNode ? "n" : "c") + std::to_string(index);
+}
+
+std::string Timeline::title() const {
+  if (!is_flight_recording()) return scenario + " seed " + std::to_string(seed);
+  return scenario + " from " + format_utc(origin_us / 1000);
+}
+
+std::string Timeline::name_of(const Lane& lane) const {
+  if (!is_flight_recording() || lane.kind == Lane::Kind::kRun) return lane.id();
+  return (lane.kind == Lane::Kind::kClient ? "c@" : "") + node_ids[lane.index];
+}
+
+std::string Timeline::name_of(const EventSource& source) const {
+  if (!is_flight_recording()) return source.text();
+  const bool is_client = source.kind == EventSource::Kind::kClient;
+  return name_of(Lane{is_client ? Lane::Kind::kClient : Lane::Kind::kNode, source.index});
 }
 
 const TimelineEvent* Timeline::find(uint64_t number) const {

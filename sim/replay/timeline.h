@@ -1,6 +1,6 @@
-// The timeline of a simulation run: each event with its location, input, effects and cause, plus
-// lost messages, faults and node downtime. Reports and exports are generated from it. Building a
-// timeline does not affect the run.
+// The timeline of a simulation run or of flight recordings: each event with its location, input,
+// effects and cause, plus lost messages, faults and node downtime. Reports and exports are
+// generated from it. Building a timeline does not affect the run.
 #pragma once
 
 #include <array>
@@ -28,7 +28,7 @@ struct Lane {
   Kind kind = Kind::kRun;
   uint32_t index = 0;
   bool operator==(const Lane&) const = default;
-  std::string name() const;  // n0, c3, run
+  std::string id() const;  // n0, c3, run
 };
 // Returns the lane in which `event` occurs.
 Lane lane_of(const Event& event);
@@ -49,12 +49,15 @@ struct TimelineMessage {
   uint64_t bytes = 0;
 };
 
+TimelineMessage message_of(const PeerDelivery& delivery);
+
 struct TimelineEvent {
   uint64_t number = 0;  // starts at 1, as in `replay --until`
   uint64_t cause = 0;   // number of the event that scheduled this one; 0: the start of the run
   uint64_t time_us = 0;
   uint64_t draws = 0;   // number of random decisions made before this event
   uint64_t digest = 0;  // hash of the event's payload
+  uint64_t call = 0;    // in a flight recording: the number of the call on its shard
   Lane lane;
   uint32_t start_id = 0;  // identifies the node's process; changes with each restart
   uint16_t shard = 0;
@@ -98,6 +101,16 @@ struct Timeline {
   std::vector<Violation> violations;
   std::string divergence;  // how the replay differs from the recording; empty if it matches
 
+  // For flight recordings only:
+  std::vector<std::string> node_ids;     // by lane index
+  std::vector<std::string> directories;  // by TimelineEvent::start_id
+  uint64_t origin_us = 0;                // the Unix time at which `time_us` is 0
+
+  bool is_flight_recording() const { return !directories.empty(); }
+  // Such as "partitions seed 5".
+  std::string title() const;
+  std::string name_of(const Lane& lane) const;
+  std::string name_of(const EventSource& source) const;
   // Returns null if the event is not in the timeline.
   const TimelineEvent* find(uint64_t number) const;
 };

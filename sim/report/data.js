@@ -5,6 +5,10 @@
 // Lane 0 is the simulator, followed by the nodes and then the clients, as in page_data.cc.
 function laneName(run, lane) {
   if (lane === 0) return "run";
+  if (run.flight) {
+    const ids = run.flight.node_ids;
+    return lane <= run.nodes ? ids[lane - 1] : "c@" + ids[lane - 1 - run.nodes];
+  }
   return lane <= run.nodes ? "n" + (lane - 1) : "c" + (lane - 1 - run.nodes);
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "sim/replay/utc_time.h"
 
 namespace vordb::sim {
 
@@ -65,6 +66,7 @@ class RunData {
                 {"outcome", to_string(timeline_.outcome)},
                 {"divergence", timeline_.divergence},
                 {"first", timeline_.events.front().number}};
+    if (timeline_.is_flight_recording()) run["flight"] = flight();
     run["events"] = events();
     run["messages"] = messages();
     run["notes"] = notes();
@@ -92,6 +94,15 @@ class RunData {
     for (const BlameJump& jump : blame.jumps)
       json["jumps"].push_back(Json::array({jump.last_decision.event, describe_jump(blame, jump)}));
     return json;
+  }
+
+  Json flight() const {
+    Json calls = Json::array();
+    for (const TimelineEvent& event : timeline_.events) calls.push_back(event.call);
+    return {{"origin", format_utc(timeline_.origin_us / 1000)},
+            {"node_ids", timeline_.node_ids},
+            {"directories", timeline_.directories},
+            {"calls", std::move(calls)}};
   }
 
   // One array per field. Monotonic values are delta-encoded.
@@ -134,11 +145,12 @@ class RunData {
   Json notes() {
     Json rows = Json::array();
     for (const TimelineNote& note : timeline_.initial_notes)
-      rows.push_back(Json::array({-1, strings_.add(note.source.text()), strings_.add(note.text)}));
+      rows.push_back(
+          Json::array({-1, strings_.add(timeline_.name_of(note.source)), strings_.add(note.text)}));
     for (size_t index = 0; index < timeline_.events.size(); ++index) {
       for (const TimelineNote& note : timeline_.events[index].notes) {
-        rows.push_back(
-            Json::array({index, strings_.add(note.source.text()), strings_.add(note.text)}));
+        rows.push_back(Json::array(
+            {index, strings_.add(timeline_.name_of(note.source)), strings_.add(note.text)}));
         if (!note.changes.empty()) rows.back().push_back(changes_of(note));
       }
     }

@@ -25,11 +25,15 @@ const milliseconds = (us) => (us / 1000).toFixed(3) + " ms";
 
 // ---- header
 
+function subtitleOf(run) {
+  return run.flight ? "from " + run.flight.origin : "seed " + run.seed;
+}
+
 function showHeader() {
   const head = document.getElementById("head");
   data.runs.forEach((run) => {
     const part = head.appendChild(element("div"));
-    const title = element("h1", run.scenario + " ", element("span.seed", "seed " + run.seed));
+    const title = element("h1", run.scenario + " ", element("span.seed", subtitleOf(run)));
     if (data.runs.length > 1) title.prepend(runSuffix(run).trim() + ": ");
     const bad = run.violations.length > 0;
     const outcome = bad ? "VIOLATION" : run.complete ? run.outcome : "partial run";
@@ -39,15 +43,15 @@ function showHeader() {
       part.append(element("p.violated", element("b", violation.property), ": " + violation.text));
     }
     part.append(element("p.muted", run.recording + ": events " + run.first + " to " + run.last +
-        (run.complete ? "" : " of a longer run") + ", " + run.nodes + " machines, " + run.clients +
-        " clients, " + milliseconds(run.time[run.count - 1] - run.time[0])));
+        (run.complete ? "" : " of a longer run") + ", " + run.nodes + " machines, " +
+        (run.flight ? "" : run.clients + " clients, ") + milliseconds(run.time[run.count - 1] - run.time[0])));
     if (run.divergence !== "") {
       part.append(element("p.warn", "The replay does not match the recording: " + run.divergence));
     }
   });
   if (data.runs.length > 1 && data.firstDifference === 0)
     head.append(element("div", element("p", "The runs do not differ.")));
-  document.title = "VorDB: " + data.runs.map((run) => run.scenario + " " + run.seed).join(", ");
+  document.title = "VorDB: " + data.runs.map((run) => run.scenario + " " + subtitleOf(run)).join(", ");
 }
 
 // ---- event details
@@ -58,6 +62,13 @@ function shellQuote(text) {
 }
 
 function replayCommand(run, number) {
+  if (run.flight) {
+    const index = number - run.first;
+    const call = run.flight.calls[index];
+    if (call === 0) return "Select an event of a node: clients are not replayed.";
+    return "vordb-sim replay " + shellQuote(run.flight.directories[run.start_id[index]]) +
+           " --shard " + run.shard[index] + " --until " + call + " --verbose --from-event " + call;
+  }
   return "vordb-sim replay " + shellQuote(run.recording) + " --until " + number +
          " --verbose --from-event " + number;
 }
@@ -145,8 +156,9 @@ function showEvent() {
               ? ", shard " + run.shard[index] + ", start ID " + run.start_id[index] : "")));
   if (data.runs.length > 1) table.prepend(tableRow("run", run.recording));
   if (run.input[index] !== "") table.append(tableRow("input", run.input[index]));
-  table.append(tableRow("decisions", run.draws[index] + " before this event"),
-               tableRow("digest", run.digest[index] === 0 ? "none" : run.digest[index]));
+  if (!run.flight) table.append(tableRow("decisions", run.draws[index] + " before this event"));
+  else if (run.flight.calls[index] !== 0) table.append(tableRow("call", String(run.flight.calls[index])));
+  table.append(tableRow("digest", run.digest[index] === 0 ? "none" : run.digest[index]));
   panel.append(table);
   for (const message of run.messagesOf[index]) panel.append(describeMessage(run, message));
   if (run.notesOf[index].length > 0) {

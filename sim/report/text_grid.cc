@@ -12,7 +12,7 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr size_t kLaneWidth = 4;  // width of a lane, in characters
+constexpr size_t kMinLaneWidth = 4;  // in characters
 constexpr size_t kMaxDescription = 100;
 
 char symbol_of(EventKind kind) {
@@ -35,11 +35,14 @@ std::vector<Lane> lanes_of(const Timeline& timeline) {
 
 class Grid {
  public:
-  explicit Grid(const Timeline& timeline) : timeline_(timeline), lanes_(lanes_of(timeline)) {}
+  explicit Grid(const Timeline& timeline) : timeline_(timeline), lanes_(lanes_of(timeline)) {
+    for (const Lane& lane : lanes_)
+      lane_width_ = std::max(lane_width_, timeline.name_of(lane).size() + 1);
+  }
 
   std::string header() const {
     std::string names;
-    for (const Lane& lane : lanes_) names += padded(lane.name(), kLaneWidth);
+    for (const Lane& lane : lanes_) names += padded(timeline_.name_of(lane), lane_width_);
     return absl::StrCat(right_aligned("event", 7), right_aligned("time us", 12), "  ", names,
                         " description\n");
   }
@@ -77,13 +80,13 @@ class Grid {
 
   // A hidden lane maps to the position after the last column.
   size_t column_of(const Lane& lane) const {
-    return size_t(std::find(lanes_.begin(), lanes_.end(), lane) - lanes_.begin()) * kLaneWidth;
+    return size_t(std::find(lanes_.begin(), lanes_.end(), lane) - lanes_.begin()) * lane_width_;
   }
 
   // Returns the row's background: a bar for each lane, except for nodes that are down.
   std::string background(const TimelineEvent& event) const {
-    std::string row(lanes_.size() * kLaneWidth, ' ');
-    for (size_t i = 0; i < lanes_.size(); ++i) row[i * kLaneWidth] = '|';
+    std::string row(lanes_.size() * lane_width_, ' ');
+    for (size_t i = 0; i < lanes_.size(); ++i) row[i * lane_width_] = '|';
     for (const TimelineDowntime& downtime : timeline_.downtimes) {
       const size_t column = column_of({Lane::Kind::kNode, downtime.node});
       if (column < row.size() && downtime.begin_us <= event.time_us &&
@@ -96,38 +99,41 @@ class Grid {
   // Draws an arrow that ends one character before the target lane.
   static void draw(std::string& row, size_t from, size_t to, char end) {
     if (from >= row.size() || to >= row.size() || from == to) return;
-    const bool to_permission = from < to;
+    const bool to_right = from < to;
     row[from] = '+';
     for (size_t column = std::min(from, to) + 1; column < std::max(from, to); ++column)
       row[column] = '-';
-    row[to_permission ? to - 1 : to + 1] = end == '>' && !to_permission ? '<' : end;
+    row[to_right ? to - 1 : to + 1] = end == '>' && !to_right ? '<' : end;
   }
 
-  static std::string description(const TimelineEvent& event) {
+  std::string description(const TimelineEvent& event) const {
     std::string text = event.input.empty() ? to_string(event.kind) : event.input;
     for (const TimelineMessage& message : event.received_messages) {
       if (message.result != DeliveryResult::kArrived)
         absl::StrAppend(&text, " (", to_string(message.result), ")");
     }
     for (const TimelineMessage& message : event.lost_messages)
-      absl::StrAppend(&text, "; ", message.name, " to n", message.to, ": ",
+      absl::StrAppend(&text, "; ", message.name, " to ",
+                      timeline_.name_of(Lane{Lane::Kind::kNode, message.to}), ": ",
                       to_string(message.result));
     for (const TimelineNote& note : event.notes) {
       const bool is_state_change =
           note.source.kind == EventSource::Kind::kNode && *note.source.name == '\0';
-      if (!is_state_change) absl::StrAppend(&text, "; ", note.source.text(), ": ", note.text);
+      if (!is_state_change)
+        absl::StrAppend(&text, "; ", timeline_.name_of(note.source), ": ", note.text);
     }
     return printable(std::move(text), kMaxDescription);
   }
 
   const Timeline& timeline_;
   std::vector<Lane> lanes_;
+  size_t lane_width_ = kMinLaneWidth;
 };
 
 }  // namespace
 
 std::string render_text_grid(const Timeline& timeline) {
-  std::string text = absl::StrCat(timeline.scenario, " seed ", timeline.seed, "\n");
+  std::string text = timeline.title() + "\n";
   for (int kind = 0; kind < kEventKinds; ++kind)
     absl::StrAppend(&text, kind % 7 == 0 ? "" : "  ", std::string(1, symbol_of(EventKind(kind))),
                     " ", to_string(EventKind(kind)),

@@ -48,7 +48,7 @@ json message_json(const sim::TimelineMessage& message) {
 
 json event_json(const TimelineEvent& event) {
   json out = {{"event", event.number},         {"cause", event.cause},
-              {"time_us", event.time_us},      {"lane", event.lane.name()},
+              {"time_us", event.time_us},      {"lane", event.lane.id()},
               {"kind", to_string(event.kind)}, {"phase", event.phase},
               {"input", event.input}};
   if (event.lane.kind == Lane::Kind::kNode) out["shard"] = event.shard;
@@ -307,7 +307,7 @@ void DebugSession::show_pending(Arguments words) {
   uint64_t shown = 0;
   for (const Debugger::PendingEvent& entry : debugger_.pending_events()) {
     if (++shown > *count) break;
-    const std::string lane = lane_of(entry.event).name();
+    const std::string lane = lane_of(entry.event).id();
     if (json_) {
       list.push_back({{"id", entry.id},
                       {"time_us", entry.event.time_us},

@@ -11,6 +11,7 @@
 #include "core/api/operations.h"
 #include "server/sim/commands/commands.h"
 #include "server/sim/common/arguments.h"
+#include "server/sim/common/flight_files.h"
 #include "server/sim/common/output.h"
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/process.h"
@@ -30,14 +31,15 @@ using Text = absl::StatusOr<std::string>;
 struct Format {
   std::string_view name;
   Text (*convert)(const sim::Timeline& timeline);
-  const char* hint;  // how to open the output
+  const char* hint;        // how to open the output
+  uint64_t default_calls;  // of flight recordings
 };
 
 constexpr std::array<Format, 3> kFormats = {{
     {"perfetto", [](const sim::Timeline& timeline) -> Text { return sim::to_perfetto(timeline); },
-     "open it in https://ui.perfetto.dev or chrome://tracing"},
-    {"mermaid", sim::to_mermaid, "open it in https://mermaid.live"},
-    {"sqlite", sim::to_sqlite, "open it with sqlite3"},
+     "open it in https://ui.perfetto.dev or chrome://tracing", 20'000},
+    {"mermaid", sim::to_mermaid, "open it in https://mermaid.live", 100},
+    {"sqlite", sim::to_sqlite, "open it with sqlite3", 100'000},
 }};
 
 std::string format_requirement() {
@@ -48,37 +50,42 @@ std::string format_requirement() {
 }
 
 struct ExportArguments {
-  std::string recording;
-  std::string format;  // a name in kFormats
-  std::string out;     // output path
+  std::vector<std::string> recordings;  // one file, or directories
+  std::string format;                   // a name in kFormats
+  std::string out;                      // output path
   EventArguments events;
+  FlightSelection selection;
 };
 
-struct ExportJob {
-  const ExportArguments& arguments;
-  sim::TimelineBounds bounds;
-  const RecordingFile& file;
-  const Format& format;
-};
-
-int run_job(const ExportJob& job) {
-  const ExportArguments& arguments = job.arguments;
-  const sim::Timeline timeline = job.file.timeline(job.bounds);
+absl::StatusOr<sim::Timeline> load_exported_timeline(const ExportArguments& arguments,
+                                                     const sim::TimelineBounds& bounds,
+                                                     const Format& format) {
+  const std::string& path = arguments.recordings[0];
+  if (is_flight_recording(path))
+    return load_flight_timeline(arguments.recordings, arguments.selection,
+                                {.default_calls = format.default_calls});
+  const absl::StatusOr<RecordingFile> file = load_recording(path);
+  if (!file.ok()) return file.status();
+  sim::Timeline timeline = file->timeline(bounds);
   if (timeline.events.empty())
-    return usage_error(
-        absl::StrCat(arguments.recording, ": the run ends before event ", job.bounds.from));
+    return absl::InvalidArgumentError(
+        absl::StrCat(path, ": the run ends before event ", bounds.from));
   if (!timeline.divergence.empty())
-    std::cerr << "vordb-sim: " << arguments.recording << ": " << timeline.divergence
+    std::cerr << "vordb-sim: " << path << ": " << timeline.divergence
               << "; exporting the run as this build executes it\n";
-  const Text text = job.format.convert(timeline);
+  return timeline;
+}
+
+int write_export(const ExportArguments& arguments, const sim::Timeline& timeline,
+                 const Format& format) {
+  const Text text = format.convert(timeline);
   if (!text.ok())
-    return usage_error(absl::StrCat(arguments.recording, ": ", text.status().message()));
+    return usage_error(absl::StrCat(arguments.recordings[0], ": ", text.status().message()));
   if (const std::string error = write_file_atomically(arguments.out, *text); !error.empty())
     return not_run_error(error);
-  return print(
-      absl::StrCat(arguments.out, ": ", timeline.events.size(), " events of ", timeline.scenario,
-                   " seed ", timeline.seed, "; ", job.format.hint, "\n"),
-      kExitPass);
+  return print(absl::StrCat(arguments.out, ": ", timeline.events.size(), " events of ",
+                            timeline.title(), "; ", format.hint, "\n"),
+               kExitPass);
 }
 
 int export_run(const ExportArguments& arguments) {
@@ -89,12 +96,13 @@ int export_run(const ExportArguments& arguments) {
   });
   if (format == kFormats.end())
     return usage_error(absl::StrCat("--as ", format_requirement(), ", not ", arguments.format));
-  const std::string path_error = check_output_paths({arguments.recording}, {arguments.out});
-  if (!path_error.empty()) return usage_error(path_error);
-  const absl::StatusOr<RecordingFile> file = load_recording(arguments.recording);
-  if (!file.ok()) return usage_error(std::string(file.status().message()));
-  ExportJob job{arguments, bounds, *file, *format};
-  return run_job(job);
+  std::string error =
+      check_recording_options(arguments.recordings, arguments.selection, !arguments.events.empty());
+  if (error.empty()) error = check_output_paths(arguments.recordings, {arguments.out});
+  if (!error.empty()) return usage_error(error);
+  const absl::StatusOr<sim::Timeline> timeline = load_exported_timeline(arguments, bounds, *format);
+  if (!timeline.ok()) return usage_error(std::string(timeline.status().message()));
+  return write_export(arguments, *timeline, *format);
 }
 
 }  // namespace
@@ -103,14 +111,16 @@ void add_export(CommandLine& line) {
   const auto arguments = std::make_shared<ExportArguments>();
   Subcommand command =
       line.add("export", "Export a recorded run for Perfetto, Mermaid or SQLite", [arguments] {
-        return run_in_subprocess(arguments->recording, [&] { return export_run(*arguments); });
+        return run_in_subprocess(arguments->recordings[0], [&] { return export_run(*arguments); });
       });
-  command.required("recording", arguments->recording,
-                   "Recording from `run --record`, `explore --record` or `shrink`");
+  command.required("recording", arguments->recordings,
+                   "A file from `run --record`, `explore --record` or `shrink`, or the directories "
+                   "of flight recordings");
   command.required("--as", arguments->format, "Select the format, which " + format_requirement());
   command.required("-o,--out", arguments->out, "Write the output to this file");
   command.option("--from-event", arguments->events.from_event, "Start the export at this event");
   command.option("--until", arguments->events.until, "End the export after this event");
+  add_flight_selection(command, arguments->selection);
 }
 
 }  // namespace vordb::server

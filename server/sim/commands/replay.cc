@@ -8,7 +8,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/sim/commands/commands.h"
+#include "server/sim/commands/replay_flight.h"
 #include "server/sim/common/arguments.h"
+#include "server/sim/common/flight_files.h"
 #include "server/sim/common/output.h"
 #include "server/sim/common/process.h"
 #include "server/sim/common/recording_file.h"
@@ -22,11 +24,15 @@ namespace vordb::server {
 namespace {
 
 struct ReplayArguments {
-  std::string recording;  // file path
+  std::vector<std::string> recordings;  // one file, or directories
   EventArguments events;
+  std::string shard;
+  std::string break_at;
   bool verbose = false;  // print every event
   bool json = false;
   bool in_process = false;
+
+  bool is_in_process() const { return in_process || !break_at.empty(); }
 };
 
 struct ReplayJob {
@@ -131,6 +137,24 @@ int replay_counterexample(const ReplayArguments& arguments, const sim::TimelineB
                counterexample.violation().empty() ? kExitPass : kExitViolation);
 }
 
+int replay_directories(const ReplayArguments& arguments, const sim::TimelineBounds& bounds) {
+  FlightReplayJob job{.directories = arguments.recordings,
+                      .from_call = arguments.events.from_event.empty() ? 0 : bounds.from,
+                      .until_call = bounds.until,
+                      .verbose = arguments.verbose,
+                      .json = arguments.json,
+                      .in_process = arguments.is_in_process()};
+  uint64_t shard = 0;
+  if (!arguments.shard.empty()) {
+    if (!parse_option("--shard", arguments.shard, 0, UINT16_MAX, shard)) return kExitUsage;
+    job.shard = uint16_t(shard);
+  }
+  if (!arguments.break_at.empty() &&
+      !parse_option("--break-at", arguments.break_at, 1, UINT64_MAX - 1, job.break_at_call))
+    return kExitUsage;
+  return replay_flight_recordings(job);
+}
+
 int replay(const ReplayArguments& arguments) {
   sim::TimelineBounds bounds;
   if (!parse_event_range(arguments.events, bounds)) return kExitUsage;
@@ -138,7 +162,13 @@ int replay(const ReplayArguments& arguments) {
     return usage_error("--from-event requires --verbose");
   if (arguments.verbose && arguments.json)
     return usage_error("--verbose and --json cannot be combined");
-  const absl::StatusOr<RecordingFile> file = load_recording(arguments.recording);
+  const std::string error = check_recording_options(arguments.recordings, {}, false);
+  if (!error.empty()) return usage_error(error);
+  const std::string& path = arguments.recordings[0];
+  if (is_flight_recording(path)) return replay_directories(arguments, bounds);
+  if (!arguments.shard.empty() || !arguments.break_at.empty())
+    return usage_error("--shard and --break-at need a flight recording (a directory), not " + path);
+  const absl::StatusOr<RecordingFile> file = load_recording(path);
   if (!file.ok()) return usage_error(std::string(file.status().message()));
   if (file->exploration) return replay_counterexample(arguments, bounds, *file);
   ReplayJob job{arguments, bounds, file->recording, file->scenario};
@@ -150,20 +180,27 @@ int replay(const ReplayArguments& arguments) {
 void add_replay(CommandLine& line) {
   const auto arguments = std::make_shared<ReplayArguments>();
   Subcommand command = line.add(
-      "replay", "Replay a recorded run and check that it matches the recording", [arguments] {
+      "replay", "Replay a simulation or a flight recording, and check that it matches",
+      [arguments] {
         const auto body = [&] { return replay(*arguments); };
-        return arguments->in_process ? body() : run_in_subprocess(arguments->recording, body);
+        return arguments->is_in_process() ? body()
+                                          : run_in_subprocess(arguments->recordings[0], body);
       });
-  command.required("recording", arguments->recording,
-                   "Recording from `run --record`, `explore --record` or `shrink`");
-  command.option("--until", arguments->events.until,
-                 "Stop after this event and print the status of the run");
+  command.required("recording", arguments->recordings,
+                   "A file from `run --record`, `explore --record` or `shrink`, or the directories "
+                   "of flight recordings");
+  command.option(
+      "--until", arguments->events.until,
+      "Stop after this event (in a flight recording: call) and print the status of the run");
   command.flag("--verbose", arguments->verbose, "Print the trace of each event");
   command.option("--from-event", arguments->events.from_event,
                  "Start the --verbose output at this event");
   command.flag("--json", arguments->json, "Print the result as JSON");
   command.flag("--in-process", arguments->in_process,
                "Run without a subprocess, for use with a debugger such as gdb");
+  command.option("--shard", arguments->shard, "Flight recordings: replay only this shard");
+  command.option("--break-at", arguments->break_at,
+                 "Flight recordings: stop in the debugger before this call; implies --in-process");
 }
 
 }  // namespace vordb::server

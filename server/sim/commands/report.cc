@@ -9,8 +9,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "server/sim/commands/commands.h"
 #include "server/sim/common/arguments.h"
+#include "server/sim/common/flight_files.h"
 #include "server/sim/common/output.h"
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/process.h"
@@ -25,10 +27,11 @@ namespace vordb::server {
 namespace {
 
 struct ReportArguments {
-  std::string recording;  // file path
-  std::string with;       // a second recording to compare with; empty: none
-  std::string out;        // path of the HTML report
+  std::vector<std::string> recordings;  // one file, or directories
+  std::string with;                     // a second recording to compare with; empty: none
+  std::string out;                      // path of the HTML report
   EventArguments events;
+  FlightSelection selection;
   bool text = false;  // print a text grid instead of writing HTML
   bool json = false;  // print a JSON summary of the HTML report
 };
@@ -84,13 +87,26 @@ int write_page(const ReportArguments& arguments, const std::vector<sim::PageRun>
 int run_job(const ReportJob& job) {
   const ReportArguments& arguments = job.arguments;
   if (arguments.text)
-    return print(render_text_grid(load_timeline(arguments.recording, job.files[0], job.bounds)),
+    return print(render_text_grid(load_timeline(arguments.recordings[0], job.files[0], job.bounds)),
                  kExitPass);
   const sim::TimelineBounds bounds = sim::page_bounds(job.bounds);
-  const sim::Timeline timeline = load_timeline(arguments.recording, job.files[0], bounds);
-  if (arguments.with.empty()) return write_page(arguments, {{timeline, arguments.recording}});
+  const sim::Timeline timeline = load_timeline(arguments.recordings[0], job.files[0], bounds);
+  if (arguments.with.empty()) return write_page(arguments, {{timeline, arguments.recordings[0]}});
   const sim::Timeline other = load_timeline(arguments.with, job.files[1], bounds);
-  return write_page(arguments, {{timeline, arguments.recording}, {other, arguments.with}});
+  return write_page(arguments, {{timeline, arguments.recordings[0]}, {other, arguments.with}});
+}
+
+int report_flight_recordings(const ReportArguments& arguments) {
+  if (!arguments.with.empty())
+    return usage_error("--with compares simulations; to merge flight recordings, list them all");
+  sim::FlightTimelineOptions options;
+  options.include_values = !arguments.text;
+  if (!arguments.text) options.max_events = sim::kMaxPageEvents;
+  const absl::StatusOr<sim::Timeline> timeline =
+      load_flight_timeline(arguments.recordings, arguments.selection, options);
+  if (!timeline.ok()) return usage_error(std::string(timeline.status().message()));
+  if (arguments.text) return print(render_text_grid(*timeline), kExitPass);
+  return write_page(arguments, {{*timeline, absl::StrJoin(arguments.recordings, ", ")}});
 }
 
 int report(const ReportArguments& arguments) {
@@ -101,11 +117,14 @@ int report(const ReportArguments& arguments) {
   if (arguments.text && arguments.json) return usage_error("--text and --json cannot be combined");
   if (arguments.text && !arguments.with.empty())
     return usage_error("--with requires -o FILE.html and cannot be combined with --text");
-  const std::string path_error =
-      check_output_paths({arguments.recording, arguments.with}, {arguments.out});
-  if (!path_error.empty()) return usage_error(path_error);
+  std::string error =
+      check_recording_options(arguments.recordings, arguments.selection, !arguments.events.empty());
+  if (error.empty())
+    error = check_output_paths({arguments.recordings[0], arguments.with}, {arguments.out});
+  if (!error.empty()) return usage_error(error);
+  if (is_flight_recording(arguments.recordings[0])) return report_flight_recordings(arguments);
   ReportJob job{arguments, bounds, {}};
-  for (const std::string& name : {arguments.recording, arguments.with}) {
+  for (const std::string& name : {arguments.recordings[0], arguments.with}) {
     if (name.empty()) continue;
     absl::StatusOr<RecordingFile> file = load_recording(name);
     if (!file.ok()) return usage_error(std::string(file.status().message()));
@@ -120,15 +139,17 @@ void add_report(CommandLine& line) {
   const auto arguments = std::make_shared<ReportArguments>();
   Subcommand command = line.add(
       "report", "Render a recorded run as a space-time diagram in HTML or text", [arguments] {
-        return run_in_subprocess(arguments->recording, [&] { return report(*arguments); });
+        return run_in_subprocess(arguments->recordings[0], [&] { return report(*arguments); });
       });
-  command.required("recording", arguments->recording,
-                   "Recording from `run --record`, `explore --record` or `shrink`");
+  command.required("recording", arguments->recordings,
+                   "A file from `run --record`, `explore --record` or `shrink`, or the directories "
+                   "of flight recordings");
   command.option("-o,--out", arguments->out, "Write the HTML report to this file");
   command.flag("--text", arguments->text,
                "Print a text diagram with one line per event instead of HTML");
   command.option("--from-event", arguments->events.from_event, "Start the report at this event");
   command.option("--until", arguments->events.until, "End the report after this event");
+  add_flight_selection(command, arguments->selection);
   command.option("--with", arguments->with,
                  "Show this second recording side by side and mark the first difference");
   command.flag("--json", arguments->json, "Print a summary of the report as JSON");

@@ -27,6 +27,8 @@ absl::StatusOr<sim::Scenario> load_scenario_file(const ScenarioArguments& argume
 struct EventArguments {
   std::string from_event;
   std::string until;
+
+  bool empty() const { return from_event.empty() && until.empty(); }
 };
 // Sets the bounds that were given. Prints a usage error and returns false if one is invalid.
 bool parse_event_range(const EventArguments& arguments, sim::TimelineBounds& bounds);

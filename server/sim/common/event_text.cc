@@ -5,7 +5,7 @@
 namespace vordb::server {
 
 std::string format_event_line(const sim::TimelineEvent& event) {
-  std::string text = absl::StrCat(event.number, "  ", event.time_us, " us  ", event.lane.name());
+  std::string text = absl::StrCat(event.number, "  ", event.time_us, " us  ", event.lane.id());
   if (event.lane.kind == sim::Lane::Kind::kNode) absl::StrAppend(&text, "/", event.shard);
   absl::StrAppend(&text, " ", to_string(event.kind));
   if (!event.input.empty()) absl::StrAppend(&text, ": ", event.input);

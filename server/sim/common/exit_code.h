@@ -9,6 +9,7 @@ inline constexpr int kExitPass = 0;
 inline constexpr int kExitViolation = 1;
 inline constexpr int kExitUsage = 2;
 inline constexpr int kExitUnderTested = 3;  // no violation, but coverage was insufficient
+inline constexpr int kExitDiverged = 3;     // a replay differs from its flight recording
 // Some requested work could not be run or reported, so the result is inconclusive.
 inline constexpr int kExitNotRun = kExitUsage;
 

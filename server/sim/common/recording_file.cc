@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/common/read_bytes.h"
+#include "server/sim/common/flight_files.h"
 #include "sim/explore/counterexample_replay.h"
 
 namespace vordb::server {
@@ -36,6 +37,11 @@ absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
 }
 
 absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::string& command) {
+  if (is_flight_recording(file)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        file, " is a directory; replay, report and export support flight recordings, but ", command,
+        " needs the recording file of a simulation"));
+  }
   absl::StatusOr<RecordingFile> loaded = load_recording(file);
   if (!loaded.ok() || !loaded->exploration) return loaded;
   return absl::InvalidArgumentError(absl::StrCat(

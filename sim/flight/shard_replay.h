@@ -1,0 +1,70 @@
+// Replays the flight recording of one shard: it loads a checkpoint, repeats the recorded calls, and
+// compares the outputs and later checkpoints with the recording.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/recorder/recorded_call.h"
+#include "core/shard/shard.h"
+#include "sim/flight/disk_contract.h"
+#include "sim/flight/shard_recording.h"
+
+namespace vordb::sim {
+
+// Receives each call of a replay, and the outputs of that call.
+class ReplayObserver {
+ public:
+  virtual ~ReplayObserver() = default;
+  // Returns false to end the replay before this call.
+  virtual bool before_call(const recorder::RecordedCall&, const Shard&) { return true; }
+  // Not called if the call fails.
+  virtual void after_call(const Shard&) {}
+  // `to` is 0 if the receiver is identified by its address.
+  virtual void on_send(NodeNumber /*to*/, const pb::PeerMessage&) {}
+  virtual void on_send_local(const Envelope&) {}
+  virtual void on_reply(ClientId, const ClientReply&) {}
+  virtual void on_commit(ActorId, OpId, const Batch&) {}
+  // `result` is null if the read completes in a later call.
+  virtual void on_read(ActorId, OpId, const ReadRequest&, const ReadResult* /*result*/) {}
+  virtual void on_log(std::string_view) {}
+};
+
+struct ShardReplayOptions {
+  // The replay begins at the last checkpoint that precedes both. 0: at the first checkpoint.
+  uint64_t from_call = 0;
+  uint64_t from_wall_ms = 0;
+  ReplayObserver* observer = nullptr;
+  // If false, a failed assertion aborts the process, so that a debugger stops there.
+  bool catches_assertions = true;
+  // The last call of a recording may be the one that killed the node. If set, this function runs it
+  // in isolation first, and returns how it crashed or hung, or an empty string.
+  std::function<std::string(const std::function<void()>& call)> probe_last_call;
+};
+
+struct ShardReplayResult {
+  uint64_t calls = 0;  // that were begun
+  recorder::CallPosition first;
+  recorder::CallPosition last;
+  std::string last_call;  // its description, if it failed or was cut short
+  uint32_t matched_checkpoints = 0;
+  std::string failure;            // how the last call failed, such as the text of an assertion
+  std::string divergence;         // the first difference from the recording
+  bool ends_within_call = false;  // the node was stopped during the last call
+  std::vector<std::string> damage;
+  DiskContractResult disk;
+};
+
+// After damage, the replay continues at the next intact checkpoint.
+ShardReplayResult replay_shard(const ShardRecording& recording, const ShardReplayOptions& options);
+
+// Returns a short description, such as `put "k"` or `gossip from node2`. `shard` supplies the names
+// of the members.
+std::string describe_call(const recorder::RecordedCall& call, const Shard& shard);
+// Returns the node ID of a member, or "member N" if the shard does not know it.
+std::string member_name(NodeNumber member, const Shard& shard);
+
+}  // namespace vordb::sim
