@@ -68,6 +68,8 @@ const char* to_string(Property property) {
                                                          "load_shedding",
                                                          "log_bounded",
                                                          "cpu_cost_bounded",
+                                                         "timeline_expectations",
+                                                         "timeline_steps_run",
                                                          "canary"};
   return kNames[int(property)];
 }

@@ -139,6 +139,11 @@ const char* description_of(Property property) {
              "intervals of writes.";
     case Property::kCpuCostBounded:
       return "After recovery, a write costs at most twice the CPU time that it did before.";
+    case Property::kTimelineExpectations:
+      return "Each request of the scenario's timeline returns the result that its step expects.";
+    case Property::kTimelineStepsRun:
+      return "Each step of the scenario's timeline can run at its time. A violation is an error in "
+             "the scenario, not in VorDB.";
     case Property::kCanary:
       return "Tests failure reporting: in a scenario with a canary, one run in 100 fails on "
              "purpose.";

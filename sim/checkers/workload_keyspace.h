@@ -23,8 +23,11 @@ struct WorkloadBucket {
   bool recreate_during_run = false;  // deleted and recreated during the run
   bool large_set = false;            // a set that is read in pages
   bool open_loop = false;            // used only by the fixed-rate load generator
+  bool is_scripted = false;          // used only by the timeline
+
+  bool has_random_clients() const { return !open_loop && !is_scripted; }
   VORDB_FIELDS(WorkloadBucket, config, keys, elements, max_value_bytes, is_default,
-               recreate_during_run, large_set, open_loop)
+               recreate_during_run, large_set, open_loop, is_scripted)
 };
 
 class WorkloadKeyspace {

@@ -29,8 +29,9 @@ enum class EventKind : uint8_t {
   kOperator,      // the response to an administrative request arrives
   kCpuFree,       // a busy node takes the next event from its run queue
   kOpenLoop,      // the open-loop load sends the requests that are due
+  kScriptedStep,  // a step of the scenario's timeline is due
 };
-inline constexpr int kEventKinds = int(EventKind::kOpenLoop) + 1;
+inline constexpr int kEventKinds = int(EventKind::kScriptedStep) + 1;
 
 const char* to_string(EventKind kind);
 

@@ -31,6 +31,7 @@ Lane lane_of(const Event& event) {
     case EventKind::kCheck:
     case EventKind::kOperator:
     case EventKind::kOpenLoop:
+    case EventKind::kScriptedStep:
       return {};
     default:
       return {is_client_event(event.kind) ? Lane::Kind::kClient : Lane::Kind::kNode, event.actor};

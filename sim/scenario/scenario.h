@@ -15,6 +15,7 @@
 #include "sim/checkers/findings.h"
 #include "sim/machine/cpu_cost.h"
 #include "sim/random/fault_kinds.h"
+#include "sim/scenario/scripted_step.h"
 #include "sim/workload/workload.h"
 
 namespace vordb::sim {
@@ -63,6 +64,7 @@ struct Scenario {
   OpenLoopPlan open_loop;
   CpuCost cost;
   FaultPlan faults;
+  std::vector<ScriptedStep> timeline;
   bool enable_canary = false;  // fails one run in 100 on purpose, to test failure reporting
 
   // Coverage thresholds. A run or swarm (batch of runs) that misses one is reported as
@@ -78,7 +80,8 @@ struct Scenario {
                  full_run_ms)
   } minimum;
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
-               node, nodes, durability, workload, open_loop, cost, faults, enable_canary, minimum)
+               node, nodes, durability, workload, open_loop, cost, faults, timeline, enable_canary,
+               minimum)
 };
 
 // Parses and validates a scenario. Each override is a JSON pointer and the value to set there, such

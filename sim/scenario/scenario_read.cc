@@ -1,5 +1,7 @@
 #include "sim/scenario/scenario_read.h"
 
+#include <algorithm>
+#include <functional>
 #include <limits>
 #include <nlohmann/json.hpp>
 
@@ -152,6 +154,63 @@ void read_faults(const Json& json, FaultPlan& faults) {
   }
 }
 
+template <typename T>
+void read_value(const Json& object, const char* name, T& out) {
+  if (const auto found = object.find(name); found != object.end()) found->get_to(out);
+}
+
+template <typename T>
+void read_value(const Json& object, const char* name, std::optional<T>& out) {
+  if (const auto found = object.find(name); found != object.end()) out = found->get<T>();
+}
+
+ScriptedStep read_step(const Json& json) {
+  ScriptedStep step;
+  const std::string action = string_member(json, "do");
+  for (size_t i = 0; i < std::size(ScriptedStep::kFaultNames); ++i) {
+    if (action == ScriptedStep::kFaultNames[i]) step.action = ScriptedStep::Action(i);
+  }
+  for (int operation = 0; operation < kOperations; ++operation) {
+    if (action == to_string(Operation(operation))) step.operation = Operation(operation);
+  }
+  read_number(json, "at_ms", step.at_ms);
+  read_number(json, "within_ms", step.within_ms);
+  read_value(json, "node", step.node);
+  read_value(json, "from", step.from);
+  read_number(json, "duration_ms", step.duration_ms);
+  read_value(json, "bucket", step.bucket);
+  read_value(json, "key", step.key);
+  read_value(json, "value", step.value);
+  read_value(json, "element", step.element);
+  read_number(json, "amount", step.amount);
+  read_number(json, "w", step.w);
+  read_number(json, "r", step.r);
+  read_value(json, "expect_outcome", step.expect_outcome);
+  read_value(json, "expect_found", step.expect_found);
+  read_value(json, "expect_value", step.expect_value);
+  read_value(json, "expect_counter", step.expect_counter);
+  read_value(json, "expect_contains", step.expect_contains);
+  read_value(json, "expect_excludes", step.expect_excludes);
+  for (const auto& [name, value] : json.items()) step.given_settings.push_back(name);
+  return step;
+}
+
+// Also adapts the defaults of other settings to the timeline.
+void read_timeline(const Json& json, Scenario& scenario) {
+  if (!json.contains("timeline")) return;
+  std::vector<WorkloadBucket>& buckets = scenario.workload.buckets;
+  for (const Json& step : json["timeline"]) {
+    scenario.timeline.push_back(read_step(step));
+    for (WorkloadBucket& bucket : buckets)
+      bucket.is_scripted |= bucket.config.name == scenario.timeline.back().bucket;
+  }
+  if (!json.contains("duration_ms"))
+    scenario.duration_ms = std::max(scenario.duration_ms, scenario.timeline.back().at_ms);
+  if (std::none_of(buckets.begin(), buckets.end(),
+                   std::mem_fn(&WorkloadBucket::has_random_clients)))
+    scenario.minimum.acknowledged_mutations = 0;
+}
+
 void read_minimum(const Json& json, Scenario::CoverageThresholds& minimum) {
   read_number(json, "acknowledged", minimum.acknowledged_mutations);
   read_number(json, "crashes", minimum.crashes);
@@ -185,6 +244,7 @@ Scenario read_scenario(const Json& json) {
   read_open_loop(child_of(json, "open_loop"), scenario.open_loop);
   read_cost(child_of(json, "cost"), scenario.cost);
   read_faults(child_of(json, "faults"), scenario.faults);
+  read_timeline(json, scenario);
   read_minimum(child_of(json, "minimum"), scenario.minimum);
   return scenario;
 }

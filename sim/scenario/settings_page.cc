@@ -35,6 +35,7 @@ std::string range_of(const OrderedJson& setting) {
   if (type == "integer")
     return absl::StrCat(setting.at("minimum").dump(), " to ", setting.at("maximum").dump());
   if (type == "boolean") return "true or false";
+  if (type == "array" && !setting.at("items").contains("enum")) return "a list of texts";
   if (type == "array") return absl::StrCat("a list of ", list_of(setting.at("items").at("enum")));
   if (setting.contains("maxLength"))
     return absl::StrCat("text of ", setting.at("minLength").dump(), " to ",

@@ -46,7 +46,7 @@ Workload::Workload(const WorkloadPlan& plan, const WorkloadKeyspace& keyspace)
     : plan_(plan), keyspace_(keyspace) {
   for (const BucketTypeRow& row : kBucketTypes) operations_.push_back(operations_of(row.type));
   for (uint32_t bucket = 0; bucket < keyspace.buckets().size(); ++bucket) {
-    if (!keyspace.bucket(bucket).open_loop) buckets_.push_back(bucket);
+    if (keyspace.bucket(bucket).has_random_clients()) buckets_.push_back(bucket);
   }
 }
 

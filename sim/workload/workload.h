@@ -48,6 +48,8 @@ class Workload {
  public:
   Workload(const WorkloadPlan& plan, const WorkloadKeyspace& keyspace);
 
+  // If not, next() must not be called.
+  bool has_buckets() const { return !buckets_.empty(); }
   // Returns a random call. The client fills in its ID, client number, timing and causal context.
   Call next(const ChoiceStream& choices) const;
   // Returns a call to pipeline after `first`, usually on the same key.
@@ -64,7 +66,7 @@ class Workload {
   const WorkloadPlan& plan_;
   const WorkloadKeyspace& keyspace_;
   std::vector<std::vector<Operation>> operations_;  // by BucketType
-  std::vector<uint32_t> buckets_;                   // all but those of the open-loop load
+  std::vector<uint32_t> buckets_;                   // those with random clients
 };
 
 }  // namespace vordb::sim

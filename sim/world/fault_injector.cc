@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 namespace vordb::sim {
 
 namespace {
 
 constexpr uint64_t kMaxTargetedDelayUs = 400;
+constexpr uint32_t kScriptedCutCause = LinkMatrix::kMaxCutCauses - 1;
 constexpr uint64_t kRetryUs = 300'000;
 
 // Returns a duration below `short_us` or, with probability `per_million`, below `long_us`.
@@ -66,7 +68,7 @@ void FaultInjector::stop(uint64_t now_us) {
   }
   host_->links().clear_faults();
   if (active_network_faults_ > 0) network_fault_end_us_ = now_us;
-  active_network_faults_ = 0;
+  active_network_faults_ = scripted_partitions_ = 0;
 }
 
 FaultStats FaultInjector::stats(uint64_t now_us) const {
@@ -203,6 +205,32 @@ void FaultInjector::record_stall(uint64_t now_us, uint64_t duration_us) {
   stalled_until_us_ = std::max(stalled_until_us_, now_us + duration_us);
 }
 
+void FaultInjector::pause(uint32_t machine, uint64_t now_us, uint64_t duration_us) {
+  record_stall(now_us, duration_us);
+  host_->machine(machine).pause(now_us + duration_us);
+  host_->trace_fault(FaultKind::kPause,
+                     std::to_string(duration_us) + " us at n" + std::to_string(machine),
+                     duration_us);
+}
+
+void FaultInjector::partition(uint32_t machine, const std::vector<uint32_t>& others,
+                              const std::string& text, uint64_t duration_us) {
+  for (uint32_t other = 0; other < limits_.machines; ++other) {
+    if (!others.empty() && std::find(others.begin(), others.end(), other) == others.end()) continue;
+    host_->links().cut(kScriptedCutCause, machine, other, 0);
+    host_->links().cut(kScriptedCutCause, other, machine, 0);
+  }
+  ++scripted_partitions_;
+  ++active_network_faults_;
+  host_->trace_fault(FaultKind::kSplit, text, duration_us);
+}
+
+void FaultInjector::heal_partitions(uint64_t now_us) {
+  host_->links().heal(kScriptedCutCause);
+  active_network_faults_ -= std::exchange(scripted_partitions_, 0);
+  network_fault_end_us_ = now_us;
+}
+
 // Upgrades `machine`, or the next one that still runs the previous version.
 void FaultInjector::upgrade_next(uint32_t machine) {
   const std::vector<uint32_t> candidates = host_->machines_in_service();
@@ -230,13 +258,9 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       node.time().set_drift(ppm);
       return host_->trace_fault(kind, std::to_string(ppm) + " ppm" + where, 0);
     }
-    case FaultKind::kPause: {
-      const uint64_t duration_us =
-          1000 + draw_length(injection_choices(kind), 100'000, kMaxPauseUs, 300'000);
-      record_stall(now_us, duration_us);
-      node.pause(now_us + duration_us);
-      return host_->trace_fault(kind, std::to_string(duration_us) + " us" + where, duration_us);
-    }
+    case FaultKind::kPause:
+      return pause(machine, now_us,
+                   1000 + draw_length(injection_choices(kind), 100'000, kMaxPauseUs, 300'000));
     case FaultKind::kSlowDisk: {
       const uint64_t duration_us =
           1000 + draw_length(injection_choices(kind), 100'000, 3'000'000, 300'000);

@@ -85,6 +85,14 @@ class FaultInjector {
   void on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us);
   void on_crash_point(uint32_t machine, CrashPoint point);
 
+  // ---- Faults that the scenario's timeline requests too.
+  void pause(uint32_t machine, uint64_t now_us, uint64_t duration_us);
+  // Cuts `machine` off from `others`, or from all machines if that is empty, until
+  // heal_partitions() or stop(). `text` and `duration_us` are for the trace.
+  void partition(uint32_t machine, const std::vector<uint32_t>& others, const std::string& text,
+                 uint64_t duration_us);
+  void heal_partitions(uint64_t now_us);
+
   FaultStats stats(uint64_t now_us) const;
   bool is_enabled(FaultKind kind) const { return stats_.enabled[size_t(kind)]; }
   // True if some disk was short of space at or after this time.
@@ -161,6 +169,7 @@ class FaultInjector {
   uint64_t stalled_until_us_ = 0;
   uint64_t network_fault_end_us_ = 0;
   uint32_t active_network_faults_ = 0;
+  uint32_t scripted_partitions_ = 0;  // included in `active_network_faults_`
   bool is_running_ = false;
   uint64_t period_ = 0;
 };

@@ -85,6 +85,8 @@ class SimOperator {
   bool accepts_clients(uint32_t machine) const;
   // Members, including those that are joining or leaving.
   std::vector<uint32_t> machines_in_service() const;
+  // The addresses of the other members.
+  std::vector<std::string> addresses_except(uint32_t machine) const;
   // Describes the changes in progress; empty if there are none.
   std::string describe_pending_changes() const;
   const OperatorStats& stats() const { return stats_; }
@@ -129,7 +131,6 @@ class SimOperator {
   // Serving machines, except those with a pending join command, which may still be separate
   // clusters.
   std::vector<uint32_t> members() const;
-  std::vector<std::string> addresses_except(uint32_t machine) const;
   void send_request(Job& job);
   bool is_done(const Job& job) const;
   void finish(const Job& job);

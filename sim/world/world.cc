@@ -1,5 +1,3 @@
-// Construction of a World, event dispatch and message routing. The machine lifecycle is in
-// sim/world/world.cc, and the phases of a run are in sim/world/world.cc.
 #include "sim/world/world.h"
 
 #include <algorithm>
@@ -88,6 +86,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       should_fail_canary_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
+      timeline_(scenario),
       fault_points_(scenario.faults, chooser_),
       has_random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
 
@@ -118,6 +117,8 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
                              FaultKind(kind) == FaultKind::kBitRot;
     if (takes_disks && faults_->is_enabled(FaultKind(kind))) shape.is_stable = false;
   }
+  for (const ScriptedStep& step : scenario.timeline)
+    shape.is_stable &= step.action != ScriptedStep::Action::kLoseDisk;
   oracles_ = Box<OracleDispatcher>(OracleDispatcher(*keyspace_, findings_, shape));
   for (uint32_t client = 0; client < scenario.workload.clients; ++client) {
     clients_.emplace_back(client, scenario_.workload, *keyspace_, workload_, chooser_, *oracles_,
@@ -128,7 +129,7 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
 }
 
 World::World(const World& other)
-    : ClientHost(), NodeHost(), FaultHost(), OperatorHost(), WorldState(other) {
+    : ClientHost(), NodeHost(), FaultHost(), OperatorHost(), TimelineHost(), WorldState(other) {
   trace_.set_sink(nullptr);
   trace_.set_listener(nullptr);
   chooser_.record_to(nullptr);
@@ -239,6 +240,8 @@ void World::handle(const Event& event) {
       if (phase_ != Phase::kLoad) return;
       open_loop_.step(*this, chooser_.stream(StreamKind::kOpenLoop), findings_, now_us_);
       return schedule_open_loop();
+    case EventKind::kScriptedStep:
+      return timeline_.run_step(*this, uint32_t(event.payload));
     case EventKind::kOperator: {
       const ClusterChangeReply reply = operator_replies_.take(event.payload);
       if (event.start_id == machines_[event.actor].node->start_id())
@@ -268,6 +271,23 @@ void World::trace_fault(FaultKind kind, const std::string& text, uint64_t durati
 
 void World::trace_operator(const std::string& text) {
   trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "operator"}, text);
+}
+
+void World::schedule_step(uint32_t step, uint64_t time_us) {
+  Event event;
+  event.kind = EventKind::kScriptedStep;
+  event.time_us = time_us;
+  event.payload = event.digest = step;
+  queue_.push(event);
+}
+
+void World::replace_disk(uint32_t machine) {
+  machines_[machine].node->set_seeds(sim_operator_->addresses_except(machine));
+  change_disk(machine, nullptr, true);
+}
+
+void World::trace_step(const std::string& text) {
+  trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "timeline"}, text);
 }
 
 // ---- Peer messages
@@ -339,7 +359,10 @@ bool World::send_request(uint32_t client, uint32_t node, UserId user, std::strin
 }
 
 void World::send_to_client(uint32_t node, uint32_t client, std::string bytes) {
-  if (client >= clients_.size()) return open_loop_.record_response(client, bytes, findings_);
+  if (client >= clients_.size()) {
+    return scenario_.timeline.empty() ? open_loop_.record_response(client, bytes, findings_)
+                                      : timeline_.record_response(*this, client, bytes);
+  }
   if (clients_[client].needs_immediate_delivery(bytes))
     return clients_[client].on_response(bytes, false);
   const uint64_t delay_us =
@@ -501,7 +524,8 @@ void World::boot(uint32_t index) {
   SimNode& node = *machine.node;
   const MachineRole duty = sim_operator_->role(index);
   if (node.is_up() || duty == MachineRole::kSpare || duty == MachineRole::kDead ||
-      permanent_faults_.is_dead(index) || open_loop_.blocks_restart(index, now_us_))
+      permanent_faults_.is_dead(index) || open_loop_.blocks_restart(index, now_us_) ||
+      timeline_.blocks_restart(index))
     return;
   // A process starts its HLC at the upper bound stored on its disk.
   record_clock_lead(int64_t(highest_upper_bound_ms(node.disk())) -
@@ -556,6 +580,7 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   disk_oracle_.inspect(index, machine.node->disk());
   oracles_->on_crash(step());
   sim_operator_->on_crash(index);
+  timeline_.record_crash(*this, index);
   for (uint32_t client = 0; client < clients_.size(); ++client) {
     clients_[client].on_node_crash(index);
     if (is_single_node()) clients_[client].on_settled();
@@ -609,6 +634,7 @@ void World::set_disk_corrupt(uint32_t machine, bool corrupt) {
 namespace {
 
 constexpr uint64_t kCheckEveryUs = 250'000;
+constexpr uint64_t kMaxStepWithinMs = 600'000;  // as in the schema
 constexpr uint64_t kMaxFormFaultsUs = 8'000'000;
 constexpr uint64_t kMaxPhaseUs = 60'000'000;  // the time limit of a phase without faults
 
@@ -667,6 +693,7 @@ void World::enter_phase(Phase phase) {
   phase_since_us_ = now_us_;
   trace_.note(now_us_, {EventSource::Kind::kRun, 0, "phase"}, name_of(int(phase)));
   SimClient::Mode mode = SimClient::Mode::kIdle;
+  const SimClient::Mode load_mode = workload_.has_buckets() ? SimClient::Mode::kLoad : mode;
   std::vector<Call> calls;
   if (phase == Phase::kBootstrap && scenario_.nodes.bootstrap != Scenario::Bootstrap::kJoin) {
     bootstrap_faults_until_us_ =
@@ -683,14 +710,15 @@ void World::enter_phase(Phase phase) {
       calls.push_back(std::move(call));
     }
   } else if (phase == Phase::kLoad) {
-    mode = SimClient::Mode::kLoad;
+    mode = load_mode;
     faults_->start(now_us_);
+    timeline_.start(*this);
     if (scenario_.open_loop.rate > 0) {
       open_loop_.start(chooser_.stream(StreamKind::kOpenLoop), now_us_);
       schedule_open_loop();
     }
   } else if (phase == Phase::kPermanentFaults) {
-    mode = SimClient::Mode::kLoad;
+    mode = load_mode;
     permanent_faults_.start(*this, chooser_.stream(StreamKind::kPermanentFaults), now_us_);
   } else if (phase == Phase::kRecover || phase == Phase::kSettle) {
     faults_->stop(now_us_);
@@ -699,6 +727,7 @@ void World::enter_phase(Phase phase) {
       if (permanent_faults_.is_dead(machine)) schedule_boot(machine, 0);
     }
     permanent_faults_.stop(*this);
+    timeline_.stop(*this);
     if (scenario_.enable_canary) check_canary();
     quiet_from_us_ = std::max({links_->last_arrival_us(), faults_->stalled_until_us(),
                                permanent_faults_.disks_drained_us()});
@@ -784,6 +813,9 @@ void World::advance_phase() {
       break;
     case Phase::kLoad:
       if (elapsed_us < scenario_.duration_ms * 1000) return;
+      limit_us += (scenario_.duration_ms + kMaxStepWithinMs) * 1000;
+      reason = "a step of the timeline is waiting for its response";
+      if (!timeline_.is_done()) break;
       return enter_phase(scenario_.permanent_faults_ms > 0 ? Phase::kRecover : Phase::kSettle);
     case Phase::kRecover:
       if (now_us_ < quiet_from_us_) return;
@@ -942,6 +974,7 @@ RunResult World::result() {
     result.messages.add(machine.node->message_coverage());
   }
   result.findings = findings_;
+  result.timeline_results = timeline_.results();
   evaluate_outcome(scenario_, result);
   return result;
 }

@@ -36,6 +36,7 @@ class World : public ClientHost,
               public NodeHost,
               public FaultHost,
               public OperatorHost,
+              public TimelineHost,
               private WorldState {
  public:
   // `scenario` must outlive the world.
@@ -157,6 +158,16 @@ class World : public ClientHost,
   void change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) override;
   void set_disk_corrupt(uint32_t machine, bool corrupt) override;
   void trace_operator(const std::string& text) override;
+
+  // ---- TimelineHost
+  FaultInjector& faults() override { return *faults_; }
+  bool is_serving_member(uint32_t machine) const override {
+    return sim_operator_->role(machine) == MachineRole::kServing &&
+           sim_operator_->accepts_clients(machine);
+  }
+  void schedule_step(uint32_t step, uint64_t time_us) override;
+  void replace_disk(uint32_t machine) override;
+  void trace_step(const std::string& text) override;
 
   void attach();
   void handle(const Event& event);

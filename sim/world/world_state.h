@@ -28,6 +28,7 @@
 #include "sim/world/open_loop_load.h"
 #include "sim/world/permanent_fault_injector.h"
 #include "sim/world/sim_operator.h"
+#include "sim/world/timeline_runner.h"
 
 namespace vordb::sim {
 
@@ -82,6 +83,7 @@ struct WorldState {
   Box<FaultInjector> faults_;
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
+  TimelineRunner timeline_;
   FaultPointInjector fault_points_;
   const bool has_random_knobs_;
   Box<OracleDispatcher> oracles_;

@@ -101,7 +101,7 @@ std::vector<Assurance> assurances_of(const Json& laws, const std::vector<SearchO
   std::vector<Assurance> assurances;
   for (int i = 0; i < sim::kPropertyCount; ++i) {
     const auto property = Property(i);
-    if (property == Property::kCanary) continue;
+    if (!is_product_property(property)) continue;
     add_proofs(laws, to_string(property), assurances);
     add_explorations(searches, property, assurances);
     add_samples(swarms, property, assurances);

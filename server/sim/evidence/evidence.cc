@@ -71,8 +71,6 @@ std::vector<std::string> mutants_killed_by(const VerificationResults& evidence,
 }
 
 // The canary fails on purpose in scenarios that enable it, so it is omitted from the report.
-bool is_canary(sim::Property property) { return property == sim::Property::kCanary; }
-
 void add_runs(std::string& out, const VerificationResults& evidence) {
   out +=
       "## Runs\n\n| scenario | verdict | runs | acknowledged | crashes | simulated s | events | "
@@ -97,7 +95,7 @@ void add_properties(std::string& out, const VerificationResults& evidence,
       "|---|---|---:|---:|---|---|\n";
   for (int i = 0; i < sim::kPropertyCount; ++i) {
     const auto property = sim::Property(i);
-    if (is_canary(property)) continue;
+    if (!is_product_property(property)) continue;
     const sim::PropertyCount& count = totals.properties[size_t(i)];
     absl::StrAppend(&out, "| `", to_string(property), "` | ", sim::description_of(property), " | ",
                     count.checks, " | ", count.relevant_checks, " | ",
@@ -165,7 +163,7 @@ std::vector<std::string> coverage_gaps_of(const VerificationResults& evidence) {
   std::vector<std::string> gaps;
   for (int i = 0; i < sim::kPropertyCount; ++i) {
     const std::string name = to_string(sim::Property(i));
-    if (is_canary(sim::Property(i))) continue;
+    if (!is_product_property(sim::Property(i))) continue;
     if (totals.properties[size_t(i)].relevant_checks == 0)
       gaps.push_back("property " + name + ": never exercised");
     if (evidence.mutants && mutants_killed_by(evidence, name).empty())

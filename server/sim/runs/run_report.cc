@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "server/common/printable.h"
 #include "server/sim/runs/message_coverage_report.h"
 #include "server/sim/runs/report_tables.h"
 #include "server/sim/runs/stats_json.h"
@@ -19,6 +20,8 @@ using Json = nlohmann::json;
 std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms) {
   std::string out = absl::StrCat(scenario.name, " seed ", result.seed, ": ",
                                  to_string(result.outcome), "\nhash ", result.hash.hex(), "\n");
+  for (const std::string& step : result.timeline_results)
+    absl::StrAppend(&out, printable(step), "\n");
   for (const sim::Violation& violation : result.findings.violations())
     absl::StrAppend(&out, "violated ", to_string(violation.property), " at event ", violation.step,
                     ", ", violation.time_us, " us: ", violation.text, "\n");
@@ -93,6 +96,7 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
                {"network", json_of(result.network)},
                {"operators", json_of(result.operators)},
                {"messages", json_of(result.messages)},
+               {"timeline", result.timeline_results},
                {"untested", result.coverage_gaps}};
   json["violations"] = Json::array();
   for (const sim::Violation& violation : result.findings.violations())

@@ -1,0 +1,61 @@
+// One step of a scenario's `timeline`: a fault, or a request with its expected result. The fields
+// are described in scenarios/schema.json.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/api/operations.h"
+#include "core/base/fields.h"
+
+namespace vordb::sim {
+
+struct ScriptedStep {
+  enum class Action : uint8_t { kPartition, kHeal, kCrash, kLoseDisk, kRestart, kPause, kRequest };
+  // A request is named after its operation.
+  static constexpr const char* kFaultNames[] = {"partition", "heal",    "crash",
+                                                "lose_disk", "restart", "pause"};
+
+  uint64_t at_ms = 0;      // since the start of the load
+  uint64_t within_ms = 0;  // for retries
+  Action action = Action::kRequest;
+  std::string node;  // such as "n1"
+  std::vector<std::string> from;
+  uint64_t duration_ms = 0;
+
+  Operation operation = Operation::kGet;
+  std::string bucket;
+  std::string key;
+  std::string value;
+  std::string element;
+  uint64_t amount = 1;
+  uint32_t w = 0;
+  uint32_t r = 0;
+  std::string expect_outcome = "ok";
+  std::optional<bool> expect_found;
+  std::optional<std::string> expect_value;
+  std::optional<int64_t> expect_counter;
+  std::vector<std::string> expect_contains;
+  std::vector<std::string> expect_excludes;
+
+  std::vector<std::string> given_settings;  // the names that the scenario file sets
+
+  const char* name() const {
+    return action == Action::kRequest ? to_string(operation) : kFaultNames[size_t(action)];
+  }
+  VORDB_FIELDS(ScriptedStep, at_ms, within_ms, action, node, from, duration_ms, operation, bucket,
+               key, value, element, amount, w, r, expect_outcome, expect_found, expect_value,
+               expect_counter, expect_contains, expect_excludes, given_settings)
+};
+
+// Returns the number in a name such as "n1", or nullopt unless it is below `node_count`.
+inline std::optional<uint32_t> parse_node_name(const std::string& name, uint32_t node_count) {
+  for (uint32_t node = 0; node < node_count; ++node) {
+    if (name == "n" + std::to_string(node)) return node;
+  }
+  return std::nullopt;
+}
+
+}  // namespace vordb::sim

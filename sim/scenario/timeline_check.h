@@ -1,0 +1,12 @@
+// Checks the steps of a scenario's `timeline` against each other and against the other settings.
+#pragma once
+
+#include "absl/status/status.h"
+#include "sim/scenario/scenario.h"
+
+namespace vordb::sim {
+
+// Returns InvalidArgument, with a JSON pointer, for the first error.
+absl::Status check_timeline(const Scenario& scenario);
+
+}  // namespace vordb::sim
