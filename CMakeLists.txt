@@ -64,7 +64,8 @@ if(VORDB_SIMULATOR)
            SQLite::SQLite3 valijson absl::time)
   vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)
   vordb_embed(vordb_sim vordb::sim::schema_files scenarios/schema.json)
-  vordb_library(vordb_server_sim server/sim PUBLIC vordb_server_common vordb_sim edit::edit)
+  vordb_library(vordb_server_sim server/sim PUBLIC vordb_server_common vordb_sim edit::edit
+    Boost::headers)
   vordb_program(vordb-sim server/vordb_sim_main.cc vordb_server_sim vordb_allocator)
 endif()
 

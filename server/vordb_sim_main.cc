@@ -19,10 +19,16 @@
 // Exit status: 0 pass, 1 violation, 2 invalid arguments or a run that could not be executed,
 // 3 UNDER-TESTED (docs/testing/simulation.md).
 
+#include "server/common/version.h"
 #include "server/sim/commands/commands.h"
+#include "server/sim/common/arguments.h"
+#include "sim/replay/provenance.h"
 
 int main(int argc, char** argv) {
   using namespace vordb::server;
+  vordb::sim::Provenance& provenance = vordb::sim::provenance();
+  provenance = {version(), "vordb-sim"};
+  for (int i = 1; i < argc; ++i) provenance.command += " " + shell_quote(argv[i]);
   CommandLine line("Run VorDB nodes in a deterministic simulation and check their behavior.");
   for (const auto add :
        {add_run, add_swarm, add_replay, add_shrink, add_debug, add_blame, add_export, add_report,

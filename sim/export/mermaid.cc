@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "sim/export/timeline_views.h"
+#include "sim/replay/provenance.h"
 
 namespace vordb::sim {
 
@@ -43,6 +44,8 @@ class Diagram {
 
   std::string text() {
     absl::StrAppend(&text_, "sequenceDiagram\n    title ", escaped(title_of(timeline_)), "\n");
+    if (!provenance().text().empty())
+      absl::StrAppend(&text_, "    %% ", to_single_line(provenance().text()), "\n");
     name_participants();
     for (const TimelineFault* fault : faults_within(timeline_)) {
       if (fault->event < timeline_.events.front().number)

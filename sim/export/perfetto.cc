@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "sim/export/timeline_views.h"
+#include "sim/replay/provenance.h"
 
 namespace vordb::sim {
 
@@ -141,8 +142,9 @@ class Document {
            {"name", absl::StrCat("violated ", to_string(violation.property))},
            {"s", "g"},
            {"args", {{"event", violation.step}, {"text", violation.text}}}});
-    const Json about = {{"run", title_of(timeline_)},
-                        {"beginning", notes_of(timeline_, timeline_.initial_notes)}};
+    Json about = {{"run", title_of(timeline_)},
+                  {"beginning", notes_of(timeline_, timeline_.initial_notes)}};
+    if (!provenance().text().empty()) about["provenance"] = provenance().text();
     return absl::StrCat("{\"traceEvents\":[\n", lines_, "\n],\n\"displayTimeUnit\":\"ns\",\n",
                         "\"otherData\":", dump(about), "}\n");
   }

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "sim/export/sqlite_statement.h"
 #include "sim/export/timeline_views.h"
+#include "sim/replay/provenance.h"
 
 namespace vordb::sim {
 
@@ -21,7 +22,8 @@ constexpr const char* kSchema = R"sql(
 CREATE TABLE run(
   scenario TEXT NOT NULL, seed TEXT NOT NULL, outcome TEXT,
   nodes INTEGER NOT NULL, clients INTEGER NOT NULL, shards INTEGER NOT NULL,
-  origin_us INTEGER NOT NULL, first_event INTEGER, last_event INTEGER);
+  origin_us INTEGER NOT NULL, version TEXT NOT NULL, command TEXT NOT NULL,
+  first_event INTEGER, last_event INTEGER);
 CREATE TABLE events(
   number INTEGER PRIMARY KEY, cause INTEGER, time_us INTEGER NOT NULL, lane TEXT NOT NULL,
   shard INTEGER NOT NULL, start_id INTEGER NOT NULL, kind TEXT NOT NULL, phase TEXT NOT NULL,
@@ -60,7 +62,9 @@ void write_run(SqliteStatement& run, const Timeline& timeline) {
   run.bind_text(timeline.scenario).bind_text(absl::StrCat(timeline.seed));
   timeline.is_complete ? run.bind_text(to_string(timeline.outcome)) : run.bind_null();
   run.bind_number(timeline.nodes).bind_number(timeline.clients).bind_number(timeline.shards);
-  run.bind_number(timeline.origin_us);
+  run.bind_number(timeline.origin_us)
+      .bind_text(provenance().version)
+      .bind_text(provenance().command);
   if (timeline.events.empty()) return run.bind_null().bind_null().write();
   run.bind_number(timeline.events.front().number)
       .bind_number(timeline.events.back().number)
@@ -106,7 +110,7 @@ void write_arrow(SqliteStatement& messages, const Timeline& timeline, const Arro
 }
 
 bool write_all(sqlite3* database, const Timeline& timeline) {
-  SqliteStatement run(database, "run", 9), events(database, "events", 12),
+  SqliteStatement run(database, "run", 11), events(database, "events", 12),
       notes(database, "notes", 4), messages(database, "messages", 11),
       faults(database, "faults", 6), violations(database, "violations", 5);
   write_run(run, timeline);

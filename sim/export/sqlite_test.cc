@@ -50,7 +50,7 @@ TEST_CASE("export: the sample timeline in SQLite format") {
   const absl::StatusOr<std::string> bytes = to_sqlite(sample_timeline());
   REQUIRE(bytes.ok());
   const TestDatabase query(*bytes);
-  CHECK(query("SELECT * FROM run") == Rows{"sample|7|VIOLATION|2|1|2|0|1|9"});
+  CHECK(query("SELECT * FROM run") == Rows{"sample|7|VIOLATION|2|1|2|0|||1|9"});
   CHECK(query("SELECT count(*) FROM events") == Rows{"9"});
   CHECK(query("SELECT * FROM events WHERE number = 6") ==
         Rows{"6|4|1201|n1|1|1|peer_message|load|replicate|60|000000000000abc6|NULL"});

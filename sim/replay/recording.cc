@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "sim/replay/provenance.h"
 #include "sim/replay/recording_frame.h"
 
 namespace vordb::sim {
@@ -93,6 +94,7 @@ class Reader {
       if (!decision) return "unknown decision " + name;
       names_.push_back(*decision);
     }
+    if (!reader.at_end()) recording_.run.version = reader.read_text();
     return "";
   }
 
@@ -162,6 +164,7 @@ RecordingWriter::RecordingWriter(const RecordedRun& run, FrameSink out) : out_(s
   append_number(content, run.seed);
   append_names<StreamKind>(content, kStreamKinds);
   append_names<Decision>(content, kDecisions);
+  append_text(content, provenance().version);
   out_(recording_header() + pack_frame(FrameKind::kRun, content));
 }
 

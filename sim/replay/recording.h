@@ -29,6 +29,7 @@ inline constexpr uint64_t kMarkInterval = 1000;
 struct RecordedRun {
   std::string scenario;  // the complete JSON text
   uint64_t seed = 0;
+  std::string version = {};  // of the build that wrote the file; the writer ignores it
 };
 
 struct RecordedMark {

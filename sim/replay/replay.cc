@@ -3,19 +3,24 @@
 namespace vordb::sim {
 
 RunResult record_run(const Scenario& scenario, uint64_t seed, Trace::Sink sink,
-                     RecordingWriter::FrameSink out) {
+                     RecordingWriter::FrameSink out, const std::function<bool()>& should_stop) {
   RecordingWriter writer({scenario.text, seed}, std::move(out));
   Chooser chooser(seed);
   chooser.record_to(&writer);
   auto world = std::make_unique<World>(scenario, std::move(chooser), std::move(sink));
   world->start();
-  while (world->advance()) {
-    if (world->event_count() % kMarkInterval == 0)
-      writer.add_mark({world->event_count(), world->trace_hash()});
+  bool is_interrupted = false;
+  while (!is_interrupted && world->advance()) {
+    if (world->event_count() % kMarkInterval != 0) continue;
+    writer.add_mark({world->event_count(), world->trace_hash()});
+    is_interrupted = should_stop && should_stop();
   }
   RunResult result = world->result();
   result.seed = seed;
-  writer.finish({result.events, result.random_draws, result.hash, result.outcome});
+  result.is_interrupted = is_interrupted && result.findings.has_no_violations();
+  result.is_interrupted
+      ? writer.flush()
+      : writer.finish({result.events, result.random_draws, result.hash, result.outcome});
   return result;
 }
 

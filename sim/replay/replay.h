@@ -17,7 +17,8 @@ namespace vordb::sim {
 
 // Runs until the end or the first violation, and writes the recording to `out`.
 RunResult record_run(const Scenario& scenario, uint64_t seed, Trace::Sink sink,
-                     RecordingWriter::FrameSink out);
+                     RecordingWriter::FrameSink out,
+                     const std::function<bool()>& should_stop = nullptr);
 
 class Replay {
  public:

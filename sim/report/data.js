@@ -139,7 +139,7 @@ function searchTexts(page, run) {
 
 function readPage(raw) {
   const page = { kinds: raw.kinds, deliveryResults: raw.delivery_results, strings: raw.strings,
-                 firstDifference: raw.first_difference };
+                 firstDifference: raw.first_difference, provenance: raw.provenance };
   page.runs = raw.runs.map((run, i) => readRun(page, run, i));
   page.first = Math.min(...page.runs.map((run) => run.first));
   page.last = Math.max(...page.runs.map((run) => run.last));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "sim/replay/provenance.h"
 #include "sim/replay/utc_time.h"
 
 namespace vordb::sim {
@@ -212,6 +213,7 @@ absl::StatusOr<std::string> page_data(const std::vector<PageRun>& runs) {
       {"kinds", names_of<EventKind>(kEventKinds)},
       {"delivery_results", names_of<DeliveryResult>(int(DeliveryResult::kReceiverDown) + 1)},
       {"runs", Json::array()},
+      {"provenance", provenance().text()},
       {"first_difference", 0}};
   for (const PageRun& run : runs) {
     if (run.timeline.events.empty())

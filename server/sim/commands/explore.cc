@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "server/sim/common/stopwatch.h"
 #include "server/sim/common/write_file.h"
 #include "server/sim/evidence/parallel_search.h"
+#include "server/sim/runs/run_report.h"
 #include "sim/explore/counterexample_replay.h"
 
 namespace vordb::server {
@@ -36,6 +38,7 @@ struct ExploreArguments {
   std::string jobs = "2";
   std::string recording;  // output path for the counterexample; empty: none
   bool list = false;
+  bool json = false;
   bool no_termination_check = false;
   bool allow_partial = false;
 };
@@ -82,57 +85,122 @@ bool set_bound(const std::string& text, Exploration& exploration) {
   return false;
 }
 
-int print_search_result(const Exploration& exploration, const ExploreLimits& limits,
-                        const ExploreResult& result, double seconds,
-                        const ExploreArguments& arguments) {
-  const std::string& recording = arguments.recording;
-  const sim::explore::SearchStats& stats = result.stats;
-  std::string text = absl::StrFormat(
-      "%s: %s\n%s\n%d states, %d steps, depth %d, %.1f s, %.0f states/s\n", exploration.name,
-      exploration.description, sim::explore::describe_search(exploration), stats.states,
-      stats.steps, result.depth, seconds, double(stats.states) / std::max(seconds, 0.001));
-  text += "steps:";
+// The result of a search, as it is printed.
+struct SearchReport {
+  const Exploration& exploration;
+  const ExploreResult& result;
+  std::vector<CheckedProperty> properties;
+  double seconds = 0;
+  std::string violation;
+  std::string timeline;   // of the counterexample
+  std::string recording;  // its path, if it was saved
+  std::string recording_error;
+  std::vector<std::string> coverage_gaps;
+
+  int exit_code() const {
+    if (!violation.empty()) return kExitViolation;
+    if (!result.interruption.empty()) return kExitNotRun;
+    return coverage_gaps.empty() ? kExitPass : kExitUnderTested;
+  }
+};
+
+// Also saves the counterexample, if requested.
+SearchReport evaluate_search(const Exploration& exploration, const ExploreLimits& limits,
+                             const ExploreResult& result, const ExploreArguments& arguments) {
+  SearchReport report{exploration, result,
+                      sim::explore::checked_properties(exploration, limits.check_termination)};
+  report.violation = result.init_failure + result.counterexample.violation;
+  if (!result.counterexample.violation.empty()) {
+    const sim::explore::RecordedCounterexample counterexample =
+        record_counterexample(exploration, result.counterexample);
+    report.timeline = counterexample.timeline;
+    if (!arguments.recording.empty())
+      report.recording_error = write_file_atomically(arguments.recording, counterexample.bytes);
+    if (report.recording_error.empty()) report.recording = arguments.recording;
+  }
+  if (!report.violation.empty() || !result.interruption.empty()) return report;
+  report.coverage_gaps =
+      sim::explore::coverage_gaps(exploration, result.stats, limits.check_termination);
+  if (!result.is_complete && !arguments.allow_partial)
+    report.coverage_gaps.emplace_back(
+        "the search is incomplete: raise --states or --memory, or pass --allow-partial");
+  return report;
+}
+
+std::string search_conclusion(const SearchReport& report) {
+  const ExploreResult& result = report.result;
+  std::string text;
+  if (!report.violation.empty()) {
+    text = absl::StrCat("VIOLATION ", report.violation, "\n", report.timeline);
+    if (!report.recording.empty())
+      absl::StrAppend(&text, "counterexample: vordb-sim report ", shell_quote(report.recording),
+                      " -o page.html\n");
+    if (!report.recording_error.empty())
+      absl::StrAppend(&text, "cannot save the counterexample: ", report.recording_error, "\n");
+    return text +
+           (result.init_failure.empty()
+                ? "STOPPED at the first violation; the counterexample is as short as possible\n"
+                : "STOPPED: the violation occurred while building the initial state\n");
+  }
+  for (const std::string& gap : report.coverage_gaps)
+    absl::StrAppend(&text, "UNDER-TESTED ", gap, "\n");
+  if (result.is_complete) return text + "COMPLETE: no property is violated within these bounds\n";
+  return absl::StrCat(
+      text, "INCOMPLETE: ",
+      result.interruption.empty() ? "reached the --states or --memory limit" : result.interruption,
+      " at depth ", result.depth, "; no property is violated up to this depth\n");
+}
+
+std::string search_text(const SearchReport& report) {
+  const Exploration& exploration = report.exploration;
+  const sim::explore::SearchStats& stats = report.result.stats;
+  std::string text = absl::StrFormat("%s: %s\n", exploration.name, exploration.description);
+  if (!report.result.init_failure.empty()) return text + search_conclusion(report);
+  absl::StrAppendFormat(&text, "%s\n%d states, %d steps, depth %d, %.1f s, %.0f states/s\nsteps:",
+                        sim::explore::describe_search(exploration), stats.states, stats.steps,
+                        report.result.depth, report.seconds,
+                        double(stats.states) / std::max(report.seconds, 0.001));
   for (size_t kind = 0; kind < stats.step_counts.size(); ++kind) {
     if (stats.step_counts[kind] > 0)
       absl::StrAppend(&text, " ", name_of(Step::Kind(kind)), " ", stats.step_counts[kind]);
   }
   text += "\n";
-  for (const CheckedProperty property :
-       sim::explore::checked_properties(exploration, limits.check_termination))
+  for (const CheckedProperty property : report.properties)
     absl::StrAppend(&text, "property: ", text_of(property), " (checked ",
                     stats.relevant_checks[size_t(property)], " times)\n");
-  if (!result.counterexample.violation.empty()) {
-    const sim::explore::RecordedCounterexample counterexample =
-        record_counterexample(exploration, result.counterexample);
-    absl::StrAppend(&text, "VIOLATION ", result.counterexample.violation, "\n",
-                    counterexample.timeline);
-    if (!recording.empty()) {
-      const std::string error = write_file_atomically(recording, counterexample.bytes);
-      absl::StrAppend(&text,
-                      error.empty() ? "counterexample: vordb-sim report " + shell_quote(recording) +
-                                          " -o page.html"
-                                    : "cannot save the counterexample: " + error,
-                      "\n");
-    }
-    text += "STOPPED at the first violation; the counterexample is as short as possible\n";
-    return print(text, kExitViolation);
-  }
-  std::vector<std::string> gaps =
-      sim::explore::coverage_gaps(exploration, stats, limits.check_termination);
-  if (!result.is_complete && !arguments.allow_partial)
-    gaps.emplace_back(
-        "the search is incomplete: raise --states or --memory, or pass --allow-partial");
-  for (const std::string& gap : gaps) absl::StrAppend(&text, "UNDER-TESTED ", gap, "\n");
-  if (result.is_complete) {
-    text += "COMPLETE: no property is violated within these bounds\n";
-  } else {
-    absl::StrAppend(&text, "INCOMPLETE: reached the --states or --memory limit at depth ",
-                    result.depth, "; no property is violated up to this depth\n");
-  }
-  return print(text, gaps.empty() ? kExitPass : kExitUnderTested);
+  return text + search_conclusion(report);
+}
+
+std::string search_json(const SearchReport& report) {
+  using Json = nlohmann::json;
+  constexpr const char* kOutcomes[] = {"PASS", "VIOLATION", "NOT RUN",
+                                       "UNDER-TESTED"};  // by exit code
+  const sim::explore::SearchStats& stats = report.result.stats;
+  Json json = {{"model", report.exploration.name},
+               {"bounds", sim::explore::describe_search(report.exploration)},
+               {"outcome", kOutcomes[report.exit_code()]},
+               {"complete", report.result.is_complete},
+               {"states", stats.states},
+               {"steps", stats.steps},
+               {"depth", report.result.depth},
+               {"real_ms", uint64_t(report.seconds * 1000)},
+               {"violation", report.violation},
+               {"timeline", report.timeline},
+               {"recording", report.recording},
+               {"recording_error", report.recording_error},
+               {"untested", report.coverage_gaps},
+               {"not_run", report.result.interruption},
+               {"properties", Json::object()}};
+  for (size_t kind = 0; kind < stats.step_counts.size(); ++kind)
+    json["step_kinds"][name_of(Step::Kind(kind))] = stats.step_counts[kind];
+  for (const CheckedProperty property : report.properties)
+    json["properties"][text_of(property)] = stats.relevant_checks[size_t(property)];
+  add_provenance(json);
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
 int run(const ExploreArguments& arguments) {
+  if (arguments.list && arguments.json) return usage_error("--list and --json cannot be combined");
   if (arguments.list) return print(list(), kExitPass);
   const auto& all = sim::explore::explorations();
   const auto found = std::find_if(
@@ -157,13 +225,10 @@ int run(const ExploreArguments& arguments) {
   const Stopwatch stopwatch;
   const ExploreResult result = explore(exploration, limits);
   if (!result.error.empty()) return not_run_error(result.error);
-  if (!result.init_failure.empty())
-    return print(
-        absl::StrCat(std::string(exploration.name), ": ", std::string(exploration.description),
-                     "\nVIOLATION ", result.init_failure,
-                     "\nSTOPPED: the violation occurred while building the initial state\n"),
-        kExitViolation);
-  return print_search_result(exploration, limits, result, stopwatch.seconds(), arguments);
+  const double seconds = stopwatch.seconds();
+  SearchReport report = evaluate_search(exploration, limits, result, arguments);
+  report.seconds = seconds;
+  return print(arguments.json ? search_json(report) : search_text(report), report.exit_code());
 }
 
 }  // namespace
@@ -187,6 +252,7 @@ void add_explore(CommandLine& line) {
   command.option("--memory", arguments->memory, "Stop at this memory usage, in MB (default: 4096)");
   command.flag("--allow-partial", arguments->allow_partial,
                "Accept a search that --states or --memory ends early");
+  command.flag("--json", arguments->json, "Print the result as JSON");
   command.option("-j,--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
 }
 

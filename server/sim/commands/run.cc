@@ -3,12 +3,14 @@
 
 #include <fstream>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "server/sim/commands/commands.h"
 #include "server/sim/common/arguments.h"
+#include "server/sim/common/interrupt.h"
 #include "server/sim/common/output.h"
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/process.h"
@@ -46,6 +48,33 @@ bool sent_writes(const sim::RunResult& result) {
   return false;
 }
 
+sim::RunResult simulate(const RunJob& job, const sim::Trace::Sink& sink, std::ofstream& recording) {
+  const InterruptGuard interrupts;
+  sim::RunResult result;
+  if (recording.is_open()) {
+    // Flush each frame, so that the recording of an aborted run is readable.
+    const auto write_frame = [&recording](std::string_view frame) {
+      recording.write(frame.data(), std::streamsize(frame.size())).flush();
+    };
+    result = sim::record_run(job.scenario, job.seed, sink, write_frame,
+                             [&] { return interrupts.is_interrupted(); });
+  } else {
+    const auto world = std::make_unique<sim::World>(job.scenario, job.seed, sink);
+    world->start();
+    bool has_more = true;
+    while (has_more && !interrupts.is_interrupted()) has_more = world->advance();
+    result = world->result();
+    result.seed = job.seed;
+    result.is_interrupted = has_more && result.findings.has_no_violations();
+  }
+  if (result.is_interrupted) {
+    result.coverage_gaps.clear();
+    not_run_error(absl::StrCat(interrupts.describe(), " after ", result.events,
+                               " events; the result is partial"));
+  }
+  return result;
+}
+
 int run_job(const RunJob& job) {
   std::ofstream file;
   sim::Trace::Sink sink;
@@ -62,17 +91,8 @@ int run_job(const RunJob& job) {
     if (!recording) return usage_error(job.arguments.recording + ": cannot be written");
   }
   const Stopwatch stopwatch;
-  sim::RunResult result;
-  if (recording.is_open()) {
-    // Flush each frame, so that the recording of an aborted run is readable.
-    result = sim::record_run(job.scenario, job.seed, sink, [&recording](std::string_view frame) {
-      recording.write(frame.data(), std::streamsize(frame.size())).flush();
-    });
-  } else {
-    result = std::make_unique<sim::World>(job.scenario, job.seed, sink)->run();
-    result.seed = job.seed;
-  }
-  if (result.outcome == sim::RunOutcome::kPass && !sent_writes(result) &&
+  sim::RunResult result = simulate(job, sink, recording);
+  if (result.outcome == sim::RunOutcome::kPass && !result.is_interrupted && !sent_writes(result) &&
       job.scenario.minimum.acknowledged_mutations > 0) {
     result.outcome = sim::RunOutcome::kUnderTested;
     result.coverage_gaps.emplace_back(kNoWorkloadWrites);
@@ -82,13 +102,17 @@ int run_job(const RunJob& job) {
     return not_run_error(job.arguments.trace + ": could not be written completely");
   if (recording.is_open() && !recording.flush())
     return not_run_error(job.arguments.recording + ": could not be written completely");
-  if (job.arguments.json)
-    return print(json_of(job.scenario, result, real_ms) + "\n", exit_code(result.outcome));
+  const int code = result.is_interrupted ? kExitNotRun : exit_code(result.outcome);
+  if (job.arguments.json) {
+    nlohmann::json json = nlohmann::json::parse(json_of(job.scenario, result, real_ms));
+    add_provenance(json);
+    return print(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n", code);
+  }
   std::string text = text_of(job.scenario, result, real_ms);
   if (!result.findings.has_no_violations())
     text +=
         format_failure(failure_of(result), 0, run_command_line(job.arguments.scenario, job.seed));
-  return print(text, exit_code(result.outcome));
+  return print(text, code);
 }
 
 int run(const RunArguments& arguments) {
@@ -101,6 +125,7 @@ int run(const RunArguments& arguments) {
   if (!arguments.seed.empty() && !parse_option("--seed", arguments.seed, 0, UINT64_MAX, seed))
     return kExitUsage;
   RunJob job{*scenario, arguments, seed};
+  const InterruptGuard passes_signals_to_subprocess;
   return arguments.in_process
              ? run_job(job)
              : run_in_subprocess(absl::StrCat("seed ", seed), [&] { return run_job(job); });

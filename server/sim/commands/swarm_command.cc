@@ -15,12 +15,15 @@
 #include "server/sim/common/output.h"
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/progress.h"
+#include "server/sim/common/stopwatch.h"
 #include "server/sim/common/write_file.h"
 #include "server/sim/runs/run_report.h"
 #include "server/sim/runs/save_failure.h"
 #include "server/sim/runs/swarm.h"
+#include "server/sim/runs/swarm_junit.h"
 #include "server/sim/runs/swarm_report.h"
 #include "server/sim/runs/swarm_store.h"
+#include "sim/replay/provenance.h"
 
 namespace vordb::server {
 
@@ -31,7 +34,8 @@ constexpr size_t kFailuresSaved = 5;  // per scenario
 struct SwarmArguments {
   std::vector<std::string> scenarios;
   std::vector<std::string> sets;
-  std::string seeds = "1..100";
+  std::string seeds;    // empty: 1..100, or unlimited with `seconds`
+  std::string seconds;  // empty: no time budget
   std::string jobs = "2";
   std::string shard = "1/1";
   std::string state;  // file path; empty: none
@@ -39,6 +43,7 @@ struct SwarmArguments {
   std::string shrink_seconds = "20";
   std::string timeout_seconds = std::to_string(SwarmOptions().timeout_seconds);
   std::string markdown;  // file path; empty: none
+  std::string junit;     // file path; empty: none
   bool json = false;
 };
 
@@ -46,6 +51,8 @@ struct SwarmArguments {
 struct SwarmJob {
   SeedPlan seeds;
   uint64_t jobs = 0;
+  uint64_t seconds = 0;  // for all scenarios; 0: unlimited
+  Stopwatch stopwatch;
   uint64_t shrink_seconds = 0;
   uint64_t timeout_seconds = 0;
   std::vector<SwarmReport> reports;  // one per scenario; results are filled in later
@@ -57,7 +64,11 @@ bool parse(const SwarmArguments& arguments, SwarmJob& job) {
     usage_error(error);
     return false;
   };
-  if (!parse_seeds(arguments.seeds, job.seeds))
+  if (!arguments.seconds.empty() &&
+      !parse_option("--seconds", arguments.seconds, 1, kMaxSeconds, job.seconds))
+    return false;
+  job.seeds = {1, job.seconds == 0 ? 100 : UINT64_MAX};
+  if (!arguments.seeds.empty() && !parse_seeds(arguments.seeds, job.seeds))
     return fail(absl::StrCat("--seeds expects A..B with A <= B <= ", UINT64_MAX, ", not ",
                              arguments.seeds));
   if (!parse_shard(arguments.shard, job.seeds))
@@ -88,6 +99,11 @@ absl::Status run_scenario_swarm(const SwarmArguments& arguments, const SwarmJob&
   options.seeds = job.seeds;
   options.jobs = uint32_t(job.jobs);
   options.timeout_seconds = job.timeout_seconds;
+  if (job.seconds != 0) {
+    // Each scenario gets an equal share of the time that its predecessors have left.
+    const uint64_t left_ms = job.seconds * 1000 - std::min(job.seconds * 1000, job.stopwatch.ms());
+    options.budget_ms = left_ms / uint64_t(&job.reports.back() - &report + 1);
+  }
   options.show_progress = !arguments.json;
   absl::Status stored;
   if (state != nullptr) {
@@ -128,7 +144,7 @@ void report_failures(const SwarmArguments& arguments, const SwarmJob& job, Swarm
       progress.show(absl::StrCat("saving seed ", failure.seed, " of ", failure.signature));
       const std::string error =
           save_failure(report.scenario, occurrence_of_name(job, report), arguments.keep,
-                       {job.shrink_seconds, job.jobs}, failure);
+                       {job.shrink_seconds, job.jobs}, report.replay_command(failure), failure);
       progress.clear();
       if (!error.empty()) std::cerr << "vordb-sim: cannot save the failure: " << error << "\n";
     }
@@ -142,13 +158,14 @@ std::string swarms_json(const std::vector<SwarmReport>& reports) {
   using Json = nlohmann::json;
   Json all = {{"swarms", Json::array()}};
   for (const SwarmReport& report : reports) all["swarms"].push_back(json_of(report));
-  const Json& document = reports.size() == 1 ? all["swarms"][0] : all;
+  Json& document = reports.size() == 1 ? all["swarms"][0] : all;
+  add_provenance(document);
   return document.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
 int swarm(const SwarmArguments& arguments) {
-  const std::string path_error =
-      check_output_paths(arguments.scenarios, {arguments.state, arguments.markdown});
+  const std::string path_error = check_output_paths(
+      arguments.scenarios, {arguments.state, arguments.markdown, arguments.junit});
   if (!path_error.empty()) return usage_error(path_error);
   SwarmJob job;
   if (!parse(arguments, job)) return kExitUsage;
@@ -161,7 +178,7 @@ int swarm(const SwarmArguments& arguments) {
   bool interrupted = false;
   for (SwarmReport& report : job.reports) {
     if (interrupted) {
-      report.swarm.requested_runs = job.seeds.count();
+      report.swarm.requested_runs = job.seconds == 0 ? job.seeds.count() : 0;
       report.swarm.run_errors.emplace_back("interrupted before this scenario started");
     } else {
       const absl::Status status =
@@ -177,8 +194,9 @@ int swarm(const SwarmArguments& arguments) {
     report_failures(arguments, job, report);
   }
   const int code = exit_code(job.reports);
-  if (!arguments.markdown.empty()) {
-    const std::string error = write_file_atomically(arguments.markdown, markdown_of(job.reports));
+  for (const auto& [file, format] :
+       {std::pair(arguments.markdown, &markdown_of), std::pair(arguments.junit, &junit_of)}) {
+    const std::string error = file.empty() ? "" : write_file_atomically(file, format(job.reports));
     if (!error.empty()) return not_run_error(error);
   }
   if (arguments.json) return print(swarms_json(job.reports), code);
@@ -193,8 +211,12 @@ void add_swarm(CommandLine& line) {
                                 [arguments] { return swarm(*arguments); });
   command.required("scenario", arguments->scenarios, "Scenario files (see scenarios/)");
   add_override_option(command, arguments->sets);
-  command.option("--seeds", arguments->seeds,
-                 "Run the inclusive seed range A..B (default: 1..100)");
+  command.option(
+      "--seeds", arguments->seeds,
+      "Run the inclusive seed range A..B (default: 1..100, or unlimited with --seconds)");
+  command.option(
+      "--seconds", arguments->seconds,
+      "Start no further runs after this many seconds, which the scenarios share equally");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option("--timeout-seconds", arguments->timeout_seconds,
                  "Fail a run that takes longer than this many seconds of real time (default: 300)");
@@ -210,6 +232,7 @@ void add_swarm(CommandLine& line) {
                  "(default: 20)");
   command.option("--markdown", arguments->markdown,
                  "Write a summary in GitHub Markdown to this file");
+  command.option("--junit", arguments->junit, "Write the results as JUnit XML to this file");
   command.flag("--json", arguments->json, "Print the results as JSON");
 }
 

@@ -61,7 +61,7 @@ std::string explore_all(const ExploreLimits& limits, std::vector<SearchOutcome>&
     ExploreLimits model_limits = limits;
     model_limits.check_termination = exploration.exhaustive;
     searches.push_back({exploration, explore(exploration, model_limits)});
-    const std::string& error = searches.back().result.error;
+    const std::string error = searches.back().result.error + searches.back().result.interruption;
     if (!error.empty()) return absl::StrCat(std::string(exploration.name), ": ", error);
   }
   return "";

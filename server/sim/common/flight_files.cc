@@ -18,7 +18,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "server/common/version.h"
+#include "server/sim/common/output.h"
 #include "server/sim/common/process.h"
 #include "sim/replay/utc_time.h"
 
@@ -126,11 +126,7 @@ absl::Status load_directory(const std::string& directory, FlightRecordings& reco
         absl::StrCat(directory, ": ", absl::StrJoin(lost_shards, "; ")));
   sim::ShardRecording& shard = recordings.shards[first];
   shard.damage.insert(shard.damage.end(), lost_shards.begin(), lost_shards.end());
-  if (shard.header().version != version()) {
-    std::cerr << "vordb-sim: warning: " << directory << " was recorded by vordb "
-              << shard.header().version << ", but this is " << version()
-              << "; the replay may diverge\n";
-  }
+  warn_about_version(directory, shard.header().version);
   return absl::OkStatus();
 }
 

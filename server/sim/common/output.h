@@ -4,6 +4,8 @@
 #include <iostream>
 #include <string>
 
+#include "server/common/printable.h"
+#include "server/common/version.h"
 #include "server/sim/common/exit_code.h"
 
 namespace vordb::server {
@@ -16,6 +18,14 @@ inline int usage_error(const std::string& message) {
 inline int not_run_error(const std::string& message) {
   std::cerr << "vordb-sim: " << message << "\n";
   return kExitNotRun;
+}
+
+// Warns if a recording is from another build. `recorded_version` is empty if that is unknown.
+inline void warn_about_version(const std::string& path, const std::string& recorded_version) {
+  if (recorded_version.empty() || recorded_version == version()) return;
+  std::cerr << "vordb-sim: warning: " << path << " was recorded by version "
+            << printable(recorded_version) << ", but this is " << version()
+            << "; the replay may diverge\n";
 }
 
 // Returns `code`, or kExitNotRun if writing to standard output fails.

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/common/read_bytes.h"
 #include "server/sim/common/flight_files.h"
+#include "server/sim/common/output.h"
 #include "sim/explore/counterexample_replay.h"
 
 namespace vordb::server {
@@ -26,6 +27,7 @@ absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
   if (failure != 0) return invalid("cannot be read");
   absl::StatusOr<sim::Recording> recording = sim::read_recording(bytes);
   if (!recording.ok()) return invalid(recording.status().message());
+  warn_about_version(file, recording->run.version);
   absl::StatusOr<std::optional<sim::explore::Exploration>> exploration =
       sim::explore::exploration_of(*recording);
   if (!exploration.ok()) return invalid(exploration.status().message());

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/sim/common/interrupt.h"
 #include "server/sim/common/process.h"
 #include "server/sim/common/progress.h"
 #include "server/sim/common/stopwatch.h"
@@ -107,8 +108,10 @@ ResidentMemory resident_memory() {
 
 class ParallelSearch {
  public:
-  ParallelSearch(const sim::explore::Exploration& exploration, const ExploreLimits& limits)
+  ParallelSearch(const sim::explore::Exploration& exploration, const ExploreLimits& limits,
+                 const InterruptGuard& interrupts)
       : limits_(limits),
+        interrupts_(interrupts),
         slots_(table_size(limits.states)),
         terminating_slots_(limits.check_termination ? table_size(limits.states) : 1),
         visited_(slots_.all()),
@@ -123,7 +126,7 @@ class ParallelSearch {
         return run_in_processes();
       expand(0);
     }
-    return {search_.stats(), depth_, !should_stop(), search_.counterexample(), "", ""};
+    return {search_.stats(), depth_, !should_stop(), search_.counterexample()};
   }
 
  private:
@@ -146,7 +149,7 @@ class ParallelSearch {
       }
       if (worker == 0) show_progress(states);
       const ResidentMemory used = resident_memory();
-      stopped_ = violated || states >= limits_.states ||
+      stopped_ = violated || interrupts_.is_interrupted() || states >= limits_.states ||
                  used.private_mb * limits_.jobs + used.shared_mb >= limits_.memory_mb;
       return stopped_;
     });
@@ -192,6 +195,7 @@ class ParallelSearch {
     for (size_t worker = 0; worker < limits_.jobs; ++worker) {
       const pid_t process = fork_child();
       if (process == 0) {
+        const InterruptGuard survives_signals;
         run_worker(worker);
         std::_Exit(0);
       }
@@ -235,6 +239,7 @@ class ParallelSearch {
   }
 
   ExploreLimits limits_;
+  const InterruptGuard& interrupts_;
   SharedMemory<VisitedStates::Slot> slots_, terminating_slots_;
   VisitedStates visited_, terminating_;
   SharedMemory<SearchWorkerState> workers_;
@@ -264,11 +269,13 @@ std::string check_initial_state(const sim::explore::Exploration& exploration) {
 ExploreResult explore(const sim::explore::Exploration& exploration, const ExploreLimits& limits) {
   if (const std::string error = check_initial_state(exploration); !error.empty())
     return {.init_failure = error};
-  ExploreResult found = ParallelSearch(exploration, limits).run();
+  const InterruptGuard interrupts;
+  ExploreResult found = ParallelSearch(exploration, limits, interrupts).run();
+  if (interrupts.is_interrupted()) found.interruption = interrupts.describe();
   if (found.counterexample.violation.empty() || limits.jobs == 1) return found;
   ExploreLimits single_process = limits;
   single_process.jobs = 1;
-  const ExploreResult repeated = ParallelSearch(exploration, single_process).run();
+  const ExploreResult repeated = ParallelSearch(exploration, single_process, interrupts).run();
   // The second search may reach a limit before it finds the violation.
   return repeated.counterexample.violation.empty() ? found : repeated;
 }

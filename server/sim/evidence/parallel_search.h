@@ -25,15 +25,16 @@ struct ExploreResult {
   size_t depth = 0;  // number of fully explored levels
   bool is_complete = false;
   sim::explore::Counterexample counterexample;  // its `violation` is empty if none was found
+  std::string interruption;                     // the signal that ended the search; empty: none
   std::string init_failure;  // assertion that failed while building the initial state; empty: none
   std::string error;         // why the search could not be run; empty on success
 
   bool has_violation() const { return !counterexample.violation.empty() || !init_failure.empty(); }
 };
 
-// Searches until the state space is exhausted, a property is violated or a limit is reached. If a
-// parallel search finds a violation, it is repeated in one process to make the counterexample
-// deterministic.
+// Searches until the state space is exhausted, a property is violated, a limit is reached or SIGINT
+// or SIGTERM arrives. If a parallel search finds a violation, it is repeated in one process to make
+// the counterexample deterministic.
 ExploreResult explore(const sim::explore::Exploration& exploration, const ExploreLimits& limits);
 
 }  // namespace vordb::server

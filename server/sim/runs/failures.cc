@@ -11,6 +11,7 @@
 #include "server/sim/runs/run_report.h"
 #include "sim/checkers/property_description.h"
 #include "sim/replay/printable.h"
+#include "sim/replay/provenance.h"
 #include "sim/replay/signature.h"
 
 namespace vordb::server {
@@ -96,7 +97,8 @@ std::string format_failure(const Failure& failure, uint64_t runs,
       failure.shrunk_recording.empty() ? failure.recording : failure.shrunk_recording;
   if (!saved.empty())
     absl::StrAppend(&text, "             vordb-sim replay ", shell_quote(saved), " --verbose\n");
-  absl::StrAppend(&text, "  signature: ", failure.signature, "\n");
+  absl::StrAppend(&text, "  version:   ", sim::provenance().version,
+                  "\n  signature: ", failure.signature, "\n");
   return text;
 }
 

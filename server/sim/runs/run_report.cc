@@ -11,15 +11,24 @@
 #include "server/sim/runs/stats_json.h"
 #include "sim/checkers/property_description.h"
 #include "sim/random/pluralize.h"
+#include "sim/replay/provenance.h"
 #include "sim/replay/signature.h"
 
 namespace vordb::server {
 
 using Json = nlohmann::json;
 
+namespace {
+
+const char* verdict_of(const sim::RunResult& result) {
+  return result.is_interrupted ? "NOT RUN" : to_string(result.outcome);
+}
+
+}  // namespace
+
 std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms) {
-  std::string out = absl::StrCat(scenario.name, " seed ", result.seed, ": ",
-                                 to_string(result.outcome), "\nhash ", result.hash.hex(), "\n");
+  std::string out = absl::StrCat(scenario.name, " seed ", result.seed, ": ", verdict_of(result),
+                                 "\nhash ", result.hash.hex(), "\n");
   for (const std::string& step : result.timeline_results)
     absl::StrAppend(&out, printable(step), "\n");
   for (const sim::Violation& violation : result.findings.violations())
@@ -79,7 +88,7 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
 std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms) {
   Json json = {{"scenario", scenario.name},
                {"seed", result.seed},
-               {"outcome", to_string(result.outcome)},
+               {"outcome", verdict_of(result)},
                {"hash", result.hash.hex()},
                {"events", result.events},
                {"decisions", result.random_draws},
@@ -107,6 +116,11 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
                                   {"expected", sim::description_of(violation.property)},
                                   {"signature", signature_of(violation.property, violation.text)}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+void add_provenance(Json& result) {
+  result["version"] = sim::provenance().version;
+  result["command"] = sim::provenance().command;
 }
 
 std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds) {

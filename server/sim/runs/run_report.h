@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "sim/scenario/scenario.h"
@@ -20,5 +21,8 @@ std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed,
 // The property name that is reported for a run that exceeded its time limit.
 inline constexpr char kRunTimeout[] = "timeout";
 std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds);
+
+// Adds `version` and `command` to the top-level object of a JSON result.
+void add_provenance(nlohmann::json& result);
 
 }  // namespace vordb::server

@@ -15,6 +15,7 @@
 #include "server/sim/runs/timeline_text.h"
 #include "sim/machine/trace.h"
 #include "sim/random/pluralize.h"
+#include "sim/replay/provenance.h"
 #include "sim/replay/replay.h"
 #include "sim/replay/shrink_run.h"
 
@@ -31,7 +32,7 @@ struct Files {
 
 // Returns false if the recording or the timeline could not be written.
 bool write_failure_files(const sim::Scenario& scenario, uint64_t seed, ShrinkBudget budget,
-                         const Files& files) {
+                         const std::string& command, const Files& files) {
   std::ofstream out(files.recording, std::ios::binary);
   std::string bytes;
   // Flush each frame, so that the file is readable even if the run aborts.
@@ -61,8 +62,9 @@ bool write_failure_files(const sim::Scenario& scenario, uint64_t seed, ShrinkBud
       best_scenario = shrunk.attempt.scenario;
     }
   }
-  return write_file_atomically(files.timeline,
-                               heading + "\n" + timeline_text(best, best_scenario).text(file))
+  return write_file_atomically(
+             files.timeline, heading + "\n" + timeline_text(best, best_scenario).text(file) +
+                                 sim::Provenance{sim::provenance().version, command}.text() + "\n")
       .empty();
 }
 
@@ -82,7 +84,7 @@ std::string safe_file_name(const std::string& scenario) {
 }  // namespace
 
 std::string save_failure(const sim::Scenario& scenario, size_t occurrence, const std::string& dir,
-                         ShrinkBudget budget, Failure& failure) {
+                         ShrinkBudget budget, const std::string& command, Failure& failure) {
   std::error_code error;
   std::filesystem::create_directories(dir, error);
   if (error) return absl::StrCat(dir, ": cannot create directory: ", error.message());
@@ -96,13 +98,17 @@ std::string save_failure(const sim::Scenario& scenario, size_t occurrence, const
     if (error) return absl::StrCat(file, ": cannot be replaced: ", error.message());
   }
   // The swarm has already printed this run's standard error, so it can be discarded.
-  const pid_t process =
-      spawn_predicate([&] { return write_failure_files(scenario, failure.seed, budget, files); });
+  const pid_t process = spawn_predicate(
+      [&] { return write_failure_files(scenario, failure.seed, budget, command, files); });
   if (process < 0) return "cannot start a process";
   wait_for(process);
   if (std::filesystem::exists(files.recording, error)) failure.recording = files.recording;
   if (std::filesystem::exists(files.shrunk, error)) failure.shrunk_recording = files.shrunk;
-  if (read_bytes(files.timeline, kMaxTimelineBytes, &failure.timeline) == 0) return "";
+  if (read_bytes(files.timeline, kMaxTimelineBytes, &failure.timeline) == 0) {
+    // The reports that quote the timeline give the version and the command themselves.
+    failure.timeline.resize(failure.timeline.rfind('\n', failure.timeline.size() - 2) + 1);
+    return "";
+  }
   failure.timeline.clear();
   if (failure.recording.empty()) return files.recording + ": cannot be written";
   return failure.aborted ? "" : files.timeline + ": could not be generated";

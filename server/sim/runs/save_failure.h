@@ -16,6 +16,6 @@ namespace vordb::server {
 // Skips shrinking if `budget.seconds` is 0. An `occurrence` above 1 is added to the file names, to
 // separate scenarios with the same name. Returns an error message, or an empty string on success.
 std::string save_failure(const sim::Scenario& scenario, size_t occurrence, const std::string& dir,
-                         ShrinkBudget budget, Failure& failure);
+                         ShrinkBudget budget, const std::string& command, Failure& failure);
 
 }  // namespace vordb::server

@@ -18,6 +18,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/sim/common/exit_code.h"
+#include "server/sim/common/interrupt.h"
 #include "server/sim/common/process.h"
 #include "server/sim/common/progress.h"
 #include "server/sim/common/stderr_capture.h"
@@ -30,32 +31,6 @@ namespace vordb::server {
 namespace {
 
 constexpr int kWorkerPollMs = 1000;
-
-volatile std::sig_atomic_t interrupted_by = 0;
-
-void interrupt(int signal) { interrupted_by = signal; }
-
-// Catches SIGINT and SIGTERM during its lifetime, so that the swarm can stop with partial results.
-class InterruptGuard {
- public:
-  InterruptGuard() {
-    interrupted_by = 0;
-    struct sigaction action = {};
-    action.sa_handler = interrupt;
-    sigaction(SIGINT, &action, &int_before_);
-    sigaction(SIGTERM, &action, &term_before_);
-  }
-  ~InterruptGuard() {
-    sigaction(SIGINT, &int_before_, nullptr);
-    sigaction(SIGTERM, &term_before_, nullptr);
-  }
-  InterruptGuard(const InterruptGuard&) = delete;
-  InterruptGuard& operator=(const InterruptGuard&) = delete;
-
- private:
-  struct sigaction int_before_ = {};
-  struct sigaction term_before_ = {};
-};
 
 // A queue of seeds and the process that runs them, which is replaced if it dies.
 struct Worker {
@@ -79,8 +54,11 @@ void write_all(int file, const std::string& text) {
   }
 }
 
-[[noreturn]] void run_worker(const sim::Scenario& scenario, SeedQueue seeds, int out) {
-  for (; !seeds.empty(); seeds.advance()) {
+// Runs at least one seed, even if there is no time left.
+[[noreturn]] void run_worker(const sim::Scenario& scenario, SeedQueue seeds, int out,
+                             const std::function<bool()>& has_time) {
+  for (bool is_first = true; !seeds.empty() && (is_first || has_time());
+       is_first = false, seeds.advance()) {
     const Stopwatch stopwatch;
     try {
       auto world = std::make_unique<sim::World>(scenario, seeds.next());
@@ -99,6 +77,7 @@ class Swarm {
   Swarm(const sim::Scenario& scenario, SwarmOptions options)
       : scenario_(scenario),
         timeout_seconds_(options.timeout_seconds),
+        budget_ms_(options.budget_ms),
         on_run_(std::move(options.on_run)),
         result_(std::move(options.previous_results)),
         previous_runs_(result_.runs),
@@ -112,18 +91,19 @@ class Swarm {
   SwarmResult run(bool wants_progress) {
     ProgressPrinter progress(wants_progress);
     const InterruptGuard interrupts;
-    while (interrupted_by == 0 && start_all() && poll_workers()) {
+    while (!interrupts.is_interrupted() && start_all() && poll_workers()) {
       kill_overdue_workers();
-      progress.show(ProgressStats{result_.runs, result_.requested_runs, failed_,
+      progress.show(ProgressStats{result_.runs, expected_runs(), failed_,
                                   result_.runs - previous_runs_, stopwatch_.ms()});
     }
     progress.clear();
-    result_.interrupted = interrupted_by != 0;
-    if (result_.interrupted)
+    result_.interrupted = interrupts.is_interrupted();
+    if (result_.interrupted) {
       result_.run_errors.insert(
           result_.run_errors.begin(),
-          absl::StrCat("interrupted by signal ", int(interrupted_by), " (",
-                       strsignal(interrupted_by), "); running seeds:", running_seeds()));
+          absl::StrCat(interrupts.describe(), "; running seeds:", running_seeds()));
+    }
+    if (budget_ms_) result_.requested_runs = result_.runs;
     kill_all();
     result_.real_ms = previous_ms_ + stopwatch_.ms();
     check_coverage(scenario_, result_);
@@ -131,11 +111,22 @@ class Swarm {
   }
 
  private:
+  bool has_time() const { return !budget_ms_ || stopwatch_.ms() < *budget_ms_; }
+
+  // For the progress bar: with a budget, the number of runs that the rate so far will reach.
+  uint64_t expected_runs() const {
+    if (!budget_ms_) return result_.requested_runs;
+    const uint64_t projected =
+        previous_runs_ + (result_.runs - previous_runs_) * *budget_ms_ / (stopwatch_.ms() + 1);
+    return std::min(result_.requested_runs, std::max(projected, result_.runs + 1));
+  }
+
   // Starts each idle worker that has seeds left. If a start fails, it is retried while other
   // workers run. Returns false if no worker is running afterwards.
   bool start_all() {
     for (Worker& worker : workers_) {
-      if (!worker.is_idle() || worker.seeds.empty() || start(worker)) continue;
+      const bool is_out_of_time = worker.process > 0 && !has_time();
+      if (!worker.is_idle() || worker.seeds.empty() || is_out_of_time || start(worker)) continue;
       const std::string reason = absl::StrCat("cannot start a process: ", std::strerror(errno));
       if (any_running()) return true;
       result_.run_errors.push_back(reason);
@@ -188,7 +179,7 @@ class Swarm {
         if (!other.is_idle()) close(other.pipe);
       }
       if (errors.ok() && !errors.redirect_stderr()) _exit(kExitNotRun);
-      run_worker(scenario_, worker.seeds, ends[1]);
+      run_worker(scenario_, worker.seeds, ends[1], [this] { return has_time(); });
     }
     const int error = errno;
     close(ends[1]);
@@ -263,11 +254,12 @@ class Swarm {
   void handle_exit(Worker& worker, const std::string& read_error) {
     close(worker.pipe);
     worker.pipe = -1;
-    const ProcessExit end = classify_exit(wait_for(worker.process));
+    const int status = wait_for(worker.process);
+    const ProcessExit end = classify_exit(status);
     const StderrCapture errors = std::move(worker.errors);
     const std::string stderr_text = errors.text();
     std::fputs(stderr_text.c_str(), stderr);
-    if (worker.seeds.empty()) return;
+    if (worker.seeds.empty() || (status == 0 && !has_time())) return;
     if (read_error.empty() && end.crashed) {
       add(worker, json_of_abort(scenario_, worker.seeds.next(), end.text, stderr_text));
     } else {
@@ -288,6 +280,7 @@ class Swarm {
 
   const sim::Scenario& scenario_;
   const uint64_t timeout_seconds_;
+  const std::optional<uint64_t> budget_ms_;
   const Stopwatch stopwatch_;
   uint64_t polled_ms_ = 0;
   uint64_t active_ms_ = 0;  // real time, without the periods in which the swarm was suspended

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "server/sim/runs/seed_plan.h"
@@ -19,6 +20,8 @@ struct SwarmOptions {
   uint32_t jobs = 1;
   // A run that takes longer in real time is killed and counts as a failure.
   uint64_t timeout_seconds = 300;
+  // After this time, runs in progress finish and the remaining seeds are no longer requested.
+  std::optional<uint64_t> budget_ms;
   bool show_progress = false;    // print progress to standard error
   SwarmResult previous_results;  // results of earlier runs, which are counted and not repeated
   // Optional. Receives each completed run as a line of JSON; see add_run().

@@ -15,6 +15,7 @@
 #include "sim/random/fault_point_injector.h"
 #include "sim/random/pluralize.h"
 #include "sim/replay/printable.h"
+#include "sim/replay/provenance.h"
 
 namespace vordb::server {
 
@@ -244,7 +245,8 @@ std::string markdown_of(const std::vector<SwarmReport>& reports) {
     if (!report.swarm.coverage_gaps.empty()) out += "\n";
     for (const Failure& failure : report.failures) add_failure(out, report, failure);
   }
-  return out;
+  return absl::StrCat(out, "Version ", sim::provenance().version, ". Reproduce with:\n\n",
+                      fenced("sh", sim::provenance().command));
 }
 
 }  // namespace vordb::server

@@ -1,0 +1,103 @@
+#include "server/sim/runs/swarm_junit.h"
+
+#include <algorithm>
+#include <boost/property_tree/ptree.hpp>
+#include <boost/property_tree/xml_parser.hpp>
+#include <sstream>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "server/common/printable.h"
+#include "sim/replay/provenance.h"
+
+namespace vordb::server {
+
+namespace {
+
+using Xml = boost::property_tree::ptree;
+
+// XML cannot represent most control characters, or invalid UTF-8.
+std::string printable_lines(const std::string& text) {
+  return absl::StrJoin(absl::StrSplit(text, '\n'), "\n", [](std::string* out, auto line) {
+    out->append(printable(std::string(line)));
+  });
+}
+
+class JunitSuite {
+ public:
+  JunitSuite(const SwarmReport& report, Xml& suite) : report_(report), suite_(suite) {}
+
+  void build() {
+    const SwarmResult& swarm = report_.swarm;
+    suite_.put("<xmlattr>.name", printable(report_.scenario.name));
+    add_property("version", sim::provenance().version);
+    add_property("command", sim::provenance().command);
+    for (const SwarmResult::SeedResult& seed : swarm.seeds) add_seed(seed);
+    Xml& whole = add_case("swarm");
+    if (!swarm.is_complete()) {
+      add_problem(whole, "error", "NOT RUN", describe_incomplete(swarm), sim::provenance().text());
+    } else if (!swarm.coverage_gaps.empty()) {
+      add_problem(whole, "failure", "UNDER-TESTED", absl::StrJoin(swarm.coverage_gaps, "; "),
+                  sim::provenance().text());
+    }
+    suite_.put("<xmlattr>.tests", swarm.seeds.size() + 1);
+    suite_.put("<xmlattr>.failures", problems_ - !swarm.is_complete());
+    suite_.put("<xmlattr>.errors", int(!swarm.is_complete()));
+    suite_.put("<xmlattr>.time", absl::StrFormat("%.3f", double(swarm.real_ms) / 1000));
+  }
+
+ private:
+  void add_property(const char* name, const std::string& value) {
+    Xml& property = suite_.add("properties.property", "");
+    property.put("<xmlattr>.name", name);
+    property.put("<xmlattr>.value", printable(value));
+  }
+
+  Xml& add_case(const std::string& name) {
+    Xml& test = suite_.add("testcase", "");
+    test.put("<xmlattr>.classname", printable(report_.scenario.name));
+    test.put("<xmlattr>.name", name);
+    return test;
+  }
+
+  void add_problem(Xml& test, const char* element, const std::string& type,
+                   const std::string& message, const std::string& details) {
+    Xml& problem = test.add(element, printable_lines(details));
+    problem.put("<xmlattr>.type", type);
+    problem.put("<xmlattr>.message", printable(message));
+    ++problems_;
+  }
+
+  void add_seed(const SwarmResult::SeedResult& seed) {
+    Xml& test = add_case(absl::StrCat("seed ", seed.seed));
+    if (seed.outcome == sim::RunOutcome::kPass) return;
+    const std::string command = run_command_line(report_.arguments, seed.seed);
+    const auto saved =
+        std::find_if(report_.failures.begin(), report_.failures.end(),
+                     [&](const Failure& failure) { return failure.seed == seed.seed; });
+    add_problem(test, "failure", to_string(seed.outcome), seed.reason,
+                saved != report_.failures.end()
+                    ? format_failure(*saved, report_.swarm.runs, command)
+                    : sim::Provenance{sim::provenance().version, command}.text());
+  }
+
+  const SwarmReport& report_;
+  Xml& suite_;
+  uint64_t problems_ = 0;
+};
+
+}  // namespace
+
+std::string junit_of(const std::vector<SwarmReport>& reports) {
+  Xml document;
+  for (const SwarmReport& report : reports)
+    JunitSuite(report, document.add("testsuites.testsuite", "")).build();
+  std::ostringstream out;
+  boost::property_tree::write_xml(
+      out, document, boost::property_tree::xml_writer_make_settings<std::string>(' ', 2));
+  return out.str();
+}
+
+}  // namespace vordb::server

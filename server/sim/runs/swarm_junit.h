@@ -1,0 +1,15 @@
+// Formats the results of swarms as JUnit XML, which most CI systems can display.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "server/sim/runs/swarm_report.h"
+
+namespace vordb::server {
+
+// Each scenario is a test suite, with a test case per seed and one for the swarm as a whole. A
+// violation or insufficient coverage is a failure, and runs that did not complete are an error.
+std::string junit_of(const std::vector<SwarmReport>& reports);
+
+}  // namespace vordb::server
