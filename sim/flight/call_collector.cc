@@ -100,15 +100,17 @@ CollectedEvent CallCollector::make_event(Lane::Kind lane, EventKind kind) const 
 
 bool CallCollector::before_call(const RecordedCall& call, const Shard& shard) {
   update_time(call.time);
+  const uint64_t now_ms = call.time.wall_ms;
+  if (now_ms > selection_.to_ms + kArrivalMarginMs || events.size() > selection_.max_events)
+    return false;
+  if (now_ms + kArrivalMarginMs < selection_.from_ms) return true;
+  const bool is_in_span = selection_.from_ms <= now_ms && now_ms <= selection_.to_ms;
+  is_selected_ = is_in_span && (!filter_ || filter_->matches_call(call));
   const auto* peer = std::get_if<recorder::PeerInput>(&call.arguments);
-  if (call.time.wall_ms > selection_.to_ms) {
-    if (peer) late_arrivals.push_back(digest_of(peer->message.SerializeAsString()));
-    return call.time.wall_ms <= selection_.to_ms + kArrivalMarginMs;
-  }
-  if (events.size() > selection_.max_events) return false;
-  if (call.time.wall_ms < selection_.from_ms) return true;
+  if (peer != nullptr && !is_selected_)
+    hidden_arrivals.push_back(digest_of(peer->message.SerializeAsString()));
+  if (!is_in_span) return true;
   shard_ = &shard;
-  is_selected_ = !filter_ || filter_->matches_call(call);
   current_ = make_event(Lane::Kind::kNode, event_kind(call.kind()));
   current_->event.call = call.number;
   current_->event.input = describe_call(call, shard);

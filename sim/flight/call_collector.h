@@ -39,7 +39,8 @@ struct CallSelection {
 
 class CallCollector final : public ReplayObserver {
  public:
-  // A message that does not arrive within this time after the span counts as lost.
+  // A message counts as lost unless it arrives within the span, widened by this much on both sides
+  // to allow for delays and clock skew.
   static constexpr uint64_t kArrivalMarginMs = 2'000;
 
   // `process` distinguishes the recordings' directories.
@@ -58,7 +59,7 @@ class CallCollector final : public ReplayObserver {
   void finish();
 
   std::vector<CollectedEvent> events;
-  std::vector<uint64_t> late_arrivals;  // digests of peer messages within the margin
+  std::vector<uint64_t> hidden_arrivals;  // digests of peer messages that arrived but are not shown
 
  private:
   void update_time(const Instant& time);

@@ -21,6 +21,13 @@ struct RecordedProcess {
   uint64_t begin_ms = 0;
   uint64_t end_ms = 0;
   bool has_start = true;  // the recording begins with the start of the process
+  uint64_t first_shard_end_ms = UINT64_MAX;
+
+  // A shard gets a call at least once per tick, so one that ends much earlier than the others hung.
+  uint64_t incident_ms() const {
+    constexpr uint64_t kHungShardMs = 1'000;
+    return first_shard_end_ms + kHungShardMs < end_ms ? first_shard_end_ms : end_ms;
+  }
 };
 
 // Sorted by node and time.
@@ -33,6 +40,7 @@ std::vector<RecordedProcess> processes_of(const std::vector<ShardRecording>& rec
     process.has_start &= recording.header().start.calls == 0;
     process.begin_ms = std::max(process.begin_ms, recording.segments.front().begin_ms);
     process.end_ms = std::max(process.end_ms, recording.end().wall_ms);
+    process.first_shard_end_ms = std::min(process.first_shard_end_ms, recording.end().wall_ms);
   }
   std::vector<RecordedProcess> processes;
   processes.reserve(by_directory.size());
@@ -53,7 +61,7 @@ CallSelection select_calls(const std::vector<ShardRecording>& recordings,
   if (options.key || (options.from_ms && options.to_ms)) return selection;
   if (!options.from_ms && !options.to_ms) {
     for (const RecordedProcess& process : processes)
-      selection.to_ms = std::min(selection.to_ms, process.end_ms);
+      selection.to_ms = std::min(selection.to_ms, process.incident_ms());
   }
   std::vector<uint64_t> times;
   for (const ShardRecording& recording : recordings) {
@@ -88,7 +96,8 @@ class TimelineMerger {
         std::find(timeline_.directories.begin(), timeline_.directories.end(), recording.directory) -
         timeline_.directories.begin());
     CallCollector collector(selection_, process, recording.header().shard);
-    options.from_wall_ms = selection_.from_ms;
+    options.from_wall_ms =
+        selection_.from_ms - std::min(selection_.from_ms, CallCollector::kArrivalMarginMs);
     options.observer = &collector;
     const ShardReplayResult result = replay_shard(recording, options);
     collector.finish();
@@ -96,7 +105,7 @@ class TimelineMerger {
     stream.node = node_index(recording.header().node_id);
     stream.events = std::move(collector.events);
     stream.causes.resize(stream.events.size());
-    for (const uint64_t digest : collector.late_arrivals) arrivals_.insert({digest, stream.node});
+    for (const uint64_t digest : collector.hidden_arrivals) arrivals_.insert({digest, stream.node});
     if (!result.failure.empty()) {
       stream.failed_call = result.last.calls;
       stream.failure = result.failure;
