@@ -197,7 +197,7 @@ void KeyCache::rebuild_index() {
 }
 
 bool KeyCache::release_pages() {
-  constexpr size_t kPagesPerStep = 16;
+  constexpr size_t kPagesPerStep = 64;
   for (size_t i = 0; i < kPagesPerStep && !pages_.empty(); ++i) pages_.pop_back();
   return !pages_.empty();
 }

@@ -97,7 +97,8 @@ class KeyCache {
     bool operator==(const UnpackBuffer&) const { return true; }
   };
   // Slots are stored in copy-on-write pages, so growth moves no slot and copies share most pages.
-  static constexpr size_t kPageSlots = 256;
+  // During a checkpoint, almost every request copies a page, so pages are small.
+  static constexpr size_t kPageSlots = 32;
   using Page = std::array<Slot, kPageSlots>;
   // Never iterated: order is nondeterministic.
   using Index = absl::flat_hash_map<uint64_t, uint32_t>;
