@@ -25,6 +25,15 @@ void ByteWriter::grow(size_t size) {
   end_ = buffer_.get() + capacity;
 }
 
+void ByteWriter::write_large_number(uint64_t value) {
+  constexpr size_t kMaxBytes = 10;
+  reserve(kMaxBytes);
+  char* out = position_;
+  for (; value >= 0x80; value >>= 7) *out++ = char(value | 0x80);
+  *out++ = char(value);
+  position_ = out;
+}
+
 uint64_t ByteReader::read_number() {
   uint64_t value = 0;
   for (int shift = 0; shift < 64 && !rest_.empty(); shift += 7) {

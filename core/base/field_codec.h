@@ -35,11 +35,8 @@ class ByteWriter {
   }
   // A base-128 varint, as in protobuf.
   void write_number(uint64_t value) {
-    reserve(10);
-    char* out = position_;
-    for (; value >= 0x80; value >>= 7) *out++ = char(value | 0x80);
-    *out++ = char(value);
-    position_ = out;
+    if (value >= 0x80 || position_ == end_) return write_large_number(value);
+    *position_++ = char(value);
   }
   void write_string(std::string_view text) {
     write_number(text.size());
@@ -56,6 +53,7 @@ class ByteWriter {
       grow(size);
   }
   void grow(size_t size);
+  void write_large_number(uint64_t value);
 
   Sink sink_;
   std::unique_ptr<char[]> buffer_;
