@@ -23,6 +23,16 @@ STEP ?=
 SEEDS ?= 2000
 SEEDS_CROSS ?= 100
 SCENARIO ?= scenarios/one-node-crashes.json
+# make swarm and make properties: the part of the work for this machine, as i/n.
+SHARD ?= 1/1
+# make swarm: the time budget, the scenarios, and further options of `vordb-sim swarm`.
+SECONDS_TO_RUN ?= 1800
+SCENARIOS ?= $(filter-out %/schema.json,$(wildcard scenarios/*.json))
+SWARM_FLAGS ?=
+# make properties: the number of inputs per property.
+CASES ?= 20000
+# Both: the first seed. The default is derived from the commit.
+FIRST_SEED ?= $(shell printf %d 0x$$(git rev-parse HEAD 2>/dev/null | cut -c1-8 | grep . || echo 1389))
 
 # build_preset(<preset>, <targets, default all>)
 define build_preset
@@ -83,6 +93,22 @@ test: build ## Run the tests, except the long ones
 test-all: test ## Run `make test`, then the long tests and the comparison with a second compiler
 	$(call build_preset,gcc-plain,vordb-sim)
 	VORDB_SIM_GCC="$(CURDIR)/build/gcc-plain/bin/vordb-sim" $(CTEST) --label-regex '^long$$'
+
+.PHONY: swarm
+swarm: deps ## Simulate all scenarios for SECONDS_TO_RUN, with results in build/results
+	$(call build_preset,release,vordb-sim)
+	mkdir -p build/results
+	build/release/bin/vordb-sim swarm $(SCENARIOS) --seeds $(FIRST_SEED)..$$(($(FIRST_SEED) + 1000000000)) \
+	  --shard $(SHARD) --seconds $(SECONDS_TO_RUN) --jobs $(JOBS) --junit build/results/swarm.xml \
+	  --markdown build/results/swarm.md --keep build/results/failures $(SWARM_FLAGS)
+
+.PHONY: properties
+properties: deps ## Run the property tests with CASES inputs each, with results in build/results
+	$(call build_preset,release,properties_test)
+	mkdir -p build/results
+	VORDB_PROPERTY_CASES=$(CASES) VORDB_PROPERTY_SEED=$$(($(FIRST_SEED) + $(firstword $(subst /, ,$(SHARD))))) \
+	  $(CTEST) --timeout 3600 --label-regex '^properties$$' --label-exclude '^long$$' \
+	  --output-junit "$(CURDIR)/build/results/properties.xml"
 
 .PHONY: format
 format: ## Format all sources in place

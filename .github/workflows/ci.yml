@@ -35,3 +35,48 @@ jobs:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ${{ matrix.command }}
+
+  # The recipe of docs/testing/ci.md.
+  swarm:
+    runs-on: ubuntu-latest
+    container:
+      image: debian:12
+      options: --init
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2]
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make swarm SHARD=${{ matrix.shard }}/2 SECONDS_TO_RUN=1800
+      - if: always()
+        run: cat build/results/swarm.md >> "$GITHUB_STEP_SUMMARY"
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: swarm-${{ matrix.shard }}-${{ github.sha }}
+          path: build/results
+
+  properties:
+    runs-on: ubuntu-latest
+    container:
+      image: debian:12
+      options: --init
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2]
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make properties SHARD=${{ matrix.shard }}/2 CASES=20000
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: properties-${{ matrix.shard }}-${{ github.sha }}
+          path: build/results
