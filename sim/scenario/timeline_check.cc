@@ -12,7 +12,7 @@ namespace vordb::sim {
 
 namespace {
 
-using Action = ScriptedStep::Action;
+using StepAction = ScriptedStep::Action;
 using Names = std::vector<std::string>;
 
 absl::Status step_error(size_t index, const std::string& setting, const std::string& reason) {
@@ -30,10 +30,10 @@ struct StepSettings {
 };
 
 StepSettings settings_of(const ScriptedStep& step) {
-  if (step.action == Action::kHeal) return {};
-  if (step.action == Action::kPartition) return {{"node"}, {"from"}};
-  if (step.action == Action::kPause) return {{"node", "duration_ms"}, {"within_ms"}};
-  if (step.action != Action::kRequest) return {{"node"}, {}};
+  if (step.action == StepAction::kHeal) return {};
+  if (step.action == StepAction::kPartition) return {{"node"}, {"from"}};
+  if (step.action == StepAction::kPause) return {{"node", "duration_ms"}, {"within_ms"}};
+  if (step.action != StepAction::kRequest) return {{"node"}, {}};
   StepSettings settings{{"node", "bucket", "key"},
                         {"within_ms", "expect_outcome", mutates(step.operation) ? "w" : "r"}};
   const auto allow = [&](const Names& names) {
@@ -96,15 +96,15 @@ absl::Status check_step_nodes(const Scenario& scenario, size_t index) {
         index, setting,
         absl::StrCat("must name a node from n0 to n", count - 1, ", not \"", name, "\""));
   };
-  if (step.action != Action::kHeal && !parse_node_name(step.node, count))
+  if (step.action != StepAction::kHeal && !parse_node_name(step.node, count))
     return unknown("node", step.node);
   for (const std::string& name : step.from) {
     if (!parse_node_name(name, count)) return unknown("from", name);
     if (name == step.node) return step_error(index, "from", "must not include " + name + " itself");
   }
-  if (count == 1 && (step.action == Action::kPartition || step.action == Action::kLoseDisk))
+  if (count == 1 && (step.action == StepAction::kPartition || step.action == StepAction::kLoseDisk))
     return step_error(index, "do", absl::StrCat(step.name(), " needs several nodes"));
-  if (step.action != Action::kLoseDisk) return absl::OkStatus();
+  if (step.action != StepAction::kLoseDisk) return absl::OkStatus();
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const bool takes_disks =
         is_membership_fault(FaultKind(kind)) || FaultKind(kind) == FaultKind::kBitRot;
@@ -120,7 +120,7 @@ absl::Status check_step_nodes(const Scenario& scenario, size_t index) {
 
 absl::Status check_step_bucket(const Scenario& scenario, size_t index) {
   const ScriptedStep& step = scenario.timeline[index];
-  if (step.action != Action::kRequest) return absl::OkStatus();
+  if (step.action != StepAction::kRequest) return absl::OkStatus();
   for (const WorkloadBucket& bucket : scenario.workload.buckets) {
     const BucketConfig& config = bucket.config;
     if (config.name != step.bucket) continue;
@@ -153,15 +153,15 @@ absl::Status check_step_order(const Scenario& scenario) {
           index, "at_ms",
           absl::StrCat("must be at most /duration_ms, which is ", scenario.duration_ms));
     }
-    if (step.action == Action::kHeal && !std::exchange(is_partitioned, false))
+    if (step.action == StepAction::kHeal && !std::exchange(is_partitioned, false))
       return step_error(index, "do", "heal needs an earlier partition that has not been healed");
-    is_partitioned |= step.action == Action::kPartition;
-    if (step.action == Action::kRestart && stopped.erase(step.node) == 0)
+    is_partitioned |= step.action == StepAction::kPartition;
+    if (step.action == StepAction::kRestart && stopped.erase(step.node) == 0)
       return step_error(index, "node",
                         step.node + " is running; restart needs an earlier crash or lose_disk");
-    if (step.action == Action::kCrash && stopped.contains(step.node))
+    if (step.action == StepAction::kCrash && stopped.contains(step.node))
       return step_error(index, "node", step.node + " is already down; add a restart step");
-    if (step.action == Action::kCrash || step.action == Action::kLoseDisk)
+    if (step.action == StepAction::kCrash || step.action == StepAction::kLoseDisk)
       stopped.insert(step.node);
   }
   return absl::OkStatus();

@@ -14,7 +14,7 @@ namespace vordb::sim {
 
 namespace {
 
-using Action = ScriptedStep::Action;
+using StepAction = ScriptedStep::Action;
 
 constexpr uint64_t kStepRetryUs = 100'000;
 
@@ -40,15 +40,15 @@ std::string encode_step(const ScriptedStep& step, uint32_t request_id) {
 }
 
 std::string describe_step(const ScriptedStep& step) {
-  if (step.action == Action::kHeal) return step.name();
+  if (step.action == StepAction::kHeal) return step.name();
   std::string text = absl::StrCat(step.name(), " ");
-  if (step.action == Action::kPartition) {
+  if (step.action == StepAction::kPartition) {
     return absl::StrCat(text, step.node, " from ",
                         step.from.empty() ? "all others" : absl::StrJoin(step.from, ", "));
   }
-  if (step.action == Action::kPause)
+  if (step.action == StepAction::kPause)
     return absl::StrCat(text, step.node, " for ", step.duration_ms, " ms");
-  if (step.action != Action::kRequest) return text + step.node;
+  if (step.action != StepAction::kRequest) return text + step.node;
   absl::StrAppend(&text, step.bucket, "/", step.key);
   if (step.operation == Operation::kPut) absl::StrAppend(&text, " ", quoted_text(step.value));
   if (step.operation == Operation::kSetAdd || step.operation == Operation::kSetRemove)
@@ -122,45 +122,46 @@ void TimelineRunner::stop(TimelineHost& host) {
 
 void TimelineRunner::run_step(TimelineHost& host, uint32_t index) {
   const ScriptedStep& step = scenario_.timeline[index];
-  if (step.action == Action::kHeal) return inject_fault(host, index);
+  if (step.action == StepAction::kHeal) return inject_fault(host, index);
   const uint32_t node = node_of(step.node);
   if (!host.is_serving_member(node)) return postpone(host, index, step.node + " is not a member");
-  const bool needs_process = step.action == Action::kRequest || step.action == Action::kPause;
+  const bool needs_process =
+      step.action == StepAction::kRequest || step.action == StepAction::kPause;
   if (needs_process && !host.machine(node).is_up())
     return postpone(host, index, step.node + " is down");
-  step.action == Action::kRequest ? send_request(host, index) : inject_fault(host, index);
+  step.action == StepAction::kRequest ? send_request(host, index) : inject_fault(host, index);
 }
 
 void TimelineRunner::inject_fault(TimelineHost& host, uint32_t index) {
   const std::vector<ScriptedStep>& steps = scenario_.timeline;
   const ScriptedStep& step = steps[index];
   finish(host, index, "");
-  if (step.action == Action::kHeal) return host.faults().heal_partitions(host.now_us());
+  if (step.action == StepAction::kHeal) return host.faults().heal_partitions(host.now_us());
   const uint32_t node = node_of(step.node);
-  if (step.action == Action::kPartition) {
+  if (step.action == StepAction::kPartition) {
     const auto heal =
         std::find_if(steps.begin() + index, steps.end(),
-                     [](const ScriptedStep& later) { return later.action == Action::kHeal; });
+                     [](const ScriptedStep& later) { return later.action == StepAction::kHeal; });
     std::vector<uint32_t> others;
     others.reserve(step.from.size());
     for (const std::string& name : step.from) others.push_back(node_of(name));
     const uint64_t end_ms = heal == steps.end() ? scenario_.duration_ms : heal->at_ms;
     host.faults().partition(node, others, describe_step(step), (end_ms - step.at_ms) * 1000);
-  } else if (step.action == Action::kPause) {
+  } else if (step.action == StepAction::kPause) {
     host.faults().pause(node, host.now_us(), step.duration_ms * 1000);
-  } else if (step.action == Action::kRestart) {
+  } else if (step.action == StepAction::kRestart) {
     stopped_nodes_.erase(node);
     host.schedule_boot(node, 0);
   } else {
     stopped_nodes_.insert(node);
     host.crash(node, SimDiskImage::CrashKind::kKill, step.name());
-    if (step.action == Action::kLoseDisk) host.replace_disk(node);
+    if (step.action == StepAction::kLoseDisk) host.replace_disk(node);
   }
 }
 
 void TimelineRunner::send_request(TimelineHost& host, uint32_t index) {
   const ScriptedStep& step = scenario_.timeline[index];
-  pending_requests_.insert(index);
+  pending_requests_[index] = host.now_us();
   host.machine(node_of(step.node))
       .submit_request(scenario_.workload.clients + index, kAdminUser, encode_step(step, index + 1));
 }
@@ -175,12 +176,22 @@ void TimelineRunner::record_response(TimelineHost& host, uint32_t client, std::s
 }
 
 void TimelineRunner::record_crash(TimelineHost& host, uint32_t machine) {
-  for (const uint32_t index : std::set(pending_requests_)) {
+  for (const auto& [index, sent_us] : std::map(pending_requests_)) {
     if (node_of(scenario_.timeline[index].node) != machine) continue;
     pending_requests_.erase(index);
     check_response(host, index,
                    ClientReply::from_error(
                        {ErrorCode::kUnavailable, Outcome::kUnknown, "the node crashed", ""}));
+  }
+}
+
+void TimelineRunner::check_deadlines(TimelineHost& host) const {
+  const uint64_t timeout_us = scenario_.workload.response_deadline_ms * 1000;
+  for (const auto& [index, sent_us] : pending_requests_) {
+    if (host.now_us() <= std::max(sent_us, host.faults().stalled_until_us()) + timeout_us) continue;
+    host.findings().record_violation(
+        Property::kResponseWithinDeadline,
+        absl::StrCat("/timeline/", index, " has been waiting for a response since ", sent_us));
   }
 }
 

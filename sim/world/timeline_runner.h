@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -46,6 +47,8 @@ class TimelineRunner {
   // The client number of a step is its index plus the number of random clients.
   void record_response(TimelineHost& host, uint32_t client, std::string_view bytes);
   void record_crash(TimelineHost& host, uint32_t machine);
+  // Reports requests that have waited longer than the clients' response deadline.
+  void check_deadlines(TimelineHost& host) const;
   // Restarts the nodes that are still down at the end of the load.
   void stop(TimelineHost& host);
 
@@ -67,7 +70,7 @@ class TimelineRunner {
   const Scenario& scenario_;
   uint64_t start_us_ = 0;
   std::set<uint32_t> stopped_nodes_;
-  std::set<uint32_t> pending_requests_;  // by step
+  std::map<uint32_t, uint64_t> pending_requests_;  // step -> time at which it was sent
   std::vector<std::string> results_;
 };
 

@@ -94,6 +94,12 @@ TEST_CASE("timeline: a write with an unknown outcome is not repeated") {
   CHECK(violation.find("returned unknown (the node crashed)") != std::string::npos);
 }
 
+TEST_CASE("timeline: a request is subject to the response deadline") {
+  const Scenario scenario =
+      load_scenario("examples/w2-write-survives", {{"/clients/response_deadline_ms", "1000"}});
+  CHECK(violation_of(scenario, 1).starts_with("response_within_deadline: /timeline/1 "));
+}
+
 TEST_CASE("timeline: scripted faults combine with random clients and faults") {
   const Scenario scenario = load_scenario(
       "three-node-crashes", {{"/duration_ms", "3000"}, {"/minimum", "{}"}, {"/timeline", R"([

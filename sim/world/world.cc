@@ -303,7 +303,7 @@ void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes me
   const LinkMatrix::SendResult sent = links_->send(from, machine, message.bytes.size());
   if (sent.copies == 0 && trace_.has_observers())
     trace_.report_delivery(now_us_, {from, machine, sent.result, message.bytes});
-  const auto enqueue = [&](uint32_t copy, PeerBytes payload) {
+  const auto enqueue = [&](uint32_t copy, PeerBytes&& payload) {
     Event event;
     event.kind = EventKind::kPeerMessage;
     event.actor = machine;
@@ -316,7 +316,7 @@ void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes me
     event.payload = in_flight_.put(std::move(in_flight));
     queue_.push(event);
   };
-  for (uint32_t copy = 0; copy + 1 < sent.copies; ++copy) enqueue(copy, message);
+  for (uint32_t copy = 0; copy + 1 < sent.copies; ++copy) enqueue(copy, PeerBytes(message));
   if (sent.copies > 0) enqueue(sent.copies - 1, std::move(message));
 }
 
@@ -634,7 +634,6 @@ void World::set_disk_corrupt(uint32_t machine, bool corrupt) {
 namespace {
 
 constexpr uint64_t kCheckEveryUs = 250'000;
-constexpr uint64_t kMaxStepWithinMs = 600'000;  // as in the schema
 constexpr uint64_t kMaxFormFaultsUs = 8'000'000;
 constexpr uint64_t kMaxPhaseUs = 60'000'000;  // the time limit of a phase without faults
 
@@ -812,10 +811,7 @@ void World::advance_phase() {
       if (reason.empty()) return enter_phase(Phase::kLoad);
       break;
     case Phase::kLoad:
-      if (elapsed_us < scenario_.duration_ms * 1000) return;
-      limit_us += (scenario_.duration_ms + kMaxStepWithinMs) * 1000;
-      reason = "a step of the timeline is waiting for its response";
-      if (!timeline_.is_done()) break;
+      if (elapsed_us < scenario_.duration_ms * 1000 || !timeline_.is_done()) return;
       return enter_phase(scenario_.permanent_faults_ms > 0 ? Phase::kRecover : Phase::kSettle);
     case Phase::kRecover:
       if (now_us_ < quiet_from_us_) return;
@@ -908,6 +904,7 @@ void World::run_periodic_checks() {
   track_quiescence();
   check_single_cluster();
   check_scrubs();
+  timeline_.check_deadlines(*this);
   const uint64_t timeout_us = scenario_.workload.response_deadline_ms * 1000;
   for (uint32_t client = 0; client < clients_.size(); ++client) {
     clients_[client].on_tick();
