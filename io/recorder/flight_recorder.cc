@@ -122,9 +122,13 @@ void FlightRecorder::begin_segment(bool continues_window) {
   }
   if (continues_window) {
     previous_ = Segment{current_, window_bytes_};
-  } else {
-    if (!current_.empty()) obsolete.push_back(current_);
+  } else if (!current_.empty()) {
+    obsolete.push_back(current_);
     window_bytes_ = 0;
+    // Skipping a call number shows the gap to a replay that still finds the earlier segments.
+    recorder::CallPosition position = calls_.call_position();
+    ++position.calls;
+    calls_.set_call_position(position);
   }
   const recorder::SegmentHeader header{recorder::schema_hash(), options_.version,
                                        options_.node_id,        options_.shard,

@@ -169,6 +169,9 @@ TEST_CASE("recorder: the window stays within its size, and replays across a chec
   const Json result = replay(current, 0);
   CHECK(result["first_call"] > 1);
   CHECK(result["matched_checkpoints"] == 1);
+  // As if the node had crashed while it deleted the older segment.
+  fs::remove(files_of(current, ".checkpoint").front());
+  CHECK(replay(current, 0)["last_call"] == result["last_call"]);
 }
 
 TEST_CASE("recorder: a failed assertion and a segmentation fault recur in the replay") {

@@ -26,7 +26,8 @@ struct RecordedProcess {
   // A shard gets a call at least once per tick, so one that ends much earlier than the others hung.
   uint64_t incident_ms() const {
     constexpr uint64_t kHungShardMs = 1'000;
-    return first_shard_end_ms + kHungShardMs < end_ms ? first_shard_end_ms : end_ms;
+    return end_ms - std::min(first_shard_end_ms, end_ms) > kHungShardMs ? first_shard_end_ms
+                                                                        : end_ms;
   }
 };
 
@@ -40,7 +41,8 @@ std::vector<RecordedProcess> processes_of(const std::vector<ShardRecording>& rec
     process.has_start &= recording.header().start.calls == 0;
     process.begin_ms = std::max(process.begin_ms, recording.segments.front().begin_ms);
     process.end_ms = std::max(process.end_ms, recording.end().wall_ms);
-    process.first_shard_end_ms = std::min(process.first_shard_end_ms, recording.end().wall_ms);
+    if (recording.end().calls > 0)
+      process.first_shard_end_ms = std::min(process.first_shard_end_ms, recording.end().wall_ms);
   }
   std::vector<RecordedProcess> processes;
   processes.reserve(by_directory.size());

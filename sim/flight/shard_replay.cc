@@ -20,7 +20,7 @@ using recorder::RecordKind;
 
 // These unwind the shard's stack, and leave the shard unusable.
 struct EndOfRecords {};
-struct Divergence {
+struct ReplayMismatch {
   std::string text;
 };
 
@@ -44,7 +44,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
       }
     } catch (const AssertionFailure& failure) {
       result_.failure = "assertion failed: " + failure.text;
-    } catch (const Divergence& divergence) {
+    } catch (const ReplayMismatch& divergence) {
       result_.divergence = divergence.text;
     }
     return std::move(result_);
@@ -70,13 +70,16 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
     std::optional<Shard> recorded;
     if (segment.files.checkpoint) {
       absl::StatusOr<Shard> loaded = segment.load_checkpoint();
-      if (loaded.ok()) recorded = *std::move(loaded);
-      if (!loaded.ok()) result_.damage.emplace_back(loaded.status().message());
+      if (loaded.ok()) {
+        recorded = *std::move(loaded);
+      } else {
+        result_.damage.emplace_back(loaded.status().message());
+      }
     }
     if (shard_ && position_.calls == start.calls) {
       if (calls_.call_position().output_hash != start.output_hash) throw different_outputs();
       if (recorded && !(*recorded == *shard_))
-        throw Divergence{absl::StrCat("the state after call ", start.calls, " differs")};
+        throw ReplayMismatch{absl::StrCat("the state after call ", start.calls, " differs")};
       result_.matched_checkpoints += recorded.has_value();
       return true;
     }
@@ -84,12 +87,15 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
     position_ = start;
     calls_.set_call_position(start);
     disk_.emplace(result_.disk);
-    if (!segment.files.checkpoint)
+    // The node may have stopped while it deleted the oldest segment, or created the first one.
+    const bool is_expected = &segment == &recording_.segments.front() &&
+                             (recording_.segments.size() > 1 || segment.records.empty());
+    if (!segment.files.checkpoint && !is_expected)
       result_.damage.push_back(segment.files.name + " has no checkpoint from which to replay it");
     return shard_.has_value();
   }
 
-  Divergence different_outputs() const {
+  ReplayMismatch different_outputs() const {
     return {
         absl::StrCat("the outputs of call ", position_.calls, " (", to_string(kind_), ") differ")};
   }
@@ -114,7 +120,8 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
           shard_.reset();
           return true;
         }
-        throw Divergence{absl::StrCat("call ", call.number, " needs more results than recorded")};
+        throw ReplayMismatch{
+            absl::StrCat("call ", call.number, " needs more results than recorded")};
       }
       observer_->after_call(*shard_);
     }
@@ -127,8 +134,9 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
     ByteReader record(bytes);
     const auto kind = decode_as<RecordKind>(record);
     if (!recorder::is_call(kind)) {
-      throw Divergence{absl::StrCat("call ", position_.calls, " (", to_string(kind_),
-                                    ") did not ask for the recorded result of ", to_string(kind))};
+      throw ReplayMismatch{absl::StrCat("call ", position_.calls, " (", to_string(kind_),
+                                        ") did not ask for the recorded result of ",
+                                        to_string(kind))};
     }
     CallPosition next = position_;
     if (read_call_header(record, next) != uint32_t(calls_.call_position().output_hash))
@@ -137,7 +145,8 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
     kind_ = kind;
     RecordedCall call{next.calls, {next.wall_ms, next.monotonic_us}};
     decode_alternative(record, uint64_t(kind), call.arguments);
-    if (!record.ok()) throw Divergence{absl::StrCat("call ", call.number, " cannot be decoded")};
+    if (!record.ok())
+      throw ReplayMismatch{absl::StrCat("call ", call.number, " cannot be decoded")};
     return call;
   }
 
@@ -148,7 +157,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
       try {
         dispatch(call);
       } catch (const EndOfRecords&) {      // NOLINT(bugprone-empty-catch)
-      } catch (const Divergence&) {        // NOLINT(bugprone-empty-catch)
+      } catch (const ReplayMismatch&) {    // NOLINT(bugprone-empty-catch)
       } catch (const AssertionFailure&) {  // NOLINT(bugprone-empty-catch)
       }
     });
@@ -192,9 +201,9 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
     if (!bytes) throw EndOfRecords{};
     ByteReader record(*bytes);
     if (decode_as<RecordKind>(record) != kind) {
-      throw Divergence{absl::StrCat("call ", position_.calls, " (", to_string(kind_),
-                                    ") asked for a result of ", to_string(kind),
-                                    " that the node did not ask for")};
+      throw ReplayMismatch{absl::StrCat("call ", position_.calls, " (", to_string(kind_),
+                                        ") asked for a result of ", to_string(kind),
+                                        " that the node did not ask for")};
     }
     return decode_as<T>(record);
   }
