@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "server/common/printable.h"
 #include "sim/replay/provenance.h"
@@ -24,6 +25,8 @@ std::string printable_lines(const std::string& text) {
     out->append(printable(std::string(line)));
   });
 }
+
+std::string seconds_text(uint64_t ms) { return absl::StrFormat("%.3f", double(ms) / 1000); }
 
 class JunitSuite {
  public:
@@ -45,7 +48,7 @@ class JunitSuite {
     suite_.put("<xmlattr>.tests", swarm.seeds.size() + 1);
     suite_.put("<xmlattr>.failures", problems_ - !swarm.is_complete());
     suite_.put("<xmlattr>.errors", int(!swarm.is_complete()));
-    suite_.put("<xmlattr>.time", absl::StrFormat("%.3f", double(swarm.real_ms) / 1000));
+    suite_.put("<xmlattr>.time", seconds_text(swarm.real_ms));
   }
 
  private:
@@ -66,12 +69,13 @@ class JunitSuite {
                    const std::string& message, const std::string& details) {
     Xml& problem = test.add(element, printable_lines(details));
     problem.put("<xmlattr>.type", type);
-    problem.put("<xmlattr>.message", printable(message));
+    problem.put("<xmlattr>.message", printable(absl::StrReplaceAll(message, {{"\n  ", "; "}})));
     ++problems_;
   }
 
   void add_seed(const SwarmResult::SeedResult& seed) {
     Xml& test = add_case(absl::StrCat("seed ", seed.seed));
+    test.put("<xmlattr>.time", seconds_text(seed.real_ms));
     if (seed.outcome == sim::RunOutcome::kPass) return;
     const std::string command = run_command_line(report_.arguments, seed.seed);
     const auto saved =
@@ -92,8 +96,13 @@ class JunitSuite {
 
 std::string junit_of(const std::vector<SwarmReport>& reports) {
   Xml document;
-  for (const SwarmReport& report : reports)
-    JunitSuite(report, document.add("testsuites.testsuite", "")).build();
+  Xml& suites = document.add("testsuites", "");
+  for (const SwarmReport& report : reports) {
+    Xml& suite = suites.add("testsuite", "");
+    JunitSuite(report, suite).build();
+    for (const char* count : {"<xmlattr>.tests", "<xmlattr>.failures", "<xmlattr>.errors"})
+      suites.put(count, suites.get(count, uint64_t{0}) + suite.get<uint64_t>(count));
+  }
   std::ostringstream out;
   boost::property_tree::write_xml(
       out, document, boost::property_tree::xml_writer_make_settings<std::string>(' ', 2));

@@ -125,6 +125,7 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   }
   seed.hash = json["hash"];
   seed.events = json["events"];
+  seed.real_ms = json.value("real_ms", uint64_t{0});
   if (seed.outcome == sim::RunOutcome::kViolation) {
     seed.reason = absl::StrCat(seed.property, ": ", seed.observed);
   } else if (outcome == to_string(sim::RunOutcome::kUnderTested)) {
@@ -158,7 +159,10 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
 
 std::string describe_incomplete(const SwarmResult& swarm) {
   constexpr size_t kMaxReasons = 5;
-  std::string text = absl::StrCat(swarm.runs, " of ", swarm.requested_runs, " runs completed");
+  std::string text = absl::StrCat(
+      swarm.runs,
+      swarm.runs == swarm.requested_runs ? "" : absl::StrCat(" of ", swarm.requested_runs),
+      " runs completed");
   for (size_t i = 0; i < std::min(swarm.run_errors.size(), kMaxReasons); ++i)
     absl::StrAppend(&text, "\n  ", swarm.run_errors[i]);
   if (swarm.run_errors.size() > kMaxReasons)

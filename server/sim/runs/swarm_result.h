@@ -47,6 +47,7 @@ struct SwarmResult {
     std::string hash;
     std::string reason;  // the first violation, or why the run is UNDER-TESTED
     uint64_t events = 0;
+    uint64_t real_ms = 0;
     // The first violation of the run, if any:
     std::string property;  // "abort" if the process aborted
     std::string observed;
