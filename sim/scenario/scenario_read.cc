@@ -202,7 +202,8 @@ void read_timeline(const Json& json, Scenario& scenario) {
   for (const Json& step : json["timeline"]) {
     scenario.timeline.push_back(read_step(step));
     for (WorkloadBucket& bucket : buckets)
-      bucket.is_scripted |= bucket.config.name == scenario.timeline.back().bucket;
+      bucket.is_scripted |=
+          !json.contains("operations") || bucket.config.name == scenario.timeline.back().bucket;
   }
   if (!json.contains("duration_ms"))
     scenario.duration_ms = std::max(scenario.duration_ms, scenario.timeline.back().at_ms);

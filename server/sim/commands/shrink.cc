@@ -83,10 +83,12 @@ std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
     name.resize(10, ' ');
     absl::StrAppend(&text, name, " ", row.before, " -> ", row.after, "\n");
   }
-  absl::StrAppend(&text, shrunk.runs, " runs in ", std::llround(seconds), " s; ",
-                  shrunk.is_minimal ? "minimal: no single fault or call can be removed"
-                                    : "not minimal: reached the time limit (--seconds)",
-                  "\n", timeline.text(job.arguments.out), command, "\n");
+  absl::StrAppend(
+      &text, shrunk.runs, " runs in ", std::llround(seconds), " s; ",
+      shrunk.is_minimal ? "minimal: no single fault or call can be removed"
+                        : "not minimal: reached the time limit (--seconds)",
+      shrunk.attempt.scenario.timeline.empty() ? "\n" : "; scripted steps are never removed\n",
+      timeline.text(job.arguments.out), command, "\n");
   return text;
 }
 
