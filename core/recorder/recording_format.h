@@ -89,10 +89,12 @@ struct SegmentHeader {
   uint64_t schema = 0;  // schema_hash() of the node
   std::string version;  // of the node, with its commit
   std::string node_id;
+  uint64_t process = 0;  // distinguishes the processes of a node
+  uint16_t shards = 1;
   uint16_t shard = 0;
   uint64_t segment = 0;
   CallPosition start;
-  VORDB_FIELDS(SegmentHeader, schema, version, node_id, shard, segment, start)
+  VORDB_FIELDS(SegmentHeader, schema, version, node_id, process, shards, shard, segment, start)
 };
 
 // Returns the beginning of an inputs file, up to the first record.

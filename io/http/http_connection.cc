@@ -376,7 +376,8 @@ AdminCallback<AdminOutcome> HttpConnection::audited_callback(const char* action)
   AdminCallback<AdminOutcome> callback = response_callback<AdminOutcome>(
       [action, change = admin_route_->change.user,
        enabled = shared_->access.authenticator.is_enabled()](AdminOutcome result) {
-        result.warnings = remaining_access_warnings(change, result.users, enabled);
+        for (std::string& warning : remaining_access_warnings(change, result.users, enabled))
+          result.warnings.push_back(std::move(warning));
         return to_http(result, action);
       });
   if (!shared_->access.authenticator.is_enabled()) return callback;

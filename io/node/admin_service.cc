@@ -516,17 +516,24 @@ void AdminService::keep_recording(AdminCallback<AdminOutcome> done) {
   }
   shards_.front()->post([this, done = std::move(done)] {
     const absl::StatusOr<std::string> directory = recordings_->create_kept_directory();
-    directory.ok() ? keep_shards(0, *directory, done) : done(keep_error(directory.status()));
+    directory.ok() ? keep_shards(0, {.directory = *directory}, done)
+                   : done(keep_error(directory.status()));
   });
 }
 
-void AdminService::keep_shards(size_t shard, const std::string& directory,
+void AdminService::keep_shards(size_t shard, AdminOutcome outcome,
                                const AdminCallback<AdminOutcome>& done) {
-  if (shard == shards_.size()) return done({.directory = directory});
-  shards_[shard]->post([this, shard, directory, done] {
-    const absl::Status status = shards_[shard]->recorder()->keep(directory);
-    if (status.ok()) return keep_shards(shard + 1, directory, done);
-    RecorderDirectory::remove_recording(directory);
+  if (shard == shards_.size()) return done(std::move(outcome));
+  shards_[shard]->post([this, shard, outcome = std::move(outcome), done]() mutable {
+    FlightRecorder& recorder = *shards_[shard]->recorder();
+    if (!recorder.stop_reason().empty()) {
+      outcome.warnings.push_back(
+          "the recording of shard " + std::to_string(shard) +
+          " ends early, because the recorder has stopped: " + recorder.stop_reason());
+    }
+    const absl::Status status = recorder.keep(outcome.directory);
+    if (status.ok()) return keep_shards(shard + 1, std::move(outcome), done);
+    RecorderDirectory::remove_recording(outcome.directory);
     done(keep_error(status));
   });
 }

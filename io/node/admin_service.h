@@ -80,9 +80,9 @@ class AdminService final : public NodeAdmin {
   // Joins via a seed node. Fails early if the seed is unreachable or has an unexpected node ID.
   void join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done);
 
-  // Links the recordings of the shards from `shard` on into `directory`, one after the other.
-  void keep_shards(size_t shard, const std::string& directory,
-                   const AdminCallback<AdminOutcome>& done);
+  // Links the recordings of the shards from `shard` on into the outcome's directory, one after the
+  // other.
+  void keep_shards(size_t shard, AdminOutcome outcome, const AdminCallback<AdminOutcome>& done);
 
   // Calls `task` on shard 0's thread.
   void with_configuration(std::function<void(const Configuration&)> task);

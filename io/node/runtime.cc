@@ -40,6 +40,7 @@ ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index,
   loop.recorder = {.directory = recordings,
                    .version = options.version,
                    .node_id = options.node.node_id,
+                   .shards = shards,
                    .shard = index,
                    .max_bytes = (options.recorder_mb << 20) / shards,
                    .min_free_bytes = options.min_free_mb << 20};

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "io/rocks/data_dir.h"
+
 namespace vordb::io {
 namespace {
 
@@ -51,7 +53,9 @@ absl::Status FlightRecorder::check_free_space(uint64_t bytes) const {
   }
   if (device.f_bavail * device.f_frsize >= options_.min_free_bytes + kFreeSpaceMargin + bytes)
     return absl::OkStatus();
-  return absl::UnavailableError("the free space in recorder_dir is close to min_free_mb");
+  return absl::UnavailableError(
+      fmt::format("the device of recorder_dir has less free space than min_free_mb + {} MiB",
+                  kFreeSpaceMargin >> 20));
 }
 
 // Also called by the checkpoint thread.
@@ -113,6 +117,8 @@ void FlightRecorder::poll() {
 
 // After a gap in the inputs, the earlier segments cannot be continued and are all deleted.
 void FlightRecorder::begin_segment(bool continues_window) {
+  // An operator may have deleted the directory to free space. The next check reports a failure.
+  if (!continues_window) create_private_directories(options_.directory->current());
   if (absl::Status status = check_free_space(0); !status.ok()) return stop(status);
   std::vector<std::string> obsolete;
   if (previous_) {
@@ -130,9 +136,14 @@ void FlightRecorder::begin_segment(bool continues_window) {
     ++position.calls;
     calls_.set_call_position(position);
   }
-  const recorder::SegmentHeader header{recorder::schema_hash(), options_.version,
-                                       options_.node_id,        options_.shard,
-                                       next_segment_++,         calls_.call_position()};
+  const recorder::SegmentHeader header{.schema = recorder::schema_hash(),
+                                       .version = options_.version,
+                                       .node_id = options_.node_id,
+                                       .process = options_.directory->opened_us(),
+                                       .shards = options_.shards,
+                                       .shard = options_.shard,
+                                       .segment = next_segment_++,
+                                       .start = calls_.call_position()};
   segment_bytes_ = options_.max_bytes / 4;
   current_ = recorder::segment_name(header.shard, header.segment);
   absl::StatusOr<std::unique_ptr<InputsFile>> inputs =

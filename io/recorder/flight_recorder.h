@@ -31,6 +31,7 @@ class FlightRecorder final : private recorder::RecordSink {
     RecorderDirectory* directory = nullptr;
     std::string version;  // of the binary
     std::string node_id;
+    uint16_t shards = 1;
     uint16_t shard = 0;
     uint64_t max_bytes = 0;       // for the files of this shard
     uint64_t min_free_bytes = 0;  // the recorder stops before the device has less free space
@@ -56,6 +57,8 @@ class FlightRecorder final : private recorder::RecordSink {
   // Links the files of the window into `directory`. Must be called between two calls.
   absl::Status keep(const std::string& directory);
 
+  // Why the recorder is stopped; empty while it records.
+  const std::string& stop_reason() const { return stop_reason_; }
   bool is_writing_checkpoint() const { return checkpoint_.has_value(); }
 
  private:

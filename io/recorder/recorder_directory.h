@@ -15,6 +15,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "io/net/steady_time.h"
 
 namespace spdlog {
 class logger;
@@ -34,6 +35,8 @@ class RecorderDirectory {
   RecorderDirectory& operator=(const RecorderDirectory&) = delete;
 
   std::filesystem::path current() const { return path_ / "current"; }
+  // The time at which the directory was opened, which identifies the process.
+  uint64_t opened_us() const { return opened_us_; }
   // Creates the next kept-N, and returns its absolute path.
   absl::StatusOr<std::string> create_kept_directory() const;
   static std::error_code remove_recording(const std::filesystem::path& directory);
@@ -47,6 +50,7 @@ class RecorderDirectory {
 
   const std::filesystem::path path_;
   const int lock_fd_;
+  const uint64_t opened_us_ = steady_us();
 };
 
 }  // namespace vordb::io

@@ -34,7 +34,7 @@ class RecordedShard final : Clock, Network, Random, Telemetry {
                 uint64_t min_free_bytes = 0)
       : directory_(*io::RecorderDirectory::open(path, memory_log.logger)),
         shard_(0, options_with_cache(cache_bytes)),
-        recorder_({directory_.get(), version(), "node1", 0, max_bytes, min_free_bytes}, shard_,
+        recorder_({directory_.get(), version(), "node1", 1, 0, max_bytes, min_free_bytes}, shard_,
                   env_, {std::shared_ptr<void>(), &memory_log.logger}) {
     REQUIRE(shard_.start(recorder_.record_call(RecordKind::kStart)).ok());
     settle();
@@ -298,6 +298,11 @@ TEST_CASE("recorder: an error stops it without failing a request, and it resumes
     shard.advance(io::FlightRecorder::kRetryUs);
     shard.execute(Operation::kPut, "other", "v");
     CHECK(shard.directory().stopped_shards == 0);
+    fs::remove_all(dir.path() + "/current");
+    fill_window(shard);
+    CHECK(shard.directory().stopped_shards == 1);
+    shard.advance(io::FlightRecorder::kRetryUs);
+    shard.execute(Operation::kPut, "other", "v");
   }
   CHECK(replay(dir.path() + "/current", 0)["first_call"] > 1);
   RecordedShard full(dir.path(), kWindowBytes, 0, UINT64_MAX / 2);
@@ -319,7 +324,7 @@ TEST_CASE("recorder: a node serves without a usable recorder_dir") {
 
 TEST_CASE("recorder: the oldest and the newest crash are retained, and a shutdown is not") {
   const TempDir dir;
-  NodeProcess node(dir.path() + "/data");
+  NodeProcess node(dir.path() + "/data", {"--shards", "2"});
   for (int start = 0; start < 5; ++start) {
     node.start();
     node.kill_hard();
@@ -337,7 +342,29 @@ TEST_CASE("recorder: the oldest and the newest crash are retained, and a shutdow
   }
   CHECK(names == std::set<std::string>{"crash-1", "crash-5", "current", "kept-1"});
   CHECK(has_substring(node.log(), node.recorder_dir() + "/crash-5"));
-  replay(node.recorder_dir() + "/kept-1", 0);
+  const std::string kept = node.recorder_dir() + "/kept-1";
+  replay(kept, 0);
+
+  const std::string inputs = "/shard-1.0.inputs";
+  fs::remove(kept + inputs);
+  fs::remove(kept + "/shard-1.0.checkpoint");
+  CHECK(has_substring(replay(kept, 2)["damage"][0], "shard 1 is missing"));
+  fs::copy(node.recorder_dir() + "/crash-1" + inputs, kept + inputs);
+  CHECK(has_substring(run_program("vordb-sim", {"replay", kept}).err, "different processes"));
+}
+
+TEST_CASE("recorder: keep warns if the recorder has stopped") {
+  const TempDir dir;
+  NodeProcess node(dir.path() + "/data",
+                   {"--shards", "1", "--cache_size_mb", "1", "--recorder_mb", "4"});
+  node.start();
+  pb::Request request;
+  pb::Response response;
+  request.mutable_put()->set_key("k");
+  request.mutable_put()->set_value(std::string(5 << 20, 'v'));
+  REQUIRE(node.client().call(request, &response).ok());
+  CHECK(!response.has_error());
+  CHECK(has_substring(node.cli({"recorder", "keep"}).out, "raise recorder_mb"));
 }
 
 namespace {
@@ -345,8 +372,8 @@ namespace {
 // The harness replays the recording of every start.
 void kill_at_random_moments(int kills) {
   const TempDir dir;
-  NodeProcess node(dir.path() + "/data",
-                   {"--cache_size_mb", "4", "--recorder_mb", "16", "--durability", "buffered"});
+  NodeProcess node(dir.path() + "/data", {"--shards", "2", "--cache_size_mb", "4", "--recorder_mb",
+                                          "16", "--durability", "buffered"});
   std::mt19937_64 random(std::random_device{}());
   for (int kill = 0; kill < kills; ++kill) {
     node.start();
@@ -411,7 +438,7 @@ TEST_CASE("recorder: recordings are private, and hold no secret or TLS key") {
 }
 
 TEST_CASE("recorder: one report merges three nodes, with a stop and lost messages") {
-  Cluster cluster(3);
+  Cluster cluster(3, {"--shards", "2"});
   const auto put = [&](const std::string& key) {
     REQUIRE(cluster.node(1).cli({"put", key, "v", "--w", "2"}).exit_status == 0);
   };

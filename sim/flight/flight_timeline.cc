@@ -124,6 +124,7 @@ class TimelineMerger {
   }
 
   uint64_t event_count() const { return event_count_; }
+  const std::string& problems() const { return timeline_.divergence; }
 
   Timeline merge() {
     pair_transfers();
@@ -351,6 +352,8 @@ absl::StatusOr<Timeline> build_flight_timeline(const std::vector<ShardRecording>
                      " events; narrow it with --from, --to or --key. The recordings cover:",
                      describe_spans(processes)));
   }
+  if (merger.event_count() == 0 && !merger.problems().empty())
+    return absl::InvalidArgumentError("no selected call could be replayed: " + merger.problems());
   if (merger.event_count() == 0) {
     return absl::InvalidArgumentError(
         absl::StrCat("no recorded call matches the selection; check --from, --to and --key. The "

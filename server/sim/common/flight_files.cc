@@ -15,6 +15,7 @@
 #include <iostream>
 #include <map>
 #include <set>
+#include <span>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -104,6 +105,29 @@ absl::Status load_segment(const std::string& name, sim::ShardRecording& shard,
   return absl::OkStatus();
 }
 
+// Checks that the shards of one directory are from one process, and reports those that are missing.
+absl::Status check_shards(std::span<sim::ShardRecording> shards) {
+  const recorder::SegmentHeader& first = shards[0].header();
+  std::set<uint16_t> present;
+  for (const sim::ShardRecording& shard : shards) {
+    present.insert(shard.header().shard);
+    for (const sim::RecordedSegment& segment : shard.segments) {
+      if (segment.header.process == first.process && segment.header.node_id == first.node_id)
+        continue;
+      return absl::InvalidArgumentError(absl::StrCat(
+          shard.directory, ": ", shards[0].segments[0].files.name, " and ", segment.files.name,
+          " are from different processes; copy each recording into a directory of its own"));
+    }
+  }
+  // A process that ends before its first call may not have created all files.
+  if (shards[0].end().calls == 0) return absl::OkStatus();
+  for (uint16_t shard = 0; shard < first.shards; ++shard) {
+    if (!present.contains(shard))
+      shards[0].damage.push_back(absl::StrCat("the recording of shard ", shard, " is missing"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status load_directory(const std::string& directory, FlightRecordings& recordings) {
   const auto segments = list_segments(directory);
   if (!segments.ok()) return segments.status();
@@ -127,7 +151,7 @@ absl::Status load_directory(const std::string& directory, FlightRecordings& reco
   sim::ShardRecording& shard = recordings.shards[first];
   shard.damage.insert(shard.damage.end(), lost_shards.begin(), lost_shards.end());
   warn_about_version(directory, shard.header().version);
-  return absl::OkStatus();
+  return check_shards(std::span(recordings.shards).subspan(first));
 }
 
 absl::Status parse_time(const char* option, const std::string& text, std::optional<uint64_t>& ms) {
