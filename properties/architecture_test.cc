@@ -80,6 +80,7 @@ TEST_CASE("architecture: the include rules detect violations") {
   CHECK(violations("io/disk.cc", "#include \"sim/world/world.h\"") == 1);
   CHECK(violations("server/sim/commands/run.cc", "#include \"io/disk.h\"") == 1);
   CHECK(violations("server/vordb_sim_main.cc", "#include \"io/disk.h\"") == 1);
+  CHECK(violations("server/sim/commands/run.cc", "#include <boost/asio.hpp>") == 1);
   CHECK(violations("server/node.cc", "#include \"sim/world/world.h\"") == 1);
   CHECK(violations("properties/helper.h", "#include <random>") == 1);
 
