@@ -142,8 +142,7 @@ const char* description_of(Property property) {
     case Property::kTimelineExpectations:
       return "Each request of the scenario's timeline returns the result that its step expects.";
     case Property::kTimelineStepsRun:
-      return "Each step of the scenario's timeline can run at its time. A violation is an error in "
-             "the scenario, not in VorDB.";
+      return "Each step of the scenario's timeline can run at its time.";
     case Property::kCanary:
       return "Tests failure reporting: in a scenario with a canary, one run in 100 fails on "
              "purpose.";

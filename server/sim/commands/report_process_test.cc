@@ -49,8 +49,9 @@ TEST_CASE("report: the HTML report is one deterministic, self-contained file") {
   CHECK(has(page, "\"scenario\":\"three-node-crashes\""));
   CHECK_FALSE(has(page, "http://"));
   CHECK_FALSE(has(page, "https://"));
-  report(file + " --until 1000 -o " + html + ".again");
-  CHECK(read_file(html + ".again") == page);
+  REQUIRE(std::remove(html.c_str()) == 0);
+  report(file + " --until 1000 -o " + html);
+  CHECK(read_file(html) == page);
 
   const std::string grid = report(file + " --from-event 100 --until 120 --text");
   CHECK(has(grid, "three-node-crashes seed 1\n"));

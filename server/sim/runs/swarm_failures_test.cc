@@ -53,7 +53,7 @@ TEST_CASE("swarm failures: each signature has one report, whose commands reprodu
       "\nFAILURE canary in ([0-9]+) of 300 runs.*\n  expected:  Tests failure reporting: .*\n"
       "  observed:  this run fails on purpose.*\n  timeline:\n(    .*\n)+"
       "  replay:    (vordb-sim run .*)\n             vordb-sim replay '.*small.rec' --verbose\n  "
-      "signature: (canary-[0-9a-f]{8})\n");
+      "version:   .*\n  signature: (canary-[0-9a-f]{8})\n");
   REQUIRE_MESSAGE(std::regex_search(result.out, block, pattern), result.out, result.err);
   CHECK_FALSE(has(block.suffix().str(), "FAILURE"));
   CHECK(has(block.str(), "VIOLATED canary"));
