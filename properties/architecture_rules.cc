@@ -138,7 +138,8 @@ std::vector<std::string> forbidden_directories(const SourceFile& file) {
   if (is_under(file, "sim")) return {"io/", "server/", "properties/"};
   if (is_under(file, "server/common")) return {"io/", "sim/", "properties/"};
   if (is_under(file, "server/sim") || name == "vordb_sim_main.cc")
-    return {"io/", "rocksdb/", "boost/asio", "boost/beast", "properties/"};
+    return {"io/",          "rocksdb/",        "boost/asio/", "boost/asio.hpp",
+            "boost/beast/", "boost/beast.hpp", "properties/"};
   if (is_under(file, "server") && !is_test(file)) return {"sim/", "properties/"};
   return {};
 }
