@@ -248,8 +248,8 @@ TEST_CASE("causal delta: dots with many entries are sent a few at a time") {
     c.set_clock(50);
     std::vector<Dot> all;
     for (uint64_t counter = 1; counter <= 50; ++counter) {
-      std::vector<std::string> names;
-      for (int i = 0; i < 600; ++i) names.push_back(std::to_string(counter * 1000 + i));
+      std::vector<std::string> names(600);
+      for (size_t i = 0; i < names.size(); ++i) names[i] = std::to_string(counter * 1000 + i);
       std::vector<std::string> subkeys = elements(names);
       if (bucket == kExpiring) subkeys.push_back(vordb::crdt::meta_subkey());
       c.log(counter, bucket, "k", subkeys);
