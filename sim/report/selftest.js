@@ -86,7 +86,10 @@ function testClick() {
   const text = byId("event").textContent;
   expect(text.includes("#" + (event.run.first + event.index) + " "),
          "a click did not open the panel");
-  expect(text.includes("--until " + (event.run.first + event.index)), "the panel has no command");
+  // A flight recording is replayed by call number, and its clients' events have none.
+  const number = event.run.flight ? event.run.flight.calls[event.index]
+                                  : event.run.first + event.index;
+  expect(number === 0 || text.includes("--until " + number), "the panel has no command");
   byId("event").querySelector("a").click();
   expect(view.selected.index !== event.index, "a panel link did not change the selection");
 }
