@@ -24,8 +24,14 @@ void read_number(const Json& object, const char* name, Number& out) {
   out = Number(value);
 }
 
-void read_flag(const Json& object, const char* name, bool& out) {
-  if (const auto found = object.find(name); found != object.end()) out = found->get<bool>();
+template <typename T>
+void read_value(const Json& object, const char* name, T& out) {
+  if (const auto found = object.find(name); found != object.end()) found->get_to(out);
+}
+
+template <typename T>
+void read_value(const Json& object, const char* name, std::optional<T>& out) {
+  if (const auto found = object.find(name); found != object.end()) out = found->get<T>();
 }
 
 std::string string_member(const Json& object, const char* name) {
@@ -54,10 +60,10 @@ void read_bucket(const Json& json, const NodeOptions& node, WorkloadBucket& plan
   read_number(json, "keys", plan.keys);
   read_number(json, "elements", plan.elements);
   read_number(json, "max_value_bytes", plan.max_value_bytes);
-  read_flag(json, "default", plan.is_default);
-  read_flag(json, "recreate_during_run", plan.recreate_during_run);
-  read_flag(json, "large_set", plan.large_set);
-  read_flag(json, "open_loop", plan.open_loop);
+  read_value(json, "default", plan.is_default);
+  read_value(json, "recreate_during_run", plan.recreate_during_run);
+  read_value(json, "large_set", plan.large_set);
+  read_value(json, "open_loop", plan.open_loop);
   if (!plan.is_default) return;
   plan.config.replication_n = node.replication_n;
   plan.config.write_quorum = node.default_write_quorum;
@@ -144,7 +150,7 @@ void read_nodes(const Json& json, Scenario::ClusterPlan& nodes) {
 }
 
 void read_faults(const Json& json, FaultPlan& faults) {
-  read_flag(json, "swarm", faults.swarm);
+  read_value(json, "swarm", faults.swarm);
   read_number(json, "targeted_crash_per_million", faults.targeted_crash_per_million);
   read_number(json, "max_random_knobs", faults.max_random_knobs);
   read_number(json, "fault_points_per_million", faults.fault_points_per_million);
@@ -152,16 +158,6 @@ void read_faults(const Json& json, FaultPlan& faults) {
     if (FaultKind(kind) == FaultKind::kTargetedCrash) continue;
     read_number(json, setting_of(FaultKind(kind)).c_str(), faults.every_ms[size_t(kind)]);
   }
-}
-
-template <typename T>
-void read_value(const Json& object, const char* name, T& out) {
-  if (const auto found = object.find(name); found != object.end()) found->get_to(out);
-}
-
-template <typename T>
-void read_value(const Json& object, const char* name, std::optional<T>& out) {
-  if (const auto found = object.find(name); found != object.end()) out = found->get<T>();
 }
 
 ScriptedStep read_step(const Json& json) {
@@ -232,7 +228,7 @@ Scenario read_scenario(const Json& json) {
   read_number(json, "permanent_faults_ms", scenario.permanent_faults_ms);
   read_number(json, "settle_ms", scenario.settle_ms);
   read_number(json, "converge_ms", scenario.converge_ms);
-  read_flag(json, "canary", scenario.enable_canary);
+  read_value(json, "canary", scenario.enable_canary);
   read_nodes(child_of(json, "nodes"), scenario.nodes);
   read_node(child_of(json, "node"), scenario.node, scenario.durability);
   WorkloadPlan& workload = scenario.workload;
