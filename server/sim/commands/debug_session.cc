@@ -13,6 +13,7 @@
 #include "server/sim/common/event_text.h"
 #include "server/sim/common/output_files.h"
 #include "server/sim/common/write_file.h"
+#include "server/sim/runs/run_report.h"
 #include "sim/machine/state_change.h"
 
 namespace vordb::server {
@@ -61,9 +62,7 @@ json event_json(const TimelineEvent& event) {
   return out;
 }
 
-std::string dump(const json& document) {
-  return document.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
-}
+std::string dump(const json& document) { return json_line(document); }
 
 std::vector<std::string> split_words(const std::string& line) {
   std::istringstream in(line);

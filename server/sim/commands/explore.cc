@@ -196,7 +196,7 @@ std::string search_json(const SearchReport& report) {
   for (const CheckedProperty property : report.properties)
     json["properties"][text_of(property)] = stats.relevant_checks[size_t(property)];
   add_provenance(json);
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return json_line(json);
 }
 
 int run(const ExploreArguments& arguments) {

@@ -9,6 +9,7 @@
 #include "server/sim/common/arguments.h"
 #include "server/sim/common/flight_files.h"
 #include "server/sim/common/output.h"
+#include "server/sim/runs/run_report.h"
 #include "sim/machine/node.h"
 #include "sim/replay/printable.h"
 #include "sim/replay/utc_time.h"
@@ -197,9 +198,7 @@ int replay_flight_recordings(const FlightReplayJob& job) {
     if (!job.json) std::cout << shard_text(shard, result);
   }
   const nlohmann::json json = {{"verdict", kFlightVerdictNames[int(worst)]}, {"shards", results}};
-  return print(
-      job.json ? json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n" : "",
-      kFlightVerdictCodes[int(worst)]);
+  return print(job.json ? json_line(json) : "", kFlightVerdictCodes[int(worst)]);
 }
 
 }  // namespace vordb::server

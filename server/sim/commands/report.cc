@@ -18,6 +18,7 @@
 #include "server/sim/common/process.h"
 #include "server/sim/common/recording_file.h"
 #include "server/sim/common/write_file.h"
+#include "server/sim/runs/run_report.h"
 #include "sim/report/page.h"
 #include "sim/report/page_data.h"
 #include "sim/report/text_grid.h"
@@ -62,7 +63,7 @@ std::string pages_json(const ReportArguments& arguments, const std::vector<sim::
                             {"complete", run.timeline.is_complete},
                             {"replay_is_same", run.timeline.divergence.empty()}});
   if (runs.size() == 2) json["first_difference"] = difference;
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return json_line(json);
 }
 
 int write_page(const ReportArguments& arguments, const std::vector<sim::PageRun>& runs) {

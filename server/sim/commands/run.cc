@@ -106,7 +106,7 @@ int run_job(const RunJob& job) {
   if (job.arguments.json) {
     nlohmann::json json = nlohmann::json::parse(json_of(job.scenario, result, real_ms));
     add_provenance(json);
-    return print(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n", code);
+    return print(json_line(json), code);
   }
   std::string text = text_of(job.scenario, result, real_ms);
   if (!result.findings.has_no_violations())

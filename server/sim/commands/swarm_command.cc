@@ -160,7 +160,7 @@ std::string swarms_json(const std::vector<SwarmReport>& reports) {
   for (const SwarmReport& report : reports) all["swarms"].push_back(json_of(report));
   Json& document = reports.size() == 1 ? all["swarms"][0] : all;
   add_provenance(document);
-  return document.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return json_line(document);
 }
 
 int swarm(const SwarmArguments& arguments) {

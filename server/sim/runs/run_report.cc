@@ -118,6 +118,10 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
+std::string json_line(const Json& result) {
+  return result.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
 void add_provenance(Json& result) {
   result["version"] = sim::provenance().version;
   result["command"] = sim::provenance().command;

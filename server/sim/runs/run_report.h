@@ -22,6 +22,8 @@ std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed,
 inline constexpr char kRunTimeout[] = "timeout";
 std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds);
 
+// Formats a command's JSON result as one line. Invalid UTF-8 is replaced.
+std::string json_line(const nlohmann::json& result);
 // Adds `version` and `command` to the top-level object of a JSON result.
 void add_provenance(nlohmann::json& result);
 
