@@ -116,7 +116,7 @@ bool CallCollector::before_call(const RecordedCall& call, const Shard& shard) {
   current_->event.input = describe_call(call, shard);
   if (!is_selected_) return true;
   describe_input(call);
-  before_ = shard.checkpoint();
+  if (selection_.include_values) before_ = shard.checkpoint();
   return true;
 }
 
@@ -139,7 +139,7 @@ void CallCollector::describe_input(const RecordedCall& call) {
 }
 
 void CallCollector::after_call(const Shard& shard) {
-  if (before_ && selection_.include_values) {
+  if (before_) {
     for (auto& [actor, changes] : changes_of(*before_, shard)) {
       add_note(text_of(name_of(actor), changes));
       current_->event.notes.back().changes = std::move(changes);

@@ -165,8 +165,8 @@ class TimelineMerger {
     return uint32_t(ids.size() - 1);
   }
 
-  // Equal messages cannot be told apart, so an arrival takes the send that is closest in time. One
-  // send can reach several shards of a node.
+  // Identical messages are indistinguishable, so an arrival is paired with the send that is closest
+  // in time. One send can reach several shards of a node.
   void pair_transfers() {
     std::map<uint64_t, std::vector<Send>> sends;
     for (size_t stream = 0; stream < streams_.size(); ++stream) {
