@@ -17,7 +17,7 @@
 namespace vordb::io {
 namespace {
 
-// A multiple of the page size. Allocating this much takes well under a millisecond.
+// A multiple of the page size.
 constexpr uint64_t kAllocationBytes = 128 << 10;
 
 absl::Status file_error(const char* action, const std::string& path, int error) {
@@ -54,6 +54,7 @@ absl::StatusOr<std::unique_ptr<InputsFile>> InputsFile::create(
   if (status.ok()) {
     file->mapping_ = static_cast<char*>(mapping);
     file->mapped_bytes_ = max_bytes;
+    file->resident_from_ = kAllocationBytes;  // the first pages hold the length word
     status = file->allocate(bytes.size());
   }
   if (status.ok()) {
@@ -80,9 +81,11 @@ absl::Status InputsFile::allocate(uint64_t min_bytes) {
   if (const int error = posix_fallocate(fd_, off_t(allocated_bytes_), off_t(added)); error != 0)
     return file_error("extend", path_, error);
   // Written pages stay in the page cache, but no longer count as memory of this process.
-  if (size_ > 2 * kAllocationBytes)
-    madvise(mapping_ + kAllocationBytes, (size_ / kAllocationBytes - 1) * kAllocationBytes,
-            MADV_DONTNEED);
+  const uint64_t written_end = size_ / kAllocationBytes * kAllocationBytes;
+  if (written_end > resident_from_) {
+    madvise(mapping_ + resident_from_, written_end - resident_from_, MADV_DONTNEED);
+    resident_from_ = written_end;
+  }
 #ifdef MADV_POPULATE_WRITE
   madvise(mapping_ + allocated_bytes_, added, MADV_POPULATE_WRITE);  // avoids a fault per page
 #endif

@@ -48,6 +48,7 @@ class InputsFile {
   char* mapping_ = nullptr;
   uint64_t mapped_bytes_ = 0;
   uint64_t allocated_bytes_ = 0;
+  uint64_t resident_from_ = 0;  // the first byte whose page has not been released
   uint64_t size_ = 0;
 };
 
