@@ -54,7 +54,8 @@ CTEST = ctest --test-dir build/release -j $(TEST_JOBS) --timeout 300 --output-on
 .PHONY: run
 run: ## Build and start one node, with its data in ./data
 	$(call build_server,vordb vordb-cli)
-	exec build/release/bin/vordb $(ARGS)
+	$(if $(findstring --config,$(ARGS))$(wildcard vordb.toml),,VORDB_REDIS_PORT=$${VORDB_REDIS_PORT:-auto}) \
+	  exec build/release/bin/vordb $(ARGS)
 
 .PHONY: cluster
 cluster: ## Build and start three nodes, with their data in ./data/cluster

@@ -192,7 +192,8 @@ std::string ban_reason(const std::string& path, const std::string& name) {
   if (name.ends_with("_distribution") && name.starts_with("std::")) {
     return name + " differs between standard libraries; use core/env/random.h";
   }
-  if (name == "double" || name == "float") {
+  // INCRBYFLOAT needs floating point. The file explains why it is deterministic.
+  if ((name == "double" || name == "float") && path != "core/redis/data/number_text.cc") {
     return name +
            ": floating point is not allowed, because results depend on the compiler and its flags";
   }

@@ -216,7 +216,7 @@ TEST_CASE("the key cache returns a key's current state or misses, and stays with
           break;
         }
         case 1: {  // a write becomes durable
-          const std::string subkey(1, char('a' + below(3)));
+          const std::string subkey = crdt::element_subkey(std::to_string(below(3)));
           const SharedEntry e = below(4) == 0 ? nullptr : entry(++serial, below(500));
           if (e) {
             model[key][subkey] = e;

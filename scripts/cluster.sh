@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs a three-node cluster on this machine: HTTP on ports 4001-4003, the binary protocol on 5001-5003
-# and peer traffic on 7001-7003. Data and logs persist in ./data/cluster. Ctrl-C stops all nodes.
+# Runs a three-node cluster on this machine: HTTP on ports 4001-4003, the binary protocol on 5001-5003,
+# peer traffic on 7001-7003, and Redis clients on the first free ports from 6379. Data and logs persist in
+# ./data/cluster. Ctrl-C stops all nodes.
 #
 #   scripts/cluster.sh BIN_DIRECTORY
 set -euo pipefail
@@ -22,7 +23,7 @@ trap 'stop 1' EXIT
 start() {
   local n=$1 seeds=$2
   VORDB_SEED_NODES=$seeds VORDB_SHARDS=1 VORDB_BLOCK_CACHE_SIZE_MB=64 VORDB_CACHE_SIZE_MB=64 \
-    "$bin/vordb" --node-id "node$n" --data-dir "$data/n$n" --http-port $((4000 + n)) \
+    VORDB_REDIS_PORT=auto "$bin/vordb" --node-id "node$n" --data-dir "$data/n$n" --http-port $((4000 + n)) \
     --tcp-port $((5000 + n)) --cluster-port $((7000 + n)) >>"$data/n$n.log" 2>&1 &
   pids+=($!)
 }
@@ -59,5 +60,9 @@ done
 "$bin/vordb-cli" --http-port 4001 cluster members
 echo
 echo "ready: HTTP on localhost:4001, 4002 and 4003. Ctrl-C stops all nodes."
+for n in $(seq $nodes); do
+  "$bin/vordb-cli" --http-port $((4000 + n)) --json status |
+    sed -n "s/.*\"redis_port\":\([0-9]*\).*/node$n for Redis clients: redis-cli -p \1/p"
+done
 echo "web console: http://localhost:4001/console"
 wait

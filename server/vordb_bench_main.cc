@@ -38,7 +38,7 @@ void declare_type_option(CLI::App& app, LoadSpec& spec) {
   app.add_option_function<std::string>(
          "--type", [&spec](const std::string& name) { spec.type = find_bucket_type(name)->type; },
          "Use this data type")
-      ->check(CLI::IsMember(bucket_type_names()))
+      ->check(CLI::IsMember(bucket_type_names(kNativeBucketTypes)))
       ->type_name("");
 }
 

@@ -70,6 +70,7 @@ absl::StatusOr<io::DescriptorShares> share_descriptors(const Settings& settings,
   request.shards = uint16_t(settings.shards);
   request.tcp_connections = uint32_t(settings.tcp_max_connections);
   request.http_connections = uint32_t(std::max(settings.tcp_max_connections, kMinHttpConnections));
+  if (settings.redis_port != "0") request.redis_connections = request.tcp_connections;
   absl::StatusOr<io::DescriptorShares> shares = io::allocate_descriptors(request);
   if (shares.ok() && shares->is_reduced) {
     log.warn(
@@ -116,6 +117,14 @@ NodeOptions node_options(const Settings& settings) {
   return node;
 }
 
+std::vector<uint16_t> redis_ports(const Settings& settings) {
+  if (settings.redis_port == "0") return {};
+  if (settings.redis_port != "auto") return {uint16_t(std::stoul(settings.redis_port))};
+  std::vector<uint16_t> ports;
+  for (uint16_t port = 6379; port <= 6399; ++port) ports.push_back(port);
+  return ports;
+}
+
 io::RuntimeOptions runtime_options(const Settings& settings, const std::string& store_path,
                                    const io::DescriptorShares& descriptors) {
   io::RuntimeOptions options;
@@ -124,6 +133,7 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   options.http_port = uint16_t(settings.http_port);
   options.tcp_port = uint16_t(settings.tcp_port);
   options.cluster_port = uint16_t(settings.cluster_port);
+  options.redis_ports = redis_ports(settings);
   options.store_path = store_path;
   options.write_buffer_mb = settings.cf_write_buffer_size_mb;
   options.block_cache_mb = settings.block_cache_size_mb;
@@ -228,7 +238,7 @@ void notify_service_manager([[maybe_unused]] const char* state) {
 
 // Readiness means that the store is recovered and the ports are open. It does not wait for the
 // other members, or starting the first node of a new cluster would block.
-void announce_startup(const Settings& settings, spdlog::logger& log) {
+void announce_startup(const Settings& settings, uint16_t redis_port, spdlog::logger& log) {
   log.info(
       "vordb started: version {}, node {}, http {}, tcp {}, data_dir {}, ring_size {}, shards {}, "
       "durability {}, cluster port {}",
@@ -237,6 +247,10 @@ void announce_startup(const Settings& settings, spdlog::logger& log) {
       settings.ring_size, settings.shards, settings.durability, settings.cluster_port);
   log.info("web console: {}://{}/console", settings.tls_cert_file.empty() ? "http" : "https",
            format_address(settings.advertise, uint16_t(settings.http_port)));
+  if (redis_port != 0) {
+    log.info("Redis clients: redis-cli {}{}-p {}", settings.tls_cert_file.empty() ? "" : "--tls ",
+             settings.advertise == "127.0.0.1" ? "" : "-h " + settings.advertise + " ", redis_port);
+  }
   notify_service_manager("READY=1");
 }
 
@@ -289,7 +303,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     try_end_exemption(settings, *log);
   if (const absl::Status status = store_node_id(settings); !status.ok())
     log->warn("{}", std::string(status.message()));
-  announce_startup(settings, *log);
+  announce_startup(settings, runtime.redis_port(), *log);
   const int signal = wait_for_stop_signal(arguments, settings, runtime, *log);
   log->info("{}: draining requests and shutting down", signal == SIGTERM  ? "SIGTERM"
                                                        : signal == SIGINT ? "SIGINT"

@@ -19,6 +19,8 @@ inline constexpr std::string_view kUsers = "users";
 inline constexpr std::string_view kSizedReads = "sized-reads";
 // Mutations between nodes can carry an expiration time (KeyMutation::expires_at_ms).
 inline constexpr std::string_view kExpiresAt = "expires-at";
+// Buckets of type `redis` can be created.
+inline constexpr std::string_view kRedisBuckets = "redis";
 
 // The features of this binary.
 Features supported_features();

@@ -40,6 +40,7 @@ struct KeyMutation {
   uint16_t shard = 0;   // the coordinator's shard
   uint64_t partition_version = 0;
   bool wants_acks = false;  // the other owners must send a KeyAck
+  bool is_resp3 = false;    // see ClientRequest
   PlacementId placement;
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
@@ -54,8 +55,8 @@ struct KeyMutation {
   // The mutation is rejected unless it is applied within this time after arrival. 0: no limit.
   uint32_t timeout_ms = 0;
   uint64_t expires_at_ms = 0;  // see ClientRequest
-  VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, placement, bucket,
-               key_hash, operation, key, value, elements, amount, now_ms, causal_context,
+  VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3, placement,
+               bucket, key_hash, operation, key, value, elements, amount, now_ms, causal_context,
                request_token, timeout_ms, expires_at_ms)
 };
 
@@ -69,10 +70,23 @@ struct KeyMutationReply {
   // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool has_version_changed = false;
-  VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed)
+  std::string result;  // the replies to Redis commands
+  VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed,
+               result)
 };
 
-// Coordinator -> vnode: read one key, or a page of a set.
+// A scan over the members of a Redis key. The first four values are sent between nodes.
+enum class MemberScan : uint8_t {
+  kNone,
+  kPage,      // the members of one type, except those that were replaced
+  kSample,    // the present members of one type, wrapping around at the end
+  kAllTypes,  // like kPage, for both sets and hashes
+  kDeletion,  // all entries, for one step of a deletion
+  kPurge,     // like kDeletion, if the key has garbage
+};
+
+// Coordinator -> vnode: read one key, or a page of a set. For a Redis key, `subkeys`, `scan`,
+// `after` and `limit` are a redis::Selection, and "whole key" means its header.
 struct KeyRead {
   OpId op = 0;
   NodeNumber from = 0;  // as in KeyMutation
@@ -88,11 +102,12 @@ struct KeyRead {
   uint64_t now_ms = 0;               // as in KeyMutation
   // Only this replica is read, so it must reject the read if its data is incomplete.
   bool single_replica = false;
+  MemberScan scan = MemberScan::kNone;
   std::shared_ptr<const CausalToken> causal_context;
   uint64_t max_bytes = 0;  // a larger result is answered with its size only; 0: no limit
   bool is_whole_key() const { return subkeys.empty() && limit == 0 && !after; }
   VORDB_FIELDS(KeyRead, op, from, shard, partition_version, placement, bucket, key_hash, key,
-               subkeys, after, limit, now_ms, single_replica, causal_context, max_bytes)
+               subkeys, after, limit, now_ms, single_replica, scan, causal_context, max_bytes)
 };
 
 struct KeyReadReply {
@@ -163,13 +178,13 @@ struct KeyAck {
   VORDB_FIELDS(KeyAck, op, node, source, is_rejected)
 };
 
-// Coordinator -> membership: create or delete a bucket.
+// Coordinator -> membership: create, delete or flush a bucket.
 struct BucketChange {
   OpId op = 0;
   uint16_t shard = 0;
-  bool is_create = true;
-  BucketConfig config;  // for a deletion, only the name is set
-  VORDB_FIELDS(BucketChange, op, shard, is_create, config)
+  enum class Kind : uint8_t { kDelete, kCreate, kFlush } kind = Kind::kCreate;
+  BucketConfig config;  // except for kCreate, only the name is set
+  VORDB_FIELDS(BucketChange, op, shard, kind, config)
 };
 
 struct BucketChangeReply {

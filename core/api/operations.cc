@@ -22,10 +22,10 @@ const Row* find(const Row (&table)[kRows], std::string_view name) {
   return nullptr;
 }
 
-template <typename Row, size_t kRows>
-std::vector<std::string> names_of(const Row (&table)[kRows]) {
+template <typename Table>
+std::vector<std::string> names_of(const Table& table) {
   std::vector<std::string> names;
-  for (const Row& row : table) names.emplace_back(row.name);
+  for (const auto& row : table) names.emplace_back(row.name);
   return names;
 }
 
@@ -33,7 +33,9 @@ std::vector<std::string> names_of(const Row (&table)[kRows]) {
 
 const BucketTypeRow* find_bucket_type(std::string_view name) { return find(kBucketTypes, name); }
 const Consistency* find_consistency(std::string_view name) { return find(kConsistencies, name); }
-std::vector<std::string> bucket_type_names() { return names_of(kBucketTypes); }
+std::vector<std::string> bucket_type_names(std::span<const BucketTypeRow> types) {
+  return names_of(types);
+}
 std::vector<std::string> consistency_names() { return names_of(kConsistencies); }
 
 std::string must_be_one_of(const std::vector<std::string>& names) {

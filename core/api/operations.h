@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,7 +13,7 @@
 
 namespace vordb {
 
-enum class BucketType : uint8_t { kLww, kOrswot, kPnCounter };
+enum class BucketType : uint8_t { kLww, kOrswot, kPnCounter, kRedis };
 
 // These values are sent between nodes. Add new ones at the end.
 enum class Operation : uint8_t {
@@ -32,13 +33,19 @@ enum class Operation : uint8_t {
   kGetBucket,
   kDeleteBucket,
   kPing,
+  // The requests of Redis sessions (core/redis/session/session.h).
+  kRedisRead,
+  kRedisWrite,
+  kRedisScan,
+  kRedisOpen,  // creates a numbered database
+  kRedisFlush,
 };
-inline constexpr int kOperations = 16;
+inline constexpr int kOperations = 21;
 
 struct BucketTypeRow {
   BucketType type;
   const char* name;            // the name in the client API
-  const char* default_bucket;  // the built-in bucket of this type
+  const char* default_bucket;  // the built-in bucket of this type; empty if there is none
   Operation read;              // the operation for a GET of a whole key
   Operation write;             // the typical write operation for this type
 };
@@ -48,7 +55,10 @@ inline constexpr BucketTypeRow kBucketTypes[] = {
     {BucketType::kOrswot, "orswot", "__default_set__", Operation::kSetMembers, Operation::kSetAdd},
     {BucketType::kPnCounter, "pn_counter", "__default_counter__", Operation::kCounterValue,
      Operation::kCounterIncrement},
+    {BucketType::kRedis, "redis", "", Operation::kGet, Operation::kRedisWrite},
 };
+// The types whose keys HTTP and the binary protocol serve.
+inline constexpr auto kNativeBucketTypes = std::span(kBucketTypes).first<3>();
 
 struct OperationRow {
   Operation operation;
@@ -59,7 +69,7 @@ struct OperationRow {
   Permission permission;
   bool is_key_op;  // operates on a key, not on a bucket or the node
   bool is_mutation;
-  BucketType type = BucketType::kLww;  // the required bucket type; delete accepts any
+  BucketType type = BucketType::kLww;  // the required bucket type; delete: any native one
 
   const char* verb = nullptr;     // last segment of the HTTP path; nullptr: implied by the method
   const char* command = nullptr;  // vordb-cli command; nullptr: not generated from this table
@@ -93,7 +103,14 @@ inline constexpr OperationRow kOperationTable[kOperations] = {
     {Operation::kGetBucket, "get_bucket", Permission::kRead, false, false},
     {Operation::kDeleteBucket, "delete_bucket", Permission::kBuckets, false, true},
     {Operation::kPing, "ping", Permission::kNone, false, false},
+    {Operation::kRedisRead, "redis_read", Permission::kRead, true, false, BucketType::kRedis},
+    {Operation::kRedisWrite, "redis_write", Permission::kWrite, true, true, BucketType::kRedis},
+    {Operation::kRedisScan, "redis_scan", Permission::kRead, false, false, BucketType::kRedis},
+    {Operation::kRedisOpen, "redis_open", Permission::kRead, false, true, BucketType::kRedis},
+    {Operation::kRedisFlush, "redis_flush", Permission::kWrite, false, true, BucketType::kRedis},
 };
+// The operations of HTTP and the binary protocol.
+inline constexpr auto kNativeOperations = std::span(kOperationTable).first<16>();
 
 // A consistency level: a named pair of write and read quorums.
 struct Consistency {
@@ -112,12 +129,15 @@ constexpr const OperationRow& row_of(Operation operation) {
 constexpr const char* to_string(BucketType type) { return row_of(type).name; }
 constexpr const char* to_string(Operation operation) { return row_of(operation).name; }
 constexpr bool mutates(Operation operation) { return row_of(operation).is_mutation; }
+constexpr bool is_redis(Operation operation) {
+  return row_of(operation).type == BucketType::kRedis;
+}
 
 // Return the row with this name, or nullptr.
 const BucketTypeRow* find_bucket_type(std::string_view name);
 const Consistency* find_consistency(std::string_view name);
 
-std::vector<std::string> bucket_type_names();
+std::vector<std::string> bucket_type_names(std::span<const BucketTypeRow> types = kBucketTypes);
 std::vector<std::string> consistency_names();
 // Returns "must be a, b or c", for error messages.
 std::string must_be_one_of(const std::vector<std::string>& names);

@@ -15,7 +15,7 @@ TEST_CASE("operations: rows are found by their exact name only") {
 }
 
 TEST_CASE("operations: the read and write operations of a bucket type belong to that type") {
-  for (const BucketTypeRow& row : kBucketTypes) {
+  for (const BucketTypeRow& row : kNativeBucketTypes) {
     CHECK(row_of(row.read).type == row.type);
     CHECK(row_of(row.write).type == row.type);
     CHECK_FALSE(mutates(row.read));
@@ -30,7 +30,7 @@ TEST_CASE("operations: names are unique") {
 }
 
 TEST_CASE("operations: must_be_one_of lists the allowed values") {
-  CHECK(must_be_one_of(bucket_type_names()) == "must be lww, orswot or pn_counter");
+  CHECK(must_be_one_of(bucket_type_names()) == "must be lww, orswot, pn_counter or redis");
   CHECK(must_be_one_of(consistency_names()) == "must be eventual, session, consistent or paranoid");
   CHECK(must_be_one_of({"one"}) == "must be one");
 }

@@ -60,8 +60,10 @@ void Membership::announce_start(Turn& turn) {
 
 void Membership::step(BucketChange change, Turn& turn) {
   ConfigOperation operation;
-  operation.kind = change.is_create ? ConfigOperation::Kind::kCreateBucket
-                                    : ConfigOperation::Kind::kDeleteBucket;
+  operation.kind = change.kind == BucketChange::Kind::kCreate ? ConfigOperation::Kind::kCreateBucket
+                   : change.kind == BucketChange::Kind::kFlush
+                       ? ConfigOperation::Kind::kFlushBucket
+                       : ConfigOperation::Kind::kDeleteBucket;
   operation.bucket = std::move(change.config);
   enqueue(std::move(operation), {Requester::Kind::kClient, change.op, change.shard}, turn);
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/api/redis_database.h"
 #include "core/base/fingerprint.h"
 #include "core/cluster/access/authorization.h"
 #include "core/env/coordinator_fault_points.h"
@@ -70,7 +71,8 @@ OwnerMask awaited_replicas(const QuorumState& quorum) {
 
 // Pings and operations on buckets are served under overload too.
 bool needs_admission(Operation operation) {
-  return row_of(operation).is_key_op || operation == Operation::kListKeys;
+  return row_of(operation).is_key_op || operation == Operation::kListKeys ||
+         operation == Operation::kRedisScan;
 }
 
 // Trying another replica is cheap and bounded by the number of replicas, so it needs no budget.
@@ -228,11 +230,7 @@ void Coordinator::grant_bytes(Turn& turn) {
   pending->transfer_start_us = now_us;
   QuorumState& quorum = *pending->quorum;
   if (quorum.mutation) return begin_mutation(op, turn);
-  if (!quorum.read.single_replica) return begin_quorum_read(op, turn);
-  quorum.stage = Stage::kReadingOne;
-  quorum.tried_owners = 0;
-  quorum.clear_responses();
-  read_next_replica(op, turn);
+  restart_read(op, turn);
 }
 
 // A transfer is slow if it timed out, or would have after the longest wait for a reservation. A
@@ -371,8 +369,11 @@ void Coordinator::run(AdmittedRequest&& request, Turn& turn) {
       return serve_bucket_query(request, turn);
     case Operation::kCreateBucket:
     case Operation::kDeleteBucket:
+    case Operation::kRedisOpen:
+    case Operation::kRedisFlush:
       return change_bucket(std::move(request), turn);
     case Operation::kListKeys:
+    case Operation::kRedisScan:
       return list_keys(std::move(request), turn);
     default:
       return access_key(std::move(request), turn);
@@ -490,11 +491,21 @@ void Coordinator::serve_bucket_query(const AdmittedRequest& request, Turn& turn)
 
 void Coordinator::change_bucket(AdmittedRequest&& request, Turn& turn) {
   BucketChange change;
-  change.is_create = request.operation == Operation::kCreateBucket;
-  if (!change.is_create && request.config.name.empty()) request.config.name = request.bucket;
-  if (change.is_create) {
+  change.kind = request.operation == Operation::kDeleteBucket ? BucketChange::Kind::kDelete
+                : request.operation == Operation::kRedisFlush ? BucketChange::Kind::kFlush
+                                                              : BucketChange::Kind::kCreate;
+  const bool is_create = change.kind == BucketChange::Kind::kCreate;
+  if (is_redis(request.operation))
+    request.config = {request.bucket, BucketType::kRedis, 0, 0, 1, 1};
+  if (request.operation == Operation::kRedisOpen && redis::database_number(request.bucket) < 0) {
+    return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
+                  "create the bucket first, or check its name", turn);
+  }
+  if (!is_create && request.config.name.empty()) request.config.name = request.bucket;
+  if (is_create) {
     BucketConfig& config = request.config;
-    if (config.ttl_seconds == kDefaultTtl) config.ttl_seconds = turn.options.default_ttl_seconds;
+    if (config.ttl_seconds == kDefaultTtl)
+      config.ttl_seconds = config.type == BucketType::kRedis ? 0 : turn.options.default_ttl_seconds;
     if (config.replication_n == 0) config.replication_n = turn.options.replication_n;
     if (config.write_quorum == 0) config.write_quorum = turn.options.default_write_quorum;
     if (config.read_quorum == 0) config.read_quorum = turn.options.default_read_quorum;
@@ -503,7 +514,7 @@ void Coordinator::change_bucket(AdmittedRequest&& request, Turn& turn) {
       return reject(request, ErrorCode::kBadRequest, std::string(valid.message()), "", turn);
     }
   }
-  if (change.is_create && turn.env.disk.free_space() != FreeSpace::kEnough) {
+  if (is_create && turn.env.disk.free_space() != FreeSpace::kEnough) {
     return reject(request, ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",
                   "free some disk space; reads are still served", turn);
   }
@@ -608,8 +619,7 @@ void Coordinator::expire(OpId op, Turn& turn) {
     error.outcome = Outcome::kRejected;
     return fail(op, std::move(error), turn);
   }
-  const bool needs_consensus = pending.operation == Operation::kCreateBucket ||
-                               pending.operation == Operation::kDeleteBucket;
+  const bool needs_consensus = mutates(pending.operation) && !row_of(pending.operation).is_key_op;
   const char* const message = needs_consensus ? "timed out waiting for a majority of the members"
                                               : "timed out waiting for replicas";
   fail(op,
@@ -733,6 +743,8 @@ void Coordinator::apply_configuration(OpId op, Turn& turn) {
 // and read by a client, before the bucket was dropped.
 void Coordinator::fail_bucket_dropped(OpId op, Turn& turn) {
   const RequestState& pending = *pending_ops_.find(op);
+  // The read overlaps a FLUSHDB, and takes effect right after it.
+  if (pending.quorum->redis_read) return finish(op, redis_reply(pending, {}, false, {}), turn);
   if (mutates(pending.operation) && pending.quorum->may_be_applied()) {
     return fail(op,
                 ClientError{ErrorCode::kUnavailable, Outcome::kUnknown,

@@ -13,6 +13,7 @@
 //   repair.cc       read repair and write-back
 //   reply.cc        builds the client's reply from the entries of a key
 //   list_keys.cc    key listing
+//   redis.cc        the parts of reads and writes that are specific to Redis keys
 //
 // Invariants (C11 to C16):
 // - Each attempt belongs to one partition version and has its own operation ID, so late messages of
@@ -186,6 +187,10 @@ class Coordinator {
 
   // ---- key_request.cc
   bool try_cached_read(const ClientRequest& request, Turn& turn);
+  // Looks up a key if the local vnode alone may serve it. On success, `now_ms` in the result is the
+  // time at which expiry must be evaluated.
+  std::optional<CachedKey> find_cached(const ClientRequest& request, const Bucket& bucket,
+                                       Turn& turn);
   LockRequest locks_for(const ClientRequest& request, const Turn& turn) const;
   void access_key(AdmittedRequest&& request, Turn& turn);
   bool check_type(const AdmittedRequest& request, const Bucket& bucket, Turn& turn);
@@ -203,6 +208,8 @@ class Coordinator {
 
   // ---- read.cc
   void read_next_replica(OpId op, Turn& turn);
+  // Discards the responses and reads again, for example after `read` has changed.
+  void restart_read(OpId op, Turn& turn);
   void begin_quorum_read(OpId op, Turn& turn);
   void send_reads(OpId op, OwnerMask to, Turn& turn);
   void handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn);
@@ -239,6 +246,17 @@ class Coordinator {
   // whether the set continues, and `last` is the last subkey that the replicas read.
   static ClientReply to_reply(Operation operation, const KeyState& state, uint64_t now_ms,
                               uint32_t limit = 0, bool more = false, std::string_view last = {});
+
+  // ---- redis.cc
+  bool try_cached_redis_read(const ClientRequest& request, Turn& turn);
+  // Moves the commands of a read into `quorum`, and selects the entries that they need.
+  static void plan_redis_read(AdmittedRequest& request, QuorumState& quorum, Turn& turn);
+  // Repeats the read for the whole key if the responses are insufficient. Returns true if it did.
+  bool widen_redis_read(OpId op, Turn& turn);
+  static void add_redis_summary(const QuorumState& quorum, MergedResponses& merged);
+  // `more`: the owners returned a page of members that ends with `last`.
+  static ClientReply redis_reply(const RequestState& pending, const KeyState& state, bool more,
+                                 std::string_view last);
 
   // ---- list_keys.cc
   void list_keys(AdmittedRequest&& request, Turn& turn);
@@ -280,6 +298,10 @@ class Coordinator {
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.
 std::string_view target_bucket_name(const ClientRequest& request);
+
+// Returns the placement of a key, where `key_hash` is its ring_hash().
+PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
+                         const Configuration& configuration);
 
 // Whether the grants of the request's user allow it.
 bool is_granted(const ClientRequest& request, const Configuration& configuration);

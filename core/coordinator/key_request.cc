@@ -12,6 +12,7 @@
 #include "core/coordinator/coordinator.h"
 #include "core/crdt/set.h"
 #include "core/env/coordinator_fault_points.h"
+#include "core/redis/commands/program.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/state/key_cache.h"
 #include "core/vnode/state/tasks.h"
@@ -44,6 +45,10 @@ bool is_strict(const Bucket& bucket) {
                          bucket.config.replication_n);
 }
 
+bool can_expire(const Bucket& bucket) {
+  return bucket.config.ttl_seconds != 0 || bucket.is_redis();
+}
+
 // Whether this node is the only owner of the placement.
 bool is_sole_owner(PlacementId placement, const Turn& turn) {
   const auto owners = turn.configuration.owners(placement);
@@ -60,7 +65,7 @@ bool is_owned_here(PlacementId placement, const Turn& turn) {
 // Whether the mutation depends on the key's state and must read it from a quorum first (C16).
 bool reads_first(const KeyMutation& mutation, const Bucket& bucket) {
   if (!is_strict(bucket)) return false;
-  if (bucket.config.type == BucketType::kLww || bucket.config.ttl_seconds != 0) return true;
+  if (bucket.config.type == BucketType::kLww || can_expire(bucket)) return true;
   switch (mutation.operation) {
     case Operation::kSetRemove:
       return !mutation.causal_context;
@@ -87,12 +92,8 @@ KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket) {
     if (bucket.config.ttl_seconds != 0) read.subkeys.push_back(crdt::meta_subkey());
     sort_unique(read.subkeys);
   }
+  if (bucket.is_redis()) read.subkeys = redis::Program(mutation.value).select({}, 0).members;
   return read;
-}
-
-PlacementId placement_of(uint64_t key_hash, const Bucket& bucket, const Turn& turn) {
-  return {bucket.config.replication_n,
-          cluster::partition_of(key_hash, turn.configuration.ring_size)};
 }
 
 // Clients choose idempotency keys independently, so each user has its own in each bucket (D17).
@@ -122,6 +123,13 @@ QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uin
 
 }  // namespace
 
+PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
+                         const Configuration& configuration) {
+  return {bucket.config.replication_n,
+          bucket.is_redis() ? redis::partition_of(key, configuration.ring_size)
+                            : cluster::partition_of(key_hash, configuration.ring_size)};
+}
+
 // Locks use the bucket's name rather than its ID, because the bucket may not exist yet.
 LockRequest Coordinator::locks_for(const ClientRequest& request, const Turn& turn) const {
   if (request.connection == 0) return {};
@@ -145,32 +153,39 @@ bool Coordinator::try_cached_read(const ClientRequest& request, Turn& turn) {
   if (!reads_whole_key || !request.context.empty() || request.key.empty()) return false;
   if (!serves_reads(turn) || !is_allowed(request, turn)) return false;
   if (locks_.lock_count() != 0 && !locks_.can_acquire(locks_for(request, turn))) return false;
+  if (is_redis(request.operation)) return try_cached_redis_read(request, turn);
   const Bucket* bucket = bucket_of(request, turn);
-  if (!bucket) return false;
+  if (!bucket || bucket->is_redis()) return false;
   const Operation operation = row_of(bucket->config.type).read;
   if (request.operation != Operation::kGet && request.operation != operation) return false;
-  const uint32_t r = request.r == 0 ? bucket->config.read_quorum : request.r;
-  CachedRead read;
-  read.bucket = bucket->id;
-  read.key = request.key;
-  read.key_hash = cluster::ring_hash(bucket->id, request.key);
-  read.placement = placement_of(read.key_hash, *bucket, turn);
-  const bool local_suffices = is_sole_owner(read.placement, turn) ||
-                              (!is_strict(*bucket) && is_owned_here(read.placement, turn));
-  if (request.all_replicas && !is_sole_owner(read.placement, turn)) return false;
-  if (r != 1 || !local_suffices || should_avoid_local(read.placement, turn)) return false;
-  read.partition_version = turn.configuration.partition(read.placement).partition_version;
-  const bool expires = bucket->config.ttl_seconds != 0;
-  if (expires) read.now_ms = hlc_.tick(turn.env.clock.now()).ms();
-  std::optional<CachedKey> found = turn.vnodes.find_cached(read);
+  std::optional<CachedKey> found = find_cached(request, *bucket, turn);
   if (!found) return false;
-  if (expires) hlc_.observe(Hlc::from_ms(found->now_ms), turn.env.clock.now());
-  ClientReply reply =
-      to_reply(operation, *found->state, expires ? std::max(read.now_ms, found->now_ms) : 0);
+  ClientReply reply = to_reply(operation, *found->state, found->now_ms);
   reply.operation = operation;
   reply.context = std::move(found->context);
   respond(request.client, {}, std::move(reply), turn);
   return true;
+}
+
+std::optional<CachedKey> Coordinator::find_cached(const ClientRequest& request,
+                                                  const Bucket& bucket, Turn& turn) {
+  const uint32_t r = request.r == 0 ? bucket.config.read_quorum : request.r;
+  CachedRead read;
+  read.bucket = bucket.id;
+  read.key = request.key;
+  read.key_hash = cluster::ring_hash(bucket.id, request.key);
+  read.placement = placement_of(bucket, read.key, read.key_hash, turn.configuration);
+  read.wants_context = !bucket.is_redis();
+  const bool local_suffices = is_sole_owner(read.placement, turn) ||
+                              (!is_strict(bucket) && is_owned_here(read.placement, turn));
+  if (request.all_replicas && !is_sole_owner(read.placement, turn)) return std::nullopt;
+  if (r != 1 || !local_suffices || should_avoid_local(read.placement, turn)) return std::nullopt;
+  read.partition_version = turn.configuration.partition(read.placement).partition_version;
+  if (can_expire(bucket)) read.now_ms = hlc_.tick(turn.env.clock.now()).ms();
+  std::optional<CachedKey> found = turn.vnodes.find_cached(read);
+  if (found && found->now_ms > read.now_ms)
+    hlc_.observe(Hlc::from_ms(found->now_ms), turn.env.clock.now());
+  return found;
 }
 
 void Coordinator::access_key(AdmittedRequest&& request, Turn& turn) {
@@ -185,6 +200,13 @@ void Coordinator::access_key(AdmittedRequest&& request, Turn& turn) {
                   "a key must have at least 1 byte", turn);
   }
   if (!check_type(request, *bucket, turn)) return;
+  if (bucket->is_redis()) {
+    const redis::Program program(request.value);
+    if (!program.is_valid() || program.has(redis::Command::kWrites) != mutates(request.operation)) {
+      return reject(request, ErrorCode::kBadRequest, "the command is malformed or too large",
+                    "send at most 10,000,000 bytes for one key", turn);
+    }
+  }
   if (mutates(request.operation)) {
     mutate(std::move(request), *bucket, turn);
   } else {
@@ -194,13 +216,18 @@ void Coordinator::access_key(AdmittedRequest&& request, Turn& turn) {
 
 bool Coordinator::check_type(const AdmittedRequest& request, const Bucket& bucket, Turn& turn) {
   const BucketType type = bucket.config.type;
-  if (request.operation == Operation::kDelete || row_of(request.operation).type == type)
+  const bool accepts_any_native_type =
+      request.operation == Operation::kDelete || request.operation == Operation::kListKeys;
+  if (accepts_any_native_type ? !bucket.is_redis() : row_of(request.operation).type == type)
     return true;
+  const char* const hint = bucket.is_redis() ? "access its keys through the Redis protocol"
+                           : is_redis(request.operation) ? "select another database"
+                                                         : "";
   ClientReply reply = ClientReply::from_error(
       ClientError{ErrorCode::kTypeMismatch, Outcome::kRejected,
                   absl::StrCat("the bucket has type ", to_string(type), " and does not support ",
                                to_string(request.operation)),
-                  ""});
+                  hint});
   reply.error.expected_type = to_string(type);
   reply.operation = request.operation;
   respond(request.client, request.locks, std::move(reply), turn);
@@ -313,7 +340,7 @@ void Coordinator::mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& 
   if (!parse_context(request, &mutation.causal_context, turn)) return;
   mutation.bucket = bucket.id;
   mutation.key_hash = cluster::ring_hash(bucket.id, request.key);
-  mutation.placement = placement_of(mutation.key_hash, bucket, turn);
+  mutation.placement = placement_of(bucket, request.key, mutation.key_hash, turn.configuration);
   if (!check_mutation(request, bucket, mutation, turn)) return;
   RequestState pending = make_pending(request, bucket, mutation.placement, turn);
   mutation.partition_version = pending.partition_version;
@@ -323,10 +350,11 @@ void Coordinator::mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& 
   mutation.value = std::move(request.value);
   mutation.elements = std::move(request.elements);
   mutation.amount = request.amount;
+  mutation.is_resp3 = request.is_resp3;
   mutation.expires_at_ms = request.expires_at_ms;
   if (!request.request_token.empty())
     mutation.request_token = scoped_request_token(request, bucket.id);
-  if (bucket.config.ttl_seconds != 0) mutation.now_ms = hlc_.tick(turn.env.clock.now()).ms();
+  if (can_expire(bucket)) mutation.now_ms = hlc_.tick(turn.env.clock.now()).ms();
 
   const uint8_t w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);
   const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
@@ -365,11 +393,11 @@ void Coordinator::read(AdmittedRequest&& request, const Bucket& bucket, Turn& tu
   read.bucket = bucket.id;
   read.key_hash = cluster::ring_hash(bucket.id, request.key);
   turn.cache.prefetch(read.key_hash);
-  read.placement = placement_of(read.key_hash, bucket, turn);
+  read.placement = placement_of(bucket, request.key, read.key_hash, turn.configuration);
   if (!check_quorum(request, bucket, read.placement, turn)) return;
   RequestState pending = make_pending(request, bucket, read.placement, turn);
   // HLC timestamps never decrease, so an expired key cannot become visible again.
-  if (bucket.config.ttl_seconds != 0) pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
+  if (can_expire(bucket)) pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
   if (request.operation == Operation::kSetMembers) pending.limit = request.limit;
   read.partition_version = pending.partition_version;
   read.limit = pending.limit;
@@ -389,6 +417,7 @@ void Coordinator::read(AdmittedRequest&& request, const Bucket& bucket, Turn& tu
   quorum.w = quorum.is_strict ? bucket.config.write_quorum : 0;
   quorum.responses_needed = std::max(r, quorum.w);
   quorum.read = std::move(read);
+  if (bucket.is_redis()) plan_redis_read(request, quorum, turn);
   if (!check_replica_count(request, quorum, turn)) return;
   quorum.wants_all_replicas = request.all_replicas;
   const bool single_replica =

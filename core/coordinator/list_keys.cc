@@ -1,5 +1,4 @@
-// Lists the keys of a bucket in partition order, one page at a time. The cursor for the next page
-// consists of the partition as four hexadecimal digits, a colon, and the last key.
+// Lists the keys of a bucket in partition order, one page at a time (core/api/key_cursor.h).
 //
 // Each partition is read from one owner, with failover to the next, or with `all_replicas` from
 // all reachable owners. In a multi-node cluster, several partitions are queried concurrently.
@@ -7,7 +6,7 @@
 #include <iterator>
 #include <utility>
 
-#include "core/cluster/config/ring.h"
+#include "core/api/key_cursor.h"
 #include "core/coordinator/coordinator.h"
 #include "core/env/coordinator_fault_points.h"
 #include "core/env/coordinator_knobs.h"
@@ -30,27 +29,6 @@ bool precedes_in_storage(const std::string& a, const std::string& b) {
   return a.size() != b.size() ? a.size() < b.size() : a < b;
 }
 
-std::string make_cursor(uint32_t partition, std::string_view key) {
-  static constexpr char kDigits[] = "0123456789abcdef";
-  std::string cursor;
-  for (int shift = 12; shift >= 0; shift -= 4) cursor.push_back(kDigits[partition >> shift & 0xf]);
-  cursor.push_back(':');
-  cursor.append(key);
-  return cursor;
-}
-
-bool parse_cursor(std::string_view cursor, uint32_t* partition, std::string* key) {
-  if (cursor.size() < 5 || cursor[4] != ':') return false;
-  *partition = 0;
-  for (const char c : cursor.substr(0, 4)) {
-    const bool digit = c >= '0' && c <= '9';
-    if (!digit && !(c >= 'a' && c <= 'f')) return false;
-    *partition = *partition * 16 + uint32_t(digit ? c - '0' : c - 'a' + 10);
-  }
-  *key = cursor.substr(5);
-  return true;
-}
-
 }  // namespace
 
 void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
@@ -59,10 +37,11 @@ void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
     return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
                   "create the bucket first, or check its name", turn);
   }
+  if (!check_type(request, *bucket, turn)) return;
   ListingState listing;
   std::string after;
   const std::string cursor = request.after.value_or("");  // a valid cursor is never empty
-  if (!cursor.empty() && (!parse_cursor(cursor, &listing.next_partition, &after) ||
+  if (!cursor.empty() && (!parse_key_cursor(cursor, &listing.next_partition, &after) ||
                           listing.next_partition >= turn.configuration.ring_size)) {
     return reject(request, ErrorCode::kBadRequest, "`after` is not a valid page cursor",
                   "pass the `next` value of the previous page unchanged", turn);
@@ -73,12 +52,14 @@ void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
   }
   listing.bucket = bucket->id;
   listing.replication_n = bucket->config.replication_n;
-  listing.wants_all_replicas = request.all_replicas;
+  // SCAN has no option for this, so it follows the database's consistency level.
+  listing.wants_all_replicas =
+      request.all_replicas || (bucket->is_redis() && bucket->config.read_quorum > 1);
   listing.min_responses = bucket->config.read_quorum;
   RequestState pending;
   pending.client = request.client;
   pending.locks = request.locks;
-  pending.operation = Operation::kListKeys;
+  pending.operation = request.operation;
   pending.deadline_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn);
   pending.limit = request.limit == 0 ? kDefaultPage : request.limit;
   pending.now_ms = hlc_.tick(turn.env.clock.now()).ms();
@@ -229,7 +210,7 @@ void Coordinator::collect_parts(OpId op, Turn& turn) {
     }
     if (listing.keys.size() < pending.limit) continue;
     ClientReply full;
-    full.next = make_cursor(child.placement.partition, listing.keys.back());
+    full.next = make_key_cursor(child.placement.partition, listing.keys.back());
     full.progress = uint16_t(1000U * child.placement.partition / turn.configuration.ring_size);
     return end_listing(op, std::move(full), turn);
   }

@@ -64,8 +64,11 @@ LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool
       return {{{{bucket_lock, kWholeBucket}, {}}}};
     case Operation::kCreateBucket:
     case Operation::kDeleteBucket:
+    case Operation::kRedisOpen:
+    case Operation::kRedisFlush:
       return {{{{bucket_lock, kWholeBucket}, {lock_id(connection, kTable, {}), kTableChange}}}};
     case Operation::kListKeys:
+    case Operation::kRedisScan:
       return {{{{bucket_lock, kListing}, {}}}};
     default:
       break;

@@ -5,6 +5,7 @@
 
 #include "core/base/sort_unique.h"
 #include "core/crdt/merge.h"
+#include "core/redis/data/key_layout.h"
 
 namespace vordb::coordinator {
 
@@ -21,7 +22,9 @@ std::optional<std::string> common_end(std::span<const OwnerResponse> responses) 
   std::optional<std::string> end;
   for (const OwnerResponse& response : responses) {
     if (!response.more || !response.state || response.state->entries.empty()) continue;
-    const std::string& last = response.state->entries.back().subkey;
+    std::string last = response.state->entries.back().subkey;
+    // A page of Redis members is complete through the position of its last entry.
+    if (!redis::is_header(last)) last = redis::position_end(last);
     if (!end || last < *end) end = last;
   }
   return end;
@@ -79,7 +82,7 @@ struct EntryVersions {
   // Whether owner `i` has seen every dot that the merge removed. Registers and counters keep only
   // their highest dot, so this matters only for elements and deadlines.
   bool has_seen_removed(size_t i, const Entry& result) const {
-    if (kind != EntryKind::kElement && kind != EntryKind::kMeta) return true;
+    if (!crdt::keeps_all_dots(kind)) return true;
     for (const SharedEntry& other : entries) {
       for (const LiveDot& live : other->live) {
         if (!result.find(live.dot) && !filled(i).has_seen(live.dot)) return false;

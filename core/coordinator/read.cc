@@ -101,6 +101,15 @@ void Coordinator::read_next_replica(OpId op, Turn& turn) {
   send_reads(op, quorum.sets.bit(to), turn);
 }
 
+void Coordinator::restart_read(OpId op, Turn& turn) {
+  QuorumState& quorum = *pending_ops_.find(op)->quorum;
+  if (!quorum.read.single_replica) return begin_quorum_read(op, turn);
+  quorum.stage = Stage::kReadingOne;
+  quorum.tried_owners = 0;
+  quorum.clear_responses();
+  read_next_replica(op, turn);
+}
+
 void Coordinator::begin_quorum_read(OpId op, Turn& turn) {
   RequestState& pending = *pending_ops_.find(op);
   QuorumState& quorum = *pending.quorum;
@@ -198,6 +207,8 @@ void Coordinator::handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn) 
     return stale ? read_next_replica(op, turn) : merge_reads(op, turn);
   }
   const KeyState& state = or_absent(reply.state);
+  if (quorum.redis_read)
+    return finish(op, redis_reply(pending, state, reply.more, last_subkey(state)), turn);
   ClientReply out = to_reply(pending.operation, state, pending.now_ms, pending.limit, reply.more,
                              last_subkey(state));
   out.context = std::move(reply.context);
@@ -255,10 +266,12 @@ bool Coordinator::try_merge_reads(OpId op, Turn& turn) {
 void Coordinator::merge_reads(OpId op, Turn& turn) {
   const RequestState& pending = *pending_ops_.find(op);
   const QuorumState& quorum = *pending.quorum;
+  if (pending.type == BucketType::kRedis && widen_redis_read(op, turn)) return;
   std::vector<std::string> requested = quorum.read.subkeys;
   if (pending.type == BucketType::kLww) requested = {std::string(crdt::kRegisterSubkey)};
   const bool exact = quorum.is_strict && pending.operation == Operation::kSetContains;
-  const MergedResponses merged = merge_responses(quorum.responses, requested, exact);
+  MergedResponses merged = merge_responses(quorum.responses, requested, exact);
+  if (quorum.redis_read) add_redis_summary(quorum, merged);
   if (quorum.mutation) {
     prepare_mutation(op, merged, turn);
   } else {
@@ -275,9 +288,13 @@ void Coordinator::complete_read(OpId op, const MergedResponses& merged, Turn& tu
     quorum.read.now_ms = pending.now_ms;
     return begin_quorum_read(renew_id(op), turn);
   }
-  quorum.reply = to_reply(pending.operation, *merged.state, pending.now_ms, pending.limit,
-                          merged.more, merged.last_subkey);
-  quorum.reply.context = encode_token(quorum.merged_token);
+  if (quorum.redis_read) {
+    quorum.reply = redis_reply(pending, *merged.state, merged.more, merged.last_subkey);
+  } else {
+    quorum.reply = to_reply(pending.operation, *merged.state, pending.now_ms, pending.limit,
+                            merged.more, merged.last_subkey);
+    quorum.reply.context = encode_token(quorum.merged_token);
+  }
   if (quorum.wants_all_replicas) {
     const OwnerMask missing = quorum.sets.owners & quorum.sets.members & ~quorum.responders;
     for (const NodeNumber node : quorum.sets.nodes) {
@@ -326,12 +343,7 @@ bool Coordinator::probe_set(OpId op, ClientReply& reply, Turn& turn) {
     (quorum.read.single_replica ? quorum.read.causal_context : quorum.causal_context) =
         std::make_shared<const CausalToken>(*std::move(page_token));
   quorum.tried_owners = 0;
-  quorum.clear_responses();
-  if (quorum.read.single_replica) {
-    read_next_replica(renew_id(op), turn);
-  } else {
-    begin_quorum_read(renew_id(op), turn);
-  }
+  restart_read(renew_id(op), turn);
   return true;
 }
 
@@ -393,6 +405,10 @@ void Coordinator::prepare_mutation(OpId op, const MergedResponses& merged, Turn&
                             ? (entry.holders & mutator) != 0
                             : quorum.sets.has_quorum(entry.holders, quorum.w);
       if (!held) quorum.uncovered_subkeys.push_back(entry.subkey);
+    }
+    if (pending.type == BucketType::kRedis && !quorum.sets.has_quorum(entry.holders, quorum.w)) {
+      quorum.reported_subkeys.push_back(entry.subkey);
+      if (!merged.state->find(entry.subkey)) quorum.uncovered_subkeys.push_back(entry.subkey);
     }
     if ((entry.holders & mutator) != 0) continue;
     quorum.holders &= entry.holders;

@@ -32,6 +32,15 @@ enum class Stage : uint8_t {
   kWritingBack,     // waiting until W owners hold the state that the reply reports
 };
 
+// The commands of a Redis read, which the coordinator runs on the entries that the owners return.
+struct RedisRead {
+  std::string commands;
+  bool is_resp3 = false;
+  uint64_t seed = 0;
+  std::string page_begin;
+  VORDB_FIELDS(RedisRead, commands, is_resp3, seed, page_begin)
+};
+
 struct QuorumState {
   Stage stage = Stage::kReadingOne;
   OwnerSets sets;                   // of the current attempt
@@ -46,6 +55,7 @@ struct QuorumState {
   std::shared_ptr<const CausalToken>
       causal_context;  // the result must include these updates; may be null
   Box<KeyMutation> mutation;
+  Box<RedisRead> redis_read;
 
   // The largest quorum that any stage of the request needs.
   unsigned largest_quorum() const {
@@ -80,7 +90,8 @@ struct QuorumState {
   NodeNumber mutator = 0;    // the owner that executes the mutation
   bool was_resent = false;   // if so, a rejection does not prove that nothing was applied
   bool ignore_acks = false;  // the partition version changed after the mutation was sent
-  // For the deletion of a set or counter: all entries that any owner reported in the read.
+  // For the deletion of a set or counter: all entries that any owner reported in the read. For a
+  // Redis write: those that fewer than W owners held.
   std::vector<std::string> reported_subkeys;
   // The reported entries that the deletion may not touch, although some owners still have them. The
   // coordinator copies their state to W owners before it replies. There are two cases:
@@ -96,10 +107,10 @@ struct QuorumState {
   uint64_t retry_us = UINT64_MAX;  // when to retry
   uint8_t retry_round = 0;
   VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_probing_set, needs_read,
-               wants_all_replicas, read, causal_context, mutation, tried_owners, responders,
-               responses, merged_token, error, subkeys, senders, holders, acked_senders, mutator,
-               was_resent, ignore_acks, reported_subkeys, uncovered_subkeys, dot, reply, retry_us,
-               retry_round)
+               wants_all_replicas, read, causal_context, mutation, redis_read, tried_owners,
+               responders, responses, merged_token, error, subkeys, senders, holders, acked_senders,
+               mutator, was_resent, ignore_acks, reported_subkeys, uncovered_subkeys, dot, reply,
+               retry_us, retry_round)
 };
 
 // The state of a key listing (list_keys.cc). Each partition is a separate operation (ListingPart).

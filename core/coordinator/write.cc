@@ -32,7 +32,8 @@ std::vector<std::string> unmodified_subkeys(const RequestState& pending) {
   if (quorum.is_applied()) return quorum.uncovered_subkeys;
   const KeyMutation& mutation = *quorum.mutation;
   if (pending.type == BucketType::kLww) return {std::string(crdt::kRegisterSubkey)};
-  if (mutation.operation == Operation::kDelete) return quorum.reported_subkeys;
+  if (mutation.operation == Operation::kDelete || is_redis(mutation.operation))
+    return quorum.reported_subkeys;
   std::vector<std::string> subkeys;
   for (const std::string& element : mutation.elements) {
     subkeys.push_back(crdt::element_subkey(element));
@@ -151,6 +152,7 @@ void Coordinator::step(KeyMutationReply&& reply, Turn& turn) {
   hlc_.observe(Hlc::from_ms(reply.timestamp_ms), turn.env.clock.now());
   quorum.reply.timestamp_ms = reply.timestamp_ms;
   quorum.reply.context = std::move(reply.context);
+  quorum.reply.value = std::move(reply.result);
   quorum.dot = reply.dot;
   if (!reply.has_version_changed && !quorum.ignore_acks) quorum.holders |= quorum.sets.bit(node);
   if (!quorum.is_applied()) return write_back_unmodified(op, turn);
@@ -192,6 +194,7 @@ void Coordinator::handle_local_reply(KeyMutationReply&& reply, Turn& turn) {
   ClientReply out;
   out.timestamp_ms = reply.timestamp_ms;
   out.context = std::move(reply.context);
+  out.value = std::move(reply.result);
   const bool current = pending.placement.partition < turn.configuration.partitions.size() &&
                        turn.configuration.partition(pending.placement).partition_version ==
                            pending.partition_version;

@@ -16,6 +16,17 @@ constexpr char kMetaTag = 0;
 constexpr char kElementTag = 1;
 constexpr char kCounterTag = 2;
 
+constexpr size_t kShareSuffixBytes = kReplicaKeyBytes + 1;
+
+bool parse_member_kind(std::string_view subkey, EntryKind* kind) {
+  if (subkey.size() < kMemberPrefixBytes) return false;
+  const size_t member_bytes =
+      kMemberPrefixBytes + read_big_endian<uint32_t>(subkey.substr(kMemberPrefixBytes - 4));
+  *kind = subkey.size() == member_bytes ? EntryKind::kMember : EntryKind::kShare;
+  return subkey.size() == member_bytes ||
+         (subkey[0] == kHashFieldTag && subkey.size() == member_bytes + kShareSuffixBytes);
+}
+
 }  // namespace
 
 const LiveDot* Entry::find(const Dot& dot) const {
@@ -32,7 +43,7 @@ VersionVector Entry::full_context() const {
 
 Hlc Entry::highest_hlc() const {
   Hlc highest = baseline.reset_hlc;
-  for (const LiveDot& l : live) highest = std::max(highest, l.payload.hlc);
+  for (const LiveDot& l : live) highest = std::max({highest, l.payload.hlc, l.payload.instance});
   return highest;
 }
 
@@ -67,6 +78,18 @@ bool parse_kind(std::string_view subkey, EntryKind* kind) {
     case kCounterTag:
       *kind = EntryKind::kCounter;
       return subkey.size() == 1 + kReplicaKeyBytes;
+    case kStringSubkey[0]:
+      *kind = EntryKind::kString;
+      return subkey.size() == 1;
+    case kDeadlineSubkey[0]:
+      *kind = EntryKind::kDeadline;
+      return subkey.size() == 1;
+    case kStringShareTag:
+      *kind = EntryKind::kShare;
+      return subkey.size() == 1 + kShareSuffixBytes;
+    case kSetMemberTag:
+    case kHashFieldTag:
+      return parse_member_kind(subkey, kind);
     default:
       return false;
   }

@@ -19,19 +19,32 @@
 
 namespace vordb::crdt {
 
-enum class EntryKind : uint8_t { kRegister, kElement, kCounter, kMeta };
+// The last four occur only in buckets of type `redis` (docs/internals/redis.md).
+enum class EntryKind : uint8_t {
+  kRegister,
+  kElement,
+  kCounter,
+  kMeta,
+  kString,
+  kDeadline,
+  kShare,   // one replica's increments of a string or field; merges like kCounter
+  kMember,  // a set member or the value of a hash field; merges like kElement
+};
 
 // The payload of a live dot. Set elements have none.
 struct Payload {
-  Hlc hlc;                    // registers
-  Number expires_at_ms = 0;   // registers and meta entries; 0 = never
-  Number counter_epoch = 0;   // counters: identifies this series of totals (D13)
+  Hlc hlc;                   // registers
+  Number expires_at_ms = 0;  // registers and meta entries; 0 = never
+  Number counter_epoch = 0;  // counters: identifies this series of totals (D13)
+  // Redis members and shares: the creation time of the key's instance. Redis deadlines: the cutoff,
+  // before which all instances are obsolete.
+  Hlc instance;
   CounterTotal p = 0;         // counters: cumulative increments in this counter epoch
   CounterTotal n = 0;         // counters: cumulative decrements in this counter epoch
   bool is_tombstone = false;  // registers
   std::string value;          // registers
   auto operator<=>(const Payload&) const = default;
-  VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, p, n, is_tombstone, value)
+  VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, instance, p, n, is_tombstone, value)
 };
 
 struct LiveDot {
@@ -75,6 +88,26 @@ inline constexpr std::string_view kRegisterSubkey = {};
 std::string meta_subkey();
 std::string element_subkey(std::string_view element);
 std::string counter_subkey(const ReplicaId& replica);
+
+// The subkeys of Redis keys (core/redis/data/key_layout.h). The summary is local to each owner, and
+// parse_kind() rejects its subkey. Tags from 8 on are reserved.
+inline constexpr std::string_view kSummarySubkey = "\x02";
+inline constexpr std::string_view kStringSubkey = "\x03";
+inline constexpr std::string_view kDeadlineSubkey = "\x04";
+inline constexpr char kStringShareTag = 5;
+inline constexpr char kSetMemberTag = 6;
+inline constexpr char kHashFieldTag = 7;
+inline constexpr size_t kMemberPrefixBytes = 1 + 4 + 4;  // the tag, a hash and the name's length
+
+constexpr bool is_redis(EntryKind kind) { return kind >= EntryKind::kString; }
+// Whether concurrent live dots are all kept. Otherwise only the highest one is.
+constexpr bool keeps_all_dots(EntryKind kind) {
+  return kind == EntryKind::kElement || kind == EntryKind::kMeta || kind == EntryKind::kMember;
+}
+// Whether the entry's live dot supersedes everything that its holder has seen of the entry.
+constexpr bool is_single_value(std::string_view subkey) {
+  return subkey == kRegisterSubkey || subkey == kStringSubkey;
+}
 
 // Returns false if the subkey is malformed.
 bool parse_kind(std::string_view subkey, EntryKind* kind);

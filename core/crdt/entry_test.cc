@@ -38,7 +38,7 @@ TEST_CASE("malformed subkeys are rejected") {
   CHECK_FALSE(well_formed(meta_subkey() + "x"));
   CHECK_FALSE(well_formed(counter_subkey(kA) + "x"));
   CHECK_FALSE(well_formed(counter_subkey(kA).substr(0, 20)));
-  CHECK_FALSE(well_formed("\x03"));
+  CHECK_FALSE(well_formed("\x03x"));
   CHECK_FALSE(well_formed("\xff"));
 }
 

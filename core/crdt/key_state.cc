@@ -24,6 +24,11 @@ const crdt::Entry* KeyState::find(std::string_view subkey) const {
   return at != entries.end() && at->subkey == subkey ? at->entry.get() : nullptr;
 }
 
+SharedEntry KeyState::share(std::string_view subkey) const {
+  const auto at = lower(entries, subkey);
+  return at != entries.end() && at->subkey == subkey ? at->entry : nullptr;
+}
+
 void KeyState::set(std::string_view subkey, SharedEntry entry) {
   const auto at = lower(entries, subkey);
   const bool exists = at != entries.end() && at->subkey == subkey;
@@ -58,15 +63,15 @@ bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_
       return crdt::is_element_present(entry);
     case crdt::EntryKind::kCounter:
       return crdt::is_counter_present(entry);
-    case crdt::EntryKind::kMeta:
+    default:
       return false;
   }
-  return false;
 }
 
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,
                      uint64_t later_ms) {
-  if (subkey == crdt::meta_subkey()) {
+  if (subkey == crdt::meta_subkey() || subkey == crdt::kStringSubkey ||
+      subkey == crdt::kDeadlineSubkey) {
     return crdt::is_expired_at(entry, later_ms) && !crdt::is_expired_at(entry, earlier_ms);
   }
   return subkey == crdt::kRegisterSubkey && !crdt::register_read(entry, later_ms) &&
@@ -74,11 +79,11 @@ bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t
 }
 
 bool expires_between(const KeyState& state, uint64_t earlier_ms, uint64_t later_ms) {
-  const std::string meta = crdt::meta_subkey();
-  const crdt::Entry* meta_entry = state.find(meta);
-  if (meta_entry) return expires_between(meta, *meta_entry, earlier_ms, later_ms);
-  const crdt::Entry* entry = state.find(crdt::kRegisterSubkey);
-  return entry && expires_between(crdt::kRegisterSubkey, *entry, earlier_ms, later_ms);
+  // Entries with an expiration time sort first. At most a Redis key's summary precedes them.
+  const auto end = state.entries.begin() + std::min<size_t>(state.entries.size(), 3);
+  return std::any_of(state.entries.begin(), end, [&](const KeyEntry& e) {
+    return expires_between(e.subkey, *e.entry, earlier_ms, later_ms);
+  });
 }
 
 }  // namespace vordb

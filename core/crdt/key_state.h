@@ -24,6 +24,7 @@ struct KeyState {
   absl::InlinedVector<KeyEntry, 1> entries;  // sorted by subkey
 
   const crdt::Entry* find(std::string_view subkey) const;
+  SharedEntry share(std::string_view subkey) const;  // like find(), with shared ownership
   // Sets the entry of `subkey`; an empty or null entry removes it.
   void set(std::string_view subkey, SharedEntry entry);
   // Returns the approximate memory usage.
@@ -32,11 +33,11 @@ struct KeyState {
 };
 
 // Whether the entry contributes a value, an element or a count to a read. Always false for a meta
-// (expiration time) entry. `now_ms` applies only to registers; sets and counters expire through
-// their meta entry.
+// (expiration time) entry and for Redis entries. `now_ms` applies only to registers; sets and
+// counters expire through their meta entry.
 bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_ms);
-// Whether a register or meta entry is unexpired at `earlier_ms` and expired at `later_ms`. The
-// second overload checks a whole key.
+// Whether an entry with an expiration time is unexpired at `earlier_ms` and expired at `later_ms`.
+// The second overload checks a whole key.
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,
                      uint64_t later_ms);
 bool expires_between(const KeyState& state, uint64_t earlier_ms, uint64_t later_ms);

@@ -8,17 +8,28 @@ namespace vordb::crdt {
 namespace {
 
 // Keeps only the highest live dot: by (hlc, dot) for a register, and by dot for a counter entry.
-// Element and meta entries keep all their dots.
+// The deletion of a Redis string has the timestamp of the value that it deletes, and outranks it.
 void keep_highest(EntryKind kind, Entry& entry) {
-  if (entry.live.size() < 2 || kind == EntryKind::kElement || kind == EntryKind::kMeta) return;
+  if (entry.live.size() < 2 || keeps_all_dots(kind)) return;
   const auto highest = std::max_element(
       entry.live.begin(), entry.live.end(), [&](const LiveDot& a, const LiveDot& b) {
-        if (kind == EntryKind::kCounter) return a.dot < b.dot;
+        if (kind == EntryKind::kCounter || kind == EntryKind::kShare) return a.dot < b.dot;
+        if (kind == EntryKind::kString && a.payload.hlc == b.payload.hlc &&
+            a.payload.is_tombstone != b.payload.is_tombstone)
+          return b.payload.is_tombstone;
         return std::tie(a.payload.hlc, a.dot) < std::tie(b.payload.hlc, b.dot);
       });
   LiveDot kept = std::move(*highest);
   entry.live.clear();
   entry.live.push_back(std::move(kept));
+}
+
+// An instance that one deadline has cut off stays obsolete, whichever deadline wins.
+void raise_cutoff(const Entry& side, Entry& merged) {
+  for (LiveDot& kept : merged.live) {
+    for (const LiveDot& other : side.live)
+      kept.payload.instance = std::max(kept.payload.instance, other.payload.instance);
+  }
 }
 
 Baseline join(const Baseline& a, const Baseline& b) {
@@ -58,6 +69,10 @@ Entry merge(EntryKind kind, const EntryWithBase& local, const EntryWithBase& rem
     }
   }
   keep_highest(kind, merged);
+  if (kind == EntryKind::kDeadline) {
+    raise_cutoff(local.entry, merged);
+    raise_cutoff(remote.entry, merged);
+  }
   merged.context = local.entry.context;
   merged.context.join(remote.entry.context);
   merged.context.join(remote.base);

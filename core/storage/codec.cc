@@ -137,6 +137,7 @@ void to_pb(const Entry& from, pb::Entry* to) {
     out->set_tombstone(l.payload.is_tombstone);
     out->set_expires_at_ms(l.payload.expires_at_ms);
     out->set_counter_epoch(l.payload.counter_epoch);
+    out->set_instance(l.payload.instance.word);
     set_totals(l.payload, out);
   }
   to_pb(from.context, to->mutable_context());
@@ -162,6 +163,7 @@ absl::Status from_pb(const pb::Entry& from, Entry* to) {
     live.payload.is_tombstone = l.tombstone();
     live.payload.expires_at_ms = l.expires_at_ms();
     live.payload.counter_epoch = l.counter_epoch();
+    live.payload.instance = Hlc{l.instance()};
     get_totals(l, &live.payload);
     to->live.push_back(std::move(live));
   }
@@ -231,6 +233,7 @@ namespace {
 void write_live(const LiveDot& live, MessageWriter& out) {
   const crdt::Payload& payload = live.payload;
   check_totals(payload);
+  out.write_fixed64(11, payload.instance.word);
   out.write_uint64(10, uint64_t(payload.n >> 64));
   out.write_uint64(9, uint64_t(payload.p >> 64));
   out.write_uint64(8, uint64_t(payload.n));

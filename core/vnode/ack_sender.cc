@@ -50,6 +50,7 @@ void AckSender::acknowledge_noop(KeyTask& task, Hlc hlc) {
 // nothing else of the vnode's state.
 std::string AckSender::causal_token_after(const KeyTask& task, Hlc hlc) const {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
+  if (is_redis(mutate.mutation.operation)) return {};
   if (mutate.dots.size() == 1 && !mutate.mutation.causal_context && !task.load.stored_result)
     return encode_token(vnode.id, hlc, mutate.dots[0]);
   CausalToken seen;
@@ -85,6 +86,7 @@ void AckSender::send_reply(Waiter&& waiter) {
   reply.op = waiter.op;
   reply.timestamp_ms = waiter.timestamp_ms;
   reply.context = std::move(waiter.causal_token);
+  reply.result = std::move(waiter.result);
   reply.dot = waiter.dot;
   reply.has_version_changed =
       waiter.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving();

@@ -19,34 +19,78 @@ using crdt::Entry;
 
 SharedEntry ChangeWriter::write_entry(const KeyTask& task, std::string_view subkey,
                                       const Entry* old_entry, Entry new_entry) {
+  SharedEntry entry = std::make_shared<const Entry>(std::move(new_entry));
+  write_shared(task, subkey, old_entry, entry);
+  return entry;
+}
+
+void ChangeWriter::write_shared(const KeyTask& task, std::string_view subkey,
+                                const Entry* old_entry, const SharedEntry& new_entry) {
   CommitGroup& group = open_group();
   const std::string name = entry_name(task.bucket, task.key, subkey);
   const std::string key = record_key(vnode.id, Table::kEntries, name);
-  const Family data_family = column_family();
-  if (new_entry.is_empty()) {
-    group.batch.erase(data_family, key);
+  if (new_entry->is_empty()) {
+    group.batch.erase(column_family(), key);
   } else {
-    group.batch.put(data_family, key, encode_entry(key, new_entry));
+    group.batch.put(column_family(), key, encode_entry(key, *new_entry));
   }
-  const std::optional<Hlc> due_before = old_entry ? due_at(subkey, *old_entry) : std::nullopt;
-  const std::optional<Hlc> due_after = due_at(subkey, new_entry);
-  if (due_before && due_before != due_after) {
-    group.batch.erase(data_family,
-                      record_key(vnode.id, Table::kGcQueue, gc_queue_name(*due_before, name)));
-  }
-  if (due_after && due_before != due_after) {
-    group.batch.put(data_family,
-                    record_key(vnode.id, Table::kGcQueue, gc_queue_name(*due_after, name)), {});
-    if (*due_after <= vnode.time.last()) vnode.stable_time.request(*due_after);
-  }
-  index_unstripped(name, old_entry, new_entry);
-  VORDB_ASSERT(new_entry.highest_hlc() <= vnode.time.last(),
+  move_due_row(name, old_entry ? due_at(subkey, *old_entry) : std::nullopt,
+               due_at(subkey, *new_entry));
+  index_unstripped(name, old_entry, *new_entry);
+  VORDB_ASSERT(new_entry->highest_hlc() <= vnode.time.last(),
                "the HLC must not be behind any stored timestamp");
   register_bucket(task.bucket);
-  auto entry = std::make_shared<const Entry>(std::move(new_entry));
-  vnode.uncommitted.write(name, entry);
-  group.changes.push_back(Change{task.bucket, task.hash, task.key, std::string(subkey), entry});
-  return entry;
+  vnode.uncommitted.write(name, new_entry);
+  group.changes.push_back(Change{task.bucket, task.hash, task.key, std::string(subkey), new_entry});
+}
+
+void ChangeWriter::move_due_row(const std::string& name, std::optional<Hlc> before,
+                                std::optional<Hlc> after) {
+  if (before == after) return;
+  const auto row = [&](Hlc due) {
+    return record_key(vnode.id, Table::kGcQueue, gc_queue_name(due, name));
+  };
+  if (before) open_group().batch.erase(column_family(), row(*before));
+  if (!after) return;
+  open_group().batch.put(column_family(), row(*after), {});
+  if (*after <= vnode.time.last()) vnode.stable_time.request(*after);
+}
+
+void ChangeWriter::replace_entry(KeyTask& task, std::string_view subkey, Entry new_entry) {
+  KeyState& state = task.load.state;
+  if (!task.load.redis)
+    return state.set(subkey, write_entry(task, subkey, state.find(subkey), std::move(new_entry)));
+  redis::KeyEditor editor(state);
+  editor.put(subkey, std::move(new_entry));
+  write_redis_changes(task, editor);
+}
+
+std::vector<std::string> ChangeWriter::write_redis_changes(const KeyTask& task,
+                                                           redis::KeyEditor& editor) {
+  static const SharedEntry kAbsent = std::make_shared<const Entry>();
+  const KeyState& state = editor.state();
+  std::vector<std::string> subkeys;
+  if (!editor.has_changes()) return subkeys;
+  for (const redis::KeyEditor::Change& change : editor.finish()) {
+    const SharedEntry stored = state.share(change.subkey);
+    const SharedEntry& after = stored ? stored : kAbsent;
+    const bool is_replicated = !vnode.is_sole_owner() && change.subkey != crdt::kSummarySubkey;
+    if (stored != change.before) {
+      write_shared(task, change.subkey, change.before.get(), after);
+      open_group().changes.back().is_whole_key =
+          change.subkey == crdt::kStringSubkey && !state.find(crdt::kSummarySubkey);
+    } else if (is_replicated) {
+      open_group().changes.push_back(
+          Change{task.bucket, task.hash, task.key, change.subkey, after});
+    }
+    if (is_replicated) subkeys.push_back(change.subkey);
+  }
+  const std::optional<Hlc> due_time = redis::KeyView(state, 0).due_time();
+  if (due_time != editor.previous_due_time()) {
+    move_due_row(entry_name(task.bucket, task.key, crdt::kSummarySubkey),
+                 editor.previous_due_time(), due_time);
+  }
+  return subkeys;
 }
 
 void ChangeWriter::register_bucket(BucketId bucket) {
@@ -80,7 +124,7 @@ void ChangeWriter::index_unstripped(const std::string& name, const Entry* old_en
 
 Dot ChangeWriter::assign_dot(KeyTask& task, Hlc hlc) {
   CommitGroup& group = open_group();
-  const Dot dot{vnode.self, vnode.clock.highest_of(vnode.self) + 1};
+  const Dot dot = next_dot();
   VORDB_ASSERT(!vnode.clock.contains(dot), "a dot must not be assigned twice");
   if (auto* mutate = std::get_if<MutateTask>(&task.action)) mutate->dots.push_back(dot);
   vnode.clock.add(dot);
@@ -134,7 +178,7 @@ void ChangeWriter::write_log(const KeyTask& task, const LoggedDot& logged_dot) {
   CommitGroup& group = open_group();
   vnode.log.write(task.bucket, task.key, logged_dot, column_family(), group);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
-  if (!bucket || !bucket->has_expiry_entries()) return;
+  if (!bucket || !(bucket->has_expiry_entries() || bucket->is_redis())) return;
   const bool data = std::any_of(logged_dot.subkeys.begin(), logged_dot.subkeys.end(),
                                 [](const auto& subkey) { return subkey != crdt::meta_subkey(); });
   group.logged_keys.push_back({task.bucket, task.key, data, logged_dot.is_purge});

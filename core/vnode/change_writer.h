@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/redis/data/key_editor.h"
 #include "core/vnode/component.h"
 #include "core/vnode/state/commit_group.h"
 #include "core/vnode/state/tasks.h"
@@ -19,8 +20,14 @@ class ChangeWriter : Component {
   // Replaces `old_entry`, which is null if absent, and returns the new entry.
   SharedEntry write_entry(const KeyTask& task, std::string_view subkey,
                           const crdt::Entry* old_entry, crdt::Entry new_entry);
+  // Like write_entry(), for an entry of any bucket type that is loaded in `task`.
+  void replace_entry(KeyTask& task, std::string_view subkey, crdt::Entry new_entry);
+  // Writes the changes to a Redis key, with its summary and its row in the due index. Returns the
+  // subkeys that a mutation must replicate.
+  std::vector<std::string> write_redis_changes(const KeyTask& task, redis::KeyEditor& editor);
   // Assigns this vnode's next dot to a mutation with timestamp `hlc`.
   crdt::Dot assign_dot(KeyTask& task, Hlc hlc);
+  crdt::Dot next_dot() const { return {vnode.self, vnode.clock.highest_of(vnode.self) + 1}; }
   // Logs one of this vnode's dots and queues its delta for the other owners. `is_purge`: the
   // mutation removed expired data, or is a non-final step of a deletion.
   void log_dot(const KeyTask& task, const crdt::Dot& dot, std::vector<std::string> affected_subkeys,
@@ -34,6 +41,9 @@ class ChangeWriter : Component {
   bool has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const;
 
  private:
+  void write_shared(const KeyTask& task, std::string_view subkey, const crdt::Entry* old_entry,
+                    const SharedEntry& new_entry);
+  void move_due_row(const std::string& name, std::optional<Hlc> before, std::optional<Hlc> after);
   void register_bucket(BucketId bucket);
   // Updates the index of the entries that still store a causal context.
   void index_unstripped(const std::string& name, const crdt::Entry* old_entry,

@@ -194,9 +194,7 @@ bool GarbageCollector::sweep(KeyTask& task) {
   const Entry entry = found ? *found : Entry{};
   if (due_at(sweep.subkey, entry) != sweep.due_time) {
     // The index row is stale. If the entry still has a due time, it has another row.
-    const std::string name = entry_name(task.bucket, task.key, sweep.subkey);
-    open_group().batch.erase(column_family(), record_key(vnode.id, Table::kGcQueue,
-                                                         gc_queue_name(sweep.due_time, name)));
+    erase_due_row(task);
     return true;
   }
   crdt::EntryKind kind;
@@ -212,9 +210,16 @@ bool GarbageCollector::sweep(KeyTask& task) {
   }
   Entry after;
   after.context = entry.context;
-  ChangeWriter(*this).write_entry(task, sweep.subkey, &entry, std::move(after));
+  ChangeWriter(*this).replace_entry(task, sweep.subkey, std::move(after));
   ++turn.metrics.keys_purged;
   return true;
+}
+
+void GarbageCollector::erase_due_row(const KeyTask& task) {
+  const SweepTask& sweep = std::get<SweepTask>(task.action);
+  const std::string name = entry_name(task.bucket, task.key, sweep.subkey);
+  open_group().batch.erase(
+      column_family(), record_key(vnode.id, Table::kGcQueue, gc_queue_name(sweep.due_time, name)));
 }
 
 // After a register's entry is erased, only the clock base prevents older values from returning. The
@@ -227,24 +232,24 @@ bool GarbageCollector::has_unsealed_gaps() const {
   });
 }
 
-// Performs one step of purging an expired key (D12). Returns false if another page must be read.
 // Owners are staggered by their position in the owner list, and the first one purges immediately.
+bool GarbageCollector::may_purge(Hlc due_time, Hlc now) const {
+  const auto& owners = vnode.roles.owners;
+  const auto position = std::find(owners.begin(), owners.end(), vnode.self.node) - owners.begin();
+  uint64_t delay_ms = uint64_t(position) * turn.env.knobs.vnode.purge_stagger_ms;
+  if (turn.env.buggify(VnodeFaultPoint::kPurgeWithoutStagger)) delay_ms = 0;
+  return vnode.roles.is_owner && due_time.ms() + delay_ms <= now.ms() &&
+         turn.env.disk.free_space() != FreeSpace::kCritical &&
+         !turn.env.buggify(VnodeFaultPoint::kDelayPurge);
+}
+
+// Performs one step of purging an expired key (D12). Returns false if another page must be read.
 // The expiry is removed only once it is stable and every owner has the removals, because an older
 // element that is still in flight must expire with it.
 bool GarbageCollector::purge(KeyTask& task) {
   SweepTask& sweep = std::get<SweepTask>(task.action);
-  const auto& owners = vnode.roles.owners;
-  const auto position = std::find(owners.begin(), owners.end(), vnode.self.node) - owners.begin();
   const Hlc now = vnode.time.tick(turn.env.clock.now());
-  uint64_t delay_ms =
-      std::min(now.ms(), uint64_t(position) * turn.env.knobs.vnode.purge_stagger_ms);
-  if (turn.env.buggify(VnodeFaultPoint::kPurgeWithoutStagger)) delay_ms = 0;
-  const Entry& meta_entry = *task.load.state.find(crdt::meta_subkey());
-  const bool should_purge =
-      vnode.roles.is_owner && crdt::is_expired_at(meta_entry, now.ms() - delay_ms);
-  if (!should_purge || turn.env.disk.free_space() == FreeSpace::kCritical ||
-      turn.env.buggify(VnodeFaultPoint::kDelayPurge))
-    return true;
+  if (!may_purge(sweep.due_time, now)) return true;
   if (!has_all_renewals(*turn.configuration.bucket(task.bucket), sweep.due_time)) {
     vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
     return true;
@@ -346,7 +351,7 @@ void GarbageCollector::strip(KeyTask& task) {
   Entry after = *before;
   after.context.remove_covered(vnode.clock.base());
   if (after.context != before->context)
-    ChangeWriter(*this).write_entry(task, subkey, before, std::move(after));
+    ChangeWriter(*this).replace_entry(task, subkey, std::move(after));
 }
 
 }  // namespace vordb::vnode

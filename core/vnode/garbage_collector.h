@@ -30,6 +30,13 @@ class GarbageCollector : Component {
   // the entry, and returns false if another page must be loaded.
   void plan(KeyTask& task);
   bool sweep(KeyTask& task);
+  // Deletes the row of the due index that started this SweepTask.
+  void erase_due_row(const KeyTask& task);
+  // Whether it is this owner's turn to remove data that has been due since `due_time`.
+  bool may_purge(Hlc due_time, Hlc now) const;
+  // Whether the clock lacks a mutation of a replica ID that is no longer in use, and the owners
+  // have not yet agreed that it is lost (D9).
+  bool has_unsealed_gaps() const;
 
   // Starts a limited number of tasks that strip entries, that is, remove the parts of their causal
   // contexts that lie within the base (gap-free prefix) of the vnode clock (D6). Called whenever
@@ -47,9 +54,6 @@ class GarbageCollector : Component {
   void start_strips(const std::vector<std::string>& names);
   void expire_results(const ReadResult& result);
   void trim_log(const crdt::Dot& last, const ReadResult& result);
-  // Whether the clock lacks a mutation of a replica ID that is no longer in use, and the owners
-  // have not yet agreed that it is lost (D9).
-  bool has_unsealed_gaps() const;
   bool purge(KeyTask& task);
   // Whether this vnode has every acknowledged write that could have extended the TTL beyond
   // `expiry`. Always true if read and write quorums do not overlap (D12).

@@ -109,12 +109,12 @@ std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
   for (const Change& change : group.changes) {
     const bool cached =
         turn.cache.update(change.hash, change.bucket, change.key, change.subkey, change.entry);
-    if (!cached && change.subkey == crdt::kRegisterSubkey &&
+    if (!cached && (change.subkey == crdt::kRegisterSubkey || change.is_whole_key) &&
         vnode.uncommitted.entries_of_key(change.bucket, change.key).empty() &&
         !turn.env.buggify(VnodeFaultPoint::kSkipCachingWrite)) {
       // A register's single entry is its complete state. It is not cached if a later batch changes
       // it, because a disk read may already have returned the newer value.
-      turn.cache.put_register(change.hash, change.bucket, change.key, change.entry);
+      turn.cache.put_value(change.hash, change.bucket, change.key, change.subkey, change.entry);
     }
   }
   for (Waiter& waiter : group.waiters) AckSender(*this).send_reply(std::move(waiter));
@@ -130,6 +130,7 @@ std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
   }
   if (!vnode.is_sole_owner()) replicate(group);
   if (group.resumes_scans) GarbageCollector(*this).continue_fast_scans();
+  for (KeyTask& task : group.next_tasks) vnode.tasks.start(std::move(task));
   return std::move(group.suspended_tasks);
 }
 

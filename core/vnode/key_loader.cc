@@ -6,6 +6,7 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/storage/codec.h"
 #include "core/vnode/change_writer.h"
+#include "core/vnode/redis_loader.h"
 #include "proto/storage.pb.h"
 
 namespace vordb::vnode {
@@ -15,6 +16,10 @@ LoadProgress KeyLoader::load(KeyTask& task, ReadResult* read_result) {
   if (load.request_token) {
     if (load_stored_result(task, read_result) == LoadProgress::kWaiting)
       return LoadProgress::kWaiting;
+    read_result = nullptr;
+  }
+  if (load.redis && !load.redis->is_done()) {
+    if (!RedisLoader(*this).load(task, read_result)) return LoadProgress::kWaiting;
     read_result = nullptr;
   }
   if (load.reads_range) {
@@ -34,6 +39,7 @@ void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoad&& previous) {
   KeyLoad& load = task.load;
   const bool mutates = std::holds_alternative<MutateTask>(task.action);
   if (!previous.status.ok() || !(mutates || std::holds_alternative<MergeTask>(task.action))) return;
+  if (load.redis && previous.redis) return RedisLoader::reuse(load, std::move(previous));
   if (previous.is_complete && load.limit == 0) {
     load.state = std::move(previous.state);
     load.is_complete = true;

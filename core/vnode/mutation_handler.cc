@@ -5,9 +5,11 @@
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
 #include "core/env/vnode_knobs.h"
+#include "core/redis/commands/program.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/ack_sender.h"
 #include "core/vnode/mutation_applier.h"
+#include "core/vnode/redis_handler.h"
 #include "core/vnode/replies.h"
 
 namespace vordb::vnode {
@@ -18,6 +20,12 @@ namespace {
 
 bool adds(Operation operation) {
   return operation != Operation::kDelete && operation != Operation::kSetRemove;
+}
+
+bool needs_space(const KeyMutation& mutation) {
+  if (!is_redis(mutation.operation)) return adds(mutation.operation);
+  const redis::Program program(mutation.value);
+  return program.is_valid() && program.has(redis::Command::kAddsData);
 }
 
 bool is_collection(const Bucket& bucket) { return bucket.config.type != BucketType::kLww; }
@@ -32,7 +40,7 @@ std::optional<ClientError> MutationHandler::admission_error(const KeyMutation& m
   if (turn.is_clock_ahead) return clock_ahead();
   if (turn.is_disk_stalled) return disk_stalled();
   const FreeSpace space = turn.env.disk.free_space();
-  if (space == FreeSpace::kLow && adds(mutation.operation)) {
+  if (space == FreeSpace::kLow && needs_space(mutation)) {
     return rejected(ErrorCode::kDiskFull, "free disk space is below min_free_mb",
                     "free up disk space; reads, removals and deletions still work");
   }
@@ -86,7 +94,8 @@ void MutationHandler::plan(KeyTask& task) {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& m = mutate.mutation;
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
-  if (!bucket || has_timed_out(mutate)) return;
+  if (!bucket || has_timed_out(mutate) || bucket->is_redis() != is_redis(m.operation)) return;
+  if (bucket->is_redis()) return RedisHandler(*this).plan(task);
   KeyLoad& load = task.load;
   if (!m.request_token.empty()) load.request_token = m.request_token;
   const bool has_expiry = bucket->has_expiry_entries();
@@ -137,7 +146,7 @@ bool MutationHandler::apply(KeyTask& task) {
   }
   const auto reject = [&](ClientError error) {
     // Earlier steps of a deletion are not rolled back.
-    if (m.operation == Operation::kDelete && !mutate.dots.empty())
+    if ((m.operation == Operation::kDelete || is_redis(m.operation)) && !mutate.dots.empty())
       error.outcome = Outcome::kUnknown;
     AckSender(*this).reject(m, std::move(error));
     return true;
@@ -156,6 +165,9 @@ bool MutationHandler::apply(KeyTask& task) {
     return reject(rejected(ErrorCode::kUnavailable, "the request timed out before it was applied",
                            "retry later"));
   }
+  if (bucket->is_redis() != is_redis(m.operation))
+    return reject(rejected(ErrorCode::kTypeMismatch, "the bucket has another type", ""));
+  if (bucket->is_redis()) return RedisHandler(*this).mutate(task);
   // A coordinator with a newer partition version may know that another owner has handled
   // idempotency keys in the meantime.
   if (!m.request_token.empty() &&

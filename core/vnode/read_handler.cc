@@ -18,7 +18,9 @@
 #include "core/crdt/set.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
+#include "core/redis/commands/program.h"
 #include "core/storage/causal_token.h"
+#include "core/vnode/redis_loader.h"
 #include "core/vnode/replies.h"
 
 namespace vordb::vnode {
@@ -80,6 +82,7 @@ void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current,
   task.base = durable_base();
   task.token = vnode.durable.token(vnode.id);
   task.read = std::move(read);
+  if (is_redis_bucket(task.read.bucket)) begin_redis_load(task);
   resume(std::move(task), nullptr);
 }
 
@@ -93,8 +96,46 @@ std::optional<CachedKey> ReadHandler::find_cached(const CachedRead& read) {
   if (!state || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) return std::nullopt;
   const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
   if (exposes_expiry(*state, now_ms)) return std::nullopt;
+  if (!read.wants_context) return CachedKey{state, {}, now_ms};
   std::string context = causal_token_of(*state, now_ms, *vnode.durable.token(vnode.id));
   return CachedKey{state, std::move(context), now_ms};
+}
+
+bool ReadHandler::is_redis_bucket(BucketId id) const {
+  const Bucket* bucket = turn.configuration.bucket(id);
+  return bucket && bucket->is_redis();
+}
+
+// A page ends at its byte limit. Any other selection is needed as a whole.
+void ReadHandler::begin_redis_load(ReadTask& task) {
+  const KeyRead& read = task.read;
+  task.redis = Box<RedisLoad>::make();
+  task.redis->selection = redis::Selection::of(read);
+  task.redis->max_bytes = max_scan_bytes(turn);
+  if (read.max_bytes == 0) return;
+  uint64_t& limit = read.scan == MemberScan::kPage ? task.redis->page_bytes : task.redis->max_bytes;
+  limit = std::min(limit, std::max(read.max_bytes, kMinPageBytes));
+}
+
+void ReadHandler::finish_redis(ReadTask& task) {
+  const RedisLoad& load = *task.redis;
+  if (load.is_too_large && load.max_bytes < max_scan_bytes(turn))
+    return send_size(task.read, std::min(4 * load.bytes, max_scan_bytes(turn)));
+  auto state = std::make_shared<KeyState>(std::move(task.state));
+  if (!load.status.ok() || load.is_too_large) {
+    send_error(task.read,
+               load.is_too_large ? redis::too_large_error() : read_error(vnode.is_corrupt()));
+  } else {
+    send_reply(task.read, state, !load.page_end.empty(), *task.token, std::move(task.base));
+  }
+  serve_followers(task, state, load.status.ok() && load.is_header_current);
+}
+
+void ReadHandler::send_error(const KeyRead& read, ClientError error) {
+  KeyReadReply reply;
+  reply.op = read.op;
+  reply.error = std::move(error);
+  turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
 }
 
 void ReadHandler::observe_time(uint64_t now_ms) {
@@ -154,6 +195,10 @@ ReadRequest ReadHandler::next_read(const ReadTask& task) const {
 }
 
 void ReadHandler::resume(ReadTask task, ReadResult* read_result) {
+  if (task.redis) {
+    if (RedisLoader(*this).load(task, read_result)) finish_redis(task);
+    return;
+  }
   for (;;) {
     const auto request = [&] { return next_read(task); };
     std::optional<ReadResult> result = next_result(task, read_result, request);
@@ -193,13 +238,10 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
   if (too_large && is_size_probe(read)) {
     send_size(read, max_scan_bytes(turn));
   } else if (!status.ok() || too_large) {
-    KeyReadReply reply;
-    reply.op = read.op;
-    reply.error = too_large
-                      ? rejected(ErrorCode::kTooLarge, "the set is too large for one response",
-                                 "read it in pages with the limit and after parameters")
-                      : read_error(vnode.is_corrupt());
-    turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
+    send_error(read, too_large
+                         ? rejected(ErrorCode::kTooLarge, "the set is too large for one response",
+                                    "read it in pages with the limit and after parameters")
+                         : read_error(vnode.is_corrupt()));
   } else {
     const bool whole = !points && !read.after && !result.more;
     if (!vnode.uncommitted.entries_of_key(read.bucket, read.key).empty()) {
@@ -211,6 +253,11 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
     }
     send_reply(read, state, result.more, *task.token, std::move(task.base));
   }
+  serve_followers(task, state, is_current);
+}
+
+void ReadHandler::serve_followers(ReadTask& task, const std::shared_ptr<KeyState>& state,
+                                  bool is_current) {
   if (task.followers.empty()) return;
   const uint64_t bytes = state->bytes();
   for (KeyRead& follower : task.followers) {
@@ -270,7 +317,8 @@ void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState
   reply.more = has_more;
   reply.now_ms = vnode.time.last().ms();
   const uint64_t expiry_now_ms = read.now_ms == 0 ? 0 : reply.now_ms;
-  reply.context = causal_token_of(*reply.state, expiry_now_ms, token);
+  if (!is_redis_bucket(read.bucket))
+    reply.context = causal_token_of(*reply.state, expiry_now_ms, token);
   reply.has_version_changed = read.partition_version != vnode.roles.partition_version;
   reply.base = std::move(base);
   reply.is_stale = vnode.is_stale();
@@ -297,6 +345,34 @@ void ReadHandler::begin_listing(KeyList list) {
   task.from = list.after.empty() ? bucket_begin(list.bucket) : key_end(list.bucket, list.after);
   task.list = std::move(list);
   resume_listing(std::move(task), nullptr);
+}
+
+void ReadHandler::list_entry(ListTask& task, const EntryName& name, const Entry& entry) const {
+  const bool expired =
+      name.subkey == crdt::meta_subkey() && crdt::is_expired_at(entry, task.list.now_ms);
+  const bool visible = is_visible(name.subkey, entry, task.list.now_ms);
+  task.exposes_expiry |= expires_between(
+      name.subkey, entry, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
+  if (visible) task.keys.emplace_back(name.key);
+  // The key's other entries are irrelevant, so skip to the next key.
+  if (visible || expired) task.from = key_end(task.list.bucket, name.key);
+}
+
+// The header alone determines whether a Redis key exists.
+void ReadHandler::list_redis_entry(ListTask& task, const EntryName& name, SharedEntry entry) const {
+  if (name.key != task.redis_key) {
+    end_redis_key(task);
+    task.redis_key = name.key;
+  }
+  if (redis::is_header(name.subkey)) return task.redis_header.set(name.subkey, std::move(entry));
+  task.from = key_end(task.list.bucket, name.key);
+}
+
+void ReadHandler::end_redis_key(ListTask& task) const {
+  const KeyState header = std::exchange(task.redis_header, {});
+  task.exposes_expiry |=
+      expires_between(header, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
+  if (redis::KeyView(header, task.list.now_ms).exists()) task.keys.push_back(task.redis_key);
 }
 
 void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
@@ -326,21 +402,18 @@ void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
       SharedEntry entry = decode(record, &status);
       if (!entry || !parse_entry_name(raw, &name)) break;
       task.from = std::string(raw) + '\0';
-      const bool expired =
-          name.subkey == crdt::meta_subkey() && crdt::is_expired_at(*entry, task.list.now_ms);
-      const bool visible = is_visible(name.subkey, *entry, task.list.now_ms);
-      task.exposes_expiry |= expires_between(
-          name.subkey, *entry, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
-      if (visible) task.keys.emplace_back(name.key);
-      if (!visible && !expired) continue;
-      // The key's other entries are irrelevant, so skip to the next key.
-      task.from = key_end(task.list.bucket, name.key);
+      if (bucket->is_redis()) {
+        list_redis_entry(task, name, std::move(entry));
+      } else {
+        list_entry(task, name, *entry);
+      }
       if (task.keys.size() >= task.list.limit) break;
     }
     if (!status.ok()) {
       reply.error = read_error(vnode.is_corrupt());
       break;
     }
+    if (!result->more && task.keys.size() < task.list.limit) end_redis_key(task);
     reply.more = task.keys.size() >= task.list.limit;
     if (reply.more || !result->more) break;
   }

@@ -34,6 +34,15 @@ class ReadHandler : Component {
   // `current` is the state of the whole key, or null if it is not known. `may_follow`: the read may
   // wait for the result of another read of the key.
   void begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_follow);
+  bool is_redis_bucket(BucketId id) const;
+  void begin_redis_load(ReadTask& task);
+  void finish_redis(ReadTask& task);
+  // `is_current`: `state` is still the durable state of the whole key.
+  void serve_followers(ReadTask& task, const std::shared_ptr<KeyState>& state, bool is_current);
+  void list_entry(ListTask& task, const EntryName& name, const crdt::Entry& entry) const;
+  void list_redis_entry(ListTask& task, const EntryName& name, SharedEntry entry) const;
+  void end_redis_key(ListTask& task) const;
+  void send_error(const KeyRead& read, ClientError error);
   void send_size(const KeyRead& read, uint64_t bytes);
   // Advances the HLC, so that later requests evaluate expiry at `now_ms` or later.
   void observe_time(uint64_t now_ms);

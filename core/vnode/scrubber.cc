@@ -30,6 +30,21 @@ uint64_t spread(PlacementId id, NodeNumber node) {
   return fingerprint.digest().first;
 }
 
+// Whether an owner may have dropped or changed the entry by `time`, without a mutation. For a Redis
+// deadline, that depends on the rest of the key, which a range may not include.
+bool is_dropped_locally(crdt::EntryKind kind, const Entry& entry, Hlc time) {
+  switch (kind) {
+    case crdt::EntryKind::kRegister:
+    case crdt::EntryKind::kString:
+      return crdt::can_drop_register(entry, time);
+    case crdt::EntryKind::kCounter:
+    case crdt::EntryKind::kShare:
+      return crdt::can_drop_counter(entry, time);
+    default:
+      return kind == crdt::EntryKind::kDeadline;
+  }
+}
+
 }  // namespace
 
 bool Scrubber::can_scrub() const {
@@ -199,14 +214,13 @@ absl::Status Scrubber::hash_entry(const Record& record, ScrubTask& task) const {
   crdt::EntryKind kind;
   if (absl::Status decoded = decode_entry(record.key, record.value, &entry); !decoded.ok())
     return decoded;
-  if (!parse_entry_name(raw, &name) || !crdt::parse_kind(name.subkey, &kind))
+  const bool has_name = parse_entry_name(raw, &name);
+  if (has_name && name.subkey == crdt::kSummarySubkey) return absl::OkStatus();
+  if (!has_name || !crdt::parse_kind(name.subkey, &kind))
     return absl::DataLossError("corrupt entry record: invalid key");
   entry.context.remove_covered(task.base);
-  const bool collectable =
-      kind == crdt::EntryKind::kRegister  ? crdt::can_drop_register(entry, task.hlc)
-      : kind == crdt::EntryKind::kCounter ? crdt::can_drop_counter(entry, task.hlc)
-                                          : false;
-  if (collectable || entry.is_empty() || !turn.configuration.bucket(name.bucket))
+  if (is_dropped_locally(kind, entry, task.hlc) || entry.is_empty() ||
+      !turn.configuration.bucket(name.bucket))
     return absl::OkStatus();
   Fingerprint fingerprint;
   fingerprint.add(task.digest.hash.first);

@@ -27,6 +27,16 @@ using crdt::Dot;
 using crdt::Entry;
 using crdt::ReplicaId;
 
+namespace {
+
+EntryName entry_name_of(const Record& record) {
+  EntryName name;
+  parse_entry_name(std::string_view(record.key).substr(kTablePrefixBytes), &name);
+  return name;
+}
+
+}  // namespace
+
 void SnapshotReceiver::maybe_fetch(NodeNumber from) {
   IncomingSnapshot& snapshot = vnode.incoming_snapshot;
   const PeerView* peer = vnode.peers.find(from);
@@ -139,9 +149,12 @@ void SnapshotReceiver::resume(SnapshotScanTask task, ReadResult* read_result) {
     absl::Status status = result->status;
     for (const Record& record : result->records) {
       const std::string_view name = std::string_view(record.key).substr(kTablePrefixBytes);
-      if (!status.ok() || vnode.incoming_snapshot.has_merged(name)) continue;
-      vnode.incoming_snapshot.add_local_only_entry(name, decode(record, &status));
+      const bool is_local_only = !vnode.incoming_snapshot.has_merged(name);
+      if (!status.ok() || !track_redis_record(task, record, is_local_only, &status)) continue;
+      if (is_local_only)
+        vnode.incoming_snapshot.add_local_only_entry(name, decode(record, &status));
     }
+    if (!result->more) end_redis_member(task, &status);
     check_corruption(status);
     if (!status.ok()) return abort_session();
     if (!result->more) return finish();
@@ -149,12 +162,45 @@ void SnapshotReceiver::resume(SnapshotScanTask task, ReadResult* read_result) {
   }
 }
 
+// Returns false for a summary, which takes no part in the comparison.
+bool SnapshotReceiver::track_redis_record(SnapshotScanTask& task, const Record& record,
+                                          bool is_local_only, absl::Status* status) {
+  const EntryName name = entry_name_of(record);
+  const Bucket* bucket = turn.configuration.bucket(name.bucket);
+  if (!bucket || !bucket->is_redis()) return true;
+  const bool is_header = redis::is_header(name.subkey);
+  if (!task.redis_member.empty() || !task.redis_header.empty()) {
+    const EntryName last = entry_name_of(task.redis_member.empty() ? task.redis_header.back()
+                                                                   : task.redis_member.front());
+    const bool is_same_key = last.bucket == name.bucket && last.key == name.key;
+    if (!is_same_key || (!is_header && (redis::is_header(last.subkey) ||
+                                        !name.subkey.starts_with(redis::member_of(last.subkey)))))
+      end_redis_member(task, status);
+    if (!is_same_key) task.redis_header.clear();
+  }
+  (is_header ? task.redis_header : task.redis_member).push_back(record);
+  if (name.subkey == crdt::kSummarySubkey) return false;
+  task.has_local_only_entry |= is_local_only;
+  return true;
+}
+
+void SnapshotReceiver::end_redis_member(SnapshotScanTask& task, absl::Status* status) {
+  std::vector<Record> member = std::exchange(task.redis_member, {});
+  if (!std::exchange(task.has_local_only_entry, false)) return;
+  const EntryName first = entry_name_of(member.empty() ? task.redis_header[0] : member[0]);
+  KeyState& state = vnode.incoming_snapshot.redis_key(key_begin(first.bucket, first.key));
+  if (state.entries.empty())
+    member.insert(member.begin(), task.redis_header.begin(), task.redis_header.end());
+  for (const Record& record : member)
+    state.set(entry_name_of(record).subkey, decode(record, status));
+}
+
 void SnapshotReceiver::finish() {
   // If the sender was retired meanwhile, some of its data may have been rejected.
   const bool sender_retired =
       is_retired(vnode.incoming_snapshot.sender(), vnode.status.fence, turn.configuration);
   if (sender_retired || !vnode.incoming_snapshot.is_intact()) return abort_session();
-  const SnapshotTail tail = vnode.incoming_snapshot.end();
+  SnapshotTail tail = vnode.incoming_snapshot.end();
   --turn.incoming_snapshots;
   ++turn.metrics.replication.received_snapshots;
   const crdt::VersionVector base_before = vnode.clock.base();
@@ -165,20 +211,33 @@ void SnapshotReceiver::finish() {
   vnode.clock.join(tail.clock);
   // Adopt the sender's seals too, because the clock base is the only trace of a removed entry.
   StabilityTracker(*this).apply_seals(tail.base);
-  const crdt::VersionVector base_after = vnode.clock.base();
+  merge_local_only_entries(tail, base_before);
+  GarbageCollector(*this).begin_strips();
+  vnode.tasks.release();
+}
+
+// Goes backwards, so that removals from a large Redis key do not move its remaining entries.
+void SnapshotReceiver::merge_local_only_entries(SnapshotTail& tail,
+                                                const crdt::VersionVector& base_before) {
   static const Entry kAbsent;
-  for (const auto& [raw, entry] : tail.local_only_entries) {
+  const crdt::VersionVector base_after = vnode.clock.base();
+  for (auto at = tail.local_only_entries.rbegin(); at != tail.local_only_entries.rend(); ++at) {
+    const auto& [raw, entry] = *at;
     EntryName name;
     crdt::EntryKind kind;
     if (!parse_entry_name(raw, &name) || !crdt::parse_kind(name.subkey, &kind)) continue;
     const KeyTask task = KeyTask::of(name.bucket, name.key);
     Entry after = crdt::merge(kind, {*entry, base_before}, {kAbsent, tail.base});
     after.context.remove_covered(base_after);
-    if (after != *entry)
+    if (after == *entry) continue;
+    if (!crdt::is_redis(kind)) {
       ChangeWriter(*this).write_entry(task, name.subkey, entry.get(), std::move(after));
+    } else if (turn.configuration.bucket(name.bucket)) {
+      redis::KeyEditor editor(tail.redis_keys[key_begin(name.bucket, name.key)]);
+      editor.put(name.subkey, std::move(after));
+      ChangeWriter(*this).write_redis_changes(task, editor);
+    }
   }
-  GarbageCollector(*this).begin_strips();
-  vnode.tasks.release();
 }
 
 // Adds and logs the dots that arrived without entries: removals, void dots, and dots of oversized

@@ -31,7 +31,11 @@ class SnapshotReceiver : Component {
 
  private:
   void request_part();
+  bool track_redis_record(SnapshotScanTask& task, const Record& record, bool is_local_only,
+                          absl::Status* status);
+  void end_redis_member(SnapshotScanTask& task, absl::Status* status);
   void finish();
+  void merge_local_only_entries(SnapshotTail& tail, const crdt::VersionVector& base_before);
   void add_merged_dots(const pb::KeyUpdate& update);
   void add_logged_dots(const SnapshotTail& tail);
   void abort_session();

@@ -12,6 +12,7 @@
 #include "core/vnode/key_loader.h"
 #include "core/vnode/mutation_handler.h"
 #include "core/vnode/read_handler.h"
+#include "core/vnode/redis_handler.h"
 #include "core/vnode/scrubber.h"
 #include "core/vnode/snapshot_receiver.h"
 #include "core/vnode/snapshot_sender.h"
@@ -86,6 +87,9 @@ void TaskRunner::plan(KeyTask& task) {
   task.load = KeyLoad{};
   if (std::holds_alternative<MutateTask>(task.action)) {
     MutationHandler(*this).plan(task);
+  } else if (const Bucket* bucket = turn.configuration.bucket(task.bucket);
+             bucket && bucket->is_redis()) {
+    RedisHandler(*this).plan(task);
   } else if (const auto* merge = std::get_if<MergeTask>(&task.action)) {
     for (const KeyEntry& entry : merge->entries) task.load.point_subkeys.push_back(entry.subkey);
   } else if (std::holds_alternative<SweepTask>(task.action)) {
@@ -97,6 +101,7 @@ void TaskRunner::plan(KeyTask& task) {
 
 bool TaskRunner::apply(KeyTask& task) {
   if (std::holds_alternative<MutateTask>(task.action)) return MutationHandler(*this).apply(task);
+  if (RedisHandler::is_key_sweep(task)) return RedisHandler(*this).sweep(task);
   if (std::holds_alternative<SweepTask>(task.action)) return GarbageCollector(*this).sweep(task);
   if (std::holds_alternative<MergeTask>(task.action)) {
     UpdateMerger(*this).apply(task);

@@ -36,12 +36,14 @@ bool UpdateMerger::receive_key(const pb::KeyUpdate& update, const MergeTask& pro
   // The bucket is from a configuration that this node does not have yet. Gossip resends the data.
   if (update.bucket_id() > turn.configuration.epoch) return false;
   KeyTask task = KeyTask::of(update.bucket_id(), update.key());
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
   MergeTask merge = prototype;
   for (const pb::KeyEntry& e : update.entries()) {
     auto entry = std::make_shared<Entry>();
     crdt::EntryKind kind;
     const absl::Status decoded = from_pb(e.entry(), entry.get());
-    if (!decoded.ok() || !crdt::parse_kind(e.subkey(), &kind)) {
+    if (!decoded.ok() || !crdt::parse_kind(e.subkey(), &kind) ||
+        (bucket && bucket->is_redis() != crdt::is_redis(kind))) {
       turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed entry from a peer");
       return false;
     }
@@ -86,41 +88,50 @@ void UpdateMerger::apply(KeyTask& task) {
       ChangeWriter(*this).write_log(task, logged);
     }
   }
-  if (!dropped) {
-    const crdt::VersionVector base_after = vnode.clock.base();
-    const IncomingSnapshot::ImplicitContext implicit_context(vnode.incoming_snapshot, base_before);
-    for (const KeyEntry& remote : merge.entries) {
-      crdt::EntryKind kind;
-      crdt::parse_kind(remote.subkey, &kind);
-      const Entry* found = task.load.state.find(remote.subkey);
-      const Entry before = found ? *found : Entry{};
-      vnode.time.observe(remote.entry->highest_hlc(), turn.env.clock.now());
-      Entry after = crdt::merge(kind, {before, implicit_context.for_entry(task, remote.subkey)},
-                                {*remote.entry, merge.base});
-      vnode.incoming_snapshot.shorten_context(merge, before.context, &after.context);
-      if (kind == crdt::EntryKind::kRegister && !remote.entry->live.empty() &&
-          merge.fetch_session == 0) {
-        // A live value supersedes everything that its sender had seen, so it needs no context to
-        // suppress those values (D6). This avoids stripping, and thus rewriting, every register of
-        // a catch-up.
-        after.context = before.context;
-        for (const crdt::LiveDot& live : after.live) {
-          if (!vnode.clock.contains(live.dot)) after.context.raise(live.dot);
-        }
-      }
-      after.context.remove_covered(base_after);
-      if (after != before) {
-        task.load.state.set(remote.subkey, ChangeWriter(*this).write_entry(
-                                               task, remote.subkey, &before, std::move(after)));
-      }
-    }
-  }
+  if (!dropped) merge_entries(task, base_before);
   vnode.incoming_snapshot.record_merge(task);
   GarbageCollector(*this).begin_strips();
   for (const Origin& origin : merge.origins) {
     AckSender(*this).acknowledge_merge(
         {origin.op, origin.node, origin.shard, merge.partition_version, merge.from.node}, dropped);
   }
+}
+
+// `base_before` is the clock's base without the dots of this update.
+void UpdateMerger::merge_entries(KeyTask& task, const crdt::VersionVector& base_before) {
+  const MergeTask& merge = std::get<MergeTask>(task.action);
+  std::optional<redis::KeyEditor> redis_editor;
+  if (task.load.redis) redis_editor.emplace(task.load.state);
+  const crdt::VersionVector base_after = vnode.clock.base();
+  const IncomingSnapshot::ImplicitContext implicit_context(vnode.incoming_snapshot, base_before);
+  for (const KeyEntry& remote : merge.entries) {
+    crdt::EntryKind kind;
+    crdt::parse_kind(remote.subkey, &kind);
+    const Entry* found = task.load.state.find(remote.subkey);
+    const Entry before = found ? *found : Entry{};
+    vnode.time.observe(remote.entry->highest_hlc(), turn.env.clock.now());
+    Entry after = crdt::merge(kind, {before, implicit_context.for_entry(task, remote.subkey)},
+                              {*remote.entry, merge.base});
+    vnode.incoming_snapshot.shorten_context(merge, before.context, &after.context);
+    if (crdt::is_single_value(remote.subkey) && !remote.entry->live.empty() &&
+        merge.fetch_session == 0) {
+      // A live value supersedes everything that its sender had seen, so it needs no context to
+      // suppress those values (D6). This avoids stripping, and thus rewriting, every register of
+      // a catch-up.
+      after.context = before.context;
+      for (const crdt::LiveDot& live : after.live) {
+        if (!vnode.clock.contains(live.dot)) after.context.raise(live.dot);
+      }
+    }
+    after.context.remove_covered(base_after);
+    if (after == before) continue;
+    if (redis_editor) {
+      redis_editor->put(remote.subkey, std::move(after));
+    } else {
+      ChangeWriter(*this).replace_entry(task, remote.subkey, std::move(after));
+    }
+  }
+  if (redis_editor) ChangeWriter(*this).write_redis_changes(task, *redis_editor);
 }
 
 }  // namespace vordb::vnode

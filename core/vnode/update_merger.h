@@ -26,6 +26,9 @@ class UpdateMerger : Component {
   bool receive_key(const pb::KeyUpdate& update, const MergeTask& prototype);
   // Merges the received entries once the local ones are loaded.
   void apply(KeyTask& task);
+
+ private:
+  void merge_entries(KeyTask& task, const crdt::VersionVector& base_before);
 };
 
 }  // namespace vordb::vnode

@@ -10,9 +10,11 @@
 //
 //   tasks        task_runner           plans, loads and applies tasks
 //                key_loader            reads the state that a key task needs
+//                redis_loader          reads the selected entries of a Redis key
 //                change_writer         adds changes to the open commit group
 //   clients      mutation_handler      admits a mutation and plans its reads
 //                mutation_applier      applies it to its key
+//                redis_handler         executes Redis commands, and collects Redis keys' garbage
 //                read_handler          serves reads and key listings
 //                ack_sender            replies to coordinators once data is durable
 //   replication  delta_sender          pushes durable mutations and read repairs

@@ -116,6 +116,7 @@ std::optional<ClientError> ClientCodec::convert(pb::Request* message, ClientRequ
 
 void ClientCodec::encode(uint32_t request_id, std::string_view key, ClientReply&& reply,
                          std::string* out) {
+  if (is_redis(reply.operation)) key = {};  // the stored key, which clients do not know
   const size_t small = std::min<size_t>(kSmallResponseBytes, impl_->max_frame_bytes);
   if (encode_small(request_id, key, reply, small, out)) return;
   pb::Response* message = impl_->arena.make<pb::Response>(reply.value.size());

@@ -50,7 +50,7 @@ pb::Response encode(ClientReply reply) {
 }  // namespace
 
 TEST_CASE("client codec: each operation maps to the request body of the same name") {
-  for (const OperationRow& row : kOperationTable) {
+  for (const OperationRow& row : kNativeOperations) {
     CAPTURE(row.name);
     pb::Request message;
     with_body(row.operation, &message, [](auto*) {});
@@ -147,7 +147,8 @@ TEST_CASE("client codec: bucket presets and quorums") {
   CHECK(decode(message).error);
   config->clear_consistency();
   config->set_type("hash");
-  CHECK(decode(message).error->message == "BucketConfig.type: must be lww, orswot or pn_counter");
+  CHECK(decode(message).error->message ==
+        "BucketConfig.type: must be lww, orswot, pn_counter or redis");
   config->set_type("pn_counter");
   CHECK(decode(message).request.config.type == BucketType::kPnCounter);
   message.mutable_create_bucket()->clear_config();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/redis/commands/program.h"
 #include "core/wire/client_codec.h"
 #include "core/wire/request_body.h"
 
@@ -43,6 +44,13 @@ absl::Status apply_preset(std::string_view name, BucketConfig* config) {
   config->write_quorum = preset->write_quorum;
   config->read_quorum = preset->read_quorum;
   return absl::OkStatus();
+}
+
+// The coordinator rejects invalid commands.
+Operation redis_operation(std::string_view commands) {
+  if (commands.empty()) return Operation::kRedisScan;
+  return redis::Program(commands).has(redis::Command::kWrites) ? Operation::kRedisWrite
+                                                               : Operation::kRedisRead;
 }
 
 }  // namespace
@@ -88,6 +96,8 @@ Operation operation_of(const pb::Request& message) {
     return Operation::name;
     VORDB_REQUEST_BODIES(VORDB_OPERATION)
 #undef VORDB_OPERATION
+    case pb::Request::kRedis:
+      return redis_operation(message.redis().commands());
     case pb::Request::kAuth:
     case pb::Request::BODY_NOT_SET:
       break;
@@ -138,12 +148,24 @@ absl::Status decode_body(pb::CreateBucketRequest* body, ClientRequest* request) 
   return from_pb(body->config(), &request->config);
 }
 
+absl::Status decode_redis(pb::RedisRequest* body, ClientRequest* request) {
+  request->value = std::move(*body->mutable_commands());
+  if (request->operation != Operation::kRedisScan) {
+    *body->mutable_key() = redis::stored_key(body->key());
+    request->returns_data = redis::Program(request->value).returns_data();
+    body->clear_limit();
+    body->clear_after();
+  }
+  return decode_body(body, request);
+}
+
 }  // namespace
 
 absl::Status from_pb(pb::Request* message, ClientRequest* request) {
   request->operation = operation_of(*message);
   request->is_generic_get = request->operation == Operation::kGet;
   if (message->has_auth()) return absl::OkStatus();
+  if (message->has_redis()) return decode_redis(message->mutable_redis(), request);
   return with_body(request->operation, message,
                    [request](auto* body) { return decode_body(body, request); });
 }
@@ -221,7 +243,10 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
       break;
     case ClientReply::Kind::kKeys: {
       pb::KeysResponse* body = message->mutable_keys();
-      for (std::string& item : reply.items) body->add_keys(std::move(item));
+      for (std::string& item : reply.items) {
+        if (is_redis(reply.operation)) item.erase(0, redis::kKeyPrefixBytes);
+        body->add_keys(std::move(item));
+      }
       body->set_bucket_id(reply.bucket_id);
       body->set_progress(reply.progress);
       if (reply.next) body->set_next(*std::move(reply.next));

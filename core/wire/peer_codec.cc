@@ -6,6 +6,7 @@
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
 #include "core/crdt/key_state.h"
+#include "core/redis/data/summary.h"
 #include "core/storage/causal_token.h"
 #include "core/storage/codec.h"
 #include "proto/peer.pb.h"
@@ -74,16 +75,17 @@ std::optional<ClientError> decode_error(const Reply& from) {
                      error.hint(), error.expected()};
 }
 
-absl::Status decode_entries(const google::protobuf::RepeatedPtrField<pb::KeyEntry>& from,
-                            std::shared_ptr<const KeyState>* to) {
-  if (from.empty()) return absl::OkStatus();
+absl::Status decode_entries(const pb::ReadReply& from, std::shared_ptr<const KeyState>* to) {
+  if (from.entries().empty() && from.summary().empty()) return absl::OkStatus();
   auto state = std::make_shared<KeyState>();
-  for (const pb::KeyEntry& e : from) {
+  for (const pb::KeyEntry& e : from.entries()) {
     auto entry = std::make_shared<crdt::Entry>();
     if (absl::Status status = from_pb(e.entry(), entry.get()); !status.ok()) return status;
     if (entry->is_empty()) return malformed("KeyEntry.entry: must not be empty");
     state->entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
   }
+  if (!from.summary().empty())
+    state->set(crdt::kSummarySubkey, redis::summary_entry(from.summary()));
   *to = std::move(state);
   return absl::OkStatus();
 }
@@ -104,6 +106,7 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_wants_acks(from.wants_acks);
   to->set_timeout_ms(from.timeout_ms);
   to->set_expires_at_ms(from.expires_at_ms);
+  to->set_resp3(from.is_resp3);
 }
 
 void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
@@ -114,6 +117,7 @@ void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
   to->set_context(from.context);
   if (from.dot.counter != 0) to_pb(from.dot, to->mutable_dot());
   to->set_moved(from.has_version_changed);
+  to->set_result(from.result);
 }
 
 void encode_body(const KeyRead& from, pb::PeerMessage* out) {
@@ -128,6 +132,7 @@ void encode_body(const KeyRead& from, pb::PeerMessage* out) {
   to->set_now_ms(from.now_ms);
   to->set_single_replica(from.single_replica);
   to->set_limit_bytes(from.max_bytes);
+  to->set_scan(uint32_t(from.scan));
   encode_context(from.causal_context.get(), to->mutable_context());
 }
 
@@ -137,6 +142,10 @@ void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
   encode_error(from.error, to);
   if (from.state) {
     for (const KeyEntry& e : from.state->entries) {
+      if (e.subkey == crdt::kSummarySubkey) {
+        to->set_summary(std::string(redis::encoded_summary(*e.entry)));
+        continue;
+      }
       pb::KeyEntry* entry = to->add_entries();
       entry->set_subkey(e.subkey);
       to_pb(*e.entry, entry->mutable_entry());
@@ -201,6 +210,9 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   to->operation = known ? Operation(from.operation()) : Operation::kPing;
   if (!row_of(to->operation).is_key_op || !mutates(to->operation))
     return malformed("MutateRequest.operation: must be a mutation of a key");
+  if (is_redis(to->operation) && !from.request_token().empty())
+    return malformed("MutateRequest.request_token: must be empty for a Redis command");
+  to->is_resp3 = from.resp3();
   to->key = from.key();
   to->value = from.value();
   to->elements.assign(from.elements().begin(), from.elements().end());
@@ -223,6 +235,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
   to->dot = from_pb(from.dot());
   if (to->dot.counter == 0) to->dot = {};
   to->has_version_changed = from.moved();
+  to->result = from.result();
   return absl::OkStatus();
 }
 
@@ -239,6 +252,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyRead* to) {
   to->now_ms = from.now_ms();
   to->single_replica = from.single_replica();
   to->max_bytes = from.limit_bytes();
+  to->scan = MemberScan(from.scan());
   to->subkeys.assign(from.subkeys().begin(), from.subkeys().end());
   return decode_context(from.context(), &to->causal_context);
 }
@@ -255,7 +269,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyReadReply* to) {
   to->is_stale = from.stale();
   to->required_bytes = from.required_bytes();
   to->has_version_changed = from.moved();
-  return decode_entries(from.entries(), &to->state);
+  return decode_entries(from, &to->state);
 }
 
 absl::Status decode_body(const pb::PeerMessage& message, KeyList* to) {

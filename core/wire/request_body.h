@@ -38,6 +38,8 @@ decltype(auto) with_body(Operation operation, pb::Request* request, Visit visit)
     return visit(request->mutable_##field());
     VORDB_REQUEST_BODIES(VORDB_VISIT)
 #undef VORDB_VISIT
+    default:  // a Redis operation
+      break;
   }
   VORDB_ASSERT(false, "the operation has no request body");
   return visit(request->mutable_ping());

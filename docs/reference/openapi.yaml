@@ -843,7 +843,7 @@ components:
       required: [name]
       properties:
         name: { type: string, minLength: 1, maxLength: 64 }
-        type: { type: string, enum: [lww, orswot, pn_counter], default: lww }
+        type: { type: string, enum: [lww, orswot, pn_counter, redis], default: lww }
         ttl_seconds: { type: integer, format: int64, minimum: 0, maximum: 3153600000 }
         replication_n: { type: integer, minimum: 0, maximum: 9 }
         write_quorum: { type: integer, minimum: 0, maximum: 9 }
@@ -976,7 +976,7 @@ components:
       required: [name, type, ttl_seconds, replication_n, write_quorum, read_quorum]
       properties:
         name: { type: string }
-        type: { type: string, enum: [lww, orswot, pn_counter] }
+        type: { type: string, enum: [lww, orswot, pn_counter, redis] }
         ttl_seconds: { type: integer, format: int64 }
         replication_n: { type: integer }
         write_quorum: { type: integer }
@@ -1015,6 +1015,7 @@ components:
         node_id: { type: string }
         ring_version: { type: integer, format: int64 }
         alone: { type: boolean }
+        redis_port: { type: integer }
         insecure: { type: array, items: { type: string } }
     Health:
       type: object

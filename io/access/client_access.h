@@ -1,4 +1,4 @@
-// The access control state of one shard (event loop thread), shared by its HTTP and binary protocol
+// The access control state of one shard (event loop thread), shared by its protocol
 // servers: TLS, authentication and the audit log.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The base class of the HTTP and binary protocol servers of one shard (event loop thread). It
+// The base class of the HTTP, binary and Redis servers of one shard (event loop thread). It
 // handles TLS handshakes, the connection limit, reply routing, timeout checks and shutdown. Except
 // for the constructor, used by the loop's thread only.
 #pragma once

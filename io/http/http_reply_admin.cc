@@ -87,6 +87,7 @@ HttpResponse to_http(const NodeStatus& status) {
                       {"node_id", status.node_id},
                       {"ring_version", status.ring_version},
                       {"alone", status.is_isolated}};
+  if (status.redis_port != 0) body["redis_port"] = status.redis_port;
   if (!status.missing_protections.empty()) body["insecure"] = status.missing_protections;
   return json_response(200, body);
 }

@@ -21,14 +21,6 @@ void append(std::vector<prometheus::MetricFamily>* families, const char* name, c
   families->push_back(single_value_family(name, help, type, value));
 }
 
-// Returns 0 if unknown.
-double resident_bytes() {
-  std::ifstream pages("/proc/self/statm");
-  double size = 0, resident = 0;
-  pages >> size >> resident;
-  return pages ? resident * double(sysconf(_SC_PAGESIZE)) : 0;
-}
-
 double open_descriptors() {
   std::error_code error;
   const std::filesystem::directory_iterator first("/proc/self/fd", error);
@@ -36,6 +28,13 @@ double open_descriptors() {
 }
 
 }  // namespace
+
+uint64_t process_resident_bytes() {
+  std::ifstream pages("/proc/self/statm");
+  uint64_t size = 0, resident = 0;
+  pages >> size >> resident;
+  return pages ? resident * uint64_t(sysconf(_SC_PAGESIZE)) : 0;
+}
 
 double process_cpu_seconds() {
   rusage usage{};
@@ -47,7 +46,7 @@ double process_cpu_seconds() {
 void append_process_families(std::vector<prometheus::MetricFamily>* families) {
   append(families, "process_cpu_seconds_total", "Total user and system CPU time, in seconds.",
          MetricType::Counter, process_cpu_seconds());
-  if (const double bytes = resident_bytes(); bytes > 0)
+  if (const double bytes = double(process_resident_bytes()); bytes > 0)
     append(families, "process_resident_memory_bytes", "Resident memory size in bytes.",
            MetricType::Gauge, bytes);
   if (const double open = open_descriptors(); open > 0)

@@ -3,9 +3,13 @@
 
 #include <prometheus/metric_family.h>
 
+#include <cstdint>
 #include <vector>
 
 namespace vordb::io {
+
+// Returns 0 if unknown.
+uint64_t process_resident_bytes();
 
 // Returns the user and system CPU time of this process, summed over all threads.
 double process_cpu_seconds();

@@ -19,7 +19,7 @@ using prometheus::ClientMetric;
 using prometheus::MetricFamily;
 using prometheus::MetricType;
 
-constexpr const char* kProtocolNames[kProtocols] = {"http", "tcp"};
+constexpr const char* kProtocolNames[kProtocols] = {"http", "tcp", "redis"};
 constexpr const char* kStatusNames[kRequestStatuses] = {"ok", "not_found", "error"};
 
 // Covers the single-key operations if `single_key` is set, and all other operations otherwise.
@@ -29,7 +29,12 @@ MetricFamily request_counts(const char* name, const char* help, bool single_key,
   for (const OperationRow& row : kOperationTable) {
     if (row.is_key_op != single_key) continue;
     for (int protocol = 0; protocol < kProtocols; ++protocol) {
-      for (int status = 0; status < kRequestStatuses; ++status) {
+      // A Redis command counts as a read or a write, or as a ping if it uses no database.
+      const bool is_used =
+          Protocol(protocol) == Protocol::kRedis
+              ? (is_redis(row.operation) && row.is_key_op) || row.operation == Operation::kPing
+              : !is_redis(row.operation);
+      for (int status = 0; is_used && status < kRequestStatuses; ++status) {
         ClientMetric metric;
         metric.label = {{"operation", row.name},
                         {"protocol", kProtocolNames[protocol]},

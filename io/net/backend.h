@@ -2,8 +2,8 @@
 // loop thread of the node), and the layout of the ClientId that routes each reply back.
 //
 // A server sets request.client on every request it submits. The reply is passed to the server's
-// deliver() exactly once, on the same thread, possibly before submit() returns. The top bit of the
-// id identifies the protocol, and thus the server.
+// deliver() exactly once, on the same thread, possibly before submit() returns. The top two bits
+// of the id identify the protocol, and thus the server.
 #pragma once
 
 #include <string_view>
@@ -28,37 +28,33 @@ class Backend {
   virtual void on_schema_violation(std::string_view) {}
 };
 
-enum class Protocol : uint8_t { kHttp, kTcp };
-inline constexpr int kProtocols = 2;
+enum class Protocol : uint8_t { kHttp, kTcp, kRedis };
+inline constexpr int kProtocols = 3;
 
 // The fields of a ClientId: the protocol, the connection's slot in its server, the slot's reuse
 // count, and the request's sequence number on the connection.
 struct ClientIdParts {
   Protocol protocol = Protocol::kTcp;
-  uint32_t slot = 0;        // 20 bits
+  uint32_t slot = 0;        // 19 bits
   uint32_t generation = 0;  // 11 bits
   uint32_t sequence = 0;
 };
 
-inline constexpr uint32_t kMaxConnectionSlots = 1u << 20;
+inline constexpr uint32_t kMaxConnectionSlots = 1u << 19;
 inline constexpr uint32_t kGenerationMask = (1u << 11) - 1;
-inline constexpr ClientId kHttpBit = ClientId{1} << 63;
 
 constexpr ClientId to_client_id(const ClientIdParts& parts) {
-  return (parts.protocol == Protocol::kHttp ? kHttpBit : 0) | ClientId{parts.slot} << 43 |
+  return ClientId{uint8_t(parts.protocol)} << 62 | ClientId{parts.slot} << 43 |
          ClientId{parts.generation & kGenerationMask} << 32 | parts.sequence;
 }
 
 constexpr ClientIdParts parts_of(ClientId id) {
-  return {id & kHttpBit ? Protocol::kHttp : Protocol::kTcp,
-          uint32_t(id >> 43) & (kMaxConnectionSlots - 1), uint32_t(id >> 32) & kGenerationMask,
-          uint32_t(id)};
+  return {Protocol(id >> 62), uint32_t(id >> 43) & (kMaxConnectionSlots - 1),
+          uint32_t(id >> 32) & kGenerationMask, uint32_t(id)};
 }
 
 // Returns an id for the request's connection that is unique within the shard and never 0.
 constexpr uint64_t connection_of(ClientId id) { return (id >> 32) + 1; }
-
-constexpr bool is_http(ClientId id) { return (id & kHttpBit) != 0; }
 
 // The HTTP status of a failed request. Metrics also classify binary protocol errors by it.
 inline int http_status(const ClientError& error, Operation operation) {

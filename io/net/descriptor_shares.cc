@@ -28,7 +28,9 @@ uint64_t with_lingering(uint64_t connections) { return connections + (connection
 absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& request) {
   const uint64_t reserved = reserved_descriptors(request.shards);
   const uint64_t min_limit = reserved + kMinStoreFiles + with_lingering(kMinConnections);
-  const uint64_t clients = uint64_t{request.tcp_connections} + request.http_connections;
+  // The binary and Redis protocols divide one share in proportion to their requests.
+  const uint64_t tcp_wanted = uint64_t{request.tcp_connections} + request.redis_connections;
+  const uint64_t clients = tcp_wanted + request.http_connections;
   DescriptorShares shares;
   shares.limit = request.limit;
   shares.recommended_limit = reserved + kStoreFilesShare + with_lingering(kMaxPeers + clients);
@@ -44,16 +46,18 @@ absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& r
   const uint64_t peers = std::min(connections / 4, kMaxPeers);
   // Each protocol gets its requested number, up to half plus whatever the other leaves unused.
   const uint64_t half = (connections - peers) / 2;
-  const uint64_t tcp_guaranteed = std::min<uint64_t>(request.tcp_connections, half);
+  const uint64_t tcp_guaranteed = std::min(tcp_wanted, half);
   const uint64_t http =
       std::min<uint64_t>(request.http_connections, connections - peers - tcp_guaranteed);
-  const uint64_t tcp = std::min<uint64_t>(request.tcp_connections, connections - peers - http);
+  const uint64_t tcp = std::min(tcp_wanted, connections - peers - http);
   const uint64_t surplus = request.limit - std::min(request.limit, shares.recommended_limit);
   shares.store_files = uint32_t(std::min(store + surplus, kMaxStoreFiles));
   shares.peer_connections = uint32_t(peers);
-  shares.tcp_connections = uint32_t(tcp);
+  shares.redis_connections =
+      uint32_t(tcp * request.redis_connections / std::max<uint64_t>(tcp_wanted, 1));
+  shares.tcp_connections = uint32_t(tcp) - shares.redis_connections;
   shares.http_connections = uint32_t(http);
-  shares.is_reduced = (tcp < request.tcp_connections || http < request.http_connections);
+  shares.is_reduced = (tcp < tcp_wanted || http < request.http_connections);
   return shares;
 }
 

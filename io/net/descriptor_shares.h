@@ -14,6 +14,7 @@ struct DescriptorRequest {
   uint16_t shards = 1;
   uint32_t tcp_connections = 0;
   uint32_t http_connections = 0;
+  uint32_t redis_connections = 0;
 };
 
 struct DescriptorShares {
@@ -21,6 +22,7 @@ struct DescriptorShares {
   uint32_t peer_connections = 0;  // inbound only; outbound connections use a fixed reserve
   uint32_t tcp_connections = 0;
   uint32_t http_connections = 0;
+  uint32_t redis_connections = 0;
   uint64_t recommended_limit = 0;  // the lowest limit at which no share is reduced
   uint64_t limit = 0;              // as in the request
   bool is_reduced = false;         // a client protocol got fewer connections than requested

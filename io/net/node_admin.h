@@ -33,6 +33,7 @@ struct NodeStatus {
   std::string node_id;
   uint32_t num_vnodes = 0;
   uint64_t ring_version = 0;
+  uint16_t redis_port = 0;                       // 0: the Redis listener is disabled
   std::vector<std::string> missing_protections;  // only on a non-loopback address
 };
 

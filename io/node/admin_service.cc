@@ -144,6 +144,7 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
 NodeStatus AdminService::membership_status(const Configuration& configuration) const {
   NodeStatus status;
   status.node_id = options_.node_id;
+  status.redis_port = process_.redis_port;
   status.missing_protections = process_.missing_protections;
   status.ring_version = configuration.epoch;
   const Member* own = local_member(configuration);
@@ -256,8 +257,9 @@ pb::NodeReport AdminService::report_of(const std::vector<ShardSample>& samples) 
   const auto percent = [&](Protocol protocol, uint32_t limit) {
     return uint32_t(100 * metrics.connections(protocol).open / std::max(limit, 1u));
   };
-  report.set_connections_percent(std::max(percent(Protocol::kTcp, limits.tcp_connections),
-                                          percent(Protocol::kHttp, limits.http_connections)));
+  report.set_connections_percent(std::max({percent(Protocol::kTcp, limits.tcp_connections),
+                                           percent(Protocol::kRedis, limits.redis_connections),
+                                           percent(Protocol::kHttp, limits.http_connections)}));
   if (metrics.last_unavailable_us() != 0)
     report.set_ms_since_unavailable((now_us - metrics.last_unavailable_us()) / 1000);
 
@@ -329,7 +331,7 @@ void AdminService::members(AdminCallback<MembersInfo> done) {
     MembersInfo all;
     all.plaintext_peer_connections = peers_.shared().counters.plaintext_connections;
     for (const ShardSample& sample : samples) {
-      for (const Protocol protocol : {Protocol::kHttp, Protocol::kTcp})
+      for (const Protocol protocol : {Protocol::kHttp, Protocol::kTcp, Protocol::kRedis})
         all.plaintext_client_connections += sample.metrics.connections(protocol).plaintext_open;
     }
     for (const Member& member : configuration.members) {

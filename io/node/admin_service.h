@@ -29,12 +29,16 @@ struct ProcessInfo {
   std::string version;
   std::vector<std::string> missing_protections;  // see NodeStatus
   DescriptorShares descriptors;
+  uint16_t redis_port = 0;  // 0: none
 };
 
 class AdminService final : public NodeAdmin {
  public:
   AdminService(NodeOptions options, ProcessInfo process, PeerLinkPool& peers)
       : options_(std::move(options)), process_(std::move(process)), peers_(peers) {}
+
+  // Call before the shards' threads start.
+  void set_redis_port(uint16_t port) { process_.redis_port = port; }
 
   // Must be called before any request. The arguments must outlive all requests. `recordings` is
   // null without a flight recorder.
@@ -101,7 +105,7 @@ class AdminService final : public NodeAdmin {
   HandoffInfo handoff_of(const Configuration& configuration) const;
 
   NodeOptions options_;
-  const ProcessInfo process_;
+  ProcessInfo process_;
   const uint64_t start_us_ = steady_us();
   PeerLinkPool& peers_;
   std::vector<ShardLoop*> shards_;

@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <latch>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include "io/metrics/logging.h"
@@ -34,7 +35,8 @@ PeerOptions peer_options(const RuntimeOptions& options) {
 }
 
 ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index,
-                                RecorderDirectory* recordings) {
+                                RecorderDirectory* recordings,
+                                std::shared_ptr<RedisNodeState> redis_node) {
   const uint16_t shards = options.node.shards;
   ShardLoop::Options loop{index, options.node, {}, {}, {}};
   loop.recorder = {.directory = recordings,
@@ -48,6 +50,11 @@ ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index,
   loop.frames.max_frame_bytes = options.max_frame_bytes;
   loop.frames.idle_timeout_ms = options.idle_timeout_ms;
   loop.frames.max_held_bytes = options.max_held_bytes / shards;
+  loop.redis = {.max_connections = per_shard(options.descriptors.redis_connections, shards),
+                .max_request_bytes = options.max_frame_bytes,
+                .idle_timeout_ms = options.idle_timeout_ms,
+                .max_held_bytes = options.max_held_bytes / shards};
+  loop.redis_node = std::move(redis_node);
   loop.http.max_connections = per_shard(options.descriptors.http_connections, shards);
   loop.http.idle_timeout_ms = options.idle_timeout_ms;
   loop.http.metrics_enabled = options.metrics_enabled;
@@ -77,9 +84,7 @@ struct Runtime::Impl {
   // the store.
   ~Impl() {
     for (const auto& shard : shards) shard->join();
-    http_listener.reset();
-    frame_listener.reset();
-    peer_listener.reset();
+    listeners.clear();
     peers.stop();
     admin_service.detach();
     shards.clear();
@@ -89,6 +94,9 @@ struct Runtime::Impl {
   absl::Status open_store();
   void open_recorder_directory();
   void make_shards();
+  // Passes the port's connections to the servers of `protocol`, or else to the peer receivers.
+  absl::Status listen_on(uint16_t port, std::optional<Protocol> protocol);
+  absl::Status listen_for_redis();
   absl::Status listen();
 
   RuntimeOptions options;
@@ -98,12 +106,12 @@ struct Runtime::Impl {
   SecurityFileLoader files;
   PeerLinkPool peers;
   AdminService admin_service;
+  std::shared_ptr<RedisNodeState> redis_node =
+      std::make_shared<RedisNodeState>(options.version, options.node.node_id, logger);
   std::unique_ptr<RecorderDirectory> recordings;  // null if the recorder is off or failed to start
   std::unique_ptr<RocksStore> store;
   std::vector<std::unique_ptr<ShardLoop>> shards;
-  std::unique_ptr<Listener> http_listener;
-  std::unique_ptr<Listener> frame_listener;
-  std::unique_ptr<Listener> peer_listener;
+  std::vector<std::unique_ptr<Listener>> listeners;
 };
 
 void Runtime::Impl::use_cluster_secrets() {
@@ -162,9 +170,9 @@ void Runtime::Impl::make_shards() {
   std::vector<ShardLoop*> loops;
   std::vector<boost::asio::io_context*> contexts;
   for (uint16_t index = 0; index < options.node.shards; ++index) {
-    shards.push_back(std::make_unique<ShardLoop>(loop_options(options, index, recordings.get()),
-                                                 *store, admin_service, peers, peer_shared, routes,
-                                                 logger, audit));
+    shards.push_back(std::make_unique<ShardLoop>(
+        loop_options(options, index, recordings.get(), redis_node), *store, admin_service, peers,
+        peer_shared, routes, logger, audit));
     shards.back()->set_secrets(files.secrets());
     loops.push_back(shards.back().get());
     contexts.push_back(&shards.back()->loop());
@@ -174,25 +182,43 @@ void Runtime::Impl::make_shards() {
   peers.attach(std::move(contexts));
 }
 
-absl::Status Runtime::Impl::listen() {
-  using Socket = boost::asio::ip::tcp::socket;
-  std::vector<Listener::Target> http_targets, frame_targets, peer_targets;
+absl::Status Runtime::Impl::listen_on(uint16_t port, std::optional<Protocol> protocol) {
+  std::vector<Listener::Target> targets;
   for (const auto& shard : shards) {
-    ShardLoop* const loop = shard.get();
-    http_targets.push_back(
-        {&loop->loop(), [loop](Socket socket) { loop->http_server().adopt(std::move(socket)); }});
-    frame_targets.push_back(
-        {&loop->loop(), [loop](Socket socket) { loop->frame_server().adopt(std::move(socket)); }});
-    peer_targets.push_back(
-        {&loop->loop(), [loop](Socket socket) { loop->peers().adopt(std::move(socket)); }});
+    const auto adopt = [loop = shard.get(), protocol](boost::asio::ip::tcp::socket socket) {
+      protocol ? loop->server(*protocol).adopt(std::move(socket))
+               : loop->peers().adopt(std::move(socket));
+    };
+    targets.push_back({&shard->loop(), adopt});
   }
-  boost::asio::io_context& first = shards.front()->loop();
-  http_listener = std::make_unique<Listener>(first, std::move(http_targets));
-  frame_listener = std::make_unique<Listener>(first, std::move(frame_targets));
-  peer_listener = std::make_unique<Listener>(first, std::move(peer_targets));
-  absl::Status status = http_listener->listen(options.host, options.http_port);
-  if (status.ok()) status = frame_listener->listen(options.host, options.tcp_port);
-  if (status.ok()) status = peer_listener->listen(options.host, options.cluster_port);
+  auto listener = std::make_unique<Listener>(shards.front()->loop(), std::move(targets));
+  const absl::Status status = listener->listen(options.host, port);
+  if (status.ok()) listeners.push_back(std::move(listener));
+  return status;
+}
+
+absl::Status Runtime::Impl::listen_for_redis() {
+  const std::vector<uint16_t>& ports = options.redis_ports;
+  for (const uint16_t port : ports) {
+    const absl::Status status = listen_on(port, Protocol::kRedis);
+    if (status.ok()) {
+      redis_node->set_port(port);
+      admin_service.set_redis_port(port);
+    }
+    if (status.ok() || ports.size() == 1) return status;
+  }
+  if (!ports.empty()) {
+    logger->warn("the Redis listener is disabled: ports {} to {} are all in use; set redis_port",
+                 ports.front(), ports.back());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Runtime::Impl::listen() {
+  absl::Status status = listen_on(options.http_port, Protocol::kHttp);
+  if (status.ok()) status = listen_on(options.tcp_port, Protocol::kTcp);
+  if (status.ok()) status = listen_on(options.cluster_port, std::nullopt);
+  if (status.ok()) status = listen_for_redis();
   return status;
 }
 
@@ -216,6 +242,8 @@ absl::Status Runtime::start() {
   for (const auto& shard : impl_->shards) shard->run();
   return absl::OkStatus();
 }
+
+uint16_t Runtime::redis_port() const { return impl_->redis_node->port(); }
 
 void Runtime::reload_secrets() {
   if (!impl_->files.reload()) return;
@@ -243,9 +271,7 @@ bool Runtime::drain(uint64_t timeout_ms) {
   const auto progress = std::make_shared<Progress>();
   progress->remaining = impl_->shards.size();
   impl_->shards.front()->post([this] {
-    impl_->http_listener->stop();
-    impl_->frame_listener->stop();
-    impl_->peer_listener->stop();
+    for (const auto& listener : impl_->listeners) listener->stop();
   });
   for (const auto& shard : impl_->shards) {
     shard->drain([progress] {

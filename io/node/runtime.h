@@ -29,6 +29,8 @@ struct RuntimeOptions {
   uint16_t http_port = 4001;
   uint16_t tcp_port = 5001;
   uint16_t cluster_port = 7001;
+  // The Redis listener uses the first free one. With several, startup continues if none is free.
+  std::vector<uint16_t> redis_ports;
 
   std::string store_path;
   uint64_t write_buffer_mb = 4;  // per column family
@@ -42,7 +44,7 @@ struct RuntimeOptions {
   std::string recorder_dir;
 
   DescriptorShares descriptors;            // total for all shards
-  uint64_t max_held_bytes = 256ull << 20;  // buffered by the binary protocol on all shards
+  uint64_t max_held_bytes = 256ull << 20;  // on all shards; for binary and for Redis clients
   uint32_t max_frame_bytes = 16u << 20;
   uint64_t idle_timeout_ms = 60000;
   bool metrics_enabled = true;
@@ -65,6 +67,9 @@ class Runtime {
   // error describes the file, disk or port that failed; after an error, the object can only be
   // destroyed.
   absl::Status start();
+
+  // The port of the Redis listener, or 0 if there is none. Valid after start().
+  uint16_t redis_port() const;
 
   // Reloads the secrets and the certificate, and closes connections that were authenticated with a
   // revoked secret. An invalid file is logged, and its previous content stays in use. Blocks until

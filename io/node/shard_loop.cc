@@ -1,5 +1,6 @@
 #include "io/node/shard_loop.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace vordb::io {
@@ -37,9 +38,10 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
   if (options_.recorder.directory != nullptr)
     recorder_ =
         std::make_unique<FlightRecorder>(options_.recorder, shard_, env_, std::move(logger));
-  frame_server_ = std::make_unique<FrameServer>(loop_, *this, options_.frames, metrics_, access_);
-  http_server_ =
-      std::make_unique<HttpServer>(loop_, *this, admin, options_.http, metrics_, access_);
+  servers_ = {std::make_unique<HttpServer>(loop_, *this, admin, options_.http, metrics_, access_),
+              std::make_unique<FrameServer>(loop_, *this, options_.frames, metrics_, access_),
+              std::make_unique<RedisServer>(loop_, *this, options_.redis, metrics_, access_,
+                                            options_.redis_node)};
   receiver_ = std::make_unique<PeerReceiver>(
       loop_, peer_shared_,
       PeerReceiver::Routes{
@@ -131,8 +133,7 @@ void ShardLoop::set_secrets(const NodeSecrets& secrets) {
 }
 
 void ShardLoop::close_revoked_clients() {
-  frame_server_->finish_revoked_connections();
-  http_server_->finish_revoked_connections();
+  for (const auto& each : servers_) each->finish_revoked_connections();
 }
 
 void ShardLoop::change_cluster(const ClusterChange& change) {
@@ -161,8 +162,7 @@ void ShardLoop::post_disk_events(std::vector<DiskEvent> events) {
 void ShardLoop::drain(std::function<void()> on_drained) {
   boost::asio::post(loop_, [this, on_drained = std::move(on_drained)]() mutable {
     on_drained_ = std::move(on_drained);
-    frame_server_->stop();
-    http_server_->stop();
+    for (const auto& each : servers_) each->stop();
     open_turn();
   });
 }
@@ -177,11 +177,7 @@ void ShardLoop::submit(ClientRequest&& request) {
 
 void ShardLoop::on_reply(ClientId client, ClientReply&& reply) {
   // The reply is dropped if the client has disconnected.
-  if (is_http(client)) {
-    http_server_->deliver(client, std::move(reply));
-  } else {
-    frame_server_->deliver(client, std::move(reply));
-  }
+  server(parts_of(client).protocol).deliver(client, std::move(reply));
 }
 
 void ShardLoop::open_turn() {
@@ -214,8 +210,9 @@ void ShardLoop::schedule_tick() {
 }
 
 bool ShardLoop::is_drained() const {
-  return shard_.is_idle() && frame_server_->connection_count() == 0 &&
-         http_server_->connection_count() == 0;
+  return shard_.is_idle() && std::all_of(servers_.begin(), servers_.end(), [](const auto& each) {
+           return each->connection_count() == 0;
+         });
 }
 
 }  // namespace vordb::io

@@ -5,6 +5,7 @@
 // All events from one loop iteration thus share a turn and a commit, without any batching delay.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -24,6 +25,7 @@
 #include "io/peer/peer_link_pool.h"
 #include "io/peer/peer_receiver.h"
 #include "io/recorder/flight_recorder.h"
+#include "io/redis/redis_server.h"
 #include "io/rocks/rocks_disk.h"
 #include "io/tcp/frame_server.h"
 
@@ -38,6 +40,8 @@ class ShardLoop final : public Backend {
     HttpServerOptions http;
     TlsAcceptorOptions tls;
     FlightRecorder::Options recorder;  // without a directory, nothing is recorded
+    RedisServerOptions redis = {};
+    std::shared_ptr<RedisNodeState> redis_node = {};
   };
   // Callbacks from this shard to the rest of the node.
   struct Routes {
@@ -80,8 +84,7 @@ class ShardLoop final : public Backend {
   void on_schema_violation(std::string_view constraint) override {
     telemetry_.record_violation(constraint);
   }
-  FrameServer& frame_server() { return *frame_server_; }
-  HttpServer& http_server() { return *http_server_; }
+  ProtocolServer& server(Protocol protocol) { return *servers_[size_t(protocol)]; }
   PeerReceiver& peers() { return *receiver_; }
   // Also closes the connections that were authenticated with a secret that is now revoked.
   void set_secrets(const NodeSecrets& secrets);
@@ -130,8 +133,7 @@ class ShardLoop final : public Backend {
   std::unique_ptr<FlightRecorder> recorder_;
   ClientAccess access_;
   std::optional<CertificateInfo> certificate_;
-  std::unique_ptr<FrameServer> frame_server_;
-  std::unique_ptr<HttpServer> http_server_;
+  std::array<std::unique_ptr<ProtocolServer>, kProtocols> servers_;  // by Protocol
   std::unique_ptr<PeerReceiver> receiver_;
   std::vector<std::vector<ReceivedMessage>> peer_outboxes_;  // by shard
   std::atomic<uint64_t> peer_messages_waiting_{0};           // posted by other shards

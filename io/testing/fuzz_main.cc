@@ -1,7 +1,7 @@
 // vordb-fuzz: a libFuzzer target that acts as an unauthenticated client on one of a node's ports.
 // `make nightly STEP=fuzz` runs it.
 //
-//   vordb-fuzz --http|--frames|--peer CORPUS [libFuzzer flags]
+//   vordb-fuzz --http|--frames|--redis|--peer CORPUS [libFuzzer flags]
 //
 // Each input is sent through a socket to the real server. Its first byte selects the node's
 // configuration, and its second is the offset at which the rest is split into two writes. In
@@ -18,6 +18,7 @@
 #include "io/net/certificate.h"
 #include "io/peer/peer_frames.h"
 #include "io/peer/peer_receiver.h"
+#include "io/redis/redis_server.h"
 #include "io/testing/frame_fixture.h"
 #include "io/testing/http_fixture.h"
 #include "proto/peer.pb.h"
@@ -80,8 +81,8 @@ struct ClientPorts {
   ClientPorts() {
     access.authenticator.set_admin_secrets({new_secret()});
     backend.deliver = [this](ClientId client, ClientReply reply) {
-      return is_http(client) ? http.deliver(client, std::move(reply))
-                             : frames.deliver(client, std::move(reply));
+      ProtocolServer* const servers[] = {&http, &frames, &redis};
+      return servers[size_t(parts_of(client).protocol)]->deliver(client, std::move(reply));
     };
   }
 
@@ -94,6 +95,7 @@ struct ClientPorts {
     node.last_change.request = 1;
     if (port_name == "--http") send_input(http, parts);
     if (port_name == "--frames") send_input(frames, parts);
+    if (port_name == "--redis") send_input(redis, parts);
     VORDB_ASSERT(node.last_change.request == 1,
                  "an unauthenticated client must not run admin commands");
     for (const ClientRequest& request : std::exchange(backend.requests, {})) {
@@ -114,6 +116,8 @@ struct ClientPorts {
   ShardMetrics metrics;
   HttpServer http{loop, backend, node, {}, metrics, access};
   FrameServer frames{loop, backend, {}, metrics, access};
+  RedisServer redis{loop,    backend, {},
+                    metrics, access,  std::make_shared<RedisNodeState>("0", "n", kSilentLog)};
 };
 
 struct PeerPort {
@@ -167,6 +171,10 @@ std::vector<std::pair<std::string, std::string>> seeds() {
   const size_t header = empty_batch().size();
   return {
       {"", client_hello()},
+      {"*3\r\n$5\r\nHELLO\r\n$1\r\n3\r\n$1\r\nx\r\nAUTH admin 'gu\\'ess'\r\n",
+       "SET \"\\x41\" v NX\n"},
+      {"MULTI\nMGET a b\nSCAN 0 MATCH [a-z]*\nSUNION a b\nEXEC\n",
+       "CLIENT LIST\nCOMMAND DOCS get\n"},
       {single_batch(0, hello).substr(header), single_batch(0, message).substr(header)},
       {testing::put_frame(1, "k", "v"), testing::frame(login.SerializeAsString())},
       {request("GET", "/set/a%2Fb?limit=1", "", "Authorization: Basic YWRtaW46Z3Vlc3M=\r\n"),
@@ -182,8 +190,10 @@ std::vector<std::pair<std::string, std::string>> seeds() {
 // NOLINTNEXTLINE(readability-*): libFuzzer declares it
 extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
   port_name = *argc >= 3 ? (*argv)[1] : "";
-  if (port_name != "--http" && port_name != "--frames" && port_name != "--peer") {
-    std::fputs("usage: vordb-fuzz --http|--frames|--peer CORPUS|INPUT [libFuzzer flags]\n", stderr);
+  if (port_name != "--http" && port_name != "--frames" && port_name != "--redis" &&
+      port_name != "--peer") {
+    std::fputs("usage: vordb-fuzz --http|--frames|--redis|--peer CORPUS|INPUT [libFuzzer flags]\n",
+               stderr);
     std::exit(2);
   }
   int number = 0;

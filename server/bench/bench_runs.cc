@@ -51,7 +51,7 @@ absl::Status run_load_once(const BenchOptions& options, const BenchReporter& rep
 
 // Compares the three data types: registers, sets of 100 elements and counters.
 absl::Status run_crdt(const BenchOptions& options, const BenchReporter& report) {
-  for (const BucketTypeRow& row : kBucketTypes) {
+  for (const BucketTypeRow& row : kNativeBucketTypes) {
     BenchOptions typed = options;
     typed.spec.type = row.type;
     typed.spec.elements = 100;

@@ -83,7 +83,7 @@ class Soak {
         model_(options.spec.seed) {}
 
   absl::Status run() {
-    for (const BucketTypeRow& row : kBucketTypes) {
+    for (const BucketTypeRow& row : kNativeBucketTypes) {
       const size_t writes = row.type == BucketType::kOrswot ? SoakModel::kSetSize : 1;
       for (uint64_t number = 0; number < key_count(row.type); ++number)
         preload_.insert(preload_.end(), writes, {row.type, number});
@@ -175,7 +175,8 @@ class Soak {
     while (!stop.stop_requested()) {
       std::vector<Step> steps(kSoakDepth);
       for (Step& step : steps) {
-        const BucketType type = kBucketTypes[random.next() % std::size(kBucketTypes)].type;
+        const BucketType type =
+            kNativeBucketTypes[random.next() % std::size(kNativeBucketTypes)].type;
         step = {{type, random.zipfian(key_count(type))}, random.next() % 2 == 0};
       }
       // Back off from a node that is down or serves nothing.
@@ -259,7 +260,7 @@ class Soak {
   absl::Status check_data() {
     if (absl::Status status = await_replication(cluster_.nodes()); !status.ok()) return status;
     std::vector<SoakConnection> replicas(cluster_.nodes().begin(), cluster_.nodes().end());
-    for (const BucketTypeRow& row : kBucketTypes) {
+    for (const BucketTypeRow& row : kNativeBucketTypes) {
       for (uint64_t first = 0; first < key_count(row.type); first += 64) {
         std::vector<pb::Request> reads;
         for (uint64_t number = first; number < std::min(first + 64, key_count(row.type)); ++number)

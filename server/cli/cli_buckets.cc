@@ -85,7 +85,7 @@ void declare_create(CLI::App& bucket, Cli& cli) {
   command
       ->add_option_function<std::string>(
           "--type", [config](const std::string& v) { config->set_type(v); },
-          "Set the data type: lww (default), orswot or pn_counter")
+          "Set the data type: lww (default), orswot, pn_counter or redis")
       ->check(CLI::IsMember(bucket_type_names()));
   command
       ->add_option_function<int64_t>(

@@ -27,9 +27,8 @@ const Setting kTable[] = {
     {.name = "host",
      .group = "Identity",
      .member = &S::host,
-     .description =
-         "Host name or IP address that all three ports listen on; `0.0.0.0` or `::` means "
-         "all interfaces."},
+     .description = "Host name or IP address that all ports listen on; `0.0.0.0` or `::` means "
+                    "all interfaces."},
     {.name = "advertise",
      .group = "Identity",
      .member = &S::advertise,
@@ -56,6 +55,14 @@ const Setting kTable[] = {
      .max = 65535,
      .default_text = "tcp_port + 2000",
      .description = "Port for connections from other nodes."},
+    {.name = "redis_port",
+     .group = "Identity",
+     .member = &S::redis_port,
+     .min = 0,
+     .max = 65535,
+     .is_number_or_auto = true,
+     .description = "Port for the Redis protocol; 0 disables it. `auto` takes the first free port "
+                    "from 6379 to 6399, if there is one."},
     {.name = "data_dir",
      .group = "Identity",
      .member = &S::data_dir,
@@ -271,22 +278,24 @@ const Setting kTable[] = {
      .member = &S::tcp_max_connections,
      .min = 1,
      .max = 1000000,
-     .description =
-         "Maximum number of binary protocol connections; further ones are rejected with an "
-         "error. The HTTP limit is this value or 4096, whichever is larger."},
+     .description = "Maximum number of binary protocol connections, and also of Redis connections; "
+                    "further ones are rejected with an "
+                    "error. The HTTP limit is this value or 4096, whichever is larger."},
     {.name = "tcp_max_message_size_mb",
      .group = "Limits",
      .member = &S::tcp_max_message_size_mb,
      .min = 1,
      .max = 64,
-     .description = "Maximum size of a binary protocol frame, and of the data in an HTTP response "
+     .description = "Maximum size of a binary protocol frame or a Redis command, and of the data "
+                    "in an HTTP response "
                     "before JSON encoding, in MiB."},
     {.name = "idle_timeout_ms",
      .group = "Limits",
      .member = &S::idle_timeout_ms,
      .min = 100,
      .max = kDayMs,
-     .description = "Time after which an idle client connection is closed, in ms."},
+     .description = "Time after which an idle client connection is closed, in ms. A Redis "
+                    "connection stays open unless it still has to log in."},
 
     {.name = "cluster_secret_file",
      .group = "Security",
@@ -415,6 +424,8 @@ std::optional<std::string> closest_setting(std::string_view name) {
 std::string range_text(const Setting& setting) {
   if (setting.is_number())
     return absl::StrCat("an integer from ", setting.min, " to ", setting.max);
+  if (setting.is_number_or_auto)
+    return absl::StrCat("auto or an integer from ", setting.min, " to ", setting.max);
   if (setting.is_flag()) return "true or false";
   if (setting.is_list()) return "a list of strings";
   if (setting.choices)
@@ -437,6 +448,10 @@ std::optional<std::string> assign(Settings& settings, const Setting& setting,
   } else if (const auto* member =
                  std::get_if<std::vector<std::string> Settings::*>(&setting.member)) {
     settings.*(*member) = split(text, ',');
+  } else if (setting.is_number_or_auto && text != "auto") {
+    const std::optional<uint64_t> number = parse_number(text);
+    if (!number || *number < setting.min || *number > setting.max) return must_be;
+    settings.*std::get<std::string Settings::*>(setting.member) = std::to_string(*number);
   } else {
     if (!is_choice(setting, text)) return must_be;
     settings.*std::get<std::string Settings::*>(setting.member) = std::string(text);

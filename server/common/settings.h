@@ -21,6 +21,7 @@ struct Settings {
   uint64_t http_port = 4001;
   uint64_t tcp_port = 5001;
   uint64_t cluster_port = 0;
+  std::string redis_port = "0";  // a number or "auto"
   std::string data_dir = "data/{node_id}";
   std::string zone;
   std::vector<std::string> seed_nodes;
@@ -83,6 +84,7 @@ struct Setting {
   Member member;
   uint64_t min = 0;  // inclusive range; numbers only
   uint64_t max = 0;
+  bool is_number_or_auto = false;      // a string that holds "auto" or a number in that range
   const char* choices = nullptr;       // allowed strings, separated by |; null: any
   const char* default_text = nullptr;  // describes a default that is computed at startup
   const char* description = "";

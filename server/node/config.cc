@@ -20,6 +20,7 @@
 
 #include "core/base/host_port.h"
 #include "core/cluster/membership/bootstrap.h"
+#include "core/redis/commands/command_table.h"
 #include "io/access/secret_file.h"
 #include "server/common/read_bytes.h"
 #include "server/common/version.h"
@@ -71,7 +72,8 @@ std::string file_position(const std::string& file, const toml::source_region& re
 
 // Converts a TOML value to the text that assign() parses. Returns nullopt if it has the wrong type.
 std::optional<std::string> setting_text(const toml::node& node, const Setting& setting) {
-  if (setting.is_number() && node.is_integer()) return std::to_string(node.ref<int64_t>());
+  if ((setting.is_number() || setting.is_number_or_auto) && node.is_integer())
+    return std::to_string(node.ref<int64_t>());
   if (setting.is_flag() && node.is_boolean()) return node.ref<bool>() ? "true" : "false";
   if (setting.is_list() && node.is_array()) {
     std::vector<std::string> items;
@@ -202,6 +204,7 @@ struct Flags {
   bool version = false;
   bool print_config = false;
   bool print_config_docs = false;
+  bool print_redis_docs = false;
   std::map<std::string, std::string> values;  // setting -> text
 };
 
@@ -232,6 +235,8 @@ void read_flags(Config& config, CLI::App& app, Flags& flags,
                "Print the effective settings and their origins as TOML, and exit.");
   app.add_flag("--print-config-docs", flags.print_config_docs,
                "Print the settings reference as Markdown and exit.");
+  app.add_flag("--print-redis-docs", flags.print_redis_docs,
+               "Print the reference of the Redis commands as Markdown and exit.");
   app.add_flag("--fresh-start,--fresh_start", config.fresh_start,
                "Delete all data in data_dir before starting. Pass it for a single start only.");
   app.add_flag("--accept-log-loss", config.accept_log_loss,
@@ -376,6 +381,10 @@ void check_combinations(Config& config) {
   if (s.http_port == s.tcp_port || s.http_port == s.cluster_port)
     add_error("http_port", "must differ from tcp_port and cluster_port");
   if (s.tcp_port == s.cluster_port) add_error("cluster_port", "must differ from tcp_port");
+  for (const uint64_t port : {s.http_port, s.tcp_port, s.cluster_port}) {
+    if (s.redis_port == std::to_string(port))
+      add_error("redis_port", "must differ from http_port, tcp_port and cluster_port");
+  }
   if (s.default_write_quorum > s.replication_n)
     add_error("default_write_quorum", "must be at most replication_n");
   if (s.default_read_quorum > s.replication_n)
@@ -444,7 +453,8 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
 
   if (flags.version) config.text = fmt::format("vordb {}\n", version());
   if (flags.print_config_docs) config.text = config_docs();
-  if (flags.version || flags.print_config_docs) {
+  if (flags.print_redis_docs) config.text = redis::command_reference();
+  if (flags.version || flags.print_config_docs || flags.print_redis_docs) {
     config.errors.clear();
   } else if (flags.print_config) {
     config.text = print_config(config);

@@ -97,6 +97,7 @@ TEST_CASE("every setting can be set by flag, environment variable and file") {
         std::get<uint64_t Settings::*>(setting.member) == &Settings::replication_n)
       text = "5";
     if (setting.member == Setting::Member(&Settings::recorder_mb)) text = "4096";
+    if (setting.is_number_or_auto) text = "auto";
     if (setting.is_flag())
       text = setting.member == Setting::Member(&Settings::insecure) ? "true" : "false";
     if (setting.is_list()) {
@@ -317,6 +318,11 @@ TEST_CASE("docs/reference/configuration.md contains the generated settings table
   CHECK_MESSAGE(boost::algorithm::contains(docs, config_docs()),
                 "replace the tables in docs/reference/configuration.md with the output of `vordb "
                 "--print-config-docs`");
+}
+
+TEST_CASE("docs/reference/redis-commands.md is the output of --print-redis-docs") {
+  CHECK(load({"--print-redis-docs"}).text ==
+        io::read_file(std::string(VORDB_SOURCE_DIR) + "/docs/reference/redis-commands.md"));
 }
 
 }  // namespace

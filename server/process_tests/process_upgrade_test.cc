@@ -14,7 +14,7 @@ namespace {
 constexpr int kConvergenceTimeoutMs = 30000;
 const char* const kFeaturesDisabled = R"("features":["calls","short-replicas"]})";
 const char* const kFeaturesEnabled =
-    R"("features":["calls","expires-at","short-replicas","sized-reads","users"]})";
+    R"("features":["calls","expires-at","redis","short-replicas","sized-reads","users"]})";
 
 // Processes started during the lifetime of this object emulate the old version.
 class ScopedOldVersion {
@@ -69,9 +69,10 @@ TEST_CASE("a rolling upgrade of three nodes under load loses no acknowledged wri
   // A downgrade is rejected, and the node logs the reason.
   cluster.node(3).signal(SIGTERM);
   CHECK(cluster.node(3).wait() == 0);
-  CHECK(has_substring(failed_start_log(cluster.node(3)),
-                      "the cluster has enabled expires-at, sized-reads, users, which this node's "
-                      "version does not support"));
+  CHECK(has_substring(
+      failed_start_log(cluster.node(3)),
+      "the cluster has enabled expires-at, redis, sized-reads, users, which this node's "
+      "version does not support"));
   cluster.start(3);
   cluster.wait_until_stable({1, 2, 3});
 }
@@ -88,7 +89,7 @@ TEST_CASE("a node of the old version cannot join an upgraded cluster and reports
       "POST", "/admin/join", R"({"seed_node":")" + cluster.node(1).cluster_address() + R"("})",
       40000);
   CHECK(response.status == 409);
-  CHECK_MESSAGE(has_substring(response.body, "has enabled expires-at, sized-reads, users"),
+  CHECK_MESSAGE(has_substring(response.body, "has enabled expires-at, redis, sized-reads, users"),
                 response.body);
 }
 

@@ -68,6 +68,9 @@ const char* to_string(Property property) {
                                                          "load_shedding",
                                                          "log_bounded",
                                                          "cpu_cost_bounded",
+                                                         "redis_no_lost_writes",
+                                                         "redis_sequential",
+                                                         "redis_summaries",
                                                          "timeline_expectations",
                                                          "timeline_steps_run",
                                                          "canary"};

@@ -76,6 +76,9 @@ enum class Property : uint8_t {
   kLoadShedding,             // I8
   kLogBounded,               // I8
   kCpuCostBounded,           // I8
+  kRedisNoLostWrites,        // I1 I3
+  kRedisSequential,          // I4
+  kRedisSummaries,
   kTimelineExpectations,
   kTimelineStepsRun,
   kCanary,

@@ -139,6 +139,13 @@ const char* description_of(Property property) {
              "intervals of writes.";
     case Property::kCpuCostBounded:
       return "After recovery, a write costs at most twice the CPU time that it did before.";
+    case Property::kRedisNoLostWrites:
+      return "A Redis key that receives only increments or only additions reflects every "
+             "acknowledged one.";
+    case Property::kRedisSequential:
+      return "With W+R > N, the only client of a Redis key gets the replies of a single server.";
+    case Property::kRedisSummaries:
+      return "The stored summary and due time of a Redis key agree with its entries.";
     case Property::kTimelineExpectations:
       return "Each request of the scenario's timeline returns the result that its step expects.";
     case Property::kTimelineStepsRun:

@@ -174,7 +174,7 @@ class AbstractCluster {
                                    : Operation::kSetAdd;
         call.elements = {uint32_t(chooser_.below(kElements))};
         break;
-      case BucketType::kPnCounter:
+      default:
         call.operation = reads        ? Operation::kCounterValue
                          : kind >= 97 ? Operation::kDelete
                          : removes    ? Operation::kCounterDecrement

@@ -63,7 +63,7 @@ void add(Mixer& mixer, const KeyAck& m) {
 
 void add(Mixer& mixer, const BucketChange& m) {
   mixer.add(m.op);
-  mixer.add(m.is_create);
+  mixer.add(uint64_t(m.kind));
   mixer.add(m.config.name);
 }
 

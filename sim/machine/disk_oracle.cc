@@ -5,6 +5,8 @@
 
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
+#include "core/redis/data/key_view.h"
+#include "core/redis/testing/local_key.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 #include "core/vnode/state/stored_vnode.h"
@@ -34,6 +36,7 @@ bool parse_prefix(std::string_view key, PlacementId* id, vnode::Table* table) {
 void DiskOracle::inspect(uint32_t node, const SimDiskImage& disk) {
   check_states(node, disk);
   check_entries(node, disk);
+  check_redis_keys(node, disk);
 }
 
 void DiskOracle::reset_node(uint32_t node) {
@@ -100,8 +103,50 @@ void DiskOracle::check_entries(uint32_t node, const SimDiskImage& disk) {
                                     "corrupt entry in " + label_of(node, id));
         continue;
       }
+      if (name.subkey == crdt::kSummarySubkey) continue;
       for (const crdt::LiveDot& live : entry.live)
         check_dot(live.dot, node, id, name.bucket, name.key);
+    }
+  }
+}
+
+void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
+  for (Family family = kMetaFamily + 1; family < disk.records().family_count(); ++family) {
+    // By the prefix of their record keys. Null if a record of the key is corrupt.
+    std::map<std::string_view, std::optional<KeyState>> keys;
+    for (const SimRecordStore::RecordPtr& record : disk.records().family(family)) {
+      const std::string_view key = record->key;
+      vnode::EntryName name;
+      if (vnode::Table(key[vnode::kTablePrefixBytes - 1]) != vnode::Table::kEntries ||
+          !vnode::parse_entry_name(key.substr(vnode::kTablePrefixBytes), &name) ||
+          (name.subkey != crdt::kSummarySubkey && name.subkey < crdt::kStringSubkey))
+        continue;
+      auto& state = keys.try_emplace(key.substr(0, key.size() - name.subkey.size()), KeyState{})
+                        .first->second;
+      auto entry = std::make_shared<crdt::Entry>();
+      if (record->corruption != RecordCorruption::kNone ||
+          !decode_entry(key, record->value, entry.get()).ok())
+        state.reset();
+      if (state) state->set(name.subkey, std::move(entry));
+    }
+    for (const auto& [prefix, state] : keys) {
+      if (!state) continue;
+      findings_->record_check(Property::kRedisSummaries, state->entries.size() > 1);
+      std::string problem = why_summary_is_wrong(*state);
+      PlacementId id;
+      vnode::Table table;
+      parse_prefix(prefix, &id, &table);
+      const std::string name(prefix.substr(vnode::kTablePrefixBytes));
+      if (const std::optional<Hlc> due = redis::KeyView(*state, 0).due_time(); due) {
+        const std::string row =
+            vnode::gc_queue_name(*due, name + std::string(crdt::kSummarySubkey));
+        if (!disk.records().find(family, vnode::record_key(id, vnode::Table::kGcQueue, row)))
+          problem = "it has garbage, but no row in the due index";
+      }
+      if (problem.empty()) continue;
+      findings_->record_violation(Property::kRedisSummaries,
+                                  "key " + name.substr(12 + redis::kKeyPrefixBytes) + " of " +
+                                      label_of(node, id) + ": " + problem);
     }
   }
 }

@@ -53,6 +53,7 @@ class DiskOracle {
   void check_states(uint32_t node, const SimDiskImage& disk);
   void check_clock(uint32_t node, PlacementId id, vnode::StoredVnode stored);
   void check_entries(uint32_t node, const SimDiskImage& disk);
+  void check_redis_keys(uint32_t node, const SimDiskImage& disk);
   void check_dot(const crdt::Dot& dot, uint32_t node, PlacementId placement, BucketId bucket,
                  std::string_view key);
   static std::string register_record_key(const SimDiskImage& disk, BucketId bucket,

@@ -30,8 +30,9 @@ enum class EventKind : uint8_t {
   kCpuFree,       // a busy node takes the next event from its run queue
   kOpenLoop,      // the open-loop load sends the requests that are due
   kScriptedStep,  // a step of the scenario's timeline is due
+  kRedisLoad,     // the Redis clients send their next requests
 };
-inline constexpr int kEventKinds = int(EventKind::kScriptedStep) + 1;
+inline constexpr int kEventKinds = int(EventKind::kRedisLoad) + 1;
 
 const char* to_string(EventKind kind);
 

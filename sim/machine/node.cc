@@ -182,6 +182,18 @@ void SimNode::crash(SimDiskImage::CrashKind kind) {
 
 bool SimNode::submit_request(uint32_t client, UserId user, std::string bytes) {
   if (!is_up_) return false;
+  const uint64_t digest = digest_of(bytes) + user;
+  schedule_request({client, user, std::move(bytes)}, digest);
+  return true;
+}
+
+void SimNode::submit_redis_request(uint32_t client, ClientRequest request) {
+  const uint64_t digest = digest_of(request.value);
+  schedule_request({client, kAdminUser, {}, Box<ClientRequest>(std::move(request))}, digest);
+}
+
+void SimNode::schedule_request(SentRequest request, uint64_t digest) {
+  const uint32_t client = request.client;
   // A connection stays on the shard that accepted it.
   const uint16_t shard = uint16_t(client % options_.shards);
   const uint64_t delay_us =
@@ -189,10 +201,9 @@ bool SimNode::submit_request(uint32_t client, UserId user, std::string bytes) {
       host_->chooser().stream(StreamKind::kConnection, client).below(Decision::kRequestDelay, 100);
   Event scheduled =
       make_event(EventKind::kRequest, shard, ordered_delay(last_request_us_[client], delay_us));
-  scheduled.digest = digest_of(bytes) + user;
-  scheduled.payload = requests_.put({client, user, std::move(bytes)});
+  scheduled.digest = digest;
+  scheduled.payload = requests_.put(std::move(request));
   host_->schedule(scheduled);
-  return true;
 }
 
 void SimNode::report_configuration(uint16_t shard) {
@@ -268,6 +279,7 @@ void SimNode::deliver_reply(ClientId client, ClientReply reply) {
   }
   OpenRequest open = std::move(found->second);
   open_requests_.erase(found);
+  if (open.is_redis) return host_->on_redis_reply(open.client, reply);
   if (open.access) {
     // The shard may have switched configurations in the same call that produced the response.
     open.access->on_configuration(shards_[open.shard].configuration());
@@ -358,12 +370,14 @@ void SimNode::trace_input(const std::string& description) const {
 }
 
 void SimNode::handle_request(uint16_t shard, uint64_t slot) {
-  auto [client, user, bytes] = requests_.take(slot);
+  auto [client, user, bytes, redis] = requests_.take(slot);
   uint32_t request_id = 0;
   ClientRequest request;
-  std::optional<ClientError> error = codec_->decode(bytes, &request_id, &request);
+  if (redis) request = std::move(*redis);
+  std::optional<ClientError> error =
+      redis ? std::nullopt : codec_->decode(bytes, &request_id, &request);
   const ClientId id = next_client_++;
-  open_requests_[id] = {client, request_id, request.key, shard};
+  open_requests_[id] = {client, request_id, request.key, shard, {}, bool(redis)};
   if (error.has_value()) {
     ClientReply rejection = ClientReply::from_error(*std::move(error));
     rejection.operation = request.operation;

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/box.h"
 #include "core/env/buggify.h"
 #include "core/env/knob_refs.h"
 #include "core/shard/shard.h"
@@ -58,6 +59,7 @@ class NodeHost {
   virtual void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) = 0;
   // Takes the payload of a kPeerMessage event; nullopt if it was lost. Call once per event.
   virtual std::optional<PeerBytes> take_peer_message(const Event& event) = 0;
+  virtual void on_redis_reply(uint32_t client, const ClientReply& reply) = 0;
   virtual void on_operator_response(uint32_t node, ClusterChangeReply&& reply) = 0;
   // Reports that the node has reached a crash point (a step at which crashes are injected).
   virtual void on_crash_point(uint32_t node, CrashPoint point) = 0;
@@ -90,6 +92,8 @@ class SimNode : public SimNetworkHost, private Buggify {
 
   // Schedules the arrival of a client request. Returns false if the node is down.
   bool submit_request(uint32_t client, UserId user, std::string bytes);
+  // Like submit_request(), for a request of a Redis session. The node must be up.
+  void submit_redis_request(uint32_t client, ClientRequest request);
   // Submits an administrative request to shard 0. Returns false if the node is down.
   bool change_cluster(const ClusterChange& change);
   // Starts a scrub, which compares all partitions with their other owners. The node must be up.
@@ -139,6 +143,7 @@ class SimNode : public SimNetworkHost, private Buggify {
     uint32_t client = 0;
     UserId user = kAdminUser;
     std::string bytes;
+    Box<ClientRequest> redis = {};  // instead of `bytes`
   };
   struct OpenRequest {
     uint32_t client = 0;
@@ -146,6 +151,7 @@ class SimNode : public SimNetworkHost, private Buggify {
     std::string key;
     uint16_t shard = 0;
     std::optional<AccessOracle> access = {};  // not set for the admin user
+    bool is_redis = false;
   };
   struct ShardInterfaces {
     SimClock clock;
@@ -215,6 +221,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   void end_turn(uint16_t shard);
   void advance_disk();
   void deliver_completion(uint16_t shard, DiskEvent event);
+  void schedule_request(SentRequest request, uint64_t digest);
   void handle_request(uint16_t shard, uint64_t slot);
   void handle_peer_message(const Event& event);
   void deliver_to_shard(const Addressing& addressing, const pb::PeerMessage& message,

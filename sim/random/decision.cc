@@ -12,9 +12,9 @@ namespace vordb::sim {
 namespace {
 
 constexpr const char* kStreamNames[] = {
-    "unnamed",    "world",  "machine", "shard",  "random",    "disk",     "link",   "arrival",
-    "connection", "client", "calls",   "behind", "fault",     "strike",   "moment", "operator",
-    "knobs",      "sites",  "site",    "users",  "permanent", "open_loop"};
+    "unnamed",    "world",  "machine", "shard",  "random",    "disk",      "link",   "arrival",
+    "connection", "client", "calls",   "behind", "fault",     "strike",    "moment", "operator",
+    "knobs",      "sites",  "site",    "users",  "permanent", "open_loop", "redis"};
 constexpr const char* kDecisionNames[] = {"unnamed",
                                           "use_buffered",
                                           "first_start_time",
@@ -142,7 +142,8 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "model_checker_step",
                                           "read_all_replicas",
                                           "has_expiry",
-                                          "expiry"};
+                                          "expiry",
+                                          "send_redis_request"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);
 

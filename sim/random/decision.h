@@ -39,8 +39,9 @@ enum class StreamKind : uint8_t {
   kUsers,            // changes to users
   kPermanentFaults,  // the permanent faults, and the restarts during them
   kOpenLoop,         // the open-loop load
+  kRedis,            // by Redis client
 };
-inline constexpr size_t kStreamKinds = size_t(StreamKind::kOpenLoop) + 1;
+inline constexpr size_t kStreamKinds = size_t(StreamKind::kRedis) + 1;
 const char* to_string(StreamKind kind);
 
 struct Stream {
@@ -181,8 +182,9 @@ enum class Decision : uint8_t {
   kReadAllReplicas,
   kHasExpiry,
   kExpiry,
+  kSendRedisRequest,
 };
-inline constexpr size_t kDecisions = size_t(Decision::kExpiry) + 1;
+inline constexpr size_t kDecisions = size_t(Decision::kSendRedisRequest) + 1;
 const char* to_string(Decision decision);
 
 // The inverses of to_string(); nullopt for an unknown name.

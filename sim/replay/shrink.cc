@@ -244,6 +244,12 @@ bool Shrinker::remove_clients() {
                           {"/clients/sticky_per_million", std::to_string(rate)}});
   };
   accept_first(fewer.size(), with, clients);
+  accept_first(
+      best_.scenario.redis.clients,
+      [&](size_t remaining) {
+        return with_settings({{"/redis/clients", std::to_string(remaining)}});
+      },
+      [](const CandidateRun& attempt) { return uint64_t(attempt.scenario.redis.clients); });
   return options_.has_time();
 }
 

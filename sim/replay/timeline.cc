@@ -31,6 +31,7 @@ Lane lane_of(const Event& event) {
     case EventKind::kCheck:
     case EventKind::kOperator:
     case EventKind::kOpenLoop:
+    case EventKind::kRedisLoad:
     case EventKind::kScriptedStep:
       return {};
     default:

@@ -16,7 +16,7 @@ constexpr size_t kMinLaneWidth = 4;  // in characters
 constexpr size_t kMaxDescription = 100;
 
 char symbol_of(EventKind kind) {
-  static constexpr char kSymbols[kEventKinds + 1] = "^.,loDdqaz?F=!c*S";
+  static constexpr char kSymbols[kEventKinds + 1] = "^.,loDdqaz?F=!c*SR";
   return kSymbols[int(kind)];
 }
 

@@ -142,6 +142,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "partition-delay",
                                                  "partitions",
                                                  "permanent-faults",
+                                                 "redis",
                                                  "rolling-upgrade",
                                                  "three-node-crashes",
                                                  "ttl-and-deletes",

@@ -37,6 +37,13 @@ struct OpenLoopPlan {
                spike_factor, recovery_ms)
 };
 
+// The settings of the Redis clients (sim/world/redis_load.h).
+struct RedisPlan {
+  uint32_t clients = 0;
+  uint32_t activity_per_million = 500'000;  // the chance that an idle client acts, every 5 ms
+  VORDB_FIELDS(RedisPlan, clients, activity_per_million)
+};
+
 struct Scenario {
   enum class Durability : uint8_t { kFsync, kBuffered, kEither };
   // kJoin: node 0 bootstraps the cluster and the others join. kMembers, kSeeds: all nodes bootstrap
@@ -62,6 +69,7 @@ struct Scenario {
   Durability durability = Durability::kFsync;
   WorkloadPlan workload;
   OpenLoopPlan open_loop;
+  RedisPlan redis;
   CpuCost cost;
   FaultPlan faults;
   std::vector<ScriptedStep> timeline;
@@ -80,8 +88,8 @@ struct Scenario {
                  full_run_ms)
   } minimum;
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
-               node, nodes, durability, workload, open_loop, cost, faults, timeline, enable_canary,
-               minimum)
+               node, nodes, durability, workload, open_loop, redis, cost, faults, timeline,
+               enable_canary, minimum)
 };
 
 // Parses and validates a scenario. Each override is a JSON pointer and the value to set there, such

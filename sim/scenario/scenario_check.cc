@@ -24,7 +24,7 @@ absl::Status setting_error(const std::string& pointer, const std::string& reason
 }
 
 bool is_default_name(const std::string& name) {
-  return std::any_of(std::begin(kBucketTypes), std::end(kBucketTypes),
+  return std::any_of(std::begin(kNativeBucketTypes), std::end(kNativeBucketTypes),
                      [&](const BucketTypeRow& row) { return name == row.default_bucket; });
 }
 

@@ -136,7 +136,7 @@ TEST_CASE("schema: lists the same names and limits as the code") {
 
   // Clients ping only if all weights are 0, so ping has no weight.
   std::set<std::string> operations;
-  for (const OperationRow& row : kOperationTable) operations.insert(row.name);
+  for (const OperationRow& row : kNativeOperations) operations.insert(row.name);
   operations.erase("ping");
   CHECK(names_of(settings_of("operations")) == operations);
 
@@ -147,7 +147,7 @@ TEST_CASE("schema: lists the same names and limits as the code") {
       properties);
 
   const Json& bucket = schema()["properties"]["buckets"]["items"]["properties"];
-  CHECK(bucket["type"]["enum"] == Json(bucket_type_names()));
+  CHECK(bucket["type"]["enum"] == Json(bucket_type_names(kNativeBucketTypes)));
   CHECK(bucket["consistency"]["enum"] == Json(consistency_names()));
   BucketConfig config;
   config.name = std::string(bucket["name"]["maxLength"].get<size_t>(), 'b');

@@ -16,7 +16,7 @@ constexpr uint32_t kSameKeyPerMillion = 850'000;
 // Returns the key operations of this type in table order, followed by the bucket operations.
 std::vector<Operation> operations_of(BucketType type) {
   std::vector<Operation> operations;
-  for (const OperationRow& row : kOperationTable) {
+  for (const OperationRow& row : kNativeOperations) {
     if (row.is_key_op && row.type == type && row.operation != Operation::kDelete)
       operations.push_back(row.operation);
   }
@@ -44,7 +44,8 @@ void pick_elements(bool several, const WorkloadBucket& plan, const ChoiceStream&
 
 Workload::Workload(const WorkloadPlan& plan, const WorkloadKeyspace& keyspace)
     : plan_(plan), keyspace_(keyspace) {
-  for (const BucketTypeRow& row : kBucketTypes) operations_.push_back(operations_of(row.type));
+  for (const BucketTypeRow& row : kNativeBucketTypes)
+    operations_.push_back(operations_of(row.type));
   for (uint32_t bucket = 0; bucket < keyspace.buckets().size(); ++bucket) {
     if (keyspace.bucket(bucket).has_random_clients()) buckets_.push_back(bucket);
   }

@@ -86,6 +86,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       should_fail_canary_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
+      redis_load_(scenario),
       timeline_(scenario),
       fault_points_(scenario.faults, chooser_),
       has_random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
@@ -239,7 +240,11 @@ void World::handle(const Event& event) {
     case EventKind::kOpenLoop:
       if (phase_ != Phase::kLoad) return;
       open_loop_.step(*this, chooser_.stream(StreamKind::kOpenLoop), findings_, now_us_);
-      return schedule_open_loop();
+      return schedule_load(EventKind::kOpenLoop, OpenLoopLoad::kStepUs);
+    case EventKind::kRedisLoad:
+      redis_load_.step(*this, chooser_, phase_ == Phase::kLoad || phase_ == Phase::kPermanentFaults,
+                       findings_);
+      return schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
     case EventKind::kScriptedStep:
       return timeline_.run_step(*this, uint32_t(event.payload));
     case EventKind::kOperator: {
@@ -387,10 +392,10 @@ void World::schedule_wakeup(uint32_t client, uint64_t delay_us) {
   queue_.push(event);
 }
 
-void World::schedule_open_loop() {
+void World::schedule_load(EventKind kind, uint64_t delay_us) {
   Event event;
-  event.kind = EventKind::kOpenLoop;
-  event.time_us = now_us_ + OpenLoopLoad::kStepUs;
+  event.kind = kind;
+  event.time_us = now_us_ + delay_us;
   queue_.push(event);
 }
 
@@ -620,13 +625,18 @@ void World::change_disk(uint32_t machine, const SimRecordStore* backup, bool los
   disk_oracle_.reset_node(machine);
   faults_->set_disk_corrupt(machine, false, now_us_);
   disk_changed_us_ = now_us_;
-  if (loses_replica) oracles_->on_disks_lost(step(), 1);
+  if (loses_replica) record_disk_loss();
 }
 
 void World::set_disk_corrupt(uint32_t machine, bool corrupt) {
   faults_->set_disk_corrupt(machine, corrupt, now_us_);
   // Writes that only this disk has received since the corruption are lost with it.
+  record_disk_loss();
+}
+
+void World::record_disk_loss() {
   oracles_->on_disks_lost(step(), 1);
+  redis_load_.record_disk_loss();
 }
 
 // The phases of a run, the conditions for advancing between them, and the periodic checks.
@@ -646,7 +656,7 @@ const char* name_of(int phase) {
 }  // namespace
 
 bool World::are_clients_done() const {
-  return open_loop_.is_idle() &&
+  return open_loop_.is_idle() && redis_load_.is_idle() &&
          std::all_of(clients_.begin(), clients_.end(),
                      [](const SimClient& client) { return client.is_done(); });
 }
@@ -712,9 +722,10 @@ void World::enter_phase(Phase phase) {
     mode = load_mode;
     faults_->start(now_us_);
     timeline_.start(*this);
+    if (scenario_.redis.clients > 0) schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
     if (scenario_.open_loop.rate > 0) {
       open_loop_.start(chooser_.stream(StreamKind::kOpenLoop), now_us_);
-      schedule_open_loop();
+      schedule_load(EventKind::kOpenLoop, OpenLoopLoad::kStepUs);
     }
   } else if (phase == Phase::kPermanentFaults) {
     mode = load_mode;
@@ -740,6 +751,7 @@ void World::enter_phase(Phase phase) {
     for (const SimNode* node : serving_nodes()) nodes.push_back(node->number());
     calls = workload_.audit_calls(nodes);
     open_loop_.audit(*this, findings_);
+    redis_load_.begin_audit();
   }
   for (SimClient& client : clients_) client.set_mode(mode);
   if (mode == SimClient::Mode::kScript) assign_scripts(std::move(calls));

@@ -127,6 +127,9 @@ class World : public ClientHost,
   void schedule(Event event) override { queue_.push(event); }
   void send_to_client(uint32_t node, uint32_t client, std::string bytes) override;
   void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) override;
+  void on_redis_reply(uint32_t client, const ClientReply& reply) override {
+    redis_load_.record_reply(client, reply, findings_);
+  }
   void on_operator_response(uint32_t node, ClusterChangeReply&& reply) override;
   void on_crash_point(uint32_t node, CrashPoint point) override {
     faults_->on_crash_point(node, point);
@@ -176,7 +179,8 @@ class World : public ClientHost,
   void add_uptime(Machine& machine);
   void record_clock_lead(int64_t lead_ms);
   void run_periodic_checks();
-  void schedule_open_loop();
+  void schedule_load(EventKind kind, uint64_t delay_us);
+  void record_disk_loss();
   bool is_single_node() const { return machines_.size() == 1; }
   void change_users();
   void on_user_change_response(uint32_t node, const ClusterChangeReply& reply);

@@ -27,6 +27,7 @@
 #include "sim/world/fault_injector.h"
 #include "sim/world/open_loop_load.h"
 #include "sim/world/permanent_fault_injector.h"
+#include "sim/world/redis_load.h"
 #include "sim/world/sim_operator.h"
 #include "sim/world/timeline_runner.h"
 
@@ -83,6 +84,7 @@ struct WorldState {
   Box<FaultInjector> faults_;
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
+  RedisLoad redis_load_;
   TimelineRunner timeline_;
   FaultPointInjector fault_points_;
   const bool has_random_knobs_;

@@ -1,4 +1,5 @@
 #include "core/cluster/config/configuration.h"
+#include "core/api/redis_database.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -158,7 +159,7 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
   initial.last_node = members.back().node;
   initial.members = std::move(members);
   initial.enabled_features = features_to_enable(initial);
-  for (const BucketTypeRow& row : kBucketTypes) {
+  for (const BucketTypeRow& row : kNativeBucketTypes) {
     BucketConfig config = defaults;
     config.type = row.type;
     config.name = row.default_bucket;
@@ -182,6 +183,12 @@ absl::Status check_bucket_config(const BucketConfig& config) {
     return absl::InvalidArgumentError(
         absl::StrCat("ttl_seconds must be at most ", kMaxTtlSeconds, " (100 years)"));
   }
+  if (config.type == BucketType::kRedis && config.ttl_seconds != 0) {
+    return absl::InvalidArgumentError(
+        "a bucket of type redis cannot have ttl_seconds; use EXPIRE on its keys instead");
+  }
+  if (config.type == BucketType::kRedis && config.name == redis::database_name(redis::kDatabases))
+    return absl::InvalidArgumentError("the name redis-15 is reserved; choose another one");
   if (config.replication_n < 1 || config.replication_n > kMaxReplication) {
     return absl::InvalidArgumentError("replication_n must be between 1 and 9");
   }
@@ -199,6 +206,10 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
   if (current.bucket(std::string_view(config.name))) {
     return absl::AlreadyExistsError("a bucket with this name already exists");
   }
+  if (config.type == BucketType::kRedis && !has_feature(current.enabled_features, kRedisBuckets)) {
+    return absl::UnavailableError(
+        "the feature 'redis' is not enabled yet; upgrade all members, and retry once all are up");
+  }
   Configuration next = successor(current);
   next.add_bucket(Bucket{next.epoch, std::move(config)});
   const size_t before = cluster::replication_in_use(current);
@@ -215,6 +226,17 @@ absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::s
   Configuration next = successor(current);
   next.bucket_names.erase(std::string(name));
   next.buckets.erase(bucket->id);
+  return next;
+}
+
+absl::StatusOr<Configuration> flush_bucket(const Configuration& current, std::string_view name) {
+  const Bucket* bucket = current.bucket(name);
+  if (!bucket) return absl::AlreadyExistsError("the database is already empty");
+  if (bucket->config.type != BucketType::kRedis)
+    return absl::InvalidArgumentError("the bucket does not have the type redis");
+  Configuration next = successor(current);
+  next.buckets.erase(bucket->id);
+  next.add_bucket(Bucket{next.epoch, bucket->config});
   return next;
 }
 

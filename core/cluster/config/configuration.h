@@ -36,6 +36,7 @@ struct Bucket {
   bool has_expiry_entries() const {
     return config.type != BucketType::kLww && config.ttl_seconds > 0;
   }
+  bool is_redis() const { return config.type == BucketType::kRedis; }
   bool operator==(const Bucket&) const = default;
   VORDB_FIELDS(Bucket, id, config)
 };
@@ -162,10 +163,14 @@ Features features_to_enable(const Configuration& configuration);
 // Validates the settings of a new bucket. Returns InvalidArgument with the valid range.
 absl::Status check_bucket_config(const BucketConfig& config);
 
-// Returns the next configuration, or InvalidArgument or AlreadyExists.
+// Returns the next configuration, or InvalidArgument or AlreadyExists. Returns Unavailable for the
+// type `redis` until all members support it.
 absl::StatusOr<Configuration> create_bucket(const Configuration& current, BucketConfig config);
 // Returns the next configuration, or NotFound, or PermissionDenied for a default bucket.
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name);
+// Empties a Redis database by giving its name a new bucket ID. Returns the next configuration, or
+// AlreadyExists if there is no such bucket and thus nothing to do, or InvalidArgument.
+absl::StatusOr<Configuration> flush_bucket(const Configuration& current, std::string_view name);
 
 // The check_user functions return InvalidArgument with the violated rule.
 absl::Status check_user_name(std::string_view name);

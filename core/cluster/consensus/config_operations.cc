@@ -262,6 +262,8 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
       return create_bucket(current, operation.bucket);
     case Kind::kDeleteBucket:
       return delete_bucket(current, operation.bucket.name);
+    case Kind::kFlushBucket:
+      return flush_bucket(current, operation.bucket.name);
     case Kind::kAdmit:
       return admit(operation.joiner, current);
     case Kind::kConfirm:

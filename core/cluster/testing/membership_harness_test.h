@@ -305,7 +305,7 @@ class MembershipHarness {
   uint64_t change_bucket(size_t index, const std::string& name, bool create, BucketType type) {
     BucketChange change;
     change.op = ++last_request;
-    change.is_create = create;
+    change.kind = create ? BucketChange::Kind::kCreate : BucketChange::Kind::kDelete;
     change.config.name = name;
     change.config.type = type;
     with_membership(index, [&](Membership& m, Turn& turn) { m.step(change, turn); });

@@ -40,7 +40,7 @@ bool is_forbidden(const ClientReply& reply) { return is_rejected(reply, ErrorCod
 
 Names allowed_operations(ShardHarness& harness, UserId user, const std::string& bucket) {
   Names names;
-  for (const OperationRow& row : kOperationTable) {
+  for (const OperationRow& row : kNativeOperations) {
     if (!is_forbidden(harness.execute(request_as(user, row.operation, bucket))))
       names.insert(row.name);
   }
@@ -69,14 +69,14 @@ TEST_CASE("access: each operation requires its permission, whether or not the bu
     CHECK(allowed_operations(harness, user, "cart") == expected);
     all.merge(expected);
   }
-  CHECK(all.size() == size_t(kOperations));
+  CHECK(all.size() == kNativeOperations.size());
 }
 
 TEST_CASE("access: a deleted user is denied everything but ping, including cached reads") {
   ShardHarness harness(with_features());
   const UserId user = create_user(harness, {"admin"});
   harness.restart();
-  CHECK(allowed_operations(harness, user, "other").size() == size_t(kOperations));
+  CHECK(allowed_operations(harness, user, "other").size() == kNativeOperations.size());
   harness.create_bucket("cart", BucketType::kLww);
   harness.put("k", "v", "cart");
   CHECK(harness.execute(request_as(user, Operation::kGet, "cart")).value == "v");

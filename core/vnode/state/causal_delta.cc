@@ -171,7 +171,7 @@ void CausalDelta::plan_searches(PendingKey& pending) const {
 
 // A register's dots are looked up only after its entry has been read.
 void CausalDelta::add_subkey(PendingKey& pending, const std::string& subkey) {
-  if (pending.subkeys.insert(subkey).second && subkey != crdt::kRegisterSubkey)
+  if (pending.subkeys.insert(subkey).second && !crdt::is_single_value(subkey))
     pending.unsearched_subkeys.push_back(subkey);
 }
 
@@ -303,7 +303,7 @@ absl::Status CausalDelta::consume_entry(const ReadResult& result) {
     if (!decoded.ok()) return decoded;
     pending.bytes += record.value.size();
   }
-  if (subkey_ == crdt::kRegisterSubkey) {
+  if (crdt::is_single_value(subkey_)) {
     // A register's live dot supersedes all other dots that touched it, so only that dot is needed.
     // This avoids range reads of the index.
     for (const crdt::LiveDot& live : entry->live) add_found_dot(live.dot);

@@ -33,8 +33,9 @@ struct Waiter {
   crdt::Dot dot;
   bool wants_acks = false;  // other owners must acknowledge it to the coordinator too
   std::string causal_token;
+  std::string result = {};  // the replies to Redis commands
   VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, wants_acks,
-               causal_token)
+               causal_token, result)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
 struct AckWaiter {
@@ -50,8 +51,9 @@ struct Change {
   uint64_t hash = 0;
   std::string key;
   std::string subkey;
-  SharedEntry entry;  // empty for a removal
-  VORDB_FIELDS(Change, bucket, hash, key, subkey, entry)
+  SharedEntry entry;          // empty for a removal
+  bool is_whole_key = false;  // the key has no other entry
+  VORDB_FIELDS(Change, bucket, hash, key, subkey, entry, is_whole_key)
 };
 // A local mutation to replicate once it is durable.
 struct Delta {
@@ -62,7 +64,7 @@ struct Delta {
   bool needs_closure = false;    // must be sent with the mutations that it depends on
   VORDB_FIELDS(Delta, bucket, key, logged_dot, waiter, needs_closure)
 };
-// Summary of a replication log record that the group writes for a key with a TTL.
+// Summary of a replication log record that the group writes for a key that can expire.
 struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
@@ -95,6 +97,7 @@ struct CommitGroup {
   std::vector<AckWaiter> acks;
   std::vector<HeldReply> held_replies;
   std::vector<KeyTask> suspended_tasks;  // multi-step tasks that resume once this batch is durable
+  std::vector<KeyTask> next_tasks;       // tasks that start then, without holding their key
   std::vector<Delta> deltas;
   std::vector<KeyedResult> stored_results;
   std::vector<LoggedKey> logged_keys;
@@ -108,9 +111,9 @@ struct CommitGroup {
   bool erases_vnode = false;           // the batch erases the whole vnode
   bool record_changed = false;         // the batch must include the vnode's state record
   VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged_dots, sealed_bases, snapshot_clock,
-               changes, waiters, acks, held_replies, suspended_tasks, deltas, stored_results,
-               logged_keys, status, unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound,
-               resumes_scans, erases_vnode, record_changed)
+               changes, waiters, acks, held_replies, suspended_tasks, next_tasks, deltas,
+               stored_results, logged_keys, status, unstripped_contexts, lowest_hlc, highest_hlc,
+               hlc_upper_bound, resumes_scans, erases_vnode, record_changed)
 };
 
 }  // namespace vordb::vnode

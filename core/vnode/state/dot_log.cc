@@ -92,6 +92,11 @@ KeyRange DotLog::purge_range(BucketId bucket, std::string_view key) const {
           row(id_, Table::kPurges, key_end(bucket, key))};
 }
 
+KeyRange DotLog::key_range(BucketId bucket, std::string_view key) const {
+  return {row(id_, Table::kEntryDots, key_begin(bucket, key)),
+          row(id_, Table::kEntryDots, key_end(bucket, key))};
+}
+
 std::vector<KeyRange> DotLog::data_ranges(BucketId bucket, std::string_view key) const {
   const std::string meta_row =
       row(id_, Table::kEntryDots, entry_dots_prefix(bucket, key, crdt::meta_subkey()));

@@ -65,6 +65,8 @@ class DotLog {
   bool has_purges() const { return purge_count_ > 0; }
   // Returns the range that has one row per logged purge of the key.
   KeyRange purge_range(BucketId bucket, std::string_view key) const;
+  // Returns the index range of all dots that touched the key.
+  KeyRange key_range(BucketId bucket, std::string_view key) const;
   // Returns the index ranges of the dots that touched the key's data, not only its expiry.
   std::vector<KeyRange> data_ranges(BucketId bucket, std::string_view key) const;
 

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -61,7 +62,9 @@ struct SnapshotTail {
   std::vector<crdt::Dot> void_dots;  // logged dots without effect: their bucket was dropped
   // Local entries that are absent from the snapshot, by name.
   std::vector<std::pair<std::string, SharedEntry>> local_only_entries;
-  VORDB_FIELDS(SnapshotTail, clock, base, log, void_dots, local_only_entries)
+  // For the Redis keys among them, by key_begin(): the header and all entries of those members.
+  std::map<std::string, KeyState> redis_keys;
+  VORDB_FIELDS(SnapshotTail, clock, base, log, void_dots, local_only_entries, redis_keys)
 };
 
 class IncomingSnapshot {
@@ -130,6 +133,8 @@ class IncomingSnapshot {
   bool begin_comparison();
   bool has_merged(std::string_view name) const { return session_->merged_names.contains(name); }
   void add_local_only_entry(std::string_view name, SharedEntry entry);
+  // Returns an item of SnapshotTail::redis_keys, which is created if necessary.
+  KeyState& redis_key(const std::string& key) { return session_->tail.redis_keys[key]; }
   const crdt::ReplicaId& sender() const { return session_->sender; }
   bool is_intact() const { return !session_->merge_failed; }
   const SnapshotTail& tail() const { return session_->tail; }

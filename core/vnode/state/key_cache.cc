@@ -4,6 +4,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "core/redis/data/key_layout.h"
+
 namespace vordb {
 
 namespace {
@@ -16,7 +18,8 @@ struct PackedDot {
   Number hlc;
   Number expires_at_ms;
   NodeNumber node;
-  uint32_t tombstone;
+  uint16_t tombstone;
+  uint16_t is_redis;
 };
 static_assert(std::has_unique_object_representations_v<PackedDot>,
               "PackedDot must not contain padding");
@@ -25,15 +28,16 @@ bool can_pack(const crdt::Entry& entry) {
   if (entry.live.size() != 1 || !entry.context.empty() || entry.baseline != crdt::Baseline{})
     return false;
   const crdt::Payload& payload = entry.live[0].payload;
-  return payload.counter_epoch == 0 && payload.p == 0 && payload.n == 0;
+  return payload.counter_epoch == 0 && payload.instance == Hlc{} && payload.p == 0 &&
+         payload.n == 0;
 }
 
-void pack(std::string_view key, const crdt::Entry& entry, std::string& buffer) {
+void pack(std::string_view key, const crdt::Entry& entry, bool is_redis, std::string& buffer) {
   const crdt::Dot& dot = entry.live[0].dot;
   const crdt::Payload& payload = entry.live[0].payload;
-  const PackedDot packed = {dot.replica.incarnation, dot.replica.generation, dot.counter,
-                            payload.hlc.word,        payload.expires_at_ms,  dot.replica.node,
-                            payload.is_tombstone};
+  const PackedDot packed = {
+      dot.replica.incarnation, dot.replica.generation, dot.counter,          payload.hlc.word,
+      payload.expires_at_ms,   dot.replica.node,       payload.is_tombstone, is_redis};
   const size_t bytes = key.size() + sizeof packed + payload.value.size();
   // Reallocate exactly: a string may double its capacity when it grows, and never shrinks.
   if (buffer.capacity() < bytes || buffer.capacity() > 2 * bytes) {
@@ -45,7 +49,8 @@ void pack(std::string_view key, const crdt::Entry& entry, std::string& buffer) {
   buffer.append(payload.value);
 }
 
-void unpack(std::string_view buffer, crdt::LiveDot& live) {
+// Returns the subkey.
+std::string_view unpack(std::string_view buffer, crdt::LiveDot& live) {
   PackedDot packed;
   std::memcpy(&packed, buffer.data(), sizeof packed);
   live.dot = {{packed.node, packed.incarnation, packed.life}, packed.counter};
@@ -53,13 +58,14 @@ void unpack(std::string_view buffer, crdt::LiveDot& live) {
   live.payload.expires_at_ms = packed.expires_at_ms;
   live.payload.is_tombstone = packed.tombstone != 0;
   live.payload.value.assign(buffer.substr(sizeof packed));
+  return packed.is_redis != 0 ? crdt::kStringSubkey : crdt::kRegisterSubkey;
 }
 
 std::shared_ptr<KeyState> unpack(std::string_view buffer) {
   auto entry = std::make_shared<crdt::Entry>();
-  unpack(buffer, entry->live.emplace_back());
+  const std::string_view subkey = unpack(buffer, entry->live.emplace_back());
   auto state = std::make_shared<KeyState>();
-  state->entries.push_back({std::string(crdt::kRegisterSubkey), std::move(entry)});
+  state->entries.push_back({std::string(subkey), std::move(entry)});
   return state;
 }
 
@@ -105,29 +111,31 @@ const KeyState* KeyCache::peek(uint64_t hash, BucketId bucket, std::string_view 
     unpack_buffer_.state.entries.push_back(
         {std::string(crdt::kRegisterSubkey), unpack_buffer_.entry});
   }
-  unpack(found->packed(), unpack_buffer_.entry->live[0]);
+  const std::string_view subkey = unpack(found->packed(), unpack_buffer_.entry->live[0]);
+  std::string& current = unpack_buffer_.state.entries[0].subkey;
+  if (current.size() != subkey.size()) current = subkey;
   return &unpack_buffer_.state;
 }
 
 void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key,
                    std::shared_ptr<KeyState> state) {
-  const bool is_register =
-      state->entries.size() == 1 && state->entries[0].subkey == crdt::kRegisterSubkey;
-  if (is_register) return put_register(hash, bucket, key, state->entries[0].entry);
-  put(hash, bucket, key, nullptr, std::move(state));
+  if (state->entries.size() == 1 && crdt::is_single_value(state->entries[0].subkey))
+    return put_value(hash, bucket, key, state->entries[0].subkey, state->entries[0].entry);
+  put(hash, bucket, key, nullptr, false, std::move(state));
 }
 
-void KeyCache::put_register(uint64_t hash, BucketId bucket, std::string_view key,
-                            const SharedEntry& entry) {
-  if (entry && can_pack(*entry)) return put(hash, bucket, key, entry.get(), nullptr);
+void KeyCache::put_value(uint64_t hash, BucketId bucket, std::string_view key,
+                         std::string_view subkey, const SharedEntry& entry) {
+  if (entry && can_pack(*entry))
+    return put(hash, bucket, key, entry.get(), subkey == crdt::kStringSubkey, nullptr);
   auto state = std::make_shared<KeyState>();
-  state->set(crdt::kRegisterSubkey, entry);
-  put(hash, bucket, key, nullptr, std::move(state));
+  state->set(subkey, entry);
+  put(hash, bucket, key, nullptr, false, std::move(state));
 }
 
 // Exactly one of `packed` and `state` is non-null.
 void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const crdt::Entry* packed,
-                   std::shared_ptr<KeyState> state) {
+                   bool is_redis, std::shared_ptr<KeyState> state) {
   const size_t state_bytes =
       packed ? sizeof(PackedDot) + packed->live[0].payload.value.size() : state->bytes();
   const size_t bytes = sizeof(Slot) + kIndexBytes + kAllocationBytes + key.size() + state_bytes;
@@ -155,7 +163,7 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const c
   slot.bytes = uint32_t(bytes);
   slot.key_bytes = uint32_t(key.size());
   if (packed) {
-    pack(key, *packed, slot.buffer);
+    pack(key, *packed, is_redis, slot.buffer);
   } else {
     slot.buffer = std::string(key);
   }
@@ -167,8 +175,9 @@ bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std:
                       const SharedEntry& entry) {
   const uint32_t index = locate(hash, bucket, key);
   if (index == kNoSlot) return false;
-  if (subkey == crdt::kRegisterSubkey) {
-    put_register(hash, bucket, key, entry);
+  if (!redis::is_header(subkey)) return true;  // the subkeys of the other types all sort lower
+  if (subkey == crdt::kRegisterSubkey || (subkey == crdt::kStringSubkey && !slot(index).state)) {
+    put_value(hash, bucket, key, subkey, entry);
     return true;
   }
   // mutable_slot() unshares the page first; otherwise use_count() would miss copies of the cache.

@@ -1,8 +1,9 @@
 // A per-shard cache of the complete, decoded, durable state of small keys. It may evict any key at
 // any time and never differs from the disk, so it is not part of a vnode's state. It is still
-// copied with the shard, because its content determines which reads go to the disk.
+// copied with the shard, because its content determines which reads go to the disk. Of a Redis key,
+// it holds only the header, which counts as the complete state here.
 //
-// Most keys are registers with a single value. Their state is packed into one allocation with the
+// Most keys are registers or Redis strings. Their state is packed into one allocation with the
 // key and unpacked for each reader. Other states are shared with readers.
 //
 // Eviction uses the CLOCK algorithm (Corbato, 1968). Keys are indexed by their 64-bit ring hash, so
@@ -43,8 +44,9 @@ class KeyCache {
   // Caches `state` as the key's complete state, unless it exceeds kMaxStateBytes.
   void put(uint64_t hash, BucketId bucket, std::string_view key, std::shared_ptr<KeyState> state);
 
-  // Like put(), for a register, whose single entry is its complete state.
-  void put_register(uint64_t hash, BucketId bucket, std::string_view key, const SharedEntry& entry);
+  // Like put(), for a register or a Redis string that is the key's only entry.
+  void put_value(uint64_t hash, BucketId bucket, std::string_view key, std::string_view subkey,
+                 const SharedEntry& entry);
 
   // Applies an entry that became durable. Returns false if the key is not cached.
   bool update(uint64_t hash, BucketId bucket, std::string_view key, std::string_view subkey,
@@ -109,7 +111,7 @@ class KeyCache {
   uint32_t locate(uint64_t hash, BucketId bucket, std::string_view key) const;
   const Slot* lookup(uint64_t hash, BucketId bucket, std::string_view key);
   void put(uint64_t hash, BucketId bucket, std::string_view key, const crdt::Entry* packed,
-           std::shared_ptr<KeyState> state);
+           bool is_redis, std::shared_ptr<KeyState> state);
   void release(uint32_t index);
   void evict_for(uint64_t bytes);
 

@@ -127,12 +127,13 @@ TEST_CASE("key cache: a reader's state is unaffected by later updates") {
 
 TEST_CASE("key cache: updates add and remove entries of cached keys only") {
   KeyCache cache(1 << 20);
-  cache.update(1, kBucket, "k", "e", entry("v"));
+  const std::string element = crdt::element_subkey("e");
+  cache.update(1, kBucket, "k", element, entry("v"));
   CHECK_FALSE(cache.find(1, kBucket, "k"));
   cache.put(1, kBucket, "k", std::make_shared<KeyState>());
-  cache.update(1, kBucket, "k", "e", entry("v"));
-  CHECK(cache.find(1, kBucket, "k")->find("e"));
-  cache.update(1, kBucket, "k", "e", nullptr);
+  cache.update(1, kBucket, "k", element, entry("v"));
+  CHECK(cache.find(1, kBucket, "k")->find(element));
+  cache.update(1, kBucket, "k", element, nullptr);
   CHECK(cache.find(1, kBucket, "k")->entries.empty());
 }
 

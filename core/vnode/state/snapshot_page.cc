@@ -124,7 +124,7 @@ void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
   std::vector<std::string> subkeys;
   for (size_t i = next_; i < rows_.size() && rows_[i].name.starts_with(key); ++i) {
     const std::string_view subkey = std::string_view(rows_[i].name).substr(key.size());
-    if (sent_entries_.contains(rows_[i].name)) continue;
+    if (subkey == crdt::kSummarySubkey || sent_entries_.contains(rows_[i].name)) continue;
     if (index_rows.more || touched.contains(subkey)) subkeys.emplace_back(subkey);
   }
   if (subkeys.empty()) return end_key();
@@ -154,10 +154,11 @@ void SnapshotPage::end_key() {
   rest.key = std::string(first.key);
   for (; next_ < rows_.size() && rows_[next_].name.starts_with(key); ++next_) {
     Row& row = rows_[next_];
-    if (sent_entries_.contains(row.name)) continue;
+    const std::string_view subkey = std::string_view(row.name).substr(key.size());
+    if (subkey == crdt::kSummarySubkey || sent_entries_.contains(row.name)) continue;
     bytes_ += row.bytes;
     ++records_;
-    rest.entries.push_back(KeyEntry{row.name.substr(key.size()), std::move(row.entry)});
+    rest.entries.push_back(KeyEntry{std::string(subkey), std::move(row.entry)});
   }
   if (!rest.entries.empty()) keys_.push_back(std::move(rest));
 }

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "core/api/messages.h"
+#include "core/base/box.h"
 #include "core/base/fields.h"
 #include "core/crdt/key_state.h"
 #include "core/env/disk.h"
@@ -22,6 +23,7 @@
 #include "core/storage/stored_result.h"
 #include "core/vnode/state/causal_delta.h"
 #include "core/vnode/state/dot_log.h"
+#include "core/vnode/state/redis_load.h"
 #include "core/vnode/state/scrub.h"
 #include "core/vnode/state/snapshot_page.h"
 
@@ -40,6 +42,7 @@ struct KeyLoad {
   uint32_t limit = 0;                      // maximum entries in the range; 0: unlimited
   std::vector<std::string> point_subkeys;  // subkeys to read, last one first
   std::vector<KeyRange> probes;            // ranges to test for any record, last one first
+  Box<RedisLoad> redis;                    // for a Redis key; replaces the range and the points
 
   KeyState state;
   std::optional<StoredResult> stored_result;
@@ -49,11 +52,13 @@ struct KeyLoad {
   // The key's uncommitted writes at the time the range read began. Empty entries are removals.
   std::vector<KeyEntry> uncommitted_entries;
   absl::Status status;
-  bool is_complete = false;    // `state` is the whole key
-  bool purges_probed = false;  // `probe_matched` refers to the key's logged expiry removals
+  bool is_complete = false;  // `state` is the whole key
+  // `probe_matched` refers to the key's logged expiry removals. For a Redis key, it refers to all
+  // its logged mutations.
+  bool purges_probed = false;
   VORDB_FIELDS(KeyLoad, request_token, reads_range, range_after, limit, point_subkeys, probes,
-               state, stored_result, probe_matched, has_more, last_subkey, uncommitted_entries,
-               status, is_complete, purges_probed)
+               redis, state, stored_result, probe_matched, has_more, last_subkey,
+               uncommitted_entries, status, is_complete, purges_probed)
 };
 
 // A client's mutation.
@@ -66,8 +71,10 @@ struct MutateTask {
   uint32_t purge_steps = 0;
   uint64_t deadline_us = UINT64_MAX;  // monotonic; applies until the first dot is assigned
   bool is_duplicate = false;          // never applied; only a stored result is sent again
+  uint64_t seed = 0;                  // for Redis commands that choose random members
+  std::string result;                 // their replies
   VORDB_FIELDS(MutateTask, mutation, dots, is_purging, is_purged, purge_after, purge_steps,
-               deadline_us, is_duplicate)
+               deadline_us, is_duplicate, seed, result)
 };
 
 // A coordinator waiting for data sent by one owner to become durable at another.
@@ -132,8 +139,9 @@ struct ReadTask {
   size_t next_subkey = 0;
   KeyState state;
   std::vector<KeyRead> followers;  // later reads of the whole key that wait for this one
+  Box<RedisLoad> redis;            // for a Redis key
   VORDB_FIELDS(ReadTask, read, token, groups_at_start, base, is_reading_meta, next_subkey, state,
-               followers)
+               followers, redis)
 };
 
 // A client's request to list keys.
@@ -142,7 +150,10 @@ struct ListTask {
   std::string from;  // entry name at which to continue
   std::vector<std::string> keys;
   bool exposes_expiry = false;  // omitted a key whose expiry is after the durable HLC upper bound
-  VORDB_FIELDS(ListTask, list, from, keys, exposes_expiry)
+  // The Redis key whose header is being read, and its entries so far.
+  std::string redis_key;
+  KeyState redis_header;
+  VORDB_FIELDS(ListTask, list, from, keys, exposes_expiry, redis_key, redis_header)
 };
 
 // One page of a garbage collection scan of the due entries, the stored results, the log or the
@@ -188,7 +199,12 @@ struct SnapshotSendTask {
 // lacks.
 struct SnapshotScanTask {
   std::string from;
-  VORDB_FIELDS(SnapshotScanTask, from)
+  // Changing a Redis entry requires the key's header and the other entries of its member. These are
+  // the records of the current ones, and whether the snapshot lacks any of the latter.
+  std::vector<Record> redis_header = {};
+  std::vector<Record> redis_member = {};
+  bool has_local_only_entry = false;
+  VORDB_FIELDS(SnapshotScanTask, from, redis_header, redis_member, has_local_only_entry)
 };
 
 using Task = std::variant<KeyTask, ReadTask, ListTask, ScanTask, CollectTask, SnapshotSendTask,

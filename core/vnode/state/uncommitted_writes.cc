@@ -26,11 +26,21 @@ const SharedEntry* UncommittedWrites::find(const std::string& name) const {
 
 std::vector<KeyEntry> UncommittedWrites::entries_of_key(BucketId bucket,
                                                         std::string_view key) const {
+  if (entries_.empty()) return {};
+  return entries_named(key_begin(bucket, key), key_end(bucket, key));
+}
+
+std::vector<KeyEntry> UncommittedWrites::entries_in(BucketId bucket, std::string_view key,
+                                                    std::string_view begin,
+                                                    std::string_view end) const {
+  if (entries_.empty()) return {};
+  return entries_named(entry_name(bucket, key, begin), entry_name(bucket, key, end));
+}
+
+std::vector<KeyEntry> UncommittedWrites::entries_named(const std::string& begin,
+                                                       const std::string& end) const {
   std::vector<KeyEntry> found;
-  if (entries_.empty()) return found;
-  const std::string end = key_end(bucket, key);
-  for (auto it = entries_.lower_bound(key_begin(bucket, key));
-       it != entries_.end() && it->first < end; ++it) {
+  for (auto it = entries_.lower_bound(begin); it != entries_.end() && it->first < end; ++it) {
     EntryName name;
     VORDB_ASSERT(parse_entry_name(it->first, &name), "locally built entry names must be valid");
     found.push_back(KeyEntry{std::string(name.subkey), it->second.entry});

@@ -40,6 +40,9 @@ class UncommittedWrites {
   const SharedEntry* find(const std::string& name) const;
   // Returns the uncommitted entries of one key.
   std::vector<KeyEntry> entries_of_key(BucketId bucket, std::string_view key) const;
+  // Like entries_of_key(), for the subkeys in [begin, end).
+  std::vector<KeyEntry> entries_in(BucketId bucket, std::string_view key, std::string_view begin,
+                                   std::string_view end) const;
   // Removes the entries with names in [begin, end).
   void erase(const std::string& begin, const std::string& end);
 
@@ -79,6 +82,8 @@ class UncommittedWrites {
     uint64_t group = 0;  // number of the last group that changed it
     VORDB_FIELDS(Entry, entry, group)
   };
+
+  std::vector<KeyEntry> entries_named(const std::string& begin, const std::string& end) const;
 
   uint64_t open_group_number_ = 1;
   Box<CommitGroup> open_group_ = Box<CommitGroup>::make();

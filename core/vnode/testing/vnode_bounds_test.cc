@@ -87,7 +87,7 @@ TEST_CASE("pushes and deltas for a stale replica do not each read its backlog (I
   disk.point_reads = disk.range_reads = 0;
   for (int i = 0; i < kRequests; ++i) {
     if (!is_purged) {
-      harness.begin_expiry_push(1, 3, "s");
+      harness.begin_push(1, 3, "s");
       continue;
     }
     harness.add(1, "s", {"new" + std::to_string(i)}, kBucket);

@@ -9,6 +9,8 @@
 #include "core/crdt/counter.h"
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
+#include "core/redis/data/key_layout.h"
+#include "core/redis/testing/local_key.h"
 #include "core/storage/causal_token.h"
 #include "core/storage/codec.h"
 #include "core/storage/hlc_upper_bounds.h"
@@ -521,6 +523,33 @@ void VnodeHarness::resend_increment(NodeNumber node, const std::string& key,
   mutate(node, std::move(m));
 }
 
+OpId VnodeHarness::redis_write(NodeNumber node, BucketId bucket, std::string_view commands) {
+  KeyMutation m;
+  m.bucket = bucket;
+  m.operation = Operation::kRedisWrite;
+  m.key = redis::stored_key("k");
+  m.value = encode_words(commands);
+  return mutate(node, std::move(m));
+}
+
+KeyState VnodeHarness::redis_entries(NodeNumber node, BucketId bucket) {
+  const std::string prefix = vnode::record_key(kPlacement, vnode::Table::kEntries,
+                                               vnode::key_begin(bucket, redis::stored_key("k")));
+  const MemoryDisk::Records& records = std::as_const(at(node).disk).records();
+  KeyState state;
+  for (auto it = records.lower_bound({1, prefix});
+       it != records.end() && it->first.second.starts_with(prefix); ++it) {
+    auto entry = std::make_shared<crdt::Entry>();
+    VORDB_ASSERT(decode_entry(it->first.second, it->second, entry.get()).ok(), "corrupt entry");
+    state.entries.push_back({it->first.second.substr(prefix.size()), std::move(entry)});
+  }
+  return state;
+}
+
+uint64_t VnodeHarness::now_ms(NodeNumber node) {
+  return std::max(at(node).clock.wall_ms(), vnode(node).highest_hlc().ms());
+}
+
 uint64_t VnodeHarness::ack_timestamp(OpId op) const {
   const auto it = ack_timestamps_.find(op);
   return it == ack_timestamps_.end() ? 0 : it->second;
@@ -539,14 +568,15 @@ OpId VnodeHarness::begin_read(NodeNumber node, const std::string& key, BucketId 
   return op;
 }
 
-void VnodeHarness::begin_expiry_push(NodeNumber from, NodeNumber to, const std::string& key) {
+void VnodeHarness::begin_push(NodeNumber from, NodeNumber to, const std::string& key,
+                              BucketId bucket, const std::string& subkey) {
   KeyPush push;
   push.op = next_op_++;
   push.partition_version = configuration_.partitions[0].partition_version;
   push.placement = kPlacement;
-  push.bucket = kTtlSet;
+  push.bucket = bucket;
   push.key = key;
-  push.subkeys = {crdt::meta_subkey()};
+  push.subkeys = {subkey};
   push.targets = {to};
   step(from, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(push), turn); });
 }

@@ -67,6 +67,10 @@ class VnodeHarness {
   // Like increment_idempotent(), but from the coordinator on node 2, which always uses the same
   // operation ID. Calls after the first are therefore resends.
   void resend_increment(NodeNumber node, const std::string& key, const std::string& token);
+  // Runs Redis commands, given as for encode_words(), on the key "k".
+  OpId redis_write(NodeNumber node, BucketId bucket, std::string_view commands);
+  // All durable entries of that key.
+  KeyState redis_entries(NodeNumber node, BucketId bucket);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.
   uint64_t ack_timestamp(OpId op) const;
   // Whether the replica on `node` has acknowledged the mutation to the coordinator.
@@ -87,8 +91,10 @@ class VnodeHarness {
   // Starts a read that may have to wait for the disk. Its result is ignored.
   OpId begin_read(NodeNumber node, const std::string& key, BucketId bucket);
 
-  // Starts a push of the expiration time of a set with a TTL, as a write through `to` requests it.
-  void begin_expiry_push(NodeNumber from, NodeNumber to, const std::string& key);
+  // Starts a push of one entry, as a request through `to` asks for it. The default is the
+  // expiration time of a set with a TTL.
+  void begin_push(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket = kTtlSet,
+                  const std::string& subkey = crdt::meta_subkey());
 
   // ---- disk
   // Ends the turn (event loop iteration), then completes reads and commits until the vnode is idle.
@@ -141,7 +147,8 @@ class VnodeHarness {
   void repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket);
 
   // ---- time
-  void advance_time(uint64_t ms);  // all clocks
+  uint64_t now_ms(NodeNumber node);  // the later of the node's wall clock and HLC
+  void advance_time(uint64_t ms);    // all clocks
   void skew_wall_clock(NodeNumber node,
                        int64_t ms);  // one node's wall clock; not its monotonic clock
   // Sets all wall clocks to the same time, no earlier than any past wall clock reading or HLC.

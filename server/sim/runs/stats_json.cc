@@ -16,7 +16,7 @@ nlohmann::json json_of(const sim::ClientStats& clients) {
                          {"pipelined", clients.pipelined},
                          {"ordered", clients.pipeline_waits},
                          {"contexts_given", clients.contexts_sent}};
-  for (int operation = 0; operation < kOperations; ++operation)
+  for (int operation = 0; operation < int(kNativeOperations.size()); ++operation)
     json["by_operation"][to_string(Operation(operation))] = clients.by_operation[size_t(operation)];
   return json;
 }

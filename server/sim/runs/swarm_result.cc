@@ -28,7 +28,7 @@ double expected(const sim::FaultRate& rate) { return double(rate.expected_millio
 
 uint64_t count_workload_writes(const Json& by_operation) {
   uint64_t writes = 0;
-  for (int number = 0; number < kOperations; ++number) {
+  for (int number = 0; number < int(kNativeOperations.size()); ++number) {
     if (is_workload_write(Operation(number)))
       writes += by_operation[to_string(Operation(number))].get<uint64_t>();
   }

@@ -1,0 +1,22 @@
+// The mapping between Redis database numbers and buckets.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace vordb::redis {
+
+// Databases 0 to 14 are created on first use. Number 15 is reserved.
+inline constexpr int kDatabases = 15;
+
+inline std::string database_name(int number) { return "redis-" + std::to_string(number); }
+
+// Returns the number of a database from 0 to 15, or -1 for any other bucket.
+inline int database_number(std::string_view bucket) {
+  for (int number = 0; number <= kDatabases; ++number) {
+    if (bucket == database_name(number)) return number;
+  }
+  return -1;
+}
+
+}  // namespace vordb::redis

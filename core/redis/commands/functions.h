@@ -1,0 +1,37 @@
+// The functions of the command table. A function that serves several commands distinguishes them by
+// name.
+#pragma once
+
+#include "core/redis/commands/command_table.h"
+
+namespace vordb::redis::on_key {
+
+// string_commands.cc
+KeyFunction get, set, setnx, setex, getset, getdel, getex, strlen, append, getrange, setrange, incr,
+    incrbyfloat;
+// key_commands.cc
+KeyFunction del, exists, type, expire, ttl, persist, memory_usage;
+// member_commands.cc: for sets and hashes, for sets, and for hashes
+KeyFunction size, contains, remove, list, scan, random_members;
+KeyFunction sadd, smismember, spop;
+KeyFunction hset, hsetnx, hget, hmget, hstrlen, hincrby, hincrbyfloat;
+
+}  // namespace vordb::redis::on_key
+
+// Defined in core/redis/session/.
+namespace vordb::redis::procedure {
+
+// data_procedures.cc
+Procedure sum_over_keys, mget, mset, msetnx, in_chunks, in_pages, spop, combine_sets, sintercard;
+// database_procedures.cc
+Procedure scan, keys, randomkey, dbsize, flush, select;
+// transaction_procedures.cc
+Procedure multi, exec, discard;
+// connection_procedures.cc
+Procedure ping, echo, hello, auth, quit, reset, client_id, client_setname, client_getname,
+    client_setinfo, client_list;
+// server_procedures.cc
+Procedure time, info, wait, config_get, config_set, function_flush, help, command_info,
+    command_count, command_docs, command_list, command_getkeys;
+
+}  // namespace vordb::redis::procedure

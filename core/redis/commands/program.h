@@ -1,0 +1,76 @@
+// A program is the content of a single-key request: one command, or the commands of a transaction
+// on one key. The entries that it needs follow from its arguments. Once they are loaded, it runs
+// without interruption: on the executing owner if it writes, and on the coordinator otherwise.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "core/env/random.h"
+#include "core/redis/commands/command_table.h"
+#include "core/redis/commands/key_call.h"
+#include "core/redis/data/selection.h"
+
+namespace vordb::redis {
+
+// The limits of a program. They bound the work of one event loop iteration and the size of a
+// replication message. A program with a single member or value may exceed kMaxProgramBytes.
+inline constexpr size_t kMaxProgramMembers = 1000;
+inline constexpr size_t kMaxProgramBytes = 3 << 20;
+// The most members that one request returns for SMEMBERS, SSCAN and the like.
+inline constexpr uint32_t kMaxPageMembers = 10'000;
+// A sample is drawn from the requested number of consecutive members plus this many more.
+inline constexpr uint32_t kSampleSlack = 64;
+
+// The number of members that a command names or removes, and at least 1.
+size_t member_count(const Command& command, Arguments arguments);
+// Returns the error for a key, member or value that exceeds its size limit, or an empty string.
+std::string size_error(const Command& command, Arguments arguments);
+// Whether the command needs the permission `read`.
+bool returns_data(const Command& command, Arguments arguments);
+
+// The error for a request that would load or return too much data.
+ClientError too_large_error();
+
+class Program {
+ public:
+  // `encoded` is a sequence of commands as by append_command(), and must outlive the program.
+  explicit Program(std::string_view encoded);
+
+  // False if `encoded` is malformed, has a command that is not for one key, or exceeds a limit.
+  // Only has() and returns_data() may be called then.
+  bool is_valid() const { return is_valid_; }
+  bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }
+  bool returns_data() const;
+  bool reads_only_header() const;
+  // Whether only named members of this type determine the replies, if the key has that type.
+  bool reads_only_members_of(Type type) const;
+  // Whether the program cannot run on a truncated scan.
+  bool needs_complete_scan() const { return steps_.size() > 1; }
+  // Draws the seed for select() and RunContext, if the program needs one.
+  uint64_t draw_seed(Random& random) const;
+
+  // `page_begin` continues SMEMBERS and the like after a truncated page.
+  Selection select(std::string_view page_begin, uint64_t seed) const;
+  // Returns the replies of all commands. `writer` must edit `state`; it may be null if no command
+  // writes. Returns nullopt if the replies exceed kMaxKeyReplyBytes; the edits must then be
+  // discarded.
+  std::optional<std::string> run(const KeyState& state, KeyWriter* writer,
+                                 RunContext context) const;
+
+ private:
+  struct Step {
+    const Command* command = nullptr;
+    ArgumentList arguments;
+  };
+
+  absl::InlinedVector<Step, 1> steps_;
+  uint8_t flags_ = 0;
+  bool is_valid_ = false;
+};
+
+}  // namespace vordb::redis

@@ -1,0 +1,106 @@
+// RESP, the Redis serialization protocol, in versions 2 and 3
+// (https://redis.io/docs/latest/develop/reference/protocol-spec/).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+
+namespace vordb::redis {
+
+// A command's name and arguments.
+using Arguments = std::span<const std::string_view>;
+using ArgumentList = absl::InlinedVector<std::string_view, 6>;
+
+// Appends a command as an array of bulk strings.
+void append_command(Arguments arguments, std::string* out);
+std::string encode_command(Arguments arguments);
+// Decodes one such array and removes it from `input`. Returns false if it is malformed or empty.
+bool take_command(std::string_view& input, ArgumentList* arguments);
+
+// Appends replies to a string. RESP3 types are downgraded for RESP2.
+class ReplyWriter {
+ public:
+  ReplyWriter(std::string* out, bool is_resp3) : out_(out), is_resp3_(is_resp3) {}
+
+  void status(std::string_view text);
+  void ok() { out_->append("+OK\r\n"); }
+  // `text` starts with the error code, such as "ERR". Line breaks are replaced with spaces.
+  void error(std::string_view text);
+  void integer(int64_t value) { header(':', value); }
+  void bulk(std::string_view bytes);
+  // Plain text that a client may display unquoted.
+  void verbatim(std::string_view text);
+  void null() { out_->append(is_resp3_ ? "_\r\n" : "$-1\r\n"); }
+  // Each must be followed by `count` replies, or `count` pairs of replies for a map.
+  void array(size_t count) { header('*', int64_t(count)); }
+  void set(size_t count) { header(is_resp3_ ? '~' : '*', int64_t(count)); }
+  void map(size_t count) { header(is_resp3_ ? '%' : '*', int64_t(is_resp3_ ? count : 2 * count)); }
+  // Appends replies that are already encoded.
+  void raw(std::string_view encoded) { out_->append(encoded); }
+
+  bool is_resp3() const { return is_resp3_; }
+  size_t bytes() const { return out_->size(); }
+
+ private:
+  void header(char type, int64_t number);
+
+  std::string* out_;
+  bool is_resp3_;
+};
+
+// ---- reading the output of a ReplyWriter
+
+inline bool is_error(std::string_view reply) { return reply.starts_with('-'); }
+// Removes the first line from `reply` and returns its number: the value of an integer, or the
+// length of a string or aggregate. Returns 0 if the line has no number.
+int64_t take_number(std::string_view& reply);
+// Removes a bulk string from `reply` and returns its content.
+std::string_view take_bulk(std::string_view& reply);
+
+// Parses the requests of a connection incrementally: arrays of bulk strings, and inline commands.
+class RequestParser {
+ public:
+  static constexpr size_t kMaxInlineBytes = 64 << 10;
+  static constexpr int64_t kMaxArguments = 1 << 20;
+
+  enum class Status : uint8_t { kIncomplete, kComplete, kError };
+
+  // Parses the request at the start of `input`. After kIncomplete, the next call must pass the same
+  // bytes and more, and only parses the new ones. A request larger than `max_bytes` is an error.
+  // `is_unauthenticated` only selects the text of that error.
+  Status parse(std::string_view input, size_t max_bytes, bool is_unauthenticated = false);
+
+  // After kComplete, and valid until the next call or a change of the input. An empty request has
+  // no arguments and no reply.
+  Arguments arguments() const { return arguments_; }
+  std::string_view encoded() const { return encoded_; }  // as by encode_command()
+  size_t consumed_bytes() const { return consumed_bytes_; }
+  // After kIncomplete: a lower bound of the request's size, or 0 if unknown.
+  size_t expected_bytes() const { return expected_bytes_; }
+  // After kError: the reply, after which the connection must be closed.
+  const std::string& error() const { return error_; }
+
+ private:
+  Status parse_array(std::string_view input, size_t max_bytes, bool is_unauthenticated);
+  Status parse_inline(std::string_view input, size_t max_bytes);
+  Status fail(std::string_view problem);
+  Status complete(size_t consumed_bytes, std::string_view encoded);
+
+  size_t offset_ = 0;       // of the next bulk string
+  int64_t remaining_ = -1;  // bulk strings; negative before the array's header
+  size_t expected_bytes_ = 0;
+  size_t consumed_bytes_ = 0;
+  ArgumentList arguments_;
+  std::string_view encoded_;
+  std::string inline_command_;  // backs `encoded_` for an inline command
+  std::string error_;
+};
+
+}  // namespace vordb::redis

@@ -1,0 +1,102 @@
+// Modifies the loaded entries of a Redis key. KeyEditor keeps the summary up to date and records
+// the changes for the vnode to store. KeyWriter builds the entries of a mutation (R4, R5, R8).
+// Rule numbers refer to docs/internals/redis.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "core/crdt/key_state.h"
+#include "core/crdt/vnode_clock.h"
+#include "core/redis/data/key_view.h"
+#include "core/redis/data/summary.h"
+
+namespace vordb::redis {
+
+class KeyEditor {
+ public:
+  struct Change {
+    std::string subkey;
+    SharedEntry before;  // null if the entry was absent
+  };
+
+  // `state` must hold the whole header, and all entries of every member that will be modified.
+  explicit KeyEditor(KeyState& state);
+
+  const KeyState& state() const { return state_; }
+  // Replaces an entry. An empty one removes it.
+  void put(std::string_view subkey, crdt::Entry entry);
+  // Includes an entry among the changes without modifying it, so that it is replicated with them.
+  void attach(std::string_view subkey);
+  // Updates the summary entry. Required before a new KeyView of the state is created.
+  void update_summary();
+
+  bool has_changes() const { return !changes_.empty(); }
+  // Returns the changed and attached entries, including the summary, sorted by subkey.
+  std::span<const Change> finish();
+  // The key's KeyView::due_time() before the changes.
+  std::optional<Hlc> previous_due_time() const { return previous_due_time_; }
+
+ private:
+  KeyState& state_;
+  Summary summary_;
+  std::optional<Hlc> previous_due_time_;
+  absl::InlinedVector<Change, 2> changes_;
+};
+
+// All entries that a KeyWriter writes have the same dot. Each function takes a view of the key as
+// it was before the current command.
+class KeyWriter {
+ public:
+  // `clock` is the vnode's clock, which does not contain `dot` yet. `hlc` must be higher than every
+  // timestamp in the key.
+  KeyWriter(KeyEditor& editor, const crdt::VnodeClock& clock, const crdt::Dot& dot, Hlc hlc)
+      : editor_(editor), clock_(clock), dot_(dot), hlc_(hlc) {}
+
+  const KeyState& state() const { return editor_.state(); }
+  // The highest timestamp used so far.
+  Hlc hlc() const { return hlc_; }
+  // Call between the commands of a transaction, which need distinct timestamps.
+  void begin_next_command();
+
+  // `expires_at_ms` is a Unix time, or 0 for none. A time in the past takes effect now.
+  void set_string(std::string_view value, uint64_t expires_at_ms);
+  void set_deadline(const KeyView& key, uint64_t expires_at_ms);
+  // `member` is a member_subkey(). The value of a set member is empty.
+  void set_member(const KeyView& key, std::string_view member, std::string_view value);
+  void remove_member(std::string_view member);
+  // Adds to the string (`prefix` is kStringShares) or to a field (its member_subkey()). Returns
+  // false, without effect, if this replica's total would exceed kMaxCounterTotal.
+  bool increment(const KeyView& key, std::string_view prefix, int64_t amount);
+  // Removes the string and all loaded members.
+  void remove_key();
+  bool has_removed_key() const { return has_removed_key_; }
+  // Makes everything that the key holds obsolete at once, including what this replica has not seen.
+  void replace_with_tombstone();
+
+  // Removes the entries that are obsolete at the stable time or have lost to another type, from the
+  // header and from the members in [begin, end), which must be fully loaded.
+  void purge(const KeyView& now, const KeyView& stable, std::string_view begin,
+             std::string_view end);
+
+ private:
+  Hlc instance_for(const KeyView& key) const { return key.exists() ? key.instance() : hlc_; }
+  uint64_t not_in_past(uint64_t time_ms) const;
+  crdt::Entry without_dots(std::string_view subkey) const;
+  void replace(std::string_view subkey, crdt::Payload payload);
+  void remove(const KeyEntry& e);
+  void reset_shares(std::string_view field);
+  void purge_entry(const KeyEntry& e, const KeyView& stable, bool has_lost);
+
+  KeyEditor& editor_;
+  const crdt::VnodeClock& clock_;
+  const crdt::Dot dot_;
+  Hlc hlc_;
+  bool has_removed_key_ = false;
+};
+
+}  // namespace vordb::redis

@@ -1,0 +1,34 @@
+// The entries of a Redis key that a request needs in addition to the header.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/api/messages.h"
+#include "core/base/fields.h"
+
+namespace vordb::redis {
+
+struct Selection {
+  std::vector<std::string> members;  // member subkeys, sorted and unique
+  MemberScan scan = MemberScan::kNone;
+  std::string begin;      // the subkey at which the scan starts
+  uint32_t limit = 0;     // the number of members that the scan should return
+  bool is_blind = false;  // the old value of the string is not needed
+
+  static Selection of(const KeyRead& read) {
+    return {read.subkeys, read.scan, read.after.value_or(""), read.limit};
+  }
+  void apply_to(KeyRead& read) const {
+    read.subkeys = members;
+    read.scan = scan;
+    read.after = scan == MemberScan::kNone ? std::nullopt : std::optional(begin);
+    read.limit = limit;
+  }
+  bool is_header_only() const { return members.empty() && scan == MemberScan::kNone; }
+  bool operator==(const Selection&) const = default;
+  VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind)
+};
+
+}  // namespace vordb::redis

@@ -1,0 +1,59 @@
+// The summary of a Redis key (R7): its member counts by type and instance. It answers TYPE, SCARD
+// and HLEN without a scan, and tells garbage collection what is left of the key. Each owner derives
+// it from its own entries and stores it in the same batch, as an entry that is never replicated. A
+// key that consists only of a string has no summary.
+// Rule numbers refer to docs/internals/redis.md.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "absl/container/inlined_vector.h"
+#include "core/crdt/key_state.h"
+#include "core/redis/data/key_layout.h"
+
+namespace vordb::redis {
+
+struct Summary {
+  struct Row {
+    Type type = Type::kNone;
+    Hlc instance;
+    uint64_t members = 0;  // each member counts once, under its latest instance
+    uint64_t dots = 0;     // live dots of members, and shares that are not reset; never 0
+    bool operator==(const Row&) const = default;
+  };
+  absl::InlinedVector<Row, 2> rows;  // sorted by type and instance
+  uint64_t field_shares = 0;         // stored entries, including those that are reset or removed
+
+  // Decodes the summary that is stored in `state`, if any.
+  static Summary stored_in(const KeyState& state);
+  // Computes the summary of `state`, which must hold all members.
+  static Summary recount(const KeyState& state);
+  // Sets or removes the summary entry of `state`, which must hold the whole header.
+  void store_in(KeyState& state) const;
+
+  // Adds or subtracts one member, given all its entries.
+  void add(std::span<const KeyEntry> member) { count(member, 1); }
+  void subtract(std::span<const KeyEntry> member) { count(member, UINT64_MAX); }
+
+  // The number of members of all types and instances.
+  uint64_t total_members() const;
+  bool has_same_instances(const Summary& other) const;
+  bool operator==(const Summary&) const = default;
+
+ private:
+  Row& row(Type type, Hlc instance);
+  void count(std::span<const KeyEntry> member, uint64_t step);
+};
+
+// Returns the entries of `state` whose subkeys start with `prefix`.
+std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix);
+
+// Whether the subkey is that of a share of a string or a field.
+bool is_share(std::string_view subkey);
+
+// Convert between the encoded summary and its entry.
+SharedEntry summary_entry(std::string encoded);
+std::string_view encoded_summary(const crdt::Entry& entry);
+
+}  // namespace vordb::redis

@@ -1,0 +1,83 @@
+// A job executes one command by running its procedure, a coroutine that may wait for requests.
+#pragma once
+
+#include <coroutine>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/redis/commands/functions.h"
+#include "core/redis/commands/key_call.h"
+#include "core/redis/session/session.h"
+#include "core/redis/session/task.h"
+
+namespace vordb::redis {
+
+class Job {
+ public:
+  // The limit on a reply that is assembled from several requests.
+  static constexpr size_t kMaxReplyBytes = 128 << 20;
+
+  using MakeRequest = std::function<ClientRequest(size_t index)>;
+  // Returns false to stop. It is still called for the requests that were already sent.
+  using TakeReply = std::function<bool(size_t index, ClientReply& reply)>;
+
+  Job(Session& owner, const Command& command, std::string_view encoded);
+
+  // ---- for the session
+  void start();
+  void store_reply(size_t index, ClientReply&& reply);
+  bool is_ready() const { return waiting_ && missing_replies_ == 0; }
+  void resume() { std::exchange(waiting_, {}).resume(); }
+  bool is_done() const { return task_.is_done(); }
+  bool only_reads() const { return only_reads_; }
+  uint64_t held_bytes() const { return encoded_.size() + output.size() + buffered_bytes_; }
+
+  // ---- for procedures. Each appends exactly one reply to `output`.
+  Session& session;
+  std::string output;
+  ReplyWriter out() { return {&output, session.client.is_resp3}; }
+
+  // Runs any command and appends its reply.
+  Task execute(const Command& command, Arguments arguments);
+  // Sends `count` requests, a limited number at a time, and passes their replies to `take` in
+  // order. It first creates the selected database if necessary. The `value` of a failed request's
+  // reply is the RESP error.
+  Task send_all(size_t count, MakeRequest make, TakeReply take);
+  Task send(ClientRequest request, ClientReply* reply);
+  // Returns the request for a command on one key.
+  ClientRequest request(Arguments arguments);
+  ClientRequest request(std::initializer_list<std::string_view> arguments) {
+    return request(Arguments(arguments.begin(), arguments.size()));
+  }
+  // Records the size of a partial result. Returns an empty string if the job may continue, and
+  // otherwise the RESP error to reply with.
+  std::string check_memory(size_t bytes);
+
+ private:
+  // Sends `requests_` and suspends the procedure until all have replies.
+  struct Round : std::suspend_always {
+    explicit Round(Job& owner) : job(owner) {}
+    void await_suspend(std::coroutine_handle<> procedure);
+    Job& job;
+  };
+
+  const Command& command_;
+  const bool only_reads_;
+  const std::string encoded_;
+  ArgumentList arguments_;
+  std::vector<ClientRequest> requests_;
+  std::vector<std::string> buckets_;  // of `requests_`
+  std::vector<ClientReply> replies_;
+  size_t missing_replies_ = 0;
+  size_t buffered_bytes_ = 0;
+  std::coroutine_handle<> waiting_;
+  Task task_;
+};
+
+// Returns the RESP form of an error.
+std::string encode_error(std::string_view text);
+
+}  // namespace vordb::redis

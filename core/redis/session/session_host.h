@@ -1,0 +1,81 @@
+// The interface between a Redis session and its connection and node.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/api/client_api.h"
+#include "core/api/users.h"
+#include "core/cluster/config/configuration.h"
+
+namespace vordb::redis {
+
+// The version of Redis whose replies VorDB reproduces.
+inline constexpr std::string_view kRedisVersion = "7.0.15";
+
+// The state of a connection that CLIENT LIST shows.
+struct ClientInfo {
+  uint64_t id = 0;  // unique on the node
+  std::string address;
+  uint64_t connected_at_us = 0;  // Unix time
+  UserId user = kNoUser;
+  std::string database = "redis-0";  // a bucket name
+  bool is_resp3 = false;
+  std::string name;
+  std::string library_name;
+  std::string library_version;
+};
+
+struct ServerInfo {
+  std::string version;  // of VorDB
+  std::string node_id;
+  uint16_t port = 0;
+  uint64_t process_id = 0;
+  uint64_t uptime_seconds = 0;
+  uint64_t resident_bytes = 0;
+  uint64_t connected_clients = 0;
+};
+
+class SessionHost {
+ public:
+  virtual ~SessionHost() = default;
+
+  // Sends a request to the coordinator. The host passes the reply to Session::complete() with the
+  // same `tag`, possibly before this call returns.
+  virtual void submit(uint32_t tag, ClientRequest&& request) = 0;
+  // Delivers the reply to the command with this ID. Commands can finish in any order.
+  virtual void respond(uint32_t command_id, std::string_view reply) = 0;
+  // Requests that the connection be closed after the pending replies.
+  virtual void end_connection() = 0;
+  // Whether the node can afford to buffer a large reply.
+  virtual bool has_spare_memory() const = 0;
+
+  virtual const Configuration& configuration() const = 0;
+  virtual uint64_t wall_us() const = 0;
+  virtual uint64_t random() = 0;
+
+  // The authenticated or anonymous user; kNoUser if a login is required.
+  virtual UserId user() const = 0;
+  virtual std::optional<ClientError> log_in(const Credentials& credentials) = 0;
+  virtual void log_out() = 0;
+  // Each returns the error, if any, and writes the audit log.
+  virtual ClientError reject_unauthenticated(std::string_view command) = 0;
+  virtual std::optional<ClientError> authorize_admin(std::string_view command) = 0;
+  // Called for each reply of the coordinator. It may replace the error.
+  virtual void audit_reply(const std::string& bucket, ClientReply* reply) = 0;
+  // Called for each SET with NX and an expiration time, on a cluster of several nodes.
+  virtual void warn_about_lock() = 0;
+
+  virtual ServerInfo server_info() const = 0;
+  virtual void publish_client(const ClientInfo& client) = 0;
+  virtual std::vector<ClientInfo> clients() const = 0;
+  // The parameters of CONFIG SET. set_parameter() returns false if there are too many.
+  virtual std::map<std::string, std::string> parameters() const = 0;
+  virtual bool set_parameter(const std::string& name, std::string_view value) = 0;
+};
+
+}  // namespace vordb::redis

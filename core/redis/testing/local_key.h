@@ -1,0 +1,32 @@
+// One Redis key on a single replica, entirely in memory. It is the sequential model against which
+// the simulator compares a cluster's replies.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "core/crdt/key_state.h"
+#include "core/crdt/vnode_clock.h"
+
+namespace vordb::sim {
+
+// Encodes commands that are separated by semicolons, with words separated by spaces.
+std::string encode_words(std::string_view commands);
+
+class LocalKey {
+ public:
+  // Runs encoded commands at this Unix time, and returns their RESP2 replies.
+  std::string execute(std::string_view encoded, uint64_t now_ms);
+
+ private:
+  KeyState state_;
+  crdt::VnodeClock clock_;
+  HlcClock hlc_;
+};
+
+// Returns why the summary of a key differs from a recount of its entries, or an empty string.
+// `state` must hold all stored entries of the key.
+std::string why_summary_is_wrong(const KeyState& state);
+
+}  // namespace vordb::sim

@@ -1,0 +1,51 @@
+// Loads the header of a Redis key and then the selected members. The header comes from the cache if
+// possible, and its summary determines which further reads are necessary.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "core/redis/data/key_view.h"
+#include "core/vnode/component.h"
+#include "core/vnode/state/tasks.h"
+
+namespace vordb::vnode {
+
+class RedisLoader : Component {
+ public:
+  explicit RedisLoader(const Component& component) : Component(component) {}
+
+  // Each continues with `read_result` if the task was waiting for one, and returns false if the
+  // task was parked. A key task sees uncommitted writes. A read sees one durable state.
+  bool load(KeyTask& task, ReadResult* read_result);
+  bool load(ReadTask& task, ReadResult* read_result);
+
+  // Takes over the entries that the previous task on the key loaded and kept up to date.
+  static void reuse(KeyLoad& load, KeyLoad&& previous);
+
+ private:
+  // The key and the state of a load, for both kinds of task.
+  struct Target {
+    BucketId bucket;
+    uint64_t hash;
+    std::string_view key;
+    RedisLoad& load;
+    KeyState& state;
+    const ReadTask* reader;  // null for a key task
+  };
+
+  template <typename AnyTask>
+  bool run(AnyTask& task, const Target& target, ReadResult* read_result);
+  void advance(const Target& target);
+  void begin_header(const Target& target);
+  void end_header(const Target& target);
+  void plan_scan(RedisLoad& load, const redis::KeyView& key) const;
+  void plan_purge(RedisLoad& load, const KeyState& header, const redis::KeyView& key) const;
+  bool take_uncommitted(const Target& target);
+  ReadRequest next_read(const Target& target);
+  std::vector<KeyEntry> decode_entries(RedisLoad& load, const ReadResult& result);
+  void consume(const Target& target, const ReadResult& result);
+  static void continue_range(RedisLoad& load, uint64_t members, const std::string& last_subkey);
+};
+
+}  // namespace vordb::vnode

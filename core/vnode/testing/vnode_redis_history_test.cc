@@ -1,0 +1,251 @@
+// Random histories of one Redis key on three owners, with lost, late and duplicated messages,
+// crashes, lost disks, skewed clocks and repairs. The checks know which writes each command had
+// seen. VORDB_REDIS_HISTORIES sets the number of seeds, and VORDB_REDIS_SEED the first one.
+#include <cstdlib>
+#include <map>
+#include <random>
+#include <set>
+
+#include "core/crdt/counter.h"
+#include "core/vnode/testing/redis_owners_test.h"
+
+namespace vordb::sim {
+namespace {
+
+// The effect of one command on one entry.
+using Effect = std::pair<std::string, crdt::Dot>;
+
+struct RedisWrite {
+  std::string command;
+  crdt::Dot dot;
+  crdt::VnodeClock seen;                  // before the command
+  std::set<Effect> added;                 // values, members and increments
+  std::set<Effect> superseded;            // the visible effects that it removed or replaced
+  redis::Type type = redis::Type::kNone;  // of the key afterwards
+};
+
+class RedisHistory {
+ public:
+  explicit RedisHistory(uint64_t seed) : random_(seed), owners_(1 + seed % 3), expires_(seed % 2) {}
+
+  void run() {
+    for (int step = 0; step < 120; ++step) {
+      act(NodeNumber(1 + below(3)));
+      for (const uint32_t node : kNodes) check_node(node);
+    }
+    harness().align_clocks();
+    harness().advance_time(20'000);
+    owners_.settle(3);
+    const std::string outcome = owners_.outcome();
+    INFO("outcome: ", outcome);
+    for (const uint32_t node : kNodes) check_node(node);
+    check_nothing_is_lost();
+  }
+
+  std::string log;
+  uint64_t required_effects = 0;
+
+ private:
+  VnodeHarness& harness() { return owners_.harness; }
+  uint64_t below(uint64_t bound) { return random_() % bound; }
+
+  void act(NodeNumber node) {
+    const uint64_t choice = below(100);
+    const size_t packets = harness().packets.size();
+    if (choice < 25) {
+      write(node);
+    } else if (choice < 55 && packets > 0) {
+      const size_t index = below(packets);
+      below(8) == 0 ? harness().deliver_copy(index) : harness().deliver(index);
+    } else if (choice < 62 && packets > 0) {
+      harness().packets.erase(harness().packets.begin() + ptrdiff_t(below(packets)));
+    } else if (choice < 74) {
+      harness().advance_time(below(1500));
+      harness().poll(node);
+      harness().tick(node);
+    } else if (choice < 84) {
+      harness().sweep(node);
+    } else if (choice < 88) {
+      harness().run_rounds(
+          2, [&](const auto& packet, const auto&) { return packet.to != node || below(4) == 0; });
+    } else if (choice < 93) {
+      repair(node);
+    } else if (choice < 95) {
+      harness().restart(node);
+    } else if (choice < 96) {
+      lose_disk(node);
+    } else if (choice < 98) {
+      harness().skew_wall_clock(node, int64_t(below(4000)) - 2000);
+    } else {
+      harness().disk(node).async_reads = below(2) == 0;
+    }
+    if (below(3) != 0) harness().run_until_idle(NodeNumber(1 + below(3)));
+  }
+
+  void repair(NodeNumber from) {
+    const NodeNumber to = from % 3 + 1;
+    const KeyState state = harness().redis_entries(below(2) == 0 ? from : to, owners_.bucket);
+    if (state.entries.empty()) return;
+    const std::string& subkey = state.entries[below(state.entries.size())].subkey;
+    if (subkey != crdt::kSummarySubkey)
+      harness().begin_push(from, to, redis::stored_key("k"), owners_.bucket, subkey);
+  }
+
+  void lose_disk(NodeNumber node) {
+    for (const uint32_t other : kNodes) {
+      if (!harness().vnode(other).state().durable.status.is_complete) return;
+    }
+    log += "n" + std::to_string(node) + " loses its disk\n";
+    harness().wipe(node);
+    replaced_[node].clear();
+    has_lost_disk_ = true;
+  }
+
+  // The effects that make up what `node` shows.
+  std::set<Effect> visible(NodeNumber node) {
+    const KeyState state = harness().redis_entries(node, owners_.bucket);
+    const redis::KeyView key(state, harness().now_ms(node));
+    std::set<Effect> effects;
+    for (const KeyEntry& e : state.entries) {
+      if (!key.exists() || redis::type_of(e.subkey) != key.type()) continue;
+      for (const crdt::LiveDot& live : e.entry->live) {
+        const bool shows = e.subkey == crdt::kStringSubkey
+                               ? key.has_string_value()
+                               : !key.is_obsolete(key.type(), live.payload.instance);
+        if (shows && redis::is_share(e.subkey)) add_increments(e, effects);
+        if (shows && !redis::is_share(e.subkey)) effects.insert({e.subkey, live.dot});
+      }
+    }
+    return effects;
+  }
+
+  // Each increment is a different power of two, so a share's amount identifies its increments.
+  void add_increments(const KeyEntry& share, std::set<Effect>& effects) const {
+    const crdt::CounterTotal amount = crdt::counter_share(*share.entry).p;
+    for (const auto& [bit, dot] : increments_) {
+      if ((amount >> bit & 1) != 0) effects.insert({share.subkey, dot});
+    }
+  }
+
+  std::string random_command() {
+    static const char* const kCommands[] = {
+        "SET k 1",         "DEL k",       "INCRBY k",    "INCRBY k",   "SADD k x",
+        "SADD k y",        "SADD k z",    "SREM k x",    "HSET k f 1", "HSET k g 1",
+        "HDEL k f",        "HINCRBY k f", "HINCRBY k f", "PERSIST k",  "EXPIRE k 9999",
+        "SET k 1 KEEPTTL", "EXPIRE k 2",  "SET k 1 EX 2"};
+    std::string command = kCommands[below(std::size(kCommands) - (expires_ ? 0 : 2))];
+    if (command.find("INCRBY") != std::string::npos)
+      command += " " + std::to_string(uint64_t{1} << next_bit_++);
+    return command;
+  }
+
+  void write(NodeNumber node) {
+    harness().run_until_idle(node);
+    if (next_bit_ > 50 || !harness().vnode(node).has_fence()) return;
+    const vnode::Vnode& owner = harness().vnode(node);
+    harness().advance_time(1);
+    RedisWrite write{random_command(), {}, owner.durable_clock(), {}, {}};
+    const std::set<Effect> before = visible(node);
+    harness().redis_write(node, owners_.bucket, write.command);
+    harness().run_until_idle(node);
+    write.dot = {owner.self(), owner.durable_clock().highest_of(owner.self())};
+    if (write.dot.counter == write.seen.highest_of(owner.self())) return;
+    if (write.command.find("INCRBY") != std::string::npos) increments_[next_bit_ - 1] = write.dot;
+    const std::set<Effect> after = visible(node);
+    for (const Effect& effect : after) {
+      if (effect.second == write.dot) write.added.insert(effect);
+    }
+    // The key may have expired between the two views.
+    if (write.command.starts_with("SET") || !expires_ || !after.empty() || write.command == "DEL k")
+      std::set_difference(before.begin(), before.end(), after.begin(), after.end(),
+                          std::inserter(write.superseded, write.superseded.end()));
+    if (!write.added.empty()) write.type = redis::type_of(write.added.begin()->first);
+    log += "n" + std::to_string(node) + " #" + std::to_string(write.dot.counter) + ": " +
+           write.command + " -> " + owners_.shown(node) + "\n";
+    writes_.push_back(std::move(write));
+  }
+
+  // A deletion in several steps has the dots from the one after `seen` up to its own.
+  bool has_merged(NodeNumber node, const RedisWrite& write) {
+    const crdt::VnodeClock clock = harness().vnode(node).state().durable.clock_without_voids();
+    for (uint64_t n = write.seen.highest_of(write.dot.replica) + 1; n <= write.dot.counter; ++n) {
+      if (!clock.contains({write.dot.replica, n})) return false;
+    }
+    return true;
+  }
+
+  void check_node(NodeNumber node) {
+    const KeyState state = harness().redis_entries(node, owners_.bucket);
+    REQUIRE(why_summary_is_wrong(state) == "");
+    // An owner serves reads only once it has a full copy.
+    if (!harness().vnode(node).is_synced()) return;
+    for (const Effect& effect : visible(node)) {
+      INFO("n", node, " shows the write ", effect.second.replica.node, "#", effect.second.counter);
+      REQUIRE(!replaced_[node].contains(effect));
+      for (const RedisWrite& write : writes_) {
+        const bool changes_expiry =
+            write.command.starts_with("EXPIRE") || write.command == "PERSIST k";
+        if (!changes_expiry && write.superseded.contains(effect)) REQUIRE(!has_merged(node, write));
+      }
+    }
+    const Hlc limit = redis::KeyView(state, 0).replaced_before();
+    for (const KeyEntry& e : state.entries) {
+      if (redis::is_header(e.subkey) || redis::is_share(e.subkey)) continue;
+      for (const crdt::LiveDot& live : e.entry->live) {
+        if (live.payload.instance < limit && !has_lost_disk_)
+          replaced_[node].insert({e.subkey, live.dot});
+      }
+    }
+  }
+
+  // Without expiry and lost disks, an effect may vanish only through a command that had seen it, or
+  // through a concurrent SET or write of another type.
+  void check_nothing_is_lost() {
+    if (expires_ || has_lost_disk_) return;
+    const std::set<Effect> shown = visible(1);
+    for (const RedisWrite& write : writes_) {
+      for (const Effect& effect : write.added) {
+        const bool is_excused =
+            std::any_of(writes_.begin(), writes_.end(), [&](const RedisWrite& other) {
+              if (other.superseded.contains(effect)) return true;
+              return &other != &write && !write.seen.contains(other.dot) &&
+                     (other.command.starts_with("SET") ||
+                      (other.type != redis::Type::kNone && other.type != write.type));
+            });
+        required_effects += !is_excused;
+        INFO("the write ", write.dot.replica.node, "#", write.dot.counter, ": ", write.command);
+        CHECK((is_excused || shown.contains(effect)));
+      }
+    }
+  }
+
+  std::mt19937_64 random_;
+  RedisOwners owners_;
+  const bool expires_;
+  bool has_lost_disk_ = false;
+  unsigned next_bit_ = 0;
+  std::map<unsigned, crdt::Dot> increments_;
+  std::vector<RedisWrite> writes_;
+  std::map<NodeNumber, std::set<Effect>> replaced_;
+};
+
+uint64_t number_from_environment(const char* name, uint64_t otherwise) {
+  const char* text = std::getenv(name);
+  return text ? std::strtoull(text, nullptr, 10) : otherwise;
+}
+
+TEST_CASE("redis histories: nothing is lost or revived, and the owners converge") {
+  const uint64_t first = number_from_environment("VORDB_REDIS_SEED", 1);
+  const uint64_t seeds = number_from_environment("VORDB_REDIS_HISTORIES", 600);
+  uint64_t required_effects = 0;
+  for (uint64_t seed = first; seed < first + seeds; ++seed) {
+    RedisHistory history(seed);
+    INFO("VORDB_REDIS_SEED=", seed, "\n", history.log);
+    history.run();
+    required_effects += history.required_effects;
+  }
+  CHECK(required_effects >= seeds / 10);
+}
+
+}  // namespace
+}  // namespace vordb::sim

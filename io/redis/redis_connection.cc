@@ -1,0 +1,184 @@
+#include "io/redis/redis_connection.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "core/redis/commands/text.h"
+#include "core/redis/session/job.h"
+#include "io/net/steady_time.h"
+
+namespace vordb::io {
+
+namespace {
+
+// Under memory pressure, only requests and replies above this size are rejected.
+constexpr uint64_t kLargeRedisBytes = 64u << 10;
+// The reply bytes that one connection may buffer. Beyond this, large results of reads are rejected.
+constexpr uint64_t kMaxHeldReplyBytes = 192u << 20;
+
+// A web page can make a browser send an HTTP request whose body consists of inline commands.
+bool looks_like_http(std::string_view name) {
+  return redis::is_word(name, "post") || redis::is_word(name, "host:");
+}
+
+RequestStatus status_of_reply(std::string_view reply) {
+  if (reply == "$-1\r\n" || reply == "_\r\n") return RequestStatus::kNotFound;
+  if (!redis::is_error(reply)) return RequestStatus::kOk;
+  for (const std::string_view code :
+       {"-NOREPLICAS", "-UNCERTAIN", "-CLUSTERDOWN", "-LOADING", "-READONLY", "-OOM"}) {
+    if (reply.starts_with(code)) return RequestStatus::kUnavailable;
+  }
+  return RequestStatus::kError;
+}
+
+}  // namespace
+
+RedisConnection::RedisConnection(Socket socket, const std::shared_ptr<SharedRedisState>& shared,
+                                 ConnectionSlotId slot_id)
+    : PipelinedConnection(std::move(socket), shared, slot_id),
+      server_state_(*shared),
+      session_(*this, {}) {
+  session_.client.id = shared->node->new_client_id();
+  session_.client.address = login_.address();
+  session_.client.connected_at_us = wall_us();
+  session_.publish_client();
+}
+
+uint64_t RedisConnection::wall_us() const {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return uint64_t(std::chrono::duration_cast<std::chrono::microseconds>(now).count());
+}
+
+std::optional<ClientError> RedisConnection::log_in(const Credentials& credentials) {
+  std::optional<ClientError> error = login_.log_in(credentials);
+  if (error) shared_->metrics.on_login_failed(Protocol::kRedis);
+  if (error && login_.has_failed_too_often()) close_when_done_ = true;
+  return error;
+}
+
+// ---- input ----
+
+bool RedisConnection::is_backlogged() const {
+  return !has_spare_memory() && unsent_bytes() > kLargeRedisBytes;
+}
+
+bool RedisConnection::prepare_read() {
+  if (has_parsed_command_ || is_backlogged()) return false;
+  reserve_input(parser_.expected_bytes());
+  update_held_bytes();
+  if (in_.capacity() <= FrameBuffer::kSmallBytes || has_spare_memory()) return true;
+  fail_and_close("OOM too many large requests are buffered; try again later");
+  return false;
+}
+
+void RedisConnection::handle_input() {
+  session_.resume_jobs();
+  while (!is_closed_ && !close_when_done_ && !is_paused() && !is_backlogged() && parse_next()) {
+    if (!parser_.arguments().empty() && !session_.can_start(parser_.arguments())) break;
+    has_parsed_command_ = false;
+    in_.consume(parser_.consumed_bytes());
+    if (!parser_.arguments().empty()) start_command();
+  }
+  update_held_bytes();
+  // A job whose replies all came from the cache yields to the other connections.
+  if (session_.has_ready_jobs()) shared_->resume_queue.add(*this);
+}
+
+// Returns whether the parser holds a complete command.
+bool RedisConnection::parse_next() {
+  if (has_parsed_command_) return true;
+  const bool is_trusted = login_.allows_large_requests();
+  const auto status = parser_.parse(
+      in_.unread(), is_trusted ? shared_->limits.max_frame_bytes : kMaxUnauthenticatedBytes,
+      !is_trusted);
+  if (status == redis::RequestParser::Status::kError) fail_and_close(parser_.error());
+  has_parsed_command_ = status == redis::RequestParser::Status::kComplete;
+  return has_parsed_command_;
+}
+
+uint32_t RedisConnection::push_command(const redis::Command* command, size_t bytes) {
+  const uint32_t number = ring_.push();
+  RedisCommand& pending = ring_.at(number);
+  pending.command = command;
+  pending.bytes = uint32_t(bytes);
+  pending.start_us = last_active_us_;
+  in_flight_bytes_ += bytes;
+  return number;
+}
+
+void RedisConnection::start_command() {
+  const redis::Arguments arguments = parser_.arguments();
+  const redis::Command* const command = redis::find_command(arguments[0]);
+  if (!command && looks_like_http(arguments[0])) {
+    login_.record_rejection(login_.user(), "connect", "",
+                            "HTTP request on the Redis port, possibly from a web page");
+    close_when_done_ = true;
+    return;
+  }
+  session_.start(push_command(command, parser_.consumed_bytes()), arguments, parser_.encoded());
+}
+
+void RedisConnection::fail_and_close(std::string_view error) {
+  close_when_done_ = true;
+  respond(push_command(nullptr, 0), redis::encode_error(error));
+}
+
+// ---- output ----
+
+void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
+  const uint32_t newest = ring_.newest_number();
+  const uint32_t number = newest - ((newest - command_id) & redis::Session::kCommandIdMask);
+  const redis::Command* const command = ring_.at(number).command;
+  const bool writes = command && command->has(redis::Command::kWrites);
+  const bool reads = command && command->flags == redis::Command::kReads;
+  if (reads && reply.size() > kLargeRedisBytes &&
+      (!has_spare_memory() || unsent_bytes() + ring_.held_bytes() > kMaxHeldReplyBytes))
+    reply = "-OOM too many large replies are buffered; read them before sending more commands\r\n";
+  ring_.respond(number, &out_, [&](const RedisCommand& pending, std::string* out) {
+    const Operation operation = writes  ? Operation::kRedisWrite
+                                : reads ? Operation::kRedisRead
+                                        : Operation::kPing;
+    shared_->metrics.record_request(operation, Protocol::kRedis, status_of_reply(reply),
+                                    steady_us() - pending.start_us);
+    in_flight_bytes_ -= pending.bytes;
+    if (!is_closed_) out->append(reply);
+  });
+  if (reply.size() > kLargeRedisBytes) update_held_bytes();
+}
+
+bool RedisConnection::complete(uint32_t number, ClientReply&& reply) {
+  session_.complete(number, std::move(reply));
+  if (is_closed_) {
+    session_.cancel_ready_jobs();
+    update_held_bytes();
+  }
+  after_complete();
+  return true;
+}
+
+void RedisConnection::update_held_bytes() {
+  uint64_t bytes = in_flight_bytes_;
+  if (!is_closed_) {
+    bytes += in_.capacity() - std::min(in_.capacity(), FrameBuffer::kSmallBytes) + unsent_bytes() +
+             ring_.held_bytes() + session_.held_bytes();
+  }
+  if (login_.is_restricted()) bytes = 0;
+  server_state_.held_bytes += bytes - std::exchange(charged_bytes_, bytes);
+}
+
+// ---- shutdown ----
+
+void RedisConnection::finish() {
+  // Only a connection that is already closing after an error lingers.
+  if (!close_when_done_) close_when_done_ = no_more_input_ = true;
+  cancel_read();
+  shared_->resume_queue.add(*this);
+}
+
+void RedisConnection::on_closed() {
+  server_state_.node->remove_client(session_.client.id);
+  session_.cancel_ready_jobs();
+  update_held_bytes();
+}
+
+}  // namespace vordb::io

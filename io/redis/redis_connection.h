@@ -1,0 +1,115 @@
+// One server-side connection of the Redis protocol; see io/redis/redis_server.h.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <random>
+#include <string>
+#include <utility>
+
+#include "core/redis/commands/resp.h"
+#include "core/redis/session/session.h"
+#include "io/connection/server_connection.h"
+#include "io/redis/redis_node_state.h"
+
+namespace vordb::io {
+
+struct SharedRedisState : SharedServerState {
+  SharedRedisState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
+                   ClientAccess& client_access, const ConnectionLimits& connection_limits,
+                   uint64_t max_bytes, std::shared_ptr<RedisNodeState> node_state)
+      : SharedServerState(io, node_backend, shard_metrics, client_access, Protocol::kRedis,
+                          connection_limits),
+        max_held_bytes(max_bytes),
+        node(std::move(node_state)) {}
+
+  const uint64_t max_held_bytes;
+  const std::shared_ptr<RedisNodeState> node;
+  uint64_t held_bytes = 0;  // memory of all connections
+  std::mt19937_64 random{std::random_device()()};
+};
+
+struct RedisCommand : PendingRequest {
+  const redis::Command* command = nullptr;  // null if it is unknown
+  uint32_t bytes = 0;                       // request size
+  uint64_t start_us = 0;
+
+  void reset() {
+    completed = false;
+    clear_for_reuse(encoded_response);
+  }
+};
+
+class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::SessionHost {
+ public:
+  RedisConnection(Socket socket, const std::shared_ptr<SharedRedisState>& shared,
+                  ConnectionSlotId slot_id);
+
+  bool complete(uint32_t number, ClientReply&& reply) override;
+  void finish() override;
+
+ private:
+  // ---- ServerConnection
+  void handle_input() override;
+  bool prepare_read() override;
+  // Pooled connections are idle for hours, so only one that has not logged in times out.
+  bool check_request_timeout(uint64_t) override { return !login_.is_restricted(); }
+  size_t parser_bytes() const override { return session_.held_bytes(); }
+  void on_sent(size_t) override { update_held_bytes(); }
+  void on_closed() override;
+
+  // ---- SessionHost
+  void submit(uint32_t tag, ClientRequest&& request) override {
+    ServerConnection::submit(tag, std::move(request));
+  }
+  void respond(uint32_t command_id, std::string_view reply) override;
+  void end_connection() override { close_when_done_ = true; }
+  bool has_spare_memory() const override {
+    return server_state_.held_bytes <= server_state_.max_held_bytes;
+  }
+  const Configuration& configuration() const override {
+    return shared_->access.authenticator.configuration();
+  }
+  uint64_t wall_us() const override;
+  uint64_t random() override { return server_state_.random(); }
+  UserId user() const override { return login_.user(); }
+  std::optional<ClientError> log_in(const Credentials& credentials) override;
+  void log_out() override { login_.log_out(); }
+  ClientError reject_unauthenticated(std::string_view command) override {
+    return login_.reject_unauthenticated(std::string(command));
+  }
+  std::optional<ClientError> authorize_admin(std::string_view command) override {
+    return login_.authorize(Permission::kAdmin, std::string(command));
+  }
+  void audit_reply(const std::string& bucket, ClientReply* reply) override {
+    login_.audit_reply(login_.user(), reply->operation, bucket, reply);
+  }
+  void warn_about_lock() override { server_state_.node->warn_about_lock(login_.address()); }
+  redis::ServerInfo server_info() const override { return server_state_.node->server_info(); }
+  void publish_client(const redis::ClientInfo& client) override {
+    server_state_.node->publish_client(client);
+  }
+  std::vector<redis::ClientInfo> clients() const override { return server_state_.node->clients(); }
+  std::map<std::string, std::string> parameters() const override {
+    return server_state_.node->parameters();
+  }
+  bool set_parameter(const std::string& name, std::string_view value) override {
+    return server_state_.node->set_parameter(name, value);
+  }
+
+  bool parse_next();
+  void start_command();
+  uint32_t push_command(const redis::Command* command, size_t bytes);
+  void fail_and_close(std::string_view error);
+  bool is_backlogged() const;
+  void update_held_bytes();
+
+  SharedRedisState& server_state_;  // *shared_, as its derived type
+  redis::RequestParser parser_;
+  redis::Session session_;
+  // The parser holds a command that has to wait. It refers to `in_`, which must not change.
+  bool has_parsed_command_ = false;
+  uint64_t charged_bytes_ = 0;  // this connection's part of the server's held_bytes
+};
+
+}  // namespace vordb::io

@@ -1,0 +1,76 @@
+#include "io/redis/redis_node_state.h"
+
+#include <spdlog/spdlog.h>
+#include <unistd.h>
+
+#include <utility>
+
+#include "io/metrics/metrics_process.h"
+#include "io/net/steady_time.h"
+
+namespace vordb::io {
+
+namespace {
+
+constexpr size_t kMaxParameters = 256;
+
+}  // namespace
+
+RedisNodeState::RedisNodeState(std::string version, std::string node_id,
+                               std::shared_ptr<spdlog::logger> logger)
+    : version_(std::move(version)),
+      node_id_(std::move(node_id)),
+      logger_(std::move(logger)),
+      started_us_(steady_us()) {}
+
+redis::ServerInfo RedisNodeState::server_info() const {
+  const uint64_t resident_bytes = process_resident_bytes();
+  const std::lock_guard lock(mutex_);
+  return {.version = version_,
+          .node_id = node_id_,
+          .port = port_,
+          .process_id = uint64_t(getpid()),
+          .uptime_seconds = (steady_us() - started_us_) / 1'000'000,
+          .resident_bytes = resident_bytes,
+          .connected_clients = clients_.size()};
+}
+
+void RedisNodeState::publish_client(const redis::ClientInfo& client) {
+  const std::lock_guard lock(mutex_);
+  clients_[client.id] = client;
+}
+
+void RedisNodeState::remove_client(uint64_t id) {
+  const std::lock_guard lock(mutex_);
+  clients_.erase(id);
+}
+
+std::vector<redis::ClientInfo> RedisNodeState::clients() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<redis::ClientInfo> all;
+  all.reserve(clients_.size());
+  for (const auto& [id, client] : clients_) all.push_back(client);
+  return all;
+}
+
+std::map<std::string, std::string> RedisNodeState::parameters() const {
+  const std::lock_guard lock(mutex_);
+  return parameters_;
+}
+
+bool RedisNodeState::set_parameter(const std::string& name, std::string_view value) {
+  const std::lock_guard lock(mutex_);
+  if (parameters_.size() >= kMaxParameters && !parameters_.contains(name)) return false;
+  parameters_[name] = value;
+  return true;
+}
+
+void RedisNodeState::warn_about_lock(const std::string& address) {
+  if (has_warned_.exchange(true)) return;
+  logger_->warn(
+      "the Redis client at {} sent SET with NX and an expiration time, which is often used as a "
+      "lock; on several nodes, two clients can both acquire it. See docs/guide/redis.md",
+      address);
+}
+
+}  // namespace vordb::io

@@ -1,0 +1,57 @@
+// The state that the Redis connections of all shards share: the list of clients and the parameters
+// of CONFIG SET. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/redis/session/session_host.h"
+
+namespace spdlog {
+class logger;
+}
+
+namespace vordb::io {
+
+class RedisNodeState {
+ public:
+  RedisNodeState(std::string version, std::string node_id, std::shared_ptr<spdlog::logger> logger);
+
+  // The port of the listener; 0 if there is none.
+  uint16_t port() const { return port_; }
+  void set_port(uint16_t port) { port_ = port; }
+  redis::ServerInfo server_info() const;
+
+  uint64_t new_client_id() { return ++last_client_id_; }
+  void publish_client(const redis::ClientInfo& client);
+  void remove_client(uint64_t id);
+  std::vector<redis::ClientInfo> clients() const;
+
+  std::map<std::string, std::string> parameters() const;
+  // Returns false if too many parameters are set.
+  bool set_parameter(const std::string& name, std::string_view value);
+
+  // Logs once per process.
+  void warn_about_lock(const std::string& address);
+
+ private:
+  const std::string version_;
+  const std::string node_id_;
+  const std::shared_ptr<spdlog::logger> logger_;
+  const uint64_t started_us_;
+  std::atomic<uint16_t> port_ = 0;
+  std::atomic<uint64_t> last_client_id_ = 0;
+  std::atomic<bool> has_warned_ = false;
+
+  mutable std::mutex mutex_;
+  std::map<uint64_t, redis::ClientInfo> clients_;
+  std::map<std::string, std::string> parameters_;
+};
+
+}  // namespace vordb::io

@@ -1,0 +1,37 @@
+// A shard's server for the Redis protocol. It handles I/O and limits, and passes the commands of
+// each connection to a session (core/redis/session/session.h).
+//
+// Replies are written in the order of the commands. Many clients send a whole pipeline before they
+// read, so a connection may buffer far more replies than one of the binary protocol. All methods
+// except the constructor must be called on the event loop's thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "io/connection/protocol_server.h"
+#include "io/redis/redis_node_state.h"
+
+namespace vordb::io {
+
+struct RedisServerOptions {
+  uint32_t max_connections = 1000;
+  uint32_t max_request_bytes = 16u << 20;
+  // Closes a connection that has not logged in, or does not read its replies; 0 = never.
+  uint64_t idle_timeout_ms = 60000;
+  uint64_t max_held_bytes = 256ull << 20;  // total for the buffers of all connections
+};
+
+class RedisServer final : public ProtocolServer {
+ public:
+  // All references must outlive the server.
+  RedisServer(boost::asio::io_context& loop, Backend& backend, RedisServerOptions options,
+              ShardMetrics& metrics, ClientAccess& access, std::shared_ptr<RedisNodeState> node);
+
+ private:
+  std::shared_ptr<ServerConnection> make_connection(Socket socket,
+                                                    ConnectionSlotId slot_id) override;
+  std::string encode_rejection(Rejection reason) override;
+};
+
+}  // namespace vordb::io
