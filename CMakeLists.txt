@@ -49,7 +49,7 @@ vordb_library(vordb_io io EXCLUDE "/testing/" PRECOMPILE ${VORDB_IO_HEADERS}
 vordb_embed(vordb_io vordb::io::static_files io/console/console.* docs/reference/openapi.yaml)
 vordb_library(vordb_server_common server/common PUBLIC vordb_core vordb_version CLI11::CLI11)
 vordb_library(vordb_server server EXCLUDE "^server/(common|sim)/" PRECOMPILE ${VORDB_SERVER_HEADERS}
-  PUBLIC vordb_server_common vordb_io tomlplusplus::tomlplusplus)
+  PUBLIC vordb_server_common vordb_io tomlplusplus::tomlplusplus hiredis::hiredis)
 
 vordb_program(vordb server/vordb_main.cc vordb_server vordb_allocator vordb_systemd)
 vordb_program(vordb-cli server/vordb_cli_main.cc vordb_server)

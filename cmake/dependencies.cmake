@@ -58,6 +58,7 @@ vordb_find_package(nlohmann_json nlohmann-json3-dev CONFIG)
 vordb_find_package(tomlplusplus libtomlplusplus-dev CONFIG)
 vordb_find_package(CLI11 libcli11-dev CONFIG)
 vordb_find_library(xxhash libxxhash-dev xxhash.h xxhash)
+vordb_find_library(hiredis libhiredis-dev hiredis/hiredis.h hiredis)
 vordb_find_library(sodium libsodium-dev sodium.h sodium)
 vordb_find_library(rocksdb librocksdb-dev rocksdb/db.h ${rocksdb_library})
 # Header-only. The name of its CMake target differs between versions 3 and 4.

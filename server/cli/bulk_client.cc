@@ -9,6 +9,8 @@
 
 #include "server/cli/cli_json.h"
 #include "server/cli/command_error.h"
+#include "server/cli/dump_file.h"
+#include "server/cli/redis_records.h"
 
 namespace vordb::server {
 namespace {
@@ -18,11 +20,19 @@ constexpr size_t kMaxWindowResponseBytes = 8 << 20;
 constexpr std::chrono::milliseconds kMinBackoff(20);
 constexpr std::chrono::milliseconds kMaxBackoff(1000);
 
-pb::Request probe_request(const std::string& bucket) {
+pb::Request probe_request(const pb::BucketConfig& bucket, const std::string& context) {
+  constexpr const char* kKey = "vordb-cli-probe";
   pb::Request request;
-  request.mutable_get()->set_bucket(bucket);
-  request.mutable_get()->set_key("vordb-cli-probe");
-  request.mutable_get()->set_r(1);
+  if (is_redis(bucket)) {
+    request = redis_request(bucket.name(), kKey, {"EXISTS", ""});
+    request.mutable_redis()->set_all_replicas(true);
+    request.mutable_redis()->set_context(context);
+  } else {
+    request.mutable_get()->set_bucket(bucket.name());
+    request.mutable_get()->set_key(kKey);
+    request.mutable_get()->set_r(1);
+    request.mutable_get()->set_context(context);
+  }
   return request;
 }
 
@@ -142,31 +152,33 @@ pb::Response BulkClient::call(const pb::Request& request) {
   return result;
 }
 
-pb::Response BulkClient::list_keys(const std::string& bucket, const std::string& after,
+pb::Response BulkClient::list_keys(const pb::BucketConfig& bucket, const std::string& after,
                                    uint32_t limit) {
-  pb::Request request;
-  pb::ListKeysRequest* list = request.mutable_list_keys();
-  list->set_bucket(bucket);
-  list->set_all_replicas(true);
-  if (!after.empty()) list->set_after(after);
-  for (;; limit /= 2) {
+  const auto fill = [&](auto* list) {
+    list->set_bucket(bucket.name());
+    list->set_all_replicas(true);
     list->set_limit(limit);
+    if (!after.empty()) list->set_after(after);
+  };
+  for (pb::Request request;; limit /= 2) {
+    is_redis(bucket) ? fill(request.mutable_redis()) : fill(request.mutable_list_keys());
     pb::Response response = call(request);
     if (response.error().code() != "TOO_LARGE" || limit == 1) return response;
   }
 }
 
-std::string BulkClient::cluster_token(const std::string& bucket) {
-  const pb::Response response = call(probe_request(bucket));
-  require_success(response, "read the bucket " + bucket);
-  return response.not_found().context();
+std::string BulkClient::cluster_token(const pb::BucketConfig& bucket) {
+  const pb::Response response = call(probe_request(bucket, ""));
+  require_success(response, "read the bucket " + bucket.name());
+  return is_redis(bucket) ? response.value().context() : response.not_found().context();
 }
 
 bool BulkClient::accepts_token(const std::string& bucket, const std::string& token) {
-  pb::Request request = probe_request(bucket);
-  request.mutable_get()->set_context(token);
-  const std::string code = call(request).error().code();
-  return code != "BAD_REQUEST" && code != "NOT_FOUND";
+  return std::any_of(buckets_.buckets().begin(), buckets_.buckets().end(), [&](const auto& found) {
+    if (found.name() != bucket) return false;
+    const std::string code = call(probe_request(found, token)).error().code();
+    return code != "BAD_REQUEST" && code != "NOT_FOUND";
+  });
 }
 
 std::vector<pb::DumpUser> BulkClient::list_users() {

@@ -37,9 +37,9 @@ class BulkClient {
   pb::Response call(const pb::Request& request);
 
   // Lists a page of keys on all replicas. `after` is empty for the first page.
-  pb::Response list_keys(const std::string& bucket, const std::string& after, uint32_t limit);
+  pb::Response list_keys(const pb::BucketConfig& bucket, const std::string& after, uint32_t limit);
   // Returns a value that only this cluster accepts. The user must be able to read `bucket`.
-  std::string cluster_token(const std::string& bucket);
+  std::string cluster_token(const pb::BucketConfig& bucket);
   bool accepts_token(const std::string& bucket, const std::string& token);
   std::vector<pb::DumpUser> list_users();
 

@@ -219,6 +219,7 @@ void declare_commands(CLI::App& app, Cli& cli) {
   declare_security_commands(app, cli);
   declare_dump_command(app, cli);
   declare_load_command(app, cli);
+  declare_import_redis_command(app, cli);
 }
 
 int run_cli(const std::vector<std::string>& arguments, Cli& cli) {

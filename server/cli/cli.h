@@ -89,8 +89,9 @@ void declare_user_commands(CLI::App& app, Cli& cli);
 void declare_security_commands(CLI::App& app, Cli& cli);
 void declare_dump_command(CLI::App& app, Cli& cli);
 void declare_load_command(CLI::App& app, Cli& cli);
+void declare_import_redis_command(CLI::App& app, Cli& cli);
 
-// The options that dump and load share.
+// The options that dump, load and import-redis share.
 struct TransferOptions {
   bool quiet = false;
   int retry_seconds = 60;

@@ -14,6 +14,7 @@
 #include "server/cli/cli_json.h"
 #include "server/cli/command_error.h"
 #include "server/cli/dump_file.h"
+#include "server/cli/redis_records.h"
 #include "server/cli/staged_file.h"
 #include "server/cli/transfer_progress.h"
 
@@ -30,15 +31,16 @@ struct DumpArguments : TransferOptions {
   bool resume = false;
 };
 
-class Dumper {
+class Dumper final : RedisKeyReader {
  public:
   Dumper(Cli& cli, const DumpArguments& arguments)
-      : cli_(cli),
+      : RedisKeyReader(true),
+        cli_(cli),
         arguments_(arguments),
         client_(cli, arguments.retry_seconds),
         progress_(cli, arguments.quiet) {}
 
-  int run() {
+  int write_dump() {
     header_ = make_header();
     if (!arguments_.output.empty()) file_.emplace(arguments_.output);
     const DumpPosition position = arguments_.resume ? find_last_checkpoint() : DumpPosition{};
@@ -60,7 +62,8 @@ class Dumper {
 
  private:
   pb::DumpTrailer& totals() { return *checkpoint_.mutable_totals(); }
-  const std::string& bucket() const { return header_.buckets(int(checkpoint_.bucket())).name(); }
+  const pb::BucketConfig& config() const { return header_.buckets(int(checkpoint_.bucket())); }
+  const std::string& bucket() const { return config().name(); }
 
   pb::DumpHeader make_header() {
     pb::DumpHeader header;
@@ -78,7 +81,7 @@ class Dumper {
     if (header.buckets().empty())
       throw CommandError(kCliRejected, "FORBIDDEN",
                          "the user lacks the permission to read any bucket", "Grant it read:*.");
-    header.set_cluster_token(client_.cluster_token(header.buckets(0).name()));
+    header.set_cluster_token(client_.cluster_token(header.buckets(0)));
     header.set_includes_users(arguments_.users);
     if (arguments_.users) {
       for (pb::DumpUser& user : client_.list_users()) *header.add_users() = std::move(user);
@@ -110,7 +113,7 @@ class Dumper {
   }
 
   void dump_page() {
-    pb::Response page = client_.list_keys(bucket(), checkpoint_.after(), kKeysPerPage);
+    pb::Response page = client_.list_keys(config(), checkpoint_.after(), kKeysPerPage);
     const bool was_recreated = page.has_keys() && !checkpoint_.after().empty() &&
                                page.keys().bucket_id() != checkpoint_.bucket_id();
     if (was_recreated || page.error().code() == "NOT_FOUND") {
@@ -137,8 +140,12 @@ class Dumper {
 
   // Returns false if the bucket has been deleted.
   bool dump_keys(const pb::KeysResponse& page) {
-    const bool has_sets =
-        type_of(header_.buckets(int(checkpoint_.bucket()))) == BucketType::kOrswot;
+    if (is_redis(config())) {
+      is_bucket_deleted_ = false;
+      totals().set_keys(totals().keys() + read({page.keys().begin(), page.keys().end()}));
+      return !is_bucket_deleted_;
+    }
+    const bool has_sets = type_of(config()) == BucketType::kOrswot;
     std::vector<pb::Request> requests;
     for (const std::string& key : page.keys())
       requests.push_back(read_all_replicas(bucket(), key, has_sets ? kMaxFrameItems : 0));
@@ -194,9 +201,40 @@ class Dumper {
     } else {
       return false;
     }
+    return take_record(std::move(record));
+  }
+
+  bool take_record(pb::DumpRecord&& record) override {
     progress_.advance(bucket(), item_count(record), fraction_);
     writer_->add(bucket(), std::move(record));
     return true;
+  }
+
+  void run(const std::vector<RedisCall>& calls, const TakeReplies& take) override {
+    std::vector<pb::Request> requests;
+    for (const RedisCall& call : calls)
+      requests.emplace_back(redis_request(bucket(), call)).mutable_redis()->set_all_replicas(true);
+    client_.run(requests, [&](size_t index, const pb::Response& response) {
+      if (response.error().code() == "NOT_FOUND") {
+        is_bucket_deleted_ = true;
+        return;
+      }
+      if (response.has_error())
+        require_success(
+            response, fmt::format("read the key {} in the bucket {}", calls[index].key, bucket()));
+      record_missing_replicas(response);
+      RedisReplyParser parser;
+      parser.feed(response.value().value());
+      std::vector<RedisReply> replies;
+      while (RedisReply reply = parser.next()) replies.push_back(std::move(reply));
+      if (replies.size() != calls[index].count) throw std::runtime_error("a reply is missing");
+      take(index, replies);
+    });
+  }
+
+  void skip_key(const std::string& key, const std::string& reason) override {
+    progress_.warn(fmt::format("the key {} in the bucket {} {}, so it is incomplete or missing",
+                               key, bucket(), reason));
   }
 
   void record_missing_replicas(const pb::Response& response) {
@@ -230,9 +268,10 @@ class Dumper {
   std::optional<StagedFile> file_;
   std::optional<DumpWriter> writer_;
   pb::DumpHeader header_;
-  pb::DumpCheckpoint checkpoint_;  // the next page
-  bool is_first_page_ = true;      // of the current bucket in this process
-  double fraction_ = 0;            // of the current bucket
+  pb::DumpCheckpoint checkpoint_;   // the next page
+  bool is_first_page_ = true;       // of the current bucket in this process
+  bool is_bucket_deleted_ = false;  // noticed by run()
+  double fraction_ = 0;             // of the current bucket
 };
 
 int dump(Cli& cli, DumpArguments arguments) {
@@ -254,7 +293,7 @@ int dump(Cli& cli, DumpArguments arguments) {
       arguments.resume && !std::filesystem::exists(partial, ignored))
     fail_usage("there is no interrupted dump: " + partial + " does not exist",
                "Start again without --resume.");
-  return Dumper(cli, arguments).run();
+  return Dumper(cli, arguments).write_dump();
 }
 
 }  // namespace

@@ -27,6 +27,9 @@ namespace {
 // More unverified counters than this are verified before the load continues.
 constexpr size_t kMaxUnverifiedCounters = 10'000;
 constexpr std::chrono::seconds kStateInterval(1);
+constexpr const char* kConflictRemedy =
+    "--replace deletes existing data, --bucket with --into loads under another name, and "
+    "--quorums W,R,N changes the quorums of new buckets.";
 
 struct LoadArguments : TransferOptions {
   std::string file = "-";
@@ -164,7 +167,7 @@ class Loader {
       unprepared.push_back(config);
       checked_.insert(config.name());
     }
-    target_.check_buckets(unprepared);
+    target_.check_buckets(unprepared, kConflictRemedy);
     if (!arguments_.users) return;
     if (!reader_.header().includes_users())
       fail_usage("the dump does not include users",
@@ -175,10 +178,10 @@ class Loader {
   void prepare_bucket(const pb::BucketConfig& source) {
     const pb::BucketConfig config = target_config(source);
     if (prepared_.contains(config.name())) return;
-    if (!checked_.contains(config.name())) target_.check_buckets({config});
+    if (!checked_.contains(config.name())) target_.check_buckets({config}, kConflictRemedy);
     if (prepared_.empty()) save_state();  // fails early if the file cannot be written
     target_.prepare_bucket(config);
-    if (prepared_.empty()) state_.set_cluster_token(client_.cluster_token(config.name()));
+    if (prepared_.empty()) state_.set_cluster_token(client_.cluster_token(config));
     prepared_.insert(config.name());
     state_.add_prepared_buckets(config.name());
     save_state();
@@ -199,7 +202,7 @@ class Loader {
         continue;
       }
       prepare_bucket(source);
-      load_frame(std::move(data));
+      load_frame(type_of(source), std::move(data));
       state_.set_frames(frames);
       state_.set_hash(hash);
       if (counter_count(state_.unverified_counters()) > kMaxUnverifiedCounters)
@@ -209,7 +212,7 @@ class Loader {
     if (frames < state_.frames()) fail_other_input();
   }
 
-  void load_frame(pb::DumpData&& data) {
+  void load_frame(BucketType type, pb::DumpData&& data) {
     const bool has_counters = data.records(0).has_counter();
     drop_expired_records(data);
     keys_.add(data);
@@ -222,7 +225,7 @@ class Loader {
     } else {
       state_.set_has_counters_in_flight(has_counters);
       if (has_counters) save_state();
-      load_records(client_, std::move(data), *state_.mutable_unverified_counters());
+      load_records(client_, type, std::move(data), *state_.mutable_unverified_counters());
     }
     state_.set_has_counters_in_flight(false);
     progress_.advance(bucket, items, fraction());

@@ -3,18 +3,23 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <istream>
 #include <ostream>
 #include <system_error>
 #include <utility>
 
+#include "core/api/redis_database.h"
 #include "core/base/big_endian.h"
+#include "core/base/utf8.h"
+#include "core/crdt/hlc.h"
 #include "core/schema/constraint_checker.h"
 #include "core/wire/client_convert.h"
 #include "server/cli/cli.h"
 #include "server/cli/command_error.h"
 #include "server/cli/dump_json.h"
+#include "server/cli/redis_records.h"
 
 namespace vordb::server {
 namespace {
@@ -29,12 +34,14 @@ uint64_t checksum_of(std::string_view bytes, uint64_t previous) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), previous);
 }
 
-}  // namespace
-
-BucketType type_of(const pb::DumpRecord& record) {
-  if (record.has_value()) return BucketType::kLww;
-  return record.has_counter() ? BucketType::kPnCounter : BucketType::kOrswot;
+// Strings and sets fit two types of bucket; `prefers_redis` selects between them.
+BucketType type_for(const pb::DumpRecord& record, bool prefers_redis) {
+  if (record.has_counter()) return BucketType::kPnCounter;
+  if (prefers_redis || !record.fields().empty()) return BucketType::kRedis;
+  return record.has_value() ? BucketType::kLww : BucketType::kOrswot;
 }
+
+}  // namespace
 
 BucketType type_of(const pb::BucketConfig& bucket) {
   const BucketTypeRow* row = find_bucket_type(bucket.type());
@@ -42,7 +49,7 @@ BucketType type_of(const pb::BucketConfig& bucket) {
 }
 
 size_t item_count(const pb::DumpRecord& record) {
-  return record.elements().empty() ? 1 : size_t(record.elements_size());
+  return size_t(std::max({1, record.elements_size(), record.fields_size()}));
 }
 
 std::vector<std::string> warnings_of(const pb::DumpTrailer& trailer) {
@@ -68,21 +75,27 @@ void DumpWriter::write_header(const pb::DumpHeader& header) {
 void DumpWriter::add(const std::string& bucket, pb::DumpRecord&& record) {
   if (data_.bucket() != bucket) write_buffered_records();
   data_.set_bucket(bucket);
-  if (type_of(record) != BucketType::kOrswot) {
+  if (record.has_value() || record.has_counter()) {
     make_room(record.key().size() + record.value().size());
     *data_.add_records() = std::move(record);
     return;
   }
   pb::DumpRecord* part = nullptr;
-  for (std::string& element : *record.mutable_elements()) {
-    make_room(element.size() + (part ? 0 : record.key().size()));
+  const auto part_with_room = [&](size_t bytes) {
+    make_room(bytes + (part ? 0 : record.key().size()));
     if (!part || data_.records().empty()) {
       part = data_.add_records();
       part->set_key(record.key());
       part->set_expires_at(record.expires_at());
     }
-    part->add_elements(std::move(element));
+    return part;
+  };
+  for (std::string& element : *record.mutable_elements()) {
+    pb::DumpRecord* const target = part_with_room(element.size());
+    target->add_elements(std::move(element));
   }
+  for (pb::DumpField& field : *record.mutable_fields())
+    part_with_room(field.ByteSizeLong())->add_fields()->Swap(&field);
 }
 
 void DumpWriter::make_room(size_t bytes) {
@@ -272,22 +285,38 @@ void DumpReader::validate(const pb::DumpFrame& frame) {
   static const ConstraintChecker kConstraints({pb::DumpFrame::descriptor()});
   if (const absl::Status status = kConstraints.check(frame); !status.ok())
     fail(std::string(status.message()));
-  for (const pb::DumpRecord& record : frame.data().records()) {
-    if (int(record.has_value()) + int(record.has_counter()) + int(!record.elements().empty()) != 1)
-      fail("a record must have exactly one of a value, a counter and a nonempty list of elements");
-    const std::string& name = frame.data().bucket();
-    if (!buckets_.contains(name)) {
-      pb::BucketConfig bucket;
-      bucket.set_name(name);
-      bucket.set_type(to_string(type_of(record)));
-      add_bucket(bucket);
-    }
-    if (const pb::BucketConfig& bucket = buckets_.at(name); type_of(bucket) != type_of(record)) {
-      fail(fmt::format("the bucket {} has the type {}, but a record has the type {}", name,
-                       to_string(type_of(bucket)), to_string(type_of(record))));
-    }
-    current_bucket_ = name;
+  for (const pb::DumpRecord& record : frame.data().records())
+    validate(frame.data().bucket(), record);
+}
+
+void DumpReader::validate(const std::string& bucket_name, const pb::DumpRecord& record) {
+  const int contents = int(record.has_value()) + int(record.has_counter()) +
+                       int(!record.elements().empty()) + int(!record.fields().empty());
+  if (contents != 1)
+    fail(
+        "a record must have exactly one of a value, a counter and a nonempty list of elements or "
+        "fields");
+  if (!buckets_.contains(bucket_name)) {
+    pb::BucketConfig bucket;
+    bucket.set_name(bucket_name);
+    bucket.set_type(to_string(type_for(record, redis::database_number(bucket_name) >= 0)));
+    add_bucket(bucket);
   }
+  const pb::BucketConfig& bucket = buckets_.at(bucket_name);
+  if (const BucketType type = type_for(record, is_redis(bucket)); type != type_of(bucket)) {
+    fail(fmt::format("the bucket {} has the type {}, but a record has the type {}", bucket_name,
+                     to_string(type_of(bucket)), to_string(type)));
+  }
+  if (is_redis(bucket)) {
+    if (const std::string problem = redis_size_problem(record); !problem.empty())
+      fail("a Redis key " + problem);
+  } else if (record.key().empty() || !is_utf8(record.key()) ||
+             !std::all_of(record.elements().begin(), record.elements().end(), is_utf8)) {
+    fail("a key must not be empty, and keys and elements must be valid UTF-8");
+  } else if (record.expires_at() > Hlc::kMaxMs) {
+    fail(fmt::format("expires_at must be at most {}", Hlc::kMaxMs));
+  }
+  current_bucket_ = bucket_name;
 }
 
 void DumpReader::add_bucket(const pb::BucketConfig& bucket) {

@@ -29,10 +29,12 @@ struct DumpPosition {
   uint64_t checksum = 0;  // of the last frame
 };
 
-BucketType type_of(const pb::DumpRecord& record);
 // Returns the type of a bucket that DumpReader or a node has validated.
 BucketType type_of(const pb::BucketConfig& bucket);
-// Returns the number of values, counters or set elements.
+inline bool is_redis(const pb::BucketConfig& bucket) {
+  return type_of(bucket) == BucketType::kRedis;
+}
+// Returns the number of values, counters, set elements or fields.
 size_t item_count(const pb::DumpRecord& record);
 // Describes the ways in which a dump with this trailer may be incomplete.
 std::vector<std::string> warnings_of(const pb::DumpTrailer& trailer);
@@ -44,7 +46,7 @@ class DumpWriter {
       : out_(out), format_(format), position_(position) {}
 
   void write_header(const pb::DumpHeader& header);
-  // Buffers the record until a frame is full. A large set is split between frames.
+  // Buffers the record until a frame is full. A large set or hash is split between frames.
   void add(const std::string& bucket, pb::DumpRecord&& record);
   // These also write all buffered records, and flush the stream.
   void write_checkpoint(const pb::DumpCheckpoint& checkpoint);
@@ -93,6 +95,7 @@ class DumpReader {
   std::optional<pb::DumpFrame> read_line();
   bool read_json_frame(pb::DumpFrame* frame);
   void validate(const pb::DumpFrame& frame);
+  void validate(const std::string& bucket_name, const pb::DumpRecord& record);
   void add_bucket(const pb::BucketConfig& bucket);
 
   std::istream& in_;

@@ -2,6 +2,7 @@
 
 #include <google/protobuf/util/json_util.h>
 
+#include <algorithm>
 #include <limits>
 
 #include "absl/strings/str_cat.h"
@@ -33,10 +34,22 @@ Json header_json(const pb::DumpHeader& header) {
 }
 
 Json record_json(const std::string& bucket, const pb::DumpRecord& record) {
-  Json json = {{"bucket", bucket}, {"key", record.key()}};
+  Json json = {{"bucket", bucket}};
+  set_bytes(json, "key", record.key());
   if (record.has_value()) set_bytes(json, "value", record.value());
   if (record.has_counter()) json["counter"] = record.counter();
-  if (!record.elements().empty()) json["elements"] = array_of(record.elements());
+  const bool is_text =
+      std::all_of(record.elements().begin(), record.elements().end(), is_utf8) &&
+      std::all_of(record.fields().begin(), record.fields().end(), [](const pb::DumpField& field) {
+        return is_utf8(field.name()) && is_utf8(field.value());
+      });
+  const auto encode = [&](const std::string& bytes) {
+    return is_text ? bytes : absl::Base64Escape(bytes);
+  };
+  for (const std::string& element : record.elements())
+    json[is_text ? "elements" : "elements_base64"].push_back(encode(element));
+  for (const pb::DumpField& field : record.fields())
+    json[is_text ? "fields" : "fields_base64"][encode(field.name())] = encode(field.value());
   if (record.expires_at() != 0) json["expires_at"] = record.expires_at();
   return json;
 }
@@ -48,35 +61,50 @@ bool is_int64(const Json& json) {
 }
 
 // Returns the problem with the field, or null.
-const char* read_record_field(const std::string& name, Json& json, pb::DumpData& data) {
+const char* read_record_field(std::string name, const Json& json, pb::DumpData& data) {
   pb::DumpRecord& record = *data.mutable_records(0);
   if (name == "counter") {
     if (!is_int64(json)) return "must be a 64-bit integer";
     record.set_counter(json.get<int64_t>());
-  } else if (name == "expires_at") {
+    return nullptr;
+  }
+  if (name == "expires_at") {
     if (!json.is_number_unsigned()) return "must be a number of milliseconds since the Unix epoch";
     record.set_expires_at(json.get<uint64_t>());
-  } else if (name == "elements") {
-    if (!json.is_array()) return "must be a list of strings";
-    for (Json& element : json) {
-      if (!element.is_string()) return "must be a list of strings";
-      record.add_elements(std::move(element.get_ref<std::string&>()));
-    }
-  } else if (name != "bucket" && name != "key" && name != "value" && name != "value_base64") {
-    return "is unknown; use bucket, key, value, value_base64, elements, counter or expires_at";
-  } else if (!json.is_string()) {
-    return "must be a string";
-  } else if (name.starts_with("value") && record.has_value()) {
-    return "conflicts with the other value field";
-  } else if (name == "value_base64") {
-    if (!absl::Base64Unescape(json.get_ref<std::string&>(), record.mutable_value()))
-      return "is not valid base64";
-  } else {
-    *(name == "bucket" ? data.mutable_bucket()
-      : name == "key"  ? record.mutable_key()
-                       : record.mutable_value()) = std::move(json.get_ref<std::string&>());
+    return nullptr;
   }
-  return nullptr;
+  const bool is_base64 = name.ends_with("_base64") && name != "bucket_base64";
+  if (is_base64) name.resize(name.rfind('_'));
+  const char* problem = nullptr;
+  const auto decode = [&](const Json& text, std::string* bytes, const char* type_problem) {
+    if (!text.is_string()) {
+      problem = type_problem;
+    } else if (!is_base64) {
+      *bytes = text.get_ref<const std::string&>();
+    } else if (!absl::Base64Unescape(text.get_ref<const std::string&>(), bytes)) {
+      problem = "is not valid base64";
+    }
+  };
+  if (name == "elements") {
+    if (!json.is_array()) return "must be a list of strings";
+    for (const Json& element : json)
+      decode(element, record.add_elements(), "must be a list of strings");
+  } else if (name == "fields") {
+    if (!json.is_object()) return "must be an object of strings";
+    for (const auto& item : json.items()) {
+      pb::DumpField& field = *record.add_fields();
+      decode(item.key(), field.mutable_name(), "");
+      decode(item.value(), field.mutable_value(), "must be an object of strings");
+    }
+  } else if (name == "value") {
+    if (record.has_value()) return "conflicts with the other value field";
+    decode(json, record.mutable_value(), "must be a string");
+  } else if (name == "key" || name == "bucket") {
+    decode(json, name == "key" ? record.mutable_key() : data.mutable_bucket(), "must be a string");
+  } else {
+    return "is unknown; use bucket, key, value, elements, fields, counter or expires_at";
+  }
+  return problem;
 }
 
 // The header and the trailer use protobuf's JSON mapping, except that bucket names are not encoded.
@@ -130,7 +158,7 @@ absl::StatusOr<pb::DumpFrame> from_json_line(const std::string& line) {
     if (const char* problem = read_record_field(field.key(), field.value(), *frame.mutable_data()))
       return absl::InvalidArgumentError(absl::StrCat("the field '", field.key(), "' ", problem));
   }
-  if (!json.contains("bucket") || !json.contains("key"))
+  if (!json.contains("bucket") || json.contains("key") == json.contains("key_base64"))
     return absl::InvalidArgumentError("a record needs the fields 'bucket' and 'key'");
   return frame;
 }

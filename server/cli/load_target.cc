@@ -11,6 +11,7 @@
 #include "server/cli/cli_json.h"
 #include "server/cli/command_error.h"
 #include "server/cli/dump_file.h"
+#include "server/cli/redis_records.h"
 
 namespace vordb::server {
 namespace {
@@ -24,6 +25,14 @@ const pb::DumpUser* find_user(const std::vector<pb::DumpUser>& users, const std:
   const auto at = std::find_if(users.begin(), users.end(),
                                [&](const pb::DumpUser& user) { return user.name() == name; });
   return at == users.end() ? nullptr : &*at;
+}
+
+pb::Request delete_request(const pb::BucketConfig& bucket, const std::string& key) {
+  if (is_redis(bucket)) return redis_request(bucket.name(), key, {"DEL", ""});
+  pb::Request request;
+  request.mutable_delete_()->set_bucket(bucket.name());
+  request.mutable_delete_()->set_key(key);
+  return request;
 }
 
 }  // namespace
@@ -44,12 +53,12 @@ const pb::BucketConfig* LoadTarget::retained_bucket(const pb::BucketConfig& buck
 
 bool LoadTarget::has_ttl(const std::string& bucket) const {
   const auto at = existing_.find(bucket);
-  return at != existing_.end() && at->second.ttl_seconds() != 0;
+  return at != existing_.end() && (at->second.ttl_seconds() != 0 || is_redis(at->second));
 }
 
-bool LoadTarget::is_empty(const std::string& bucket) {
+bool LoadTarget::is_empty(const pb::BucketConfig& bucket) {
   const pb::Response page = client_.list_keys(bucket, "", 1);
-  require_success(page, "list the bucket " + bucket);
+  require_success(page, "list the bucket " + bucket.name());
   return page.keys().keys().empty();
 }
 
@@ -63,10 +72,11 @@ std::string LoadTarget::find_problem(const pb::BucketConfig& bucket) {
   const uint32_t members = client_.initial_buckets().member_count();
   if (quorum > members)
     return fmt::format("needs {} replicas, but the cluster has {}", quorum, members);
-  return retained && !replace_ && !is_empty(bucket.name()) ? "is not empty" : "";
+  return retained && !replace_ && !is_empty(bucket) ? "is not empty" : "";
 }
 
-void LoadTarget::check_buckets(const std::vector<pb::BucketConfig>& buckets) {
+void LoadTarget::check_buckets(const std::vector<pb::BucketConfig>& buckets,
+                               const std::string& remedy) {
   std::vector<std::string> problems;
   for (const pb::BucketConfig& bucket : buckets) {
     if (const std::string problem = find_problem(bucket); !problem.empty())
@@ -74,27 +84,22 @@ void LoadTarget::check_buckets(const std::vector<pb::BucketConfig>& buckets) {
   }
   if (problems.empty()) return;
   throw CommandError(kCliRejected, "CONFLICT", fmt::format("{}", fmt::join(problems, "; ")),
-                     "--replace deletes existing data, --bucket with --into loads under another "
-                     "name, and --quorums W,R,N "
-                     "changes the quorums of new buckets.");
+                     remedy);
 }
 
-void LoadTarget::delete_keys(const std::string& bucket) {
+void LoadTarget::delete_keys(const pb::BucketConfig& bucket) {
   for (int pass = 0; !is_empty(bucket); ++pass) {
     if (pass == kMaxDeletionPasses) {
       throw CommandError(kCliRejected, "CONFLICT",
-                         "the bucket " + bucket + " still has keys after they were deleted",
+                         "the bucket " + bucket.name() + " still has keys after they were deleted",
                          "Stop all clients that write to it.");
     }
     for (std::string after;;) {
       const pb::Response page = client_.list_keys(bucket, after, kMaxFrameItems);
-      require_success(page, "list the bucket " + bucket);
+      require_success(page, "list the bucket " + bucket.name());
       std::vector<pb::Request> requests;
-      for (const std::string& key : page.keys().keys()) {
-        pb::DeleteRequest* request = requests.emplace_back().mutable_delete_();
-        request->set_bucket(bucket);
-        request->set_key(key);
-      }
+      for (const std::string& key : page.keys().keys())
+        requests.push_back(delete_request(bucket, key));
       client_.run(requests, [&](size_t, const pb::Response& response) {
         require_success(response, "delete a key");
       });
@@ -110,7 +115,7 @@ void LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
   const uint64_t unknown_before = client_.unknown_outcomes();
   pb::Request request;
   if (retained && replace_) {
-    delete_keys(bucket.name());
+    delete_keys(bucket);
   } else if (!retained && existing_.contains(bucket.name())) {
     request.mutable_delete_bucket()->set_name(bucket.name());
     const pb::Response response = client_.call(request);

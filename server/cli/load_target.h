@@ -17,10 +17,11 @@ class LoadTarget {
   LoadTarget(Cli& cli, BulkClient& client, TransferProgress& progress, bool replace);
 
   // Fails, naming every problem, unless all of the buckets can be loaded. Changes nothing.
-  void check_buckets(const std::vector<pb::BucketConfig>& buckets);
+  void check_buckets(const std::vector<pb::BucketConfig>& buckets, const std::string& remedy);
   // Ensures that a checked bucket exists and is empty. An existing bucket that is not replaced
   // keeps its settings.
   void prepare_bucket(const pb::BucketConfig& bucket);
+  // Whether the keys of a prepared bucket can have an expiration time.
   bool has_ttl(const std::string& bucket) const;
 
   void check_users(const pb::DumpHeader& header);
@@ -31,8 +32,8 @@ class LoadTarget {
   // Returns the settings of the bucket if it exists and will not be deleted, or else null.
   const pb::BucketConfig* retained_bucket(const pb::BucketConfig& bucket) const;
   std::string find_problem(const pb::BucketConfig& bucket);
-  bool is_empty(const std::string& bucket);
-  void delete_keys(const std::string& bucket);
+  bool is_empty(const pb::BucketConfig& bucket);
+  void delete_keys(const pb::BucketConfig& bucket);
   void change_user(const char* verb, const pb::DumpUser& user, int secret_index);
 
   Cli& cli_;

@@ -13,6 +13,7 @@
 #include "absl/numeric/int128.h"
 #include "io/node/system_clock.h"
 #include "server/cli/dump_file.h"
+#include "server/cli/redis_records.h"
 
 namespace vordb::server {
 namespace {
@@ -113,7 +114,8 @@ size_t counter_count(const UnverifiedCounters& unverified) {
   return count;
 }
 
-void load_records(BulkClient& client, pb::DumpData&& data, UnverifiedCounters& unverified) {
+void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
+                  UnverifiedCounters& unverified) {
   if (data.records().empty()) return;
   if (data.records(0).has_counter()) {
     pb::DumpData unknown =
@@ -123,14 +125,26 @@ void load_records(BulkClient& client, pb::DumpData&& data, UnverifiedCounters& u
   }
   std::vector<pb::Request> requests;
   for (pb::DumpRecord& record : *data.mutable_records()) {
+    if (type == BucketType::kRedis) {
+      append_redis_writes(data.bucket(), record, requests);
+      continue;
+    }
     append_set_additions(data.bucket(), record, requests);
     if (record.has_value())
       address(requests.emplace_back().mutable_put(), data.bucket(), record)
           ->set_value(std::move(*record.mutable_value()));
   }
   const std::string action = "write to the bucket " + data.bucket();
-  client.run(requests,
-             [&](size_t, const pb::Response& response) { require_success(response, action); });
+  client.run(requests, [&](size_t index, const pb::Response& response) {
+    require_success(response, action);
+    if (const std::string& reply = response.value().value(); reply.starts_with('-')) {
+      throw CommandError(
+          kCliRejected, "CONFLICT",
+          fmt::format("cannot write the key {} to the bucket {}: {}", requests[index].redis().key(),
+                      data.bucket(), reply.substr(1, reply.find('\r') - 1)),
+          "Stop all clients that write to the bucket.");
+    }
+  });
 }
 
 // A replica that was paused or cut off may apply an update as soon as it returns. The values are

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 
+#include "core/api/operations.h"
 #include "server/cli/bulk_client.h"
 #include "server/cli/transfer_progress.h"
 
@@ -13,9 +14,10 @@ namespace vordb::server {
 
 using UnverifiedCounters = google::protobuf::RepeatedPtrField<pb::DumpData>;
 
-// Writes the records, which must all have the same type. Counters must not exist yet. Appends
+// Writes the records to a bucket of this type. Counters must not exist yet. Appends
 // unverified counters to `unverified`.
-void load_records(BulkClient& client, pb::DumpData&& data, UnverifiedCounters& unverified);
+void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
+                  UnverifiedCounters& unverified);
 
 // Corrects and removes the unverified counters. Those with a replica that stays unreachable for
 // `retry_seconds` remain. It is safe to call this again after any failure.

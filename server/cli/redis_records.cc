@@ -1,0 +1,220 @@
+#include "server/cli/redis_records.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "core/redis/commands/program.h"
+#include "io/node/system_clock.h"
+#include "server/cli/command_error.h"
+#include "server/cli/dump_file.h"
+
+namespace vordb::server {
+namespace {
+
+[[noreturn]] void fail_reply(std::string_view problem) {
+  throw CommandError(kCliRejected, "BAD_REPLY", fmt::format("unexpected Redis reply: {}", problem));
+}
+
+void require_type(const redisReply& reply, int type) {
+  if (reply.type != type)
+    fail_reply(reply.type == REDIS_REPLY_ERROR ? text_of(reply) : "it has the wrong type");
+}
+
+bool is_type_mismatch(const redisReply& reply) {
+  return reply.type == REDIS_REPLY_ERROR && text_of(reply).starts_with("WRONGTYPE");
+}
+
+constexpr const char* kChangedType = "changed its type while it was read";
+
+}  // namespace
+
+void RedisReplyParser::feed(std::string_view bytes) {
+  if (redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) != REDIS_OK)
+    fail_reply(reader_->errstr);
+}
+
+RedisReply RedisReplyParser::next() {
+  void* reply = nullptr;
+  if (redisReaderGetReply(reader_.get(), &reply) != REDIS_OK) fail_reply(reader_->errstr);
+  return RedisReply(static_cast<redisReply*>(reply));
+}
+
+ScanPage::ScanPage(const redisReply& reply) {
+  require_type(reply, REDIS_REPLY_ARRAY);
+  if (reply.elements != 2) fail_reply("a page must have a cursor and a list");
+  require_type(*reply.element[0], REDIS_REPLY_STRING);
+  require_type(*reply.element[1], REDIS_REPLY_ARRAY);
+  cursor = text_of(*reply.element[0]);
+  for (const redisReply* item : std::span(reply.element[1]->element, reply.element[1]->elements)) {
+    require_type(*item, REDIS_REPLY_STRING);
+    items.push_back(text_of(*item));
+  }
+}
+
+void RedisCall::add(std::initializer_list<std::string_view> arguments) {
+  redis::append_command({arguments.begin(), arguments.size()}, &commands);
+  ++count;
+}
+
+RedisCall RedisKeyReader::Collection::scan(const std::string& cursor) const {
+  RedisCall call{header.key(), {}};
+  call.add(
+      {is_hash ? "HSCAN" : "SSCAN", header.key(), cursor, "COUNT", std::to_string(kMaxFrameItems)});
+  return call;
+}
+
+size_t RedisKeyReader::read(const std::vector<std::string>& keys) {
+  std::vector<Collection> collections;
+  size_t count = read_headers(keys, &collections);
+  std::vector<RedisCall> calls;
+  calls.reserve(collections.size());
+  for (const Collection& collection : collections) calls.push_back(collection.scan("0"));
+  std::vector<size_t> large;
+  run(calls, [&](size_t index, const std::vector<RedisReply>& replies) {
+    if (!is_page(collections[index], *replies[0])) return;
+    if (const ScanPage page(*replies[0]); !page.is_last()) {
+      large.push_back(index);  // read again below, so that its records are consecutive
+    } else if (!page.items.empty()) {
+      count += take_page(collections[index], page);
+    }
+  });
+  for (const size_t index : large) count += read_large_collection(collections[index]);
+  return count;
+}
+
+size_t RedisKeyReader::read_headers(const std::vector<std::string>& keys,
+                                    std::vector<Collection>* collections) {
+  std::vector<RedisCall> calls;
+  for (const std::string& key : keys) {
+    RedisCall& call = calls.emplace_back(RedisCall{key, {}});
+    call.add({"TYPE", key});
+    call.add({has_pexpiretime_ ? "PEXPIRETIME" : "PTTL", key});
+    call.add({"GET", key});
+  }
+  size_t strings = 0;
+  run(calls, [&](size_t index, const std::vector<RedisReply>& replies) {
+    require_type(*replies[0], REDIS_REPLY_STATUS);
+    require_type(*replies[1], REDIS_REPLY_INTEGER);
+    const std::string_view type = text_of(*replies[0]);
+    const int64_t expiry = replies[1]->integer;  // -1: never; -2: the key does not exist
+    if (type == "none" || expiry == -2 || replies[2]->type == REDIS_REPLY_NIL) return;
+    pb::DumpRecord record;
+    record.set_key(keys[index]);
+    if (expiry >= 0) {
+      const uint64_t base = has_pexpiretime_ ? 0 : io::SystemClock().wall_ms();
+      record.set_expires_at(std::min<uint64_t>(base + uint64_t(expiry), INT64_MAX));
+    }
+    if (!is_type_mismatch(*replies[2])) {
+      require_type(*replies[2], REDIS_REPLY_STRING);
+      record.set_value(std::string(text_of(*replies[2])));
+      strings += take_record(std::move(record));
+    } else if (type == "set" || type == "hash") {
+      collections->push_back({std::move(record), type == "hash"});
+    } else {
+      skip_key(keys[index],
+               type == "string" ? kChangedType : fmt::format("has the unsupported type {}", type));
+    }
+  });
+  return strings;
+}
+
+bool RedisKeyReader::is_page(const Collection& collection, const redisReply& reply) {
+  if (is_type_mismatch(reply)) skip_key(collection.header.key(), kChangedType);
+  return !is_type_mismatch(reply);
+}
+
+bool RedisKeyReader::take_page(const Collection& collection, const ScanPage& page) {
+  pb::DumpRecord record = collection.header;
+  if (collection.is_hash && page.items.size() % 2 != 0) fail_reply("a field has no value");
+  for (size_t i = 0; i < page.items.size(); ++i) {
+    if (collection.is_hash) {
+      pb::DumpField& field = *record.add_fields();
+      field.set_name(std::string(page.items[i]));
+      field.set_value(std::string(page.items[++i]));
+    } else {
+      record.add_elements(std::string(page.items[i]));
+    }
+  }
+  return take_record(std::move(record));
+}
+
+bool RedisKeyReader::read_large_collection(const Collection& collection) {
+  bool has_members = false;
+  bool has_failed = false;
+  std::string cursor = "0";
+  do {
+    run({collection.scan(std::exchange(cursor, "0"))},
+        [&](size_t, const std::vector<RedisReply>& replies) {
+          has_failed = !is_page(collection, *replies[0]);
+          if (has_failed) return;
+          const ScanPage page(*replies[0]);
+          cursor = page.cursor;
+          has_members |= !page.items.empty();
+          has_failed = !page.items.empty() && !take_page(collection, page);
+        });
+  } while (cursor != "0" && !has_failed);
+  return has_members && !has_failed;
+}
+
+std::string redis_size_problem(const pb::DumpRecord& record) {
+  std::string problem;
+  const auto check = [&](const char* what, const std::string& bytes, size_t limit) {
+    if (bytes.size() > limit) problem = fmt::format("has {} of more than {} bytes", what, limit);
+  };
+  check("a name", record.key(), redis::kMaxKeyBytes);
+  check("a value", record.value(), redis::kMaxValueBytes);
+  for (const std::string& member : record.elements())
+    check("a member", member, redis::kMaxMemberBytes);
+  for (const pb::DumpField& field : record.fields()) {
+    check("a field name", field.name(), redis::kMaxMemberBytes);
+    check("a value", field.value(), redis::kMaxValueBytes);
+  }
+  return problem;
+}
+
+pb::Request redis_request(const std::string& bucket, const RedisCall& call) {
+  pb::Request request;
+  request.mutable_redis()->set_bucket(bucket);
+  request.mutable_redis()->set_key(call.key);
+  request.mutable_redis()->set_commands(call.commands);
+  return request;
+}
+
+pb::Request redis_request(const std::string& bucket, const std::string& key,
+                          std::initializer_list<std::string_view> command) {
+  RedisCall call{key, {}};
+  call.add(command);
+  return redis_request(bucket, call);
+}
+
+void append_redis_writes(const std::string& bucket, const pb::DumpRecord& record,
+                         std::vector<pb::Request>& requests) {
+  const std::string deadline = std::to_string(record.expires_at());
+  const bool expires = record.expires_at() != 0;
+  if (record.has_value()) {
+    requests.push_back(
+        expires ? redis_request(bucket, record.key(), {"SET", "", record.value(), "PXAT", deadline})
+                : redis_request(bucket, record.key(), {"SET", "", record.value()}));
+    return;
+  }
+  // Each chunk sets the expiration time, so that an interrupted load leaves no key without one.
+  const bool is_hash = !record.fields().empty();
+  for (int next = 0; size_t(next) < item_count(record);) {
+    std::vector<std::string_view> arguments = {is_hash ? "HSET" : "SADD", ""};
+    const int end = int(std::min(item_count(record), size_t(next) + redis::kMaxProgramMembers - 1));
+    for (size_t bytes = 0; next < end; ++next) {
+      const std::string& name = is_hash ? record.fields(next).name() : record.elements(next);
+      bytes += name.size() + (is_hash ? record.fields(next).value().size() : 0);
+      if (bytes > kMaxFrameDataBytes && arguments.size() > 2) break;
+      arguments.push_back(name);
+      if (is_hash) arguments.push_back(record.fields(next).value());
+    }
+    RedisCall call{record.key(), redis::encode_command(arguments)};
+    if (expires) call.add({"PEXPIREAT", "", deadline});
+    requests.push_back(redis_request(bucket, call));
+  }
+}
+
+}  // namespace vordb::server
