@@ -93,6 +93,8 @@ if(BUILD_TESTING)
     RUNS core_test sim_test vordb-sim vordb-proofs vordb-request-cost)
 
   vordb_system_test(api_test)
+  vordb_system_test(redis_test)
+  vordb_system_test(redis_compatibility_test)
 
   vordb_check_headers(core vordb_core_testing)
   vordb_check_headers(io vordb_io)

@@ -11,7 +11,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
 steps=(asan tsan fuzz disk headers analyze lto proofs properties explore canary seeds histories many
-  mutants page backup console monitoring package containers compilers bench soak fresh)
+  mutants page backup redis console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
 limited() {
@@ -50,7 +50,7 @@ step_tsan() {
 step_fuzz() {
   scripts/install_deps.sh llvm && build fuzz vordb-fuzz || return 1
   local port seconds=${FUZZ_SECONDS:-60} failed=0
-  for port in http frames peer; do
+  for port in http frames redis peer; do
     mkdir -p "$out/fuzz/$port"
     limited $((seconds + 600)) build/fuzz/bin/vordb-fuzz "--$port" "$out/fuzz/$port" \
       -max_total_time="$seconds" -max_len=20000 -len_control=20 -timeout=20 \
@@ -163,6 +163,8 @@ system_test() {
 }
 
 step_backup() { build release vordb vordb-cli && system_test backup test; }
+
+step_redis() { build release vordb vordb-cli && system_test redis_external redis-clients; }
 
 step_console() { build release vordb vordb-cli vordb-bench && system_test console browser; }
 

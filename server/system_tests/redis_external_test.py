@@ -1,0 +1,51 @@
+"""Runs software that must be downloaded: the test suite of Redis, and the Node.js clients."""
+
+import hashlib
+import re
+import shutil
+import unittest
+
+from harness import OUT_DIR, SOURCE_DIR, run
+from redis_harness import RedisTest
+
+SOURCE_URL = "http://deb.debian.org/debian/pool/main/r/redis/redis_7.0.15.orig.tar.gz"
+SOURCE_SHA256 = "4b1dc4ee6d622a09fff9c6777191209750fb5e5a725ef78ea012d6eef4c22982"
+UNITS = ["type/string", "type/incr", "type/hash", "type/set", "expire", "keyspace", "scan", "quit"]
+EXCLUDED_TAGS = ["needs:repl", "needs:debug", "needs:save", "needs:reset", "needs:config-maxmemory",
+                 "needs:config-resetstat", "needs:pfdebug", "slow"]
+MINIMUM_PASSED = 285
+NPM_PACKAGES = ["redis@6", "ioredis@6", "express@5", "express-session@1", "connect-redis@9"]
+
+
+class ExternalTest(RedisTest):
+    def test_redis_suite(self):
+        archive = self.directory / "redis.tar.gz"
+        run("curl", "-fsSL", "-o", archive, SOURCE_URL)
+        self.assertEqual(hashlib.sha256(archive.read_bytes()).hexdigest(), SOURCE_SHA256)
+        run("tar", "-xf", archive, "-C", self.directory)
+        (node,) = self.start_cluster(1, "--durability", "buffered")
+        OUT_DIR.mkdir(parents=True, exist_ok=True)
+        passed = 0
+        for unit in UNITS:
+            output = run("./runtest", "--host", "127.0.0.1", "--port", node.redis_port, "--singledb", "--durable",
+                         "--ignore-encoding", "--ignore-digest", "--single", f"unit/{unit}", "--skiptest", "/SORT",
+                         "--tags", " ".join(f"-{tag}" for tag in EXCLUDED_TAGS),
+                         status=None, cwd=self.directory / "redis-7.0.15")
+            output = re.sub(r"\x1b\[[\d;]*m", "", output)
+            (OUT_DIR / f"{unit.replace('/', '-')}.txt").write_text(output)
+            print(f"{unit}: {output.count('[ok]: ')} passed, {output.count('[err]: ')} failed")
+            passed += output.count("[ok]: ")
+        self.assertGreaterEqual(passed, MINIMUM_PASSED)
+
+    def test_node_clients(self):
+        run("npm", "install", "--ignore-scripts", "--prefix", self.directory, *NPM_PACKAGES)
+        program = shutil.copy(SOURCE_DIR / "server/system_tests/redis_clients.mjs", self.directory)
+        for size in 1, 3:
+            nodes = self.start_cluster(size, prefix=f"of{size}-")
+            if size > 1:
+                nodes[0].cli("bucket", "create", "redis-0", "--type", "redis", "--consistency", "consistent")
+            run("node", program, nodes[0].redis_port, nodes[-1].redis_port, timeout=60)
+
+
+if __name__ == "__main__":
+    unittest.main()

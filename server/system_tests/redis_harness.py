@@ -1,0 +1,102 @@
+"""A minimal Redis client that keeps the reply types apart, and real Redis servers for comparison."""
+
+import shutil
+import socket
+
+from harness import Node, SystemTest, free_port, wait_until
+
+
+def encode(*arguments):
+    words = [word if isinstance(word, bytes) else str(word).encode() for word in arguments]
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+
+
+class Client:
+    """A reply is a pair of its RESP type and its content. A map is a flat list."""
+
+    def __init__(self, port, tls=None):
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=120)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname="localhost")
+        self.input = self.socket.makefile("rb")
+
+    def close(self):
+        self.input.close()
+        self.socket.close()
+
+    def read(self):
+        line = self.input.readline()
+        if not line.endswith(b"\r\n"):
+            raise ConnectionResetError("the server closed the connection")
+        kind, text = chr(line[0]), line[1:-2]
+        if kind in "$=*~%" and text == b"-1" or kind == "_":
+            return kind, None
+        if kind in "$=":
+            return kind, self.input.read(int(text) + 2)[:-2]
+        if kind in "*~%":
+            return kind, [self.read() for _ in range(int(text) * (2 if kind == "%" else 1))]
+        return kind, int(text) if kind == ":" else text
+
+    def pipeline(self, commands):
+        self.socket.sendall(b"".join(encode(*command) for command in commands))
+        return [self.read() for _ in commands]
+
+    def call(self, *command):
+        """Returns the content of the reply without types. An error is returned as a str."""
+        return plain(self.pipeline([command])[0])
+
+    def exchange(self, data):
+        """Sends raw bytes, and returns everything that arrives until the server closes."""
+        self.socket.sendall(data)
+        return self.input.read()
+
+
+def plain(reply):
+    kind, content = reply
+    if isinstance(content, list):
+        return [plain(item) for item in content]
+    return content.decode(errors="replace") if kind == "-" else content
+
+
+class RedisTest(SystemTest):
+    def connect(self, port, **options):
+        client = Client(port, **options)
+        self.addCleanup(client.close)
+        return client
+
+    def make_node(self, name, *flags):
+        port = free_port()
+        node = Node(self, name, "--redis-port", port, *flags)
+        node.redis_port = port
+        return node
+
+    def start_cluster(self, size, *flags, prefix="node"):
+        nodes = [self.make_node(f"{prefix}{number + 1}", *flags) for number in range(size)]
+        self.start_nodes(nodes)
+        return nodes
+
+    def start_redis(self, *flags):
+        """Returns the port of a new Redis server.
+
+        Debian's redis-server is a link to a program of redis-tools. Unlike that package, the
+        package redis-server would also start a service.
+        """
+        program, port = self.directory / "redis-server", free_port()
+        if not program.exists():
+            program.symlink_to(shutil.which("redis-check-rdb"))
+        self.spawn("redis", program, "--port", port, "--save", "", "--dir", self.directory, *flags)
+        wait_until("Redis is ready", lambda: socket.create_connection(("127.0.0.1", port)).close() or True)
+        return port
+
+
+def contents(client):
+    """Returns the type, value and expiration time of each key."""
+    result = {}
+    for key in client.call("KEYS", "*"):
+        kind = client.call("TYPE", key)
+        value = client.call({b"set": "SMEMBERS", b"hash": "HGETALL"}.get(kind, "GET"), key)
+        if kind == b"hash":
+            value = dict(zip(value[::2], value[1::2]))
+        result[key] = kind, set(value) if kind == b"set" else value, client.call("PEXPIRETIME", key)
+    return result

@@ -1,0 +1,317 @@
+"""Tests the Redis port of real nodes: Debian's clients, security, faults, dump, load and import."""
+
+import os
+import select
+import socket
+import ssl
+import sys
+import threading
+import time
+import unittest
+from pathlib import Path
+
+import redis
+
+from harness import BIN_DIR, run, wait_until
+from redis_harness import Client, RedisTest, contents
+
+DJANGO_PROGRAM = """
+import sys
+from django.conf import settings
+settings.configure(CACHES={str(i): {"BACKEND": "django_redis.cache.RedisCache",
+                                    "LOCATION": f"redis://127.0.0.1:{port}/1"} for i, port in enumerate(sys.argv[1:])})
+from django.core.cache import caches
+first, last = caches["0"], caches[str(len(sys.argv) - 2)]
+first.set("user", {"name": "Ada"}, 300)
+first.set_many({"a": 1, "b": [2]}, 60)
+assert last.get("user") == {"name": "Ada"} and last.get_many(["a", "b", "c"]) == {"a": 1, "b": [2]}
+assert last.incr("a", 4) == 5 and not last.add("a", 0) and last.touch("a", None) and last.delete("b")
+assert first.get_or_set("b", 7) == 7
+first.clear()
+assert not first.has_key("user")
+"""
+
+
+class ClientTest(RedisTest):
+    def check_clients(self, size):
+        nodes = self.start_cluster(size)
+        if size > 1:
+            for name in "redis-0", "redis-1":
+                nodes[0].cli("bucket", "create", name, "--type", "redis", "--consistency", "consistent")
+        first, last = nodes[0].redis_port, nodes[-1].redis_port
+
+        self.assertEqual(run("redis-cli", "-p", first, input="SET a 1 EX 100\nINCRBY a 2\n"), "OK\n3\n")
+        self.assertEqual(run("redis-cli", "-3", "-p", last, "GET", "a"), "3\n")
+        self.assertIn("errors: 0, replies: 500", run("redis-cli", "-p", first, "--pipe", input="SADD s x\r\n" * 500))
+        self.assertEqual(sorted(run("redis-cli", "-p", last, "--scan").split()), ["a", "s"])
+        self.assertIn("1 sets with 1 members", run("redis-cli", "-p", last, "--bigkeys"))
+
+        report = run("redis-benchmark", "-p", first, "-q", "-n", 300, "-c", 5, "-P", 3,
+                     "-t", "ping,set,get,incr,sadd,hset,spop,mset")
+        self.assertEqual(report.count("requests per second"), 9, report)
+        self.assertNotRegex(report, "WARN|Error")
+
+        client = redis.Redis(port=last, client_name="test", decode_responses=True)
+        self.addCleanup(client.connection_pool.disconnect)
+        self.assertEqual(client.get("counter:__rand_int__"), "300")
+        self.assertEqual(client.pipeline().hset("h", mapping={"n": 1}).hincrby("h", "n").expire("h", 50).execute(),
+                         [1, 2, True])
+        self.assertEqual(dict(client.hscan_iter("h")), {"n": "2"})
+        self.assertIn("test", [each["name"] for each in client.client_list()])
+        self.assertEqual(client.info()["role"], "master")
+
+        run(sys.executable, "-B", "-c", DJANGO_PROGRAM, first, last)
+
+    def test_one_node(self):
+        self.check_clients(1)
+
+    def test_three_nodes(self):
+        self.check_clients(3)
+
+
+class CommandTest(RedisTest):
+    def test_collections_that_exceed_one_request(self):
+        (node,) = self.start_cluster(1)
+        client = self.connect(node.redis_port)
+        members = {b"%d" % number for number in range(25000)}
+        self.assertEqual(client.call("SADD", "s", *members), len(members))
+        self.assertEqual(sorted(client.call("SMEMBERS", "s")), sorted(members))
+        popped = set(client.call("SPOP", "s", 2500))
+        self.assertEqual((len(popped), client.call("SCARD", "s")), (2500, 22500))
+        scanned, cursor = [], None
+        while cursor != b"0":
+            cursor, page = client.call("SSCAN", "s", cursor or 0, "COUNT", 700)
+            scanned += page
+        self.assertEqual(sorted(scanned), sorted(members - popped))
+        self.assertEqual([client.call(*command) for command in (["DEL", "s"], ["SADD", "s", "x"], ["SMEMBERS", "s"])],
+                         [1, 1, [b"x"]])
+        self.assertEqual(client.call("SET", "big", b"v" * 8_000_000), b"OK")
+        self.assertIn("exceeds maximum allowed size", client.call("APPEND", "big", "v"))
+        self.assertIn("the limit is 65000", client.call("GET", b"k" * 65_001))
+
+    def test_login_permissions_and_tls(self):
+        for name in "admin.secret", "cluster.secret":
+            run(BIN_DIR / "vordb-cli", "secret", self.directory / name)
+        run(BIN_DIR / "vordb-cli", "cert", "create", self.directory / "tls", "localhost", "127.0.0.1")
+        node = self.make_node("node", "--admin-secret-file", "admin.secret", "--tls-cert-file", "tls/node.crt",
+                              "--tls-key-file", "tls/node.key")
+        node.start()
+        admin = ["--ca-file", self.directory / "tls/ca.crt", "--secret-file", self.directory / "admin.secret"]
+        wait_until("the node is ready", lambda: "__default_lww__" in node.cli(*admin, "bucket", "list", status=None))
+        secrets = {name: node.cli(*admin, "user", "create", name, "--grant", grant).split()[0]
+                   for name, grant in [("default", "read,write:redis-0"), ("writer", "write:redis-*")]}
+        tls = ssl.create_default_context(cafile=self.directory / "tls/ca.crt")
+
+        def code_of(client, *command):
+            reply = client.call(*command)
+            return reply.split()[0] if isinstance(reply, str) else reply
+
+        client = self.connect(node.redis_port, tls=tls)
+        self.assertEqual([code_of(client, *command) for command in [
+            ["GET", "k"], ["HELLO", 3], ["AUTH", "wrong"], ["AUTH", "writer", secrets["writer"]], ["SET", "k", "v"],
+            ["GET", "k"], ["SET", "k", "w", "GET"], ["GETDEL", "k"], ["KEYS", "*"], ["CONFIG", "SET", "save", ""],
+            ["AUTH", secrets["default"]], ["GET", "k"], ["SELECT", 1], ["SET", "k", "v"], ["RESET"], ["GET", "k"]]],
+            ["NOAUTH", "NOAUTH", "WRONGPASS", b"OK", b"OK", "NOPERM", "NOPERM", "NOPERM", "NOPERM", "NOPERM",
+             b"OK", b"v", b"OK", "NOPERM", b"RESET", "NOAUTH"])
+        self.assertRegex(self.connect(node.redis_port, tls=tls).exchange(b"*2\r\n$4\r\nAUTH\r\n$20000\r\n"),
+                         b"^-ERR Protocol error: unauthenticated")
+
+    def test_an_http_request_runs_no_command(self):
+        (node,) = self.start_cluster(1)
+        self.connect(node.redis_port).exchange(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\nSET k 1\r\n")
+        self.assertEqual(self.connect(node.redis_port).call("EXISTS", "k"), 0)
+
+    def test_auto_selects_another_port_than_a_running_server(self):
+        with socket.socket() as occupied:
+            if occupied.connect_ex(("127.0.0.1", 6379)) != 0:
+                self.addCleanup(socket.create_server(("127.0.0.1", 6379)).close)
+        node = self.make_node("node")
+        node.flags[node.flags.index("--redis-port") + 1] = "auto"
+        self.start_nodes([node])
+        port = node.request("GET", "/status").json()["redis_port"]
+        self.assertIn(port, range(6380, 6400))
+        self.assertIn(f"redis-cli -p {port}", (self.directory / "node.log").read_text())
+        self.assertEqual(self.connect(port).call("PING"), b"PONG")
+
+
+class Network(threading.Thread):
+    """Forwards the connections between nodes, except those from or to the node `isolated`."""
+
+    def __init__(self, nodes):
+        super().__init__(daemon=True)
+        self.isolated, self.nodes, self.is_stopped = None, nodes, False
+        self.listeners, self.links = {}, {}
+        for number, node in enumerate(nodes):
+            host, port = f"127.0.0.{number + 11}", int(node.cluster_address.split(":")[1])
+            self.listeners[socket.create_server((host, port))] = node
+            node.flags += ["--advertise", host]
+            node.cluster_address = f"{host}:{port}"
+
+    def source_of(self, port):
+        rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+        names = {f"socket:[{row[9]}]" for row in rows if row[1].endswith(f":{port:04X}")}
+        for node in self.nodes:
+            if node.process and node.process.poll() is None:
+                if any(os.path.basename(os.path.realpath(fd)) in names
+                       for fd in Path(f"/proc/{node.process.pid}/fd").iterdir()):
+                    return node
+        raise ConnectionResetError
+
+    def forward(self, ready):
+        if ready in self.listeners:
+            incoming, (_, port) = ready.accept()
+            with incoming:
+                ends = self.listeners[ready], self.source_of(port)
+                pair = socket.create_connection(("127.0.0.1", ready.getsockname()[1])), incoming.dup()
+            for end, other in pair, pair[::-1]:
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.links[end] = other, ends
+        elif ready in self.links:
+            other, ends = self.links[ready]
+            if not (data := ready.recv(1 << 16)) or self.isolated in ends:
+                raise ConnectionResetError
+            other.sendall(data)
+
+    def run(self):
+        while not self.is_stopped:
+            for ready in select.select([*self.listeners, *self.links], [], [], 0.1)[0]:
+                try:
+                    self.forward(ready)
+                except OSError:
+                    for end in (ready, self.links[ready][0]) if ready in self.links else ():
+                        del self.links[end]
+                        end.close()
+        for each in *self.listeners, *self.links:
+            each.close()
+
+    def stop(self):
+        self.is_stopped = True
+        self.join()
+
+
+class Writer(threading.Thread):
+    """Increments and adds through one node, and records the outcomes."""
+
+    def __init__(self, node):
+        super().__init__(daemon=True)
+        self.node, self.is_stopped = node, False
+        self.acknowledged, self.unknown, self.members = [0, 0, 0], [0, 0, 0], set()
+
+    def run(self):
+        client, number = None, 0
+        while not self.is_stopped:
+            number += 1
+            member, replies = f"{self.node.name}-{number}".encode(), []
+            try:
+                client = client or Client(self.node.redis_port)
+                replies = [("-", b"UNCERTAIN")] * 3
+                replies = client.pipeline([["INCR", "n"], ["HINCRBY", "h", "n", 1], ["SADD", "s", member]])
+            except OSError:
+                client = client and client.close()
+                time.sleep(0.05)
+            for index, (kind, content) in enumerate(replies):
+                self.acknowledged[index] += kind == ":"
+                self.unknown[index] += kind == "-" and content.startswith(b"UNCERTAIN")
+            if replies and replies[2][0] == ":":
+                self.members.add(member)
+        if client:
+            client.close()
+
+
+class FaultTest(RedisTest):
+    def test_no_acknowledged_update_is_lost_in_a_crash_or_a_partition(self):
+        nodes = [self.make_node(f"node{number}") for number in (1, 2, 3)]
+        network = Network(nodes)
+        network.start()
+        self.addCleanup(network.stop)
+        self.start_nodes(nodes)
+        writers = [Writer(node) for node in nodes]
+        for writer in writers:
+            writer.start()
+            self.addCleanup(setattr, writer, "is_stopped", True)
+
+        def wait_for_writes(active):
+            targets = [len(writer.members) + 100 for writer in active]
+            wait_until("writes succeed", lambda: all(len(w.members) >= target for w, target in zip(active, targets)))
+
+        def counter_on(node):
+            return int(self.connect(node.redis_port).call("GET", "n"))
+
+        wait_for_writes(writers)
+        nodes[1].kill()
+        wait_for_writes([writers[0], writers[2]])
+        nodes[1].start()
+        wait_for_writes(writers)
+        network.isolated = nodes[2]
+        wait_for_writes(writers)
+        wait_for_writes(writers)
+        for writer in writers:
+            writer.is_stopped = True
+        for writer in writers:
+            writer.join()
+        self.assertLess(counter_on(nodes[2]), sum(writer.acknowledged[0] for writer in writers))
+        network.isolated = None
+
+        clients = [self.connect(node.redis_port) for node in nodes]
+        wait_until("the replicas converge", lambda: contents(clients[0]) == contents(clients[1]) == contents(clients[2]))
+        totals = [int(clients[0].call(*read)) for read in (["GET", "n"], ["HGET", "h", "n"], ["SCARD", "s"])]
+        for index, total in enumerate(totals):
+            acknowledged = sum(writer.acknowledged[index] for writer in writers)
+            self.assertIn(total - acknowledged, range(sum(writer.unknown[index] for writer in writers) + 1))
+        self.assertLessEqual(set().union(*(writer.members for writer in writers)), set(clients[0].call("SMEMBERS", "s")))
+
+
+class TransferTest(RedisTest):
+    DEADLINE = int(time.time() + 3600) * 1000 + 123
+
+    def fill(self, client):
+        many = [b"%d\xff" % number for number in range(2600)]
+        replies = client.pipeline([
+            ["SET", "", ""], ["SET", b"\xff\x00", b"\xfe", "PXAT", self.DEADLINE], ["INCRBY", "n", -5],
+            ["SADD", "set", "a", ""], ["SADD", "large set", *many], ["PEXPIREAT", "large set", self.DEADLINE],
+            ["HSET", "hash", "a", "", "", "b"], ["HINCRBY", "hash", "n", 3], ["PEXPIREAT", "hash", self.DEADLINE],
+            ["HSET", "large hash", *many, "long", "v" * 2_000_000], *(["SET", f"k{n}", n] for n in range(1200))])
+        self.assertNotIn("-", [kind for kind, _ in replies])
+        return contents(client)
+
+    def test_dump_and_load_keep_values_and_expiration_times(self):
+        (source,), (target,) = self.start_cluster(1, prefix="source"), self.start_cluster(1, prefix="target")
+        expected = self.fill(self.connect(source.redis_port))
+        client = self.connect(target.redis_port)
+        for format_name in "binary", "jsonl":
+            dump = self.directory / format_name
+            self.assertIn(f"dumped {len(expected)} keys",
+                          source.cli("dump", "redis-0", "--format", format_name, "-o", dump))
+            client.call("SET", "old", 1)
+            self.assertIn("is not empty", target.cli("load", dump, status=3, cwd=self.directory))
+            target.cli("load", dump, "--replace", cwd=self.directory)
+            self.assertEqual(contents(client), expected)
+
+    def test_import_copies_supported_keys_and_reports_the_others(self):
+        port = self.start_redis("--requirepass", "p@ss")
+        source = self.connect(port)
+        source.pipeline([["AUTH", "p@ss"], ["SELECT", 3]])
+        expected = self.fill(source)
+        source.pipeline([["RPUSH", "queue", 1], ["ZADD", "ranks", 1, "a"], ["SET", "huge", b"v" * 8_000_001],
+                         ["SADD", "wide", *range(3000), b"m" * 1_000_001]])
+        (node,) = self.start_cluster(1)
+        self.assertIn("WRONGPASS", node.cli("import-redis", f"redis://:wrong@127.0.0.1:{port}", status=3))
+        url = f"redis://:p%40ss@127.0.0.1:{port}/3"
+        output = node.cli("import-redis", url)
+        self.assertRegex(output, f"imported {len(expected)} keys into redis-3 .* skipped 4")
+        for key in "queue", "ranks", "huge", "wide":
+            self.assertIn(f'skipped the key "{key}"', output)
+        client = self.connect(node.redis_port)
+        client.call("SELECT", 3)
+        self.assertIn("is not empty", node.cli("import-redis", url, status=3))
+        client.call("SET", "old", 1)
+        node.cli("import-redis", url, "--replace")
+        imported = contents(client)
+        self.assertEqual(imported.keys(), expected.keys())
+        for key, (kind, value, deadline) in expected.items():
+            self.assertEqual(imported[key][:2], (kind, value))
+            self.assertAlmostEqual(imported[key][2], deadline, delta=60_000)
+
+
+if __name__ == "__main__":
+    unittest.main()
