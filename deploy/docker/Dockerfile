@@ -19,5 +19,5 @@ ENV VORDB_HOST=0.0.0.0 VORDB_DATA_DIR=/var/lib/vordb
 # Numeric, so that Kubernetes can verify runAsNonRoot.
 USER 10001:10001
 VOLUME /var/lib/vordb
-EXPOSE 4001 5001 7001
+EXPOSE 4001 5001 6379 7001
 ENTRYPOINT ["vordb"]

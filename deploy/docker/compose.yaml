@@ -15,6 +15,7 @@ x-node: &node
 
 x-settings: &settings
   VORDB_SEED_NODES: node1:7001,node2:7001,node3:7001
+  VORDB_REDIS_PORT: "6379"
   VORDB_INSECURE: "true"
   VORDB_BLOCK_CACHE_SIZE_MB: "128"
   VORDB_CACHE_SIZE_MB: "64"
@@ -24,7 +25,7 @@ services:
     <<: *node
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile }
     environment: { <<: *settings, VORDB_NODE_ID: node1, VORDB_ADVERTISE: node1 }
-    ports: ["127.0.0.1:4001:4001", "127.0.0.1:5001:5001"]
+    ports: ["127.0.0.1:4001:4001", "127.0.0.1:5001:5001", "127.0.0.1:6381:6379"]
     volumes: ["node1:/var/lib/vordb"]
 
   # These two use the image that node1 builds.
@@ -33,7 +34,7 @@ services:
     pull_policy: never
     depends_on: [node1]
     environment: { <<: *settings, VORDB_NODE_ID: node2, VORDB_ADVERTISE: node2 }
-    ports: ["127.0.0.1:4002:4001", "127.0.0.1:5002:5001"]
+    ports: ["127.0.0.1:4002:4001", "127.0.0.1:5002:5001", "127.0.0.1:6382:6379"]
     volumes: ["node2:/var/lib/vordb"]
 
   node3:
@@ -41,7 +42,7 @@ services:
     pull_policy: never
     depends_on: [node1]
     environment: { <<: *settings, VORDB_NODE_ID: node3, VORDB_ADVERTISE: node3 }
-    ports: ["127.0.0.1:4003:4001", "127.0.0.1:5003:5001"]
+    ports: ["127.0.0.1:4003:4001", "127.0.0.1:5003:5001", "127.0.0.1:6383:6379"]
     volumes: ["node3:/var/lib/vordb"]
 
   prometheus:

@@ -26,6 +26,7 @@ spec:
   ports:
     - { name: https, port: 4001 }
     - { name: binary, port: 5001 }
+    - { name: redis, port: 6379 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -87,10 +88,12 @@ spec:
             - { name: VORDB_ADMIN_SECRET_FILE, value: /run/secrets/vordb/admin.secret }
             - { name: VORDB_TLS_CERT_FILE, value: /run/secrets/vordb/node.crt }
             - { name: VORDB_TLS_KEY_FILE, value: /run/secrets/vordb/node.key }
+            - { name: VORDB_REDIS_PORT, value: "6379" }
             - { name: VORDB_LOG_FORMAT, value: json }
           ports:
             - { name: https, containerPort: 4001 }
             - { name: binary, containerPort: 5001 }
+            - { name: redis, containerPort: 6379 }
             - { name: cluster, containerPort: 7001 }
           # The ports open after the store has been recovered.
           startupProbe:

@@ -8,7 +8,7 @@ const HISTORY_MS = 10 * 60 * 1000;
 const PAGE_SIZE = 100;
 const MAX_TEXT_LENGTH = 65536;
 const MAX_MOVES = 8;
-const TYPE_NAMES = { lww: "registers", orswot: "sets", pn_counter: "counters" };
+const TYPE_NAMES = { lww: "registers", orswot: "sets", pn_counter: "counters", redis: "Redis" };
 
 // ---- DOM and HTTP
 
@@ -289,7 +289,7 @@ async function pollBuckets() {
   show("buckets", table(
     ["Name", "Type", "N", "W", "R", "TTL"],
     (await getJson("buckets")).map((bucket) => [
-      link(bucket.name, () => openBucket(bucket)),
+      link(bucket.name, () => (bucket.type === "redis" ? openRedisBucket : openBucket)(bucket)),
       TYPE_NAMES[bucket.type] ?? bucket.type,
       bucket.replication_n,
       bucket.write_quorum,
@@ -324,11 +324,30 @@ async function loadPane(pane, nextButton, load) {
   Object.assign(byId(nextButton), { hidden: !result.loadNext, onclick: result.loadNext });
 }
 
-function openBucket(bucket) {
+function showBrowser(bucket) {
   byId("browser").hidden = false;
+  byId("lookup").hidden = bucket.type === "redis";
   show("bucket-name", bucket.name);
   show("key-name");
   loadPane("value", "next-elements", async () => ({}));
+}
+
+// HTTP does not serve Redis keys, so the pane shows the commands that list them.
+function openRedisBucket(bucket) {
+  showBrowser(bucket);
+  loadPane("keys", "next-keys", async () => {
+    const port = (await getJson("status")).redis_port;
+    const database = bucket.name.replace(/^redis-(1[0-4]|\d)$/, "$1");
+    return {
+      status: port
+        ? `To list these keys, run redis-cli -h ${location.hostname} -p ${port}, then SELECT ${database} and SCAN 0.`
+        : "To access these keys with redis-cli, set redis_port on this node.",
+    };
+  }).then(() => byId("browser").scrollIntoView());
+}
+
+function openBucket(bucket) {
+  showBrowser(bucket);
   byId("lookup").onsubmit = (event) => {
     event.preventDefault();
     showValue(bucket, byId("lookup-key").value);
