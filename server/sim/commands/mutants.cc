@@ -297,7 +297,7 @@ void add_mutants(CommandLine& line) {
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option(
       "--minutes", arguments->minutes,
-      "Do not start another mutant after this many seconds; exit with code 3 if any remain");
+      "Do not start another mutant after this many minutes; exit with code 3 if any remain");
   command.option("-o,--out", arguments->out,
                  "Save results to this file and resume from it (default: "
                  "build/mutants/results.json)");
