@@ -21,8 +21,10 @@ if(VORDB_WERROR)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ 12 at -O3 reports false positives for `"x" + std::string` (GCC bug 105651) and for copies of an
-  # empty std::optional (GCC bug 80635).
-  target_compile_options(vordb_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized)
+  # empty std::optional (GCC bug 80635). In unity builds, it also warns about the linkage of the local
+  # variables of coroutines.
+  target_compile_options(vordb_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized
+    -Wno-subobject-linkage)
   if(VORDB_SANITIZE MATCHES thread)
     # Asio's reference counts use fences, and g++ warns that ThreadSanitizer does not model them.
     target_compile_options(vordb_flags INTERFACE -Wno-tsan)
