@@ -12,8 +12,8 @@ using google::protobuf::FieldDescriptor;
 
 bool KeyFilter::matches_call(const recorder::RecordedCall& call) {
   if (const auto* request = std::get_if<ClientRequest>(&call.arguments)) {
-    if (request->key == key_) clients_.insert(request->client);
-    return request->key == key_;
+    if (is_key(request->key)) clients_.insert(request->client);
+    return is_key(request->key);
   }
   if (const auto* envelope = std::get_if<Envelope>(&call.arguments))
     return matches_envelope(*envelope);
@@ -31,7 +31,7 @@ bool KeyFilter::matches_message(const google::protobuf::Message& message, bool i
   bool matches = false;
   OpId op = 0;
   for (const FieldDescriptor* field : fields) {
-    if (field->name() == "key") matches = reflection.GetString(message, field) == key_;
+    if (field->name() == "key") matches = is_key(reflection.GetString(message, field));
     if (field->name() == "op") op = reflection.GetUInt64(message, field);
   }
   is_within_match |= matches;
@@ -53,8 +53,8 @@ bool KeyFilter::matches_envelope(const Envelope& envelope) {
   return std::visit(
       [&](const auto& message) {
         if constexpr (requires { message.key; }) {
-          if (message.key == key_ && message.op != 0) ops_.insert(message.op);
-          return message.key == key_;
+          if (is_key(message.key) && message.op != 0) ops_.insert(message.op);
+          return is_key(message.key);
         } else if constexpr (requires { message.op; }) {
           return ops_.contains(message.op);
         } else {
@@ -69,7 +69,7 @@ bool KeyFilter::names_key(std::string_view record_key) const {
   return record_key.size() > vnode::kTablePrefixBytes &&
          vnode::Table(record_key[vnode::kTablePrefixBytes - 1]) == vnode::Table::kEntries &&
          vnode::parse_entry_name(record_key.substr(vnode::kTablePrefixBytes), &name) &&
-         name.key == key_;
+         is_key(name.key);
 }
 
 bool KeyFilter::matches_commit(ActorId actor, OpId op, const Batch& batch) {

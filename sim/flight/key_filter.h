@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "core/recorder/recorded_call.h"
+#include "core/redis/data/key_layout.h"
 
 namespace vordb::sim {
 
@@ -15,7 +16,7 @@ namespace vordb::sim {
 // shard, and must see that shard's inputs and outputs in order.
 class KeyFilter {
  public:
-  explicit KeyFilter(std::string key) : key_(std::move(key)) {}
+  explicit KeyFilter(std::string key) : key_(std::move(key)), redis_key_(redis::stored_key(key_)) {}
 
   bool matches_call(const recorder::RecordedCall& call);
   bool matches_message(const google::protobuf::Message& message, bool is_within_match = false);
@@ -25,9 +26,11 @@ class KeyFilter {
   bool matches_read(ActorId actor, OpId op, const ReadRequest& request, bool is_pending);
 
  private:
+  bool is_key(std::string_view key) const { return key == key_ || key == redis_key_; }
   bool names_key(std::string_view record_key) const;
 
   std::string key_;
+  std::string redis_key_;  // its stored form in a Redis database
   std::set<OpId> ops_;
   std::set<ClientId> clients_;
   std::set<std::pair<ActorId, OpId>> disk_operations_;
