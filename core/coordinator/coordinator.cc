@@ -748,7 +748,10 @@ void Coordinator::fail_bucket_dropped(OpId op, Turn& turn) {
   if (mutates(pending.operation) && pending.quorum->may_be_applied()) {
     return fail(op,
                 ClientError{ErrorCode::kUnavailable, Outcome::kUnknown,
-                            "the bucket was deleted while the request was in flight", ""},
+                            is_redis(pending.operation)
+                                ? "the database was flushed or deleted during the command"
+                                : "the bucket was deleted while the request was in flight",
+                            ""},
                 turn);
   }
   fail(op,

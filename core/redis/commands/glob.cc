@@ -47,15 +47,24 @@ bool take_item(std::string_view& pattern, char c) {
 }  // namespace
 
 // Every item matches exactly one byte, so only the latest `*` ever needs to be retried.
-bool matches_glob(std::string_view pattern, std::string_view text) {
+bool GlobMatcher::matches(std::string_view pattern, std::string_view text) {
+  if (is_exhausted()) return false;
+  steps_left_ += 8 * int64_t(text.size()) - int64_t(pattern.size());
+  const auto take_counted_item = [&] {
+    const size_t before = pattern.size();
+    const bool is_match = take_item(pattern, text[0]);
+    steps_left_ -= int64_t(before - pattern.size());
+    return is_match;
+  };
   std::optional<std::string_view> after_star;
   std::string_view retry_text;
   while (!text.empty()) {
+    if (is_exhausted()) return false;
     if (pattern.starts_with('*')) {
       pattern.remove_prefix(1);
       after_star = pattern;
       retry_text = text;
-    } else if (!pattern.empty() && take_item(pattern, text[0])) {
+    } else if (!pattern.empty() && take_counted_item()) {
       text.remove_prefix(1);
     } else if (after_star) {
       pattern = *after_star;

@@ -1,11 +1,24 @@
 // The glob-style patterns of KEYS, SCAN and CONFIG GET. Unlike fnmatch(), they match any bytes.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 namespace vordb::redis {
 
-// Supports `*`, `?`, `[a-z]`, `[^a]` and `\` as an escape. Takes O(pattern x text) time at worst.
-bool matches_glob(std::string_view pattern, std::string_view text);
+inline constexpr std::string_view kExpensivePatternError =
+    "ERR matching the pattern takes too long; use a shorter pattern";
+
+// One match can take O(pattern x text) time, so all matches of one matcher share a budget. It grows
+// in proportion to the texts.
+class GlobMatcher {
+ public:
+  // Supports `*`, `?`, `[a-z]`, `[^a]` and `\` as an escape. Returns false once is_exhausted().
+  bool matches(std::string_view pattern, std::string_view text);
+  bool is_exhausted() const { return steps_left_ < 0; }
+
+ private:
+  int64_t steps_left_ = 20'000'000;
+};
 
 }  // namespace vordb::redis

@@ -109,9 +109,11 @@ void scan(KeyCall& call) {
     const ScanOptions options = parse_scan_options(call.args.subspan(3), false);
     if (!options.error.empty()) return call.out.error(options.error);
     members = call.key.members(position_begin(call.key.type(), uint32_t(*cursor)));
+    GlobMatcher glob;
     std::erase_if(members, [&](std::string_view member) {
-      return !matches_glob(options.pattern, name_of(member));
+      return !glob.matches(options.pattern, name_of(member));
     });
+    if (glob.is_exhausted()) return call.out.error(kExpensivePatternError);
     next = position_of(call.context.page_end);
   }
   const bool has_values = call.key.type() == Type::kHash;

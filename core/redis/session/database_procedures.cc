@@ -48,7 +48,8 @@ struct KeyPage {
 Task list_page(Job& job, uint64_t position, uint64_t count, KeyPage* page) {
   *page = {};
   const uint32_t partitions = job.session.host.configuration().ring_size;
-  if (position != 0 && position >> 40 >= partitions) co_return;
+  // Without a configuration, the request is sent so that it fails.
+  if (job.session.host.configuration().epoch != 0 && position >> 40 >= partitions) co_return;
   for (uint64_t limit = std::min(count, kMaxListedKeys - 1) + 1; page->keys.empty(); limit *= 2) {
     ClientRequest request = job.session.database_request(Operation::kRedisScan);
     request.after = cursor_before(position);
@@ -66,8 +67,10 @@ Task list_page(Job& job, uint64_t position, uint64_t count, KeyPage* page) {
   }
 }
 
-void keep_matching(std::string_view pattern, std::vector<std::string>& keys) {
-  std::erase_if(keys, [&](const std::string& key) { return !matches_glob(pattern, key); });
+void keep_matching(std::string_view pattern, KeyPage& page) {
+  GlobMatcher glob;
+  std::erase_if(page.keys, [&](const std::string& key) { return !glob.matches(pattern, key); });
+  if (glob.is_exhausted()) page.error = encode_error(kExpensivePatternError);
 }
 
 Task keep_of_type(Job& job, std::string_view type, KeyPage* page) {
@@ -91,7 +94,7 @@ Task scan(Job& job, Arguments args) {
   if (!options.error.empty()) co_return job.out().error(options.error);
   KeyPage page;
   co_await list_page(job, *cursor, options.count, &page);
-  keep_matching(options.pattern, page.keys);
+  keep_matching(options.pattern, page);
   if (options.type) co_await keep_of_type(job, *options.type, &page);
   if (!page.error.empty()) co_return job.out().raw(page.error);
   ReplyWriter out = job.out();
@@ -107,7 +110,7 @@ Task keys(Job& job, Arguments args) {
   KeyPage page;
   do {
     co_await list_page(job, page.next, kFullScanPage, &page);
-    keep_matching(args[1], page.keys);
+    keep_matching(args[1], page);
     for (const std::string& key : page.keys) ReplyWriter(&items, false).bulk(key);
     count += page.keys.size();
     if (page.error.empty()) page.error = job.check_memory(items.size());
@@ -152,9 +155,15 @@ Task flush(Job& job, Arguments args) {
   std::vector<std::string> names;
   if (is_word(args[0], "flushdb")) names.push_back(job.session.client.database);
   for (int number = 0; number < kDatabases && is_word(args[0], "flushall"); ++number) {
-    const Bucket* bucket = job.session.host.configuration().bucket(database_name(number));
-    if (bucket && bucket->config.type == BucketType::kRedis) names.push_back(bucket->config.name);
+    // This node may not know yet that a database exists. Flushing one that does not has no effect.
+    const Configuration& configuration = job.session.host.configuration();
+    const std::string name = database_name(number);
+    const Bucket* bucket = configuration.bucket(name);
+    if (bucket ? bucket->is_redis()
+               : has_permission(configuration, job.session.host.user(), Permission::kWrite, name))
+      names.push_back(name);
   }
+  if (names.empty()) names.push_back(database_name(0));
   std::string error;
   const auto make = [&](size_t i) {
     ClientRequest request = job.session.database_request(Operation::kRedisFlush);
@@ -178,6 +187,8 @@ Task select(Job& job, Arguments args) {
     co_return job.out().error("ERR database 15 is reserved; use a database from 0 to 14");
   if (database_number(name) < 0) {
     const Configuration& configuration = job.session.host.configuration();
+    if (configuration.epoch == 0)
+      co_return job.out().error("LOADING the node is still joining its cluster; retry later");
     const Bucket* bucket = configuration.bucket(name);
     if (!bucket || bucket->config.type != BucketType::kRedis ||
         !can_see_bucket(configuration, job.session.host.user(), name))

@@ -162,11 +162,14 @@ Task wait(Job& job, Arguments args) {
 Task config_get(Job& job, Arguments args) {
   std::map<std::string, std::string> parameters = job.session.host.parameters();
   parameters.merge(default_parameters());
+  GlobMatcher glob;
   std::erase_if(parameters, [&](const auto& parameter) {
-    return std::none_of(args.begin() + 2, args.end(), [&](std::string_view pattern) {
-      return matches_glob(to_lower(pattern), parameter.first);
-    });
+    return glob.is_exhausted() ||
+           std::none_of(args.begin() + 2, args.end(), [&](std::string_view pattern) {
+             return glob.matches(to_lower(pattern), parameter.first);
+           });
   });
+  if (glob.is_exhausted()) co_return job.out().error(kExpensivePatternError);
   ReplyWriter out = job.out();
   out.map(parameters.size());
   for (const auto& [name, value] : parameters) {
@@ -228,10 +231,12 @@ Task command_list(Job& job, Arguments args) {
       args.size() == 5 && is_word(args[2], "filterby") && is_word(args[3], "pattern");
   if (args.size() != 2 && !is_filtered) co_return job.out().error(kSyntaxError);
   std::vector<std::string_view> names;
+  const std::string pattern = is_filtered ? to_lower(args[4]) : "*";
+  GlobMatcher glob;
   for (const Command& command : all_commands()) {
-    if (!is_filtered || matches_glob(to_lower(args[4]), command.name))
-      names.push_back(command.name);
+    if (glob.matches(pattern, command.name)) names.push_back(command.name);
   }
+  if (glob.is_exhausted()) co_return job.out().error(kExpensivePatternError);
   append_command(names, &job.output);
 }
 
