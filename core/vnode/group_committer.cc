@@ -105,6 +105,7 @@ std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
       vnode.time.last_announced() < group.lowest_hlc || group.lowest_hlc.word == Hlc::kMaxWord,
       "a timestamp must not be announced before all mutations up to it are durable");
   vnode.durable.advance(group);
+  turn.background_limits.expansions.release(group.expanded_bytes);
   if (group.hlc_upper_bound) turn.hlc_upper_bound.mark_durable(*group.hlc_upper_bound);
   for (const Change& change : group.changes) {
     const bool cached =

@@ -19,6 +19,11 @@ void select_entry(std::string_view subkey, redis::Selection& selection) {
   if (!redis::is_header(subkey)) selection.members.emplace_back(redis::member_of(subkey));
 }
 
+bool must_wait(const redis::Program& program, const Turn& turn) {
+  return turn.background_limits.expansions.is_exhausted(turn.env.clock.monotonic_us()) &&
+         program.may_expand();
+}
+
 }  // namespace
 
 bool RedisHandler::is_key_sweep(const KeyTask& task) {
@@ -48,6 +53,11 @@ void RedisHandler::plan_mutation(KeyTask& task) {
   RedisLoad& load = *task.load.redis;
   const redis::Program program(mutate.mutation.value);
   if (!program.is_valid()) return;
+  load.is_deferred = must_wait(program, turn);
+  if (load.is_deferred) {
+    load.stage = RedisLoad::Stage::kDone;
+    return;
+  }
   mutate.seed = program.draw_seed(turn.env.random);
   load.selection = program.select({}, mutate.seed);
   load.selection.is_blind &= vnode.allows_blind_writes();
@@ -72,6 +82,12 @@ bool RedisHandler::mutate(KeyTask& task) {
   const redis::Program program(mutate.mutation.value);
   if (!program.is_valid())
     return reject(task, rejected(ErrorCode::kBadRequest, "the command is malformed", ""));
+  // The task is planned again after this vnode's next commit, which follows the earlier ones.
+  if (load.is_deferred || must_wait(program, turn)) {
+    task.load = {};
+    task.load.has_more = true;
+    return false;
+  }
   const bool is_truncated = !load.page_end.empty();
   if (load.is_too_large || (is_truncated && program.needs_complete_scan()))
     return reject(task, redis::too_large_error());
@@ -86,6 +102,7 @@ bool RedisHandler::mutate(KeyTask& task) {
         program.run(task.load.state, &writer, {hlc.ms(), mutate.mutation.is_resp3, mutate.seed});
     if (!result) return reject(task, redis::too_large_error());
     mutate.result = *std::move(result);
+    if (program.may_expand()) charge_expansion(task.load.state.bytes() + mutate.result.size());
   }
   vnode.time.observe(writer.hlc(), turn.env.clock.now());
   task.load.has_more = is_truncated && writer.has_removed_key();
@@ -96,6 +113,11 @@ bool RedisHandler::mutate(KeyTask& task) {
   }
   commit(task, editor, hlc);
   return !task.load.has_more;
+}
+
+void RedisHandler::charge_expansion(uint64_t bytes) {
+  open_group().expanded_bytes += bytes;
+  turn.background_limits.expansions.charge(bytes, turn.env.clock.monotonic_us());
 }
 
 // The steps of a deletion are chained like those of a set's (MutationApplier::apply_delete).

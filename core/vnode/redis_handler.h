@@ -28,6 +28,7 @@ class RedisHandler : Component {
   void plan_mutation(KeyTask& task);
   void plan_sweep(KeyTask& task);
   bool reject(KeyTask& task, ClientError error);
+  void charge_expansion(uint64_t bytes);
   void commit(KeyTask& task, redis::KeyEditor& editor, Hlc hlc);
   void purge(KeyTask& task, redis::KeyEditor& editor);
   bool may_drop(const KeyTask& task) const;

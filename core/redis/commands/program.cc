@@ -134,6 +134,16 @@ bool Program::returns_data() const {
          });
 }
 
+bool Program::may_expand() const {
+  constexpr std::string_view kCommands[] = {"append", "setrange", "getset",
+                                            "getdel", "getex",    "spop"};
+  return std::any_of(steps_.begin(), steps_.end(), [&](const Step& step) {
+    return !step.command->has(Command::kWrites) ||
+           std::count(std::begin(kCommands), std::end(kCommands), step.command->name) > 0 ||
+           has_set_option(*step.command, step.arguments, {"get"});
+  });
+}
+
 bool Program::reads_only_header() const {
   return std::all_of(steps_.begin(), steps_.end(),
                      [](const Step& step) { return step.command->needs == Needs::kHeader; });

@@ -46,6 +46,8 @@ class Program {
   bool is_valid() const { return is_valid_; }
   bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }
   bool returns_data() const;
+  // Whether the stored data or the replies can be much larger than the commands.
+  bool may_expand() const;
   bool reads_only_header() const;
   // Whether only named members of this type determine the replies, if the key has that type.
   bool reads_only_members_of(Type type) const;

@@ -55,12 +55,33 @@ class ByteRateLimit {
   VORDB_FIELDS(ByteRateLimit, busy_until_us_)
 };
 
+// Limits the uncommitted data of mutations that are much larger than their requests, such as APPEND
+// to a large string. Admission control sees only the requests. The count expires, so that a vnode
+// that is dropped cannot leak its part.
+class ExpansionBudget {
+ public:
+  static constexpr uint64_t kBytes = 16 << 20;
+
+  bool is_exhausted(uint64_t now_us) const { return bytes_ >= kBytes && now_us < expiry_us_; }
+  void charge(uint64_t bytes, uint64_t now_us) {
+    bytes_ = (now_us < expiry_us_ ? bytes_ : 0) + bytes;
+    expiry_us_ = now_us + 10'000'000;
+  }
+  void release(uint64_t bytes) { bytes_ -= std::min(bytes, bytes_); }
+
+ private:
+  uint64_t bytes_ = 0;
+  uint64_t expiry_us_ = 0;
+  VORDB_FIELDS(ExpansionBudget, bytes_, expiry_us_)
+};
+
 struct BackgroundLimits {
   SlotLeases catch_ups;  // transfers of missed mutations
   ByteRateLimit catch_up_rate;
   ByteRateLimit gossip_rate;  // of unsolicited rounds
   SlotLeases fast_scans;      // garbage collection scans with a backlog
-  VORDB_FIELDS(BackgroundLimits, catch_ups, catch_up_rate, gossip_rate, fast_scans)
+  ExpansionBudget expansions;
+  VORDB_FIELDS(BackgroundLimits, catch_ups, catch_up_rate, gossip_rate, fast_scans, expansions)
 };
 
 }  // namespace vordb::vnode

@@ -107,13 +107,14 @@ struct CommitGroup {
   Hlc lowest_hlc = Hlc{UINT64_MAX};    // over the group's mutations
   Hlc highest_hlc;                     // the vnode's HLC when the batch was closed
   std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's bound
+  uint64_t expanded_bytes = 0;         // charged to the ExpansionBudget
   bool resumes_scans = false;          // garbage collection resumes once this is durable
   bool erases_vnode = false;           // the batch erases the whole vnode
   bool record_changed = false;         // the batch must include the vnode's state record
   VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged_dots, sealed_bases, snapshot_clock,
                changes, waiters, acks, held_replies, suspended_tasks, next_tasks, deltas,
                stored_results, logged_keys, status, unstripped_contexts, lowest_hlc, highest_hlc,
-               hlc_upper_bound, resumes_scans, erases_vnode, record_changed)
+               hlc_upper_bound, expanded_bytes, resumes_scans, erases_vnode, record_changed)
 };
 
 }  // namespace vordb::vnode

@@ -41,6 +41,7 @@ struct RedisLoad {
   absl::Status status;
   uint64_t bytes = 0;
   bool is_too_large = false;
+  bool is_deferred = false;        // nothing was loaded, because the mutation has to wait
   bool has_header = false;         // the whole header is loaded
   bool is_header_current = false;  // and it equals the durable state, so that it may be cached
   std::string page_end;            // the members continue at this subkey; empty: they do not
@@ -48,8 +49,8 @@ struct RedisLoad {
 
   bool is_done() const { return stage == Stage::kDone; }
   VORDB_FIELDS(RedisLoad, selection, page_bytes, max_bytes, stage, fetches, snapshot,
-               uncommitted_entries, status, bytes, is_too_large, has_header, is_header_current,
-               page_end, last_subkey)
+               uncommitted_entries, status, bytes, is_too_large, is_deferred, has_header,
+               is_header_current, page_end, last_subkey)
 };
 
 }  // namespace vordb::vnode

@@ -227,6 +227,20 @@ TEST_CASE("redis E13: an increment goes to the current instance") {
   CHECK(owners.outcome() == "2");
 }
 
+TEST_CASE("redis: small commands that write large values wait for earlier commits") {
+  RedisOwners owners;
+  std::vector<OpId> ops = {owners.harness.redis_write(1, owners.bucket, "SETRANGE k 7000000 x")};
+  while (ops.size() < 8) ops.push_back(owners.harness.redis_write(1, owners.bucket, "APPEND k x"));
+  owners.harness.flush(1);
+  owners.harness.complete_reads(1);
+  owners.harness.flush(1);
+  while (owners.harness.ack_timestamp(ops[0]) == 0) owners.harness.make_one_durable(1);
+  CHECK(owners.harness.ack_timestamp(ops[3]) == 0);
+  owners.harness.run_until_idle(1);
+  const KeyState state = owners.harness.redis_entries(1, owners.bucket);
+  CHECK(redis::KeyView(state, 0).string()->text().size() == 7'000'008);
+}
+
 TEST_CASE("redis: a large key is deleted and purged in steps") {
   for (const char* removal : {"DEL k", "SET k v PX 1", "EXPIRE k 1"}) {
     INFO(std::string(removal));
