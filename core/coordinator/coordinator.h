@@ -253,6 +253,8 @@ class Coordinator {
   static void plan_redis_read(AdmittedRequest& request, QuorumState& quorum, Turn& turn);
   // Repeats the read for the whole key if the responses are insufficient. Returns true if it did.
   bool widen_redis_read(OpId op, Turn& turn);
+  // Repeats the original read, because the whole key is too large.
+  void abandon_recount(OpId op, Turn& turn);
   static void add_redis_summary(const QuorumState& quorum, MergedResponses& merged);
   // `more`: the owners returned a page of members that ends with `last`.
   static ClientReply redis_reply(const RequestState& pending, const KeyState& state, bool more,

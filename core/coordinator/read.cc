@@ -23,6 +23,7 @@
 #include "core/crdt/set.h"
 #include "core/env/coordinator_fault_points.h"
 #include "core/env/coordinator_knobs.h"
+#include "core/redis/data/selection.h"
 #include "core/storage/causal_token.h"
 
 namespace vordb::coordinator {
@@ -176,7 +177,10 @@ void Coordinator::step(KeyReadReply&& reply, Turn& turn) {
     pending->now_ms = std::max(pending->now_ms, reply.now_ms);
   }
   const OpId op = reply.op;
-  if (stage == Stage::kReadingOne) {
+  if ((stage == Stage::kReadingOne || stage == Stage::kReadingQuorum) && reply.error &&
+      reply.error->code == ErrorCode::kTooLarge && redis::is_recount(pending->quorum->read)) {
+    abandon_recount(op, turn);
+  } else if (stage == Stage::kReadingOne) {
     handle_single_read(op, std::move(reply), turn);
   } else if (stage == Stage::kReadingQuorum) {
     handle_quorum_read(op, std::move(reply), turn);

@@ -3,7 +3,8 @@
 //
 // Entries from several owners are merged, but summaries cannot be. If the result may depend on
 // members that were not read, the read is therefore repeated for the whole key, and the summary is
-// recounted. For a key above kMaxRecountedMembers, the largest of the summaries is used instead.
+// recounted. For a key above kMaxRecountedMembers or kMaxRecountedBytes, the largest of the
+// summaries is used instead.
 #include <algorithm>
 #include <utility>
 
@@ -26,10 +27,6 @@ const OwnerResponse& largest_response(const QuorumState& quorum) {
                            [](const OwnerResponse& a, const OwnerResponse& b) {
                              return summary_of(a).total_members() < summary_of(b).total_members();
                            });
-}
-
-bool reads_whole_key(const KeyRead& read) {
-  return read.scan == MemberScan::kAllTypes && read.limit == UINT32_MAX;
 }
 
 ClientReply to_client_reply(std::optional<std::string> result) {
@@ -68,7 +65,8 @@ void Coordinator::plan_redis_read(AdmittedRequest& request, QuorumState& quorum,
 
 bool Coordinator::widen_redis_read(OpId op, Turn& turn) {
   QuorumState& quorum = *pending_ops_.find(op)->quorum;
-  if (quorum.responses.size() < 2 || reads_whole_key(quorum.read)) return false;
+  if (quorum.responses.size() < 2 || !quorum.may_recount || redis::is_recount(quorum.read))
+    return false;
   const redis::Summary largest = summary_of(largest_response(quorum));
   if (largest.rows.empty() || largest.total_members() > kMaxRecountedMembers) return false;
   const redis::Program program(quorum.mutation ? quorum.mutation->value
@@ -85,6 +83,19 @@ bool Coordinator::widen_redis_read(OpId op, Turn& turn) {
   return true;
 }
 
+void Coordinator::abandon_recount(OpId op, Turn& turn) {
+  QuorumState& quorum = *pending_ops_.find(op)->quorum;
+  quorum.may_recount = false;
+  if (quorum.mutation) {
+    redis::Selection{redis::Program(quorum.mutation->value).select({}, 0).members}.apply_to(
+        quorum.read);
+  } else {
+    const RedisRead& read = *quorum.redis_read;
+    redis::Program(read.commands).select(read.page_begin, read.seed).apply_to(quorum.read);
+  }
+  restart_read(renew_id(op), turn);
+}
+
 void Coordinator::add_redis_summary(const QuorumState& quorum, MergedResponses& merged) {
   const OwnerResponse& largest = largest_response(quorum);
   // The samples of different owners cover different members, so they cannot be merged.
@@ -93,7 +104,7 @@ void Coordinator::add_redis_summary(const QuorumState& quorum, MergedResponses& 
     return;
   }
   auto state = std::make_shared<KeyState>(*merged.state);
-  (reads_whole_key(quorum.read) ? redis::Summary::recount(*state) : summary_of(largest))
+  (redis::is_recount(quorum.read) ? redis::Summary::recount(*state) : summary_of(largest))
       .store_in(*state);
   merged.state = std::move(state);
 }
@@ -113,7 +124,7 @@ ClientReply Coordinator::redis_reply(const RequestState& pending, const KeyState
     reply.next = std::move(page_end);
   // `vordb-cli dump` identifies the cluster by the signature of a context.
   if (pending.quorum->wants_all_replicas)
-    reply.context = encode_token(pending.quorum->merged_token);
+    reply.context = encode_token(CausalToken{pending.placement, {}, {}});
   return reply;
 }
 

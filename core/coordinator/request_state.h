@@ -50,6 +50,7 @@ struct QuorumState {
   bool is_probing_set = false;      // the page was empty: checking whether the set exists
   bool needs_read = false;          // a mutation that needs a quorum read first (C16)
   bool wants_all_replicas = false;  // a read that also waits for the other reachable owners
+  bool may_recount = true;          // false once a Redis key was too large to be read as a whole
 
   KeyRead read;  // the read that is sent to owners
   std::shared_ptr<const CausalToken>
@@ -107,10 +108,10 @@ struct QuorumState {
   uint64_t retry_us = UINT64_MAX;  // when to retry
   uint8_t retry_round = 0;
   VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_probing_set, needs_read,
-               wants_all_replicas, read, causal_context, mutation, redis_read, tried_owners,
-               responders, responses, merged_token, error, subkeys, senders, holders, acked_senders,
-               mutator, was_resent, ignore_acks, reported_subkeys, uncovered_subkeys, dot, reply,
-               retry_us, retry_round)
+               wants_all_replicas, may_recount, read, causal_context, mutation, redis_read,
+               tried_owners, responders, responses, merged_token, error, subkeys, senders, holders,
+               acked_senders, mutator, was_resent, ignore_acks, reported_subkeys, uncovered_subkeys,
+               dot, reply, retry_us, retry_round)
 };
 
 // The state of a key listing (list_keys.cc). Each partition is a separate operation (ListingPart).

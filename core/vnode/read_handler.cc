@@ -36,6 +36,11 @@ ClientError read_error(bool corrupt) { return corrupt ? corrupt_partition() : re
 // The record bytes at which the read of a whole set is abandoned.
 uint64_t max_scan_bytes(const Turn& turn) { return turn.options.max_reply_bytes * 2; }
 
+uint64_t max_redis_bytes(const KeyRead& read, const Turn& turn) {
+  return std::min(max_scan_bytes(turn),
+                  redis::is_recount(read) ? redis::kMaxRecountedBytes : UINT64_MAX);
+}
+
 }  // namespace
 
 void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_follow) {
@@ -111,7 +116,7 @@ void ReadHandler::begin_redis_load(ReadTask& task) {
   const KeyRead& read = task.read;
   task.redis = Box<RedisLoad>::make();
   task.redis->selection = redis::Selection::of(read);
-  task.redis->max_bytes = max_scan_bytes(turn);
+  task.redis->max_bytes = max_redis_bytes(read, turn);
   if (read.max_bytes == 0) return;
   uint64_t& limit = read.scan == MemberScan::kPage ? task.redis->page_bytes : task.redis->max_bytes;
   limit = std::min(limit, std::max(read.max_bytes, kMinPageBytes));
@@ -119,8 +124,9 @@ void ReadHandler::begin_redis_load(ReadTask& task) {
 
 void ReadHandler::finish_redis(ReadTask& task) {
   const RedisLoad& load = *task.redis;
-  if (load.is_too_large && load.max_bytes < max_scan_bytes(turn))
-    return send_size(task.read, std::min(4 * load.bytes, max_scan_bytes(turn)));
+  const uint64_t limit = max_redis_bytes(task.read, turn);
+  if (load.is_too_large && load.max_bytes < limit)
+    return send_size(task.read, std::min(4 * load.bytes, limit));
   auto state = std::make_shared<KeyState>(std::move(task.state));
   if (!load.status.ok() || load.is_too_large) {
     send_error(task.read,

@@ -182,7 +182,9 @@ void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key) const {
   const std::string type_end(redis::members_end(type));
   const std::string all_end(redis::kMembersEnd);
   if (selection.scan == MemberScan::kAllTypes) {
-    load.fetches.push_back({begin, all_end, selection.limit, key.replaced_before()});
+    // A recount must not end at the size of a page.
+    const uint64_t limit = selection.limit == UINT32_MAX ? 0 : selection.limit;
+    load.fetches.push_back({begin, all_end, limit, key.replaced_before()});
   } else if (selection.scan == MemberScan::kDeletion) {
     if (key.has_members_since(redis::Type::kNone, key.replaced_before()))
       load.fetches.push_back({begin, all_end, turn.env.knobs.vnode.max_step_entries});
@@ -191,7 +193,7 @@ void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key) const {
     if (key.has_members_since(type, key.replaced_before()))
       load.fetches.push_back({begin, type_end, selection.limit, key.replaced_before()});
   } else if (key.type() == type) {
-    const bool needs_all = key.size() <= selection.limit;
+    const bool needs_all = key.size() + redis::kSampleSlack <= selection.limit;
     Fetch all{std::string(redis::members_begin(type)), type_end, needs_all ? 0 : selection.limit,
               key.obsolete_before(), true};
     if (!needs_all && all.begin < begin) {
@@ -294,7 +296,7 @@ void RedisLoader::continue_range(RedisLoad& load, uint64_t members,
   load.fetches.pop_back();
   const uint64_t missing = fetch.limit - std::min(fetch.limit, members);
   const bool may_end_early = !fetch.is_sample || missing <= redis::kSampleSlack;
-  const bool is_large = load.bytes >= load.page_bytes && fetch.limit != UINT32_MAX;
+  const bool is_large = load.bytes >= load.page_bytes;
   const bool is_satisfied = fetch.limit != 0 && (missing == 0 || (is_large && may_end_early));
   // The first part of a sample is followed by the part that wraps around.
   if (fetch.is_sample && !load.fetches.empty()) {

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import redis
 
-from harness import BIN_DIR, run, wait_until
+from harness import BIN_DIR, free_port, run, wait_until
 from redis_harness import Client, RedisTest, contents
 
 DJANGO_PROGRAM = """
@@ -88,6 +88,31 @@ class CommandTest(RedisTest):
         self.assertEqual(client.call("SET", "big", b"v" * 8_000_000), b"OK")
         self.assertIn("exceeds maximum allowed size", client.call("APPEND", "big", "v"))
         self.assertIn("the limit is 65000", client.call("GET", b"k" * 65_001))
+
+    def test_a_hash_with_few_large_fields_on_three_nodes(self):
+        nodes = self.start_cluster(3, "--durability", "buffered")
+        nodes[0].cli("bucket", "create", "redis-0", "--type", "redis", "--consistency", "consistent")
+        client = self.connect(nodes[0].redis_port)
+        for field in range(40):
+            self.assertEqual(client.call("HSET", "h", field, b"v" * 900_000), 1)
+        self.assertEqual([client.call(*command) for command in (["HLEN", "h"], ["EXPIRE", "h", 999])], [40, 1])
+        self.assertIsInstance(client.call("HRANDFIELD", "h"), bytes)
+        self.assertIn("dumped 1 keys", nodes[1].cli("dump", "-o", self.directory / "dump"))
+        self.assertEqual(client.call("DEL", "h"), 1)
+
+    def test_an_expensive_pattern_is_rejected(self):
+        (node,) = self.start_cluster(1)
+        client = self.connect(node.redis_port)
+        client.pipeline([["SADD", "s", "a" * 60_000], ["SET", "a" * 60_000, 1]])
+        for command in ["SSCAN", "s", 0, "MATCH"], ["KEYS"]:
+            self.assertIn("takes too long", client.call(*command, f"*[{'b' * 5000}]*"))
+
+    def test_a_node_outside_a_cluster_reports_that_it_is_loading(self):
+        node = self.make_node("node", "--seed-nodes", f"127.0.0.1:{free_port()}")
+        node.start()
+        client = wait_until("the port is open", lambda: self.connect(node.redis_port))
+        for command in ["GET", "k"], ["SCAN", 9895773861987], ["DBSIZE"], ["FLUSHALL"], ["SELECT", "named"]:
+            self.assertRegex(str(client.call(*command)), "^LOADING", command)
 
     def test_login_permissions_and_tls(self):
         for name in "admin.secret", "cluster.secret":
@@ -259,6 +284,21 @@ class FaultTest(RedisTest):
             acknowledged = sum(writer.acknowledged[index] for writer in writers)
             self.assertIn(total - acknowledged, range(sum(writer.unknown[index] for writer in writers) + 1))
         self.assertLessEqual(set().union(*(writer.members for writer in writers)), set(clients[0].call("SMEMBERS", "s")))
+
+    def test_flushall_includes_databases_that_the_node_does_not_know_yet(self):
+        nodes = self.start_cluster(3)
+        for number in range(3):
+            nodes[2].kill()
+            client = self.connect(nodes[0].redis_port)
+            self.assertEqual(client.pipeline([["SELECT", number], ["SET", "k", 1]])[1], ("+", b"OK"))
+            nodes[2].start()
+            while True:
+                try:
+                    if self.connect(nodes[2].redis_port).call("FLUSHALL") == b"OK":
+                        break
+                except ConnectionRefusedError:
+                    self.assertIsNone(nodes[2].process.poll())
+            wait_until("the key is gone", lambda: client.call("EXISTS", "k") == 0, timeout=20)
 
 
 class TransferTest(RedisTest):

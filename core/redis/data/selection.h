@@ -31,4 +31,11 @@ struct Selection {
   VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind)
 };
 
+// Whether a read selects all members of a key, so that the coordinator can count them. It fails
+// with kTooLarge above kMaxRecountedBytes.
+inline bool is_recount(const KeyRead& read) {
+  return read.scan == MemberScan::kAllTypes && read.limit == UINT32_MAX;
+}
+inline constexpr uint64_t kMaxRecountedBytes = 1 << 20;
+
 }  // namespace vordb::redis
