@@ -192,7 +192,7 @@ absl::Status Runtime::Impl::listen_on(uint16_t port, std::optional<Protocol> pro
     targets.push_back({&shard->loop(), adopt});
   }
   auto listener = std::make_unique<Listener>(shards.front()->loop(), std::move(targets));
-  const absl::Status status = listener->listen(options.host, port);
+  absl::Status status = listener->listen(options.host, port);
   if (status.ok()) listeners.push_back(std::move(listener));
   return status;
 }
@@ -200,7 +200,7 @@ absl::Status Runtime::Impl::listen_on(uint16_t port, std::optional<Protocol> pro
 absl::Status Runtime::Impl::listen_for_redis() {
   const std::vector<uint16_t>& ports = options.redis_ports;
   for (const uint16_t port : ports) {
-    const absl::Status status = listen_on(port, Protocol::kRedis);
+    absl::Status status = listen_on(port, Protocol::kRedis);
     if (status.ok()) {
       redis_node->set_port(port);
       admin_service.set_redis_port(port);

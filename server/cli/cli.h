@@ -17,7 +17,6 @@ class App;
 }
 
 namespace vordb::pb {
-class BucketConfig;
 class Request;
 class Response;
 }  // namespace vordb::pb

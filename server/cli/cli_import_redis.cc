@@ -122,10 +122,10 @@ class RedisImporter final : RedisKeyReader {
                         : call({"AUTH", url_.user, *url_.password});
     if (url_.database != 0) call({"SELECT", std::to_string(url_.database)});
     const RedisReply info = call({"INFO"});
-    if (text_of(*info).find("cluster_enabled:1") != std::string_view::npos)
+    if (reply_text(*info).find("cluster_enabled:1") != std::string_view::npos)
       progress_.warn("the source is a node of a Redis Cluster; only its own keys are imported");
     // --replace would delete the source.
-    if (arguments_.replace && text_of(*info).find("vordb_version:") != std::string_view::npos)
+    if (arguments_.replace && reply_text(*info).find("vordb_version:") != std::string_view::npos)
       fail_usage("--replace cannot be used with a VorDB node as the source",
                  "Use `vordb-cli dump` and `vordb-cli load` instead.");
   }
@@ -168,9 +168,10 @@ class RedisImporter final : RedisKeyReader {
       RedisReply reply = parser_.next();
       if (!reply) continue;
       if (reply->type != REDIS_REPLY_ERROR) return reply;
-      throw CommandError(kCliRejected, "SOURCE_ERROR",
-                         fmt::format("Redis rejected {}: {}", *arguments.begin(), text_of(*reply)),
-                         "Check the user, password and database in the URL.");
+      throw CommandError(
+          kCliRejected, "SOURCE_ERROR",
+          fmt::format("Redis rejected {}: {}", *arguments.begin(), reply_text(*reply)),
+          "Check the user, password and database in the URL.");
     }
   }
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "core/base/utf8.h"
+#include "proto/client.pb.h"
 #include "server/cli/cli.h"
 
 namespace vordb::server {

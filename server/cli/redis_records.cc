@@ -19,11 +19,11 @@ namespace {
 
 void require_type(const redisReply& reply, int type) {
   if (reply.type != type)
-    fail_reply(reply.type == REDIS_REPLY_ERROR ? text_of(reply) : "it has the wrong type");
+    fail_reply(reply.type == REDIS_REPLY_ERROR ? reply_text(reply) : "it has the wrong type");
 }
 
 bool is_type_mismatch(const redisReply& reply) {
-  return reply.type == REDIS_REPLY_ERROR && text_of(reply).starts_with("WRONGTYPE");
+  return reply.type == REDIS_REPLY_ERROR && reply_text(reply).starts_with("WRONGTYPE");
 }
 
 constexpr const char* kChangedType = "changed its type while it was read";
@@ -46,10 +46,10 @@ ScanPage::ScanPage(const redisReply& reply) {
   if (reply.elements != 2) fail_reply("a page must have a cursor and a list");
   require_type(*reply.element[0], REDIS_REPLY_STRING);
   require_type(*reply.element[1], REDIS_REPLY_ARRAY);
-  cursor = text_of(*reply.element[0]);
+  cursor = reply_text(*reply.element[0]);
   for (const redisReply* item : std::span(reply.element[1]->element, reply.element[1]->elements)) {
     require_type(*item, REDIS_REPLY_STRING);
-    items.push_back(text_of(*item));
+    items.push_back(reply_text(*item));
   }
 }
 
@@ -97,7 +97,7 @@ size_t RedisKeyReader::read_headers(const std::vector<std::string>& keys,
   run(calls, [&](size_t index, const std::vector<RedisReply>& replies) {
     require_type(*replies[0], REDIS_REPLY_STATUS);
     require_type(*replies[1], REDIS_REPLY_INTEGER);
-    const std::string_view type = text_of(*replies[0]);
+    const std::string_view type = reply_text(*replies[0]);
     const int64_t expiry = replies[1]->integer;  // -1: never; -2: the key does not exist
     if (type == "none" || expiry == -2 || replies[2]->type == REDIS_REPLY_NIL) return;
     pb::DumpRecord record;
@@ -108,7 +108,7 @@ size_t RedisKeyReader::read_headers(const std::vector<std::string>& keys,
     }
     if (!is_type_mismatch(*replies[2])) {
       require_type(*replies[2], REDIS_REPLY_STRING);
-      record.set_value(std::string(text_of(*replies[2])));
+      record.set_value(std::string(reply_text(*replies[2])));
       strings += take_record(std::move(record));
     } else if (type == "set" || type == "hash") {
       collections->push_back({std::move(record), type == "hash"});

@@ -20,7 +20,9 @@ struct FreeRedisObject {
 };
 using RedisReply = std::unique_ptr<redisReply, FreeRedisObject>;
 
-inline std::string_view text_of(const redisReply& reply) { return {reply.str, size_t(reply.len)}; }
+inline std::string_view reply_text(const redisReply& reply) {
+  return {reply.str, size_t(reply.len)};
+}
 
 // Parses a stream of RESP2 replies.
 class RedisReplyParser {

@@ -333,6 +333,17 @@ void warn_above_limits(Config& config, const ResourceLimits& limits) {
   }
 }
 
+template <typename AddError>
+void check_distinct_ports(const Settings& s, const AddError& add_error) {
+  if (s.http_port == s.tcp_port || s.http_port == s.cluster_port)
+    add_error("http_port", "must differ from tcp_port and cluster_port");
+  if (s.tcp_port == s.cluster_port) add_error("cluster_port", "must differ from tcp_port");
+  for (const uint64_t port : {s.http_port, s.tcp_port, s.cluster_port}) {
+    if (s.redis_port == std::to_string(port))
+      add_error("redis_port", "must differ from http_port, tcp_port and cluster_port");
+  }
+}
+
 void check_combinations(Config& config) {
   const Settings& s = config.settings;
   const auto add_error = [&](const char* name, const std::string& message) {
@@ -378,13 +389,7 @@ void check_combinations(Config& config) {
         fmt::format("defaults to tcp_port + 2000 = {}, which exceeds 65535; set it explicitly",
                     s.cluster_port));
   }
-  if (s.http_port == s.tcp_port || s.http_port == s.cluster_port)
-    add_error("http_port", "must differ from tcp_port and cluster_port");
-  if (s.tcp_port == s.cluster_port) add_error("cluster_port", "must differ from tcp_port");
-  for (const uint64_t port : {s.http_port, s.tcp_port, s.cluster_port}) {
-    if (s.redis_port == std::to_string(port))
-      add_error("redis_port", "must differ from http_port, tcp_port and cluster_port");
-  }
+  check_distinct_ports(s, add_error);
   if (s.default_write_quorum > s.replication_n)
     add_error("default_write_quorum", "must be at most replication_n");
   if (s.default_read_quorum > s.replication_n)

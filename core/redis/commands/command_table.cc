@@ -709,7 +709,7 @@ std::vector<std::string_view> keys_of(const Command& command, Arguments argument
   }
   const auto [first, last, step] = command.keys;
   const size_t end = last < 0 ? arguments.size() : size_t(last) + 1;
-  for (size_t i = size_t(first); first != 0 && i < end; i += size_t(step))
+  for (size_t i = uint8_t(first); first != 0 && i < end; i += size_t(step))
     keys.push_back(arguments[i]);
   return keys;
 }

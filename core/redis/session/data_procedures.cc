@@ -101,7 +101,7 @@ Task combine(Job& job, std::string_view name, Arguments keys, Members* result, s
     }
     *result = std::move(combined);
     size_t bytes = 0;
-    for (const std::string& member : *result) bytes += member.size() + sizeof member;
+    for (const std::string& member : *result) bytes += member.size() + sizeof(std::string);
     *error = job.check_memory(bytes);
     if (!error->empty()) co_return;
   }

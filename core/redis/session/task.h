@@ -10,7 +10,7 @@ namespace vordb::redis {
 
 class [[nodiscard]] Task {
  public:
-  struct promise_type {
+  struct promise_type {  // NOLINT(readability-identifier-naming): named by the language
     std::coroutine_handle<> caller = std::noop_coroutine();
 
     struct ResumeCaller : std::suspend_always {
