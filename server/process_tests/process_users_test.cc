@@ -70,6 +70,7 @@ struct CommandPermission {
 const std::map<std::string, CommandPermission> kCommands = {
     {"dump", {"read", ""}},
     {"load", {"", " --check /dev/null"}},  // a real load needs several permissions
+    {"import-redis", {"", " --help"}},     // the same as a load
     {"get", {"read", " k"}},
     {"members", {"read", " k"}},
     {"contains", {"read", " k e"}},
