@@ -140,20 +140,28 @@ class RedisImporter final : RedisKeyReader {
     target.prepare_bucket(bucket);
   }
 
-  void run(const std::vector<RedisCall>& calls, const TakeReplies& take) override {
-    std::string commands, received;
-    for (const RedisCall& each : calls) commands += each.commands;
+  void send(std::string_view commands) {
+    std::string received;
     check_source(source_->send(commands, &received));
+    parser_.feed(received);
+  }
+
+  RedisReply receive() {
+    for (;;) {
+      if (RedisReply reply = parser_.next()) return reply;
+      std::string received;
+      check_source(source_->receive(&received));
+      parser_.feed(received);
+    }
+  }
+
+  void run(const std::vector<RedisCall>& calls, const TakeReplies& take) override {
+    std::string commands;
+    for (const RedisCall& each : calls) commands += each.commands;
+    send(commands);
     for (size_t index = 0; index < calls.size(); ++index) {
       std::vector<RedisReply> replies;
-      while (replies.size() < calls[index].count) {
-        parser_.feed(std::exchange(received, {}));
-        if (RedisReply reply = parser_.next()) {
-          replies.push_back(std::move(reply));
-        } else {
-          check_source(source_->receive(&received));
-        }
-      }
+      while (replies.size() < calls[index].count) replies.push_back(receive());
       take(index, replies);
     }
   }
@@ -161,18 +169,12 @@ class RedisImporter final : RedisKeyReader {
   RedisReply call(std::initializer_list<std::string_view> arguments) {
     RedisCall command;
     command.add(arguments);
-    std::string received;
-    check_source(source_->send(command.commands, &received));
-    for (;; check_source(source_->receive(&received))) {
-      parser_.feed(std::exchange(received, {}));
-      RedisReply reply = parser_.next();
-      if (!reply) continue;
-      if (reply->type != REDIS_REPLY_ERROR) return reply;
-      throw CommandError(
-          kCliRejected, "SOURCE_ERROR",
-          fmt::format("Redis rejected {}: {}", *arguments.begin(), reply_text(*reply)),
-          "Check the user, password and database in the URL.");
-    }
+    send(command.commands);
+    RedisReply reply = receive();
+    if (reply->type != REDIS_REPLY_ERROR) return reply;
+    throw CommandError(kCliRejected, "SOURCE_ERROR",
+                       fmt::format("Redis rejected {}: {}", *arguments.begin(), reply_text(*reply)),
+                       "Check the user, password and database in the URL.");
   }
 
   bool take_record(pb::DumpRecord&& record) override {
