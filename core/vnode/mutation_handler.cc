@@ -49,8 +49,9 @@ std::optional<ClientError> MutationHandler::admission_error(const KeyMutation& m
                     "free up disk space; reads and bucket deletions still work");
   }
   const CausalToken* seen = mutation.causal_context.get();
-  if (seen && seen->placement == vnode.id &&
-      !vnode.durable.token(vnode.id)->decoded.past.covers(seen->past)) {
+  // RedisHandler checks the context of a Redis command once it has loaded the key.
+  if (seen && seen->placement == vnode.id && !is_redis(mutation.operation) &&
+      !vnode.has_applied(seen->past)) {
     return replica_behind();
   }
   return std::nullopt;

@@ -43,7 +43,7 @@ uint64_t max_redis_bytes(const KeyRead& read, const Turn& turn) {
 
 }  // namespace
 
-void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_follow) {
+void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_wait) {
   if (read.now_ms != 0) observe_time(read.now_ms);
   KeyReadReply reply;
   reply.op = read.op;
@@ -62,6 +62,10 @@ void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current,
     reply.error = not_synced();
   } else if (read.causal_context && read.causal_context->placement == vnode.id &&
              !vnode.durable.token(vnode.id)->decoded.past.covers(read.causal_context->past)) {
+    // The disk returns a batch's entries before it reports the commit, so an earlier read may have
+    // returned dots that are not known to be durable yet.
+    if (may_wait && vnode.has_applied(read.causal_context->past))
+      return open_group().deferred_reads.push_back(std::move(read));
     reply.error = replica_behind();
   }
   if (reply.error) {
@@ -74,7 +78,7 @@ void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current,
       send_reply(read, std::move(current), false, *vnode.durable.token(vnode.id), durable_base());
       return;
     }
-    if (ReadTask* leader = may_follow ? vnode.tasks.find_whole_key_read(read) : nullptr) {
+    if (ReadTask* leader = may_wait ? vnode.tasks.find_whole_key_read(read) : nullptr) {
       leader->followers.push_back(std::move(read));
       return;
     }
@@ -250,14 +254,17 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
                          : read_error(vnode.is_corrupt()));
   } else {
     const bool whole = !points && !read.after && !result.more;
-    if (!vnode.uncommitted.entries_of_key(read.bucket, read.key).empty()) {
+    const bool has_uncommitted = !vnode.uncommitted.entries_of_key(read.bucket, read.key).empty();
+    const bool may_be_newer =
+        has_uncommitted || task.groups_at_start != vnode.durable.applied_groups();
+    if (has_uncommitted) {
       turn.cache.erase(read.key_hash);
-    } else if (whole && task.groups_at_start == vnode.durable.applied_groups()) {
+    } else if (whole && !may_be_newer) {
       is_current = true;
       if (!turn.env.buggify(VnodeFaultPoint::kSkipCachingRead))
         turn.cache.put(read.key_hash, read.bucket, read.key, state);
     }
-    send_reply(read, state, result.more, *task.token, std::move(task.base));
+    send_reply(read, state, result.more, *task.token, std::move(task.base), may_be_newer);
   }
   serve_followers(task, state, is_current);
 }
@@ -286,11 +293,11 @@ crdt::VersionVector ReadHandler::durable_base() const {
   return vnode.roles.receivers.empty() ? crdt::VersionVector{} : vnode.durable.clock.base();
 }
 
-// An entry from another owner may contain a dot that the local clock lacks. The token must cover
-// that dot too.
+// An entry from another owner or from a newer batch may contain a dot that `token` lacks. The
+// result must cover that dot too.
 std::string ReadHandler::causal_token_of(const KeyState& state, uint64_t now_ms,
-                                         const ReadToken& token) {
-  if (vnode.is_sole_owner() && now_ms == 0) return token.encoded;
+                                         const ReadToken& token, bool may_be_newer) {
+  if (vnode.is_sole_owner() && now_ms == 0 && !may_be_newer) return token.encoded;
   std::optional<CausalToken> extended;
   for (const KeyEntry& e : state.entries) {
     for (const crdt::LiveDot& live : e.entry->live) {
@@ -311,7 +318,8 @@ bool ReadHandler::exposes_expiry(const KeyState& state, uint64_t now_ms) const {
 }
 
 void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state,
-                             bool has_more, const ReadToken& token, crdt::VersionVector base) {
+                             bool has_more, const ReadToken& token, crdt::VersionVector base,
+                             bool may_be_newer) {
   // A page is shortened to fit instead, which is impossible if it has a single large element.
   const bool is_shortened = read.limit != 0 && state->entries.size() > 2;
   if (read.max_bytes != 0 && !is_shortened && state->bytes() > read.max_bytes)
@@ -323,8 +331,11 @@ void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState
   reply.more = has_more;
   reply.now_ms = vnode.time.last().ms();
   const uint64_t expiry_now_ms = read.now_ms == 0 ? 0 : reply.now_ms;
-  if (!is_redis_bucket(read.bucket))
-    reply.context = causal_token_of(*reply.state, expiry_now_ms, token);
+  if (!is_redis_bucket(read.bucket)) {
+    reply.context = causal_token_of(*reply.state, expiry_now_ms, token, may_be_newer);
+  } else if (!read.single_replica) {
+    reply.context = token.encoded;
+  }
   reply.has_version_changed = read.partition_version != vnode.roles.partition_version;
   reply.base = std::move(base);
   reply.is_stale = vnode.is_stale();

@@ -20,6 +20,8 @@ class ReadHandler : Component {
   explicit ReadHandler(const Component& component) : Component(component) {}
 
   void begin(KeyRead&& read) { begin(std::move(read), nullptr, true); }
+  // Begins a read that has waited for a commit.
+  void begin_deferred(KeyRead&& read) { begin(std::move(read), nullptr, false); }
   // Fast path. Returns nullopt if the key is not cached or this vnode cannot serve the read alone
   // and immediately.
   std::optional<CachedKey> find_cached(const CachedRead& read);
@@ -31,9 +33,9 @@ class ReadHandler : Component {
   void send_held_reply(HeldReply held_reply);
 
  private:
-  // `current` is the state of the whole key, or null if it is not known. `may_follow`: the read may
-  // wait for the result of another read of the key.
-  void begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_follow);
+  // `current` is the state of the whole key, or null if it is not known. `may_wait`: the read may
+  // wait for a commit or for the result of another read of the key.
+  void begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_wait);
   bool is_redis_bucket(BucketId id) const;
   void begin_redis_load(ReadTask& task);
   void finish_redis(ReadTask& task);
@@ -53,11 +55,13 @@ class ReadHandler : Component {
   // The gap-free prefix of the durable clock, sent with a reply; empty without other replicas.
   crdt::VersionVector durable_base() const;
   // Returns the causal token of a reply. `now_ms` is the time used for expiry, or 0 if none.
-  std::string causal_token_of(const KeyState& state, uint64_t now_ms, const ReadToken& token);
+  // `may_be_newer`: `state` may include batches that `token` does not.
+  std::string causal_token_of(const KeyState& state, uint64_t now_ms, const ReadToken& token,
+                              bool may_be_newer = false);
   // Whether the key has expired at `now_ms` but could reappear after a restart.
   bool exposes_expiry(const KeyState& state, uint64_t now_ms) const;
   void send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state, bool has_more,
-                  const ReadToken& token, crdt::VersionVector base);
+                  const ReadToken& token, crdt::VersionVector base, bool may_be_newer = false);
 };
 
 }  // namespace vordb::vnode

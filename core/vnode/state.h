@@ -100,6 +100,14 @@ struct State {
   bool has_pending_results() const;
   // Whether no other node has or will receive data of this partition.
   bool is_sole_owner() const { return roles.peers.empty() && roles.is_owner; }
+  // Whether every dot of `past` is durable or in an uncommitted batch.
+  bool has_applied(const crdt::CausalPast& past) {
+    const crdt::CausalPast& durable_past = durable.token(id)->decoded.past;
+    if (durable_past.covers(past)) return true;
+    crdt::CausalPast applied(clock);
+    applied.join(durable_past);
+    return applied.covers(past);
+  }
   // Whether a mutation may overwrite an entry without reading it, which requires a clock without
   // gaps and no entries with a stored causal context.
   bool allows_blind_writes() const { return unstripped_entries.empty() && clock.is_contiguous(); }

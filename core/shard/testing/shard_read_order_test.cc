@@ -66,6 +66,21 @@ TEST_CASE("shard: a full read of a set includes an element that an earlier paged
   CHECK(harness.members("s").items == std::vector<std::string>{"e"});
 }
 
+TEST_CASE("shard: a read accepts the context of a read that overtook a commit's completion") {
+  ShardHarness harness;
+  ClientRequest add = request(Operation::kSetAdd, "__default_set__", "s");
+  add.elements = {"e"};
+  harness.submit(add);
+  std::vector<DiskEvent> events = make_durable(harness);
+  ClientRequest members = request(Operation::kSetMembers, "__default_set__", "s");
+  members.context = read(harness, members).context;
+  const ClientId client = harness.submit(members);
+  CHECK_FALSE(harness.has_reply(client));
+  for (DiskEvent& event : events) deliver(harness, std::move(event));
+  harness.run_until_idle();
+  CHECK(harness.reply(client).items == std::vector<std::string>{"e"});
+}
+
 TEST_CASE("shard: a page of large elements is cut short to fit in a response") {
   vordb::NodeOptions options = ShardHarness::small_node_options();
   options.max_reply_bytes = 10'000;

@@ -96,6 +96,7 @@ struct CommitGroup {
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
   std::vector<HeldReply> held_replies;
+  std::vector<KeyRead> deferred_reads;   // their contexts cover dots of this or an earlier batch
   std::vector<KeyTask> suspended_tasks;  // multi-step tasks that resume once this batch is durable
   std::vector<KeyTask> next_tasks;       // tasks that start then, without holding their key
   std::vector<Delta> deltas;
@@ -112,9 +113,10 @@ struct CommitGroup {
   bool erases_vnode = false;           // the batch erases the whole vnode
   bool record_changed = false;         // the batch must include the vnode's state record
   VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged_dots, sealed_bases, snapshot_clock,
-               changes, waiters, acks, held_replies, suspended_tasks, next_tasks, deltas,
-               stored_results, logged_keys, status, unstripped_contexts, lowest_hlc, highest_hlc,
-               hlc_upper_bound, expanded_bytes, resumes_scans, erases_vnode, record_changed)
+               changes, waiters, acks, held_replies, deferred_reads, suspended_tasks, next_tasks,
+               deltas, stored_results, logged_keys, status, unstripped_contexts, lowest_hlc,
+               highest_hlc, hlc_upper_bound, expanded_bytes, resumes_scans, erases_vnode,
+               record_changed)
 };
 
 }  // namespace vordb::vnode

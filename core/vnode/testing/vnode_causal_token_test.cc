@@ -36,6 +36,24 @@ TEST_CASE("a removal with a causal token needs the covered writes and spares lat
   CHECK(harness.divergence() == "");
 }
 
+// A batch is visible to reads before the vnode learns that it is durable.
+TEST_CASE("a token from a read that overtook a commit's completion can remove what it returned") {
+  for (const BucketId bucket : {kDefaultSet, VnodeHarness::kTtlSet}) {
+    CAPTURE(bucket);
+    VnodeHarness harness(1, 0);
+    harness.quiesce();
+    harness.add(1, "s", {"a"}, bucket);
+    harness.flush(1);
+    DiskEvent completion = harness.disk(1).make_durable();
+    const VnodeHarness::TokenPtr seen = harness.causal_token(1, "s", bucket);
+    const OpId removal = harness.remove(1, "s", {"a"}, bucket, seen);
+    harness.deliver_disk_event(1, std::move(completion));
+    harness.run_until_idle(1);
+    CHECK(harness.ack_timestamp(removal));
+    CHECK(harness.members(1, "s", bucket).empty());
+  }
+}
+
 // The addition to node 1 is lost. The element arrives with a removal that did not cover it.
 TEST_CASE("a client can delete an element that it read before the addition's own delta arrived") {
   VnodeHarness harness(3);
