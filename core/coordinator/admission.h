@@ -101,6 +101,8 @@ class ByteBudget {
   VORDB_FIELDS(ByteBudget, queue_, reserved_, limit_)
 };
 
+inline constexpr char kOverloadedMessage[] = "the node is overloaded";
+
 // Every shard may run one transfer of any size, which can be more than the cluster completes within
 // the timeout. After a slow transfer, the shard therefore rejects transfers of a similar size for a
 // random time, whose range doubles with each slow transfer and halves with each fast one. This is

@@ -48,7 +48,7 @@ bool is_exclusive_transfer(const RequestState& pending, const Turn& turn) {
 }
 
 ClientError overloaded() {
-  return {ErrorCode::kUnavailable, Outcome::kRejected, "the node is overloaded",
+  return {ErrorCode::kUnavailable, Outcome::kRejected, kOverloadedMessage,
           "retry after a delay, or send fewer requests"};
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/coordinator/admission.h"
+
 namespace vordb::sim {
 
 bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
@@ -27,7 +29,8 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
     case ErrorCode::kUnavailable:
       return needed > context_->shape.nodes || causes.corruption || causes.node_starting ||
              causes.stall || causes.overload || cluster_faulty || ahead || raced_with_drop ||
-             context_->may_have_stale_table(call);
+             context_->may_have_stale_table(call) ||
+             (causes.transfer_backoff && error.message == coordinator::kOverloadedMessage);
     case ErrorCode::kBadRequest:
       return call.is_context_tampered || std::max(call.w, call.r) > plan.config.replication_n;
     case ErrorCode::kDiskFull:

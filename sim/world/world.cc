@@ -8,6 +8,7 @@
 #include "core/base/assert.h"
 #include "core/base/fingerprint.h"
 #include "core/cluster/config/configuration.h"
+#include "core/coordinator/admission.h"
 #include "core/env/coordinator_fault_points.h"
 #include "core/env/knobs.h"
 #include "core/env/membership_fault_points.h"
@@ -434,6 +435,8 @@ bool World::should_fire(FaultPoint fault_point) {
       fault_point == MembershipFaultPoint::kSkipHeartbeat)
     false_suspicion_us_ = now_us_;
   if (fault_point == CoordinatorFaultPoint::kAvoidLocalReplica) preferred_remote_us_ = now_us_;
+  // The read of a set then reserves the size of the largest possible response.
+  has_forced_reservation_ |= fault_point == CoordinatorFaultPoint::kForceByteReservation;
   return true;
 }
 
@@ -456,6 +459,10 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
   causes.node_unreachable = permanent ||
                             std::max(last_unhealthy_us_, false_suspicion_us_) >= affected_us ||
                             faults_->had_fault_since(affected_us);
+  causes.transfer_backoff =
+      has_forced_reservation_ &&
+      faults_->had_fault_since(affected_us -
+                               std::min(affected_us, coordinator::TransferBackoff::kMaxDelayUs));
   causes.membership_changing = last_unsettled_us_ >= affected_us;
   causes.non_member =
       sim_operator_->role(node) != MachineRole::kServing || causes.membership_changing;

@@ -107,6 +107,7 @@ struct WorldState {
   uint64_t last_unhealthy_us_ = 0;       // when some node was last seen down, stalled or cut off
   uint64_t false_suspicion_us_ = 0;      // when a node may last have been falsely suspected
   uint64_t preferred_remote_us_ = 0;     // when a node may last have preferred a remote replica
+  bool has_forced_reservation_ = false;
   uint64_t disk_changed_us_ = 0;
   uint64_t quiet_from_us_ = 0;  // when the delays caused by faults have all ended
   bool is_buffered_ = false;
