@@ -43,6 +43,8 @@ class FaultHost {
   virtual ~FaultHost() = default;
   // The machines that faults may target: members, and machines that are joining.
   virtual std::vector<uint32_t> machines_in_service() const = 0;
+  // False while the machine is waiting to join, because a node with data or buckets cannot join.
+  virtual bool accepts_clients(uint32_t machine) const = 0;
   virtual SimNode& machine(uint32_t index) = 0;
   virtual LinkMatrix& links() = 0;
   // Schedules the start of a fault, or its end if `is_end` is set.

@@ -104,7 +104,7 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Finding
                                                   scenario_.redis.activity_per_million)))
       continue;
     SimNode& node = host.machine(machines[choices.below(Decision::kNode, machines.size())]);
-    if (!node.is_up()) continue;
+    if (!node.is_up() || !host.accepts_clients(node.number())) continue;
     Request request = audits ? audit_request(unaudited_tallies_.back()) : next_request(choices);
     if (audits) unaudited_tallies_.pop_back();
     request.node = node.number();

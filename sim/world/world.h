@@ -148,6 +148,9 @@ class World : public ClientHost,
   std::vector<uint32_t> machines_in_service() const override {
     return sim_operator_->machines_in_service();
   }
+  bool accepts_clients(uint32_t machine) const override {
+    return sim_operator_->accepts_clients(machine);
+  }
   SimNode& machine(uint32_t index) override { return *machines_[index].node; }
   LinkMatrix& links() override { return *links_; }
   void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) override;
