@@ -39,8 +39,9 @@ struct KeyMutation {
   NodeNumber from = 0;  // the coordinator's node; 0: this node
   uint16_t shard = 0;   // the coordinator's shard
   uint64_t partition_version = 0;
-  bool wants_acks = false;  // the other owners must send a KeyAck
-  bool is_resp3 = false;    // see ClientRequest
+  bool wants_acks = false;    // the other owners must send a KeyAck
+  bool is_resp3 = false;      // see ClientRequest
+  bool is_recounted = false;  // `member_digest` covers all members, not only the named ones
   PlacementId placement;
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
@@ -55,9 +56,12 @@ struct KeyMutation {
   // The mutation is rejected unless it is applied within this time after arrival. 0: no limit.
   uint32_t timeout_ms = 0;
   uint64_t expires_at_ms = 0;  // see ClientRequest
-  VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3, placement,
-               bucket, key_hash, operation, key, value, elements, amount, now_ms, causal_context,
-               request_token, timeout_ms, expires_at_ms)
+  // For a Redis command after a quorum read, `causal_context` is the join of the responders'
+  // clocks, and this is redis::member_digest() of the merged responses.
+  uint64_t member_digest = 0;
+  VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3, is_recounted,
+               placement, bucket, key_hash, operation, key, value, elements, amount, now_ms,
+               causal_context, request_token, timeout_ms, expires_at_ms, member_digest)
 };
 
 struct KeyMutationReply {

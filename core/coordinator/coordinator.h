@@ -256,6 +256,8 @@ class Coordinator {
   // Repeats the original read, because the whole key is too large.
   void abandon_recount(OpId op, Turn& turn);
   static void add_redis_summary(const QuorumState& quorum, MergedResponses& merged);
+  // Lets the executing owner detect that it has members which the quorum has removed (C16).
+  static void attach_read_result(QuorumState& quorum, const KeyState& merged);
   // `more`: the owners returned a page of members that ends with `last`.
   static ClientReply redis_reply(const RequestState& pending, const KeyState& state, bool more,
                                  std::string_view last);

@@ -401,6 +401,7 @@ void Coordinator::prepare_mutation(OpId op, const MergedResponses& merged, Turn&
   quorum.mutator = choose_mutator(pending, turn);
   const OwnerMask mutator = quorum.sets.bit(quorum.mutator);
   if (mutator == 0) return wait_for_owner(op, turn);
+  if (pending.type == BucketType::kRedis) attach_read_result(quorum, *merged.state);
   quorum.holders = quorum.responders;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (pending.operation == Operation::kDelete && pending.type != BucketType::kLww) {

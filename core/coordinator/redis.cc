@@ -109,6 +109,16 @@ void Coordinator::add_redis_summary(const QuorumState& quorum, MergedResponses& 
   merged.state = std::move(state);
 }
 
+void Coordinator::attach_read_result(QuorumState& quorum, const KeyState& merged) {
+  KeyMutation& mutation = *quorum.mutation;
+  mutation.causal_context = std::make_shared<const CausalToken>(quorum.merged_token);
+  mutation.is_recounted = redis::is_recount(quorum.read);
+  mutation.member_digest =
+      redis::member_digest(mutation.is_recounted ? redis::Summary::recount(merged)
+                                                 : summary_of(largest_response(quorum)),
+                           merged, quorum.read.subkeys, mutation.is_recounted);
+}
+
 ClientReply Coordinator::redis_reply(const RequestState& pending, const KeyState& state, bool more,
                                      std::string_view last) {
   const RedisRead& read = *pending.quorum->redis_read;

@@ -24,6 +24,19 @@ bool must_wait(const redis::Program& program, const Turn& turn) {
          program.may_expand();
 }
 
+// Whether this owner may have a member that the read quorum has removed (C16). A removal leaves no
+// entry, so the coordinator cannot push it for a member that it did not see. If the owner has all
+// dots of the quorum, a difference is due to concurrent commands.
+bool is_behind_quorum(const KeyTask& task, State& vnode) {
+  const KeyMutation& mutation = std::get<MutateTask>(task.action).mutation;
+  const KeyState& state = task.load.state;
+  return mutation.causal_context &&
+         redis::member_digest(redis::Summary::stored_in(state), state,
+                              task.load.redis->selection.members,
+                              mutation.is_recounted) != mutation.member_digest &&
+         !vnode.has_applied(mutation.causal_context->past);
+}
+
 }  // namespace
 
 bool RedisHandler::is_key_sweep(const KeyTask& task) {
@@ -91,6 +104,7 @@ bool RedisHandler::mutate(KeyTask& task) {
   const bool is_truncated = !load.page_end.empty();
   if (load.is_too_large || (is_truncated && program.needs_complete_scan()))
     return reject(task, redis::too_large_error());
+  if (!mutate.purge_after && is_behind_quorum(task, vnode)) return reject(task, replica_behind());
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   redis::KeyEditor editor(task.load.state);
   redis::KeyWriter writer(editor, vnode.clock, ChangeWriter(*this).next_dot(), hlc);

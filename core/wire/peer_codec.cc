@@ -107,6 +107,8 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_timeout_ms(from.timeout_ms);
   to->set_expires_at_ms(from.expires_at_ms);
   to->set_resp3(from.is_resp3);
+  to->set_member_digest(from.member_digest);
+  to->set_recounted(from.is_recounted);
 }
 
 void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
@@ -213,6 +215,8 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   if (is_redis(to->operation) && !from.request_token().empty())
     return malformed("MutateRequest.request_token: must be empty for a Redis command");
   to->is_resp3 = from.resp3();
+  to->member_digest = from.member_digest();
+  to->is_recounted = from.recounted();
   to->key = from.key();
   to->value = from.value();
   to->elements.assign(from.elements().begin(), from.elements().end());

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/base/big_endian.h"
+#include "core/base/fingerprint.h"
 #include "core/crdt/counter.h"
 
 namespace vordb::redis {
@@ -24,6 +25,25 @@ std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string
   const auto last = std::partition_point(
       first, entries.end(), [&](const KeyEntry& e) { return e.subkey.starts_with(prefix); });
   return {first, last};
+}
+
+uint64_t member_digest(const Summary& summary, const KeyState& state,
+                       std::span<const std::string> members, bool is_recounted) {
+  Fingerprint fingerprint;
+  for (const Summary::Row& row : summary.rows) {
+    fingerprint.add(uint8_t(row.type));
+    fingerprint.add(row.instance.word);
+    if (is_recounted) fingerprint.add(row.dots);
+  }
+  for (const std::string& member : is_recounted ? members.first(0) : members) {
+    for (const KeyEntry& e : entries_with_prefix(state, member)) {
+      for (const crdt::LiveDot& live : e.entry->live) {
+        fingerprint.add(live.dot.replica.node);
+        fingerprint.add(live.dot.counter);
+      }
+    }
+  }
+  return fingerprint.digest().first;
 }
 
 bool is_share(std::string_view subkey) {

@@ -49,6 +49,12 @@ struct Summary {
 // Returns the entries of `state` whose subkeys start with `prefix`.
 std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix);
 
+// Hashes the state that the result of a mutation depends on, apart from the header: the types and
+// instances in `summary`, and the live dots of `members` in `state`. With `is_recounted`, it hashes
+// the number of dots of all members instead of the dots of `members`.
+uint64_t member_digest(const Summary& summary, const KeyState& state,
+                       std::span<const std::string> members, bool is_recounted);
+
 // Whether the subkey is that of a share of a string or a field.
 bool is_share(std::string_view subkey);
 

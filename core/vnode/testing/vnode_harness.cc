@@ -523,8 +523,11 @@ void VnodeHarness::resend_increment(NodeNumber node, const std::string& key,
   mutate(node, std::move(m));
 }
 
-OpId VnodeHarness::redis_write(NodeNumber node, BucketId bucket, std::string_view commands) {
+OpId VnodeHarness::redis_write(NodeNumber node, BucketId bucket, std::string_view commands,
+                               TokenPtr quorum_clock) {
   KeyMutation m;
+  m.causal_context = std::move(quorum_clock);
+  m.member_digest = redis::member_digest({}, {}, {}, false);
   m.bucket = bucket;
   m.operation = Operation::kRedisWrite;
   m.key = redis::stored_key("k");

@@ -68,7 +68,9 @@ class VnodeHarness {
   // operation ID. Calls after the first are therefore resends.
   void resend_increment(NodeNumber node, const std::string& key, const std::string& token);
   // Runs Redis commands, given as for encode_words(), on the key "k".
-  OpId redis_write(NodeNumber node, BucketId bucket, std::string_view commands);
+  // With `quorum_clock`, they follow a quorum read that found no members.
+  OpId redis_write(NodeNumber node, BucketId bucket, std::string_view commands,
+                   TokenPtr quorum_clock = nullptr);
   // All durable entries of that key.
   KeyState redis_entries(NodeNumber node, BucketId bucket);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.

@@ -91,6 +91,12 @@ TEST_CASE("swarm: regression seeds with randomized knobs and fault points" *
   check_passes("--seeds 3649073425..3649073425", "bootstrap");
   // A page of a set included an element that a later read of the whole set lacked.
   check_passes("--set duration_ms=3000 --seeds 3797909355..3797909355");
+  // A read returned a dot of a batch in flight, and its replica then rejected the read's context.
+  check_passes("--set duration_ms=3000 --seeds 250330896..250330896");
+  // Large reads were still shed five seconds after the fault that had slowed one down.
+  check_passes("--set duration_ms=4000 --seeds 3646478754..3646478754", "three-node-crashes");
+  // The owner that ran DEL still had a field that the read quorum had removed.
+  check_passes("--seeds 87100228..87100228", "redis");
 }
 
 TEST_CASE("swarm: cluster regression seeds") {
