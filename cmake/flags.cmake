@@ -35,6 +35,10 @@ if(VORDB_SANITIZE)
   # These flags are global because ASan's container annotations cause false reports if only some objects
   # have them. The vptr check needs a pipe, and fails in tests that exhaust the file descriptors.
   add_compile_options(-fsanitize=${VORDB_SANITIZE} -fno-sanitize-recover=all -fno-sanitize=vptr)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
+    # It cannot compile coroutines with this check: https://github.com/llvm/llvm-project/issues/49689
+    add_compile_options(-fno-sanitize=function)
+  endif()
   add_link_options(-fsanitize=${VORDB_SANITIZE})
 endif()
 
