@@ -36,9 +36,11 @@ struct ReadRequest {
   uint64_t limit_bytes = UINT64_MAX;  // stops after the record that reaches it
   SnapshotId snapshot = 0;
   bool is_background = false;  // no client waits for the result: other reads may go first
+  bool holds_memory = false;   // its task holds large results of earlier reads: it should go first
 
   bool is_point() const { return end.empty(); }
-  VORDB_FIELDS(ReadRequest, family, begin, end, limit_records, limit_bytes, snapshot, is_background)
+  VORDB_FIELDS(ReadRequest, family, begin, end, limit_records, limit_bytes, snapshot, is_background,
+               holds_memory)
 };
 
 struct Record {

@@ -15,6 +15,8 @@ namespace {
 
 using Fetch = RedisLoad::Fetch;
 
+constexpr uint64_t kLargeLoadBytes = 16 << 10;
+
 bool precedes(const KeyEntry& a, const KeyEntry& b) { return a.subkey < b.subkey; }
 
 // Adds sorted entries to a sorted list. Of two with the same subkey, the one in `entries` stays.
@@ -242,6 +244,10 @@ ReadRequest RedisLoader::next_read(const Target& target) {
           ? point_read(Table::kEntries, begin)
           : range_read(Table::kEntries, begin, entry_name(target.bucket, target.key, fetch.end));
   request.snapshot = load.snapshot;
+  const crdt::Entry* string = target.state.find(crdt::kStringSubkey);
+  const bool has_string = string && !string->live.empty();
+  request.holds_memory =
+      load.bytes + (has_string ? string->live.back().payload.value.size() : 0) >= kLargeLoadBytes;
   if (fetch.end.empty()) return request;
   // The key is latched during the read, so only writes that are uncommitted now can differ from the
   // disk.

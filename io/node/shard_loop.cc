@@ -28,8 +28,10 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
                                         on_reply(client, std::move(reply));
                                       },
                                       routes_.to_operator, &peers}),
-      disk_(std::make_unique<RocksDisk>(
-          store, [this](std::vector<DiskEvent> events) { post_disk_events(std::move(events)); })),
+      disk_(std::make_unique<RocksDisk>(store,
+                                        [this, &store](std::vector<DiskEvent> events) {
+                                          post_disk_events(std::move(events), store.read_pool());
+                                        })),
       env_{clock_, network_, *disk_, random_, telemetry_},
       shard_(options_.index, options_.node),
       access_(loop_, options_.tls, audit),
@@ -148,8 +150,16 @@ void ShardLoop::start_scrub() {
   open_turn();
 }
 
-void ShardLoop::post_disk_events(std::vector<DiskEvent> events) {
-  boost::asio::post(loop_, [this, events = std::move(events)]() mutable {
+void ShardLoop::post_disk_events(std::vector<DiskEvent> events, ReadPool& read_pool) {
+  // Admission control bounds the number of smaller results.
+  constexpr size_t kMinHeldBytes = 16 << 10;
+  size_t bytes = 0;
+  for (const DiskEvent& event : events) {
+    for (const Record& record : event.result.records)
+      bytes += record.key.size() + record.value.size();
+  }
+  std::shared_ptr<void> hold = bytes >= kMinHeldBytes ? read_pool.hold(bytes) : nullptr;
+  boost::asio::post(loop_, [this, events = std::move(events), hold = std::move(hold)]() mutable {
     clock_.refresh();
     for (DiskEvent& event : events) {
       Env& env = env_for(event);

@@ -26,6 +26,7 @@
 #include "io/peer/peer_receiver.h"
 #include "io/recorder/flight_recorder.h"
 #include "io/redis/redis_server.h"
+#include "io/rocks/read_pool.h"
 #include "io/rocks/rocks_disk.h"
 #include "io/tcp/frame_server.h"
 
@@ -101,7 +102,7 @@ class ShardLoop final : public Backend {
 
  private:
   // Called on the store's threads.
-  void post_disk_events(std::vector<DiskEvent> events);
+  void post_disk_events(std::vector<DiskEvent> events, ReadPool& read_pool);
   void on_reply(ClientId client, ClientReply&& reply);
   void on_peer_message(uint16_t shard, ReceivedMessage& received);
   void handle_peer_message(const ReceivedMessage& received);

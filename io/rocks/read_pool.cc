@@ -29,12 +29,25 @@ ReadPool::~ReadPool() {
   for (std::thread& thread : threads_) thread.join();
 }
 
-void ReadPool::post(Read read, bool is_background) {
+void ReadPool::post(Read read, bool is_background, bool goes_first) {
   {
     const std::lock_guard lock(mutex_);
-    (is_background ? background_queue_ : client_queue_).push_back(std::move(read));
+    std::deque<Read>& queue = is_background ? background_queue_ : client_queue_;
+    queue.insert(goes_first ? queue.begin() : queue.end(), std::move(read));
   }
   wake_.notify_one();
+}
+
+std::shared_ptr<void> ReadPool::hold(size_t bytes) {
+  {
+    const std::lock_guard lock(mutex_);
+    held_bytes_ += bytes;
+  }
+  return {nullptr, [this, bytes](void*) {
+            const std::lock_guard lock(mutex_);
+            if (std::exchange(held_bytes_, held_bytes_ - bytes) >= kMaxHeldBytes)
+              wake_.notify_all();
+          }};
 }
 
 bool ReadPool::can_start_background() const {
@@ -45,7 +58,7 @@ void ReadPool::run() {
   const auto has_work = [this] { return !client_queue_.empty() || can_start_background(); };
   std::unique_lock lock(mutex_);
   for (;;) {
-    wake_.wait(lock, [&] { return stop_ || has_work(); });
+    wake_.wait(lock, [&] { return stop_ || (has_work() && held_bytes_ < kMaxHeldBytes); });
     // Any background reads that remain are left to the threads that are running one.
     if (!has_work()) return;
     const bool background = can_start_background() &&

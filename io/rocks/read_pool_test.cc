@@ -20,9 +20,10 @@ TEST_CASE("read pool: client reads go first, and every eighth turn is a backgrou
     blocked.wait();
     for (const char kind : std::string(3, 'B') + std::string(16, 'c'))
       pool.post([&, kind] { order += kind, done.count_down(); }, kind == 'B');
+    pool.post([&] { order += 'F'; }, false, /*goes_first=*/true);
     release_first.count_down();
   }
-  CHECK(order == "cccccccBcccccccBccB");
+  CHECK(order == "FccccccBcccccccBcccB");
 }
 
 TEST_CASE("read pool: blocked background reads leave threads for clients, and all run in the end") {
@@ -42,6 +43,20 @@ TEST_CASE("read pool: blocked background reads leave threads for clients, and al
     release.count_down();
   }
   CHECK(started == 10);
+}
+
+TEST_CASE("read pool: no read starts while too many bytes of results are unprocessed") {
+  ReadPool pool(2);
+  std::shared_ptr<void> first = pool.hold(ReadPool::kMaxHeldBytes - 1);
+  std::shared_ptr<void> second;
+  std::promise<void> below_limit, above_limit;
+  pool.post([&] { second = pool.hold(1), below_limit.set_value(); }, false);
+  below_limit.get_future().wait();
+  pool.post([&] { above_limit.set_value(); }, false);
+  const std::future<void> started = above_limit.get_future();
+  CHECK(started.wait_for(std::chrono::milliseconds(50)) == std::future_status::timeout);
+  first.reset();
+  started.wait();
 }
 
 }  // namespace
