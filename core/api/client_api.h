@@ -45,8 +45,9 @@ struct ClientRequest {
   // Redis reads and writes have a stored key, and their commands in `value`
   // (core/redis/commands/program.h). The reply's `value` holds the encoded results.
   bool is_resp3 = false;
-  bool returns_data = false;  // a Redis write that also requires the permission `read`
-  std::string bucket;         // empty: the default bucket of the operation's type
+  bool returns_data = false;     // a Redis write that also requires the permission `read`
+  bool replaces_bucket = false;  // create_bucket: first deletes a Redis bucket of this name
+  std::string bucket;            // empty: the default bucket of the operation's type
   std::string key;
   std::string value;                  // put
   std::vector<std::string> elements;  // set_add, set_remove; one for set_contains
@@ -60,8 +61,8 @@ struct ClientRequest {
   std::optional<std::string> after;  // `next` of the previous page; nullopt: first page
   BucketConfig config;  // create_bucket; 0 for replication_n or a quorum: the node's default
   VORDB_FIELDS(ClientRequest, client, connection, user, operation, is_generic_get, all_replicas,
-               is_resp3, returns_data, bucket, key, value, elements, amount, context, request_token,
-               expires_at_ms, w, r, limit, after, config)
+               is_resp3, returns_data, replaces_bucket, bucket, key, value, elements, amount,
+               context, request_token, expires_at_ms, w, r, limit, after, config)
 };
 
 // The effect of a request, as far as it is known.

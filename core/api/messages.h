@@ -187,7 +187,7 @@ struct BucketChange {
   OpId op = 0;
   uint16_t shard = 0;
   enum class Kind : uint8_t { kDelete, kCreate, kFlush } kind = Kind::kCreate;
-  BucketConfig config;  // except for kCreate, only the name is set
+  BucketConfig config;  // for kDelete, only the name is set; for kFlush, see flush_bucket()
   VORDB_FIELDS(BucketChange, op, shard, kind, config)
 };
 

@@ -524,6 +524,7 @@ void Coordinator::change_bucket(AdmittedRequest&& request, Turn& turn) {
   pending.operation = request.operation;
   pending.deadline_us = turn.env.clock.monotonic_us() + timeout_us(request.operation, turn);
   change.op = pending_ops_.insert(std::move(pending));
+  if (request.replaces_bucket) change.kind = BucketChange::Kind::kFlush;
   change.shard = shard_;
   change.config = std::move(request.config);
   turn.outbox.push_back(Envelope{ActorId{ActorKind::kMembership, 0, {}}, std::move(change)});

@@ -145,6 +145,7 @@ absl::Status decode_body(Body* body, ClientRequest* request) {
 absl::Status decode_body(pb::CreateBucketRequest* body, ClientRequest* request) {
   if (!body->has_config())
     return absl::InvalidArgumentError("CreateBucketRequest.config: must be set");
+  request->replaces_bucket = body->replace();
   return from_pb(body->config(), &request->config);
 }
 

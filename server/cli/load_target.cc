@@ -113,10 +113,14 @@ void LoadTarget::delete_keys(const pb::BucketConfig& bucket) {
 void LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
   const pb::BucketConfig* retained = retained_bucket(bucket);
   const uint64_t unknown_before = client_.unknown_outcomes();
+  // A Redis client would recreate a deleted database at once, with other settings.
+  const auto existing = existing_.find(bucket.name());
+  const bool is_atomic =
+      replace_ && is_redis(bucket) && (existing == existing_.end() || is_redis(existing->second));
   pb::Request request;
   if (retained && replace_) {
     delete_keys(bucket);
-  } else if (!retained && existing_.contains(bucket.name())) {
+  } else if (!retained && existing != existing_.end() && !is_atomic) {
     request.mutable_delete_bucket()->set_name(bucket.name());
     const pb::Response response = client_.call(request);
     if (response.error().code() != "NOT_FOUND")
@@ -131,8 +135,10 @@ void LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
     return;
   }
   *request.mutable_create_bucket()->mutable_config() = bucket;
+  request.mutable_create_bucket()->set_replace(is_atomic);
   pb::Response response = client_.call(request);
   const bool was_retried = client_.unknown_outcomes() != unknown_before;
+  if (was_retried && is_atomic) client_.wait_for_requests_in_flight();
   if (!was_retried || response.error().code() != "ALREADY_EXISTS")
     require_success(response, "create the bucket " + bucket.name());
   request.mutable_get_bucket()->set_name(bucket.name());

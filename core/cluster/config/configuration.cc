@@ -201,6 +201,14 @@ absl::Status check_bucket_config(const BucketConfig& config) {
   return check_quorum("read_quorum", config.read_quorum);
 }
 
+static Configuration with_bucket(const Configuration& current, Configuration next,
+                                 BucketConfig config) {
+  next.add_bucket(Bucket{next.epoch, std::move(config)});
+  const size_t before = cluster::replication_in_use(current);
+  if (cluster::replication_in_use(next) > before) cluster::extend_owner_lists(next, before);
+  return next;
+}
+
 absl::StatusOr<Configuration> create_bucket(const Configuration& current, BucketConfig config) {
   if (absl::Status valid = check_bucket_config(config); !valid.ok()) return valid;
   if (current.bucket(std::string_view(config.name))) {
@@ -210,11 +218,7 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
     return absl::UnavailableError(
         "the feature 'redis' is not enabled yet; upgrade all members, and retry once all are up");
   }
-  Configuration next = successor(current);
-  next.add_bucket(Bucket{next.epoch, std::move(config)});
-  const size_t before = cluster::replication_in_use(current);
-  if (cluster::replication_in_use(next) > before) cluster::extend_owner_lists(next, before);
-  return next;
+  return with_bucket(current, successor(current), std::move(config));
 }
 
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name) {
@@ -229,15 +233,17 @@ absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::s
   return next;
 }
 
-absl::StatusOr<Configuration> flush_bucket(const Configuration& current, std::string_view name) {
-  const Bucket* bucket = current.bucket(name);
-  if (!bucket) return absl::AlreadyExistsError("the database is already empty");
-  if (bucket->config.type != BucketType::kRedis)
+absl::StatusOr<Configuration> flush_bucket(const Configuration& current,
+                                           const BucketConfig& config) {
+  const Bucket* bucket = current.bucket(std::string_view(config.name));
+  const bool has_settings = config.replication_n != 0;
+  if (config.type != BucketType::kRedis || (bucket && !bucket->is_redis()))
     return absl::InvalidArgumentError("the bucket does not have the type redis");
+  if (!bucket && has_settings) return create_bucket(current, config);
+  if (!bucket) return absl::AlreadyExistsError("the database is already empty");
   Configuration next = successor(current);
   next.buckets.erase(bucket->id);
-  next.add_bucket(Bucket{next.epoch, bucket->config});
-  return next;
+  return with_bucket(current, std::move(next), has_settings ? config : bucket->config);
 }
 
 uint64_t checksum(const Configuration& configuration) {

@@ -169,8 +169,10 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
 // Returns the next configuration, or NotFound, or PermissionDenied for a default bucket.
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name);
 // Empties a Redis database by giving its name a new bucket ID. Returns the next configuration, or
-// AlreadyExists if there is no such bucket and thus nothing to do, or InvalidArgument.
-absl::StatusOr<Configuration> flush_bucket(const Configuration& current, std::string_view name);
+// AlreadyExists if there is no such bucket and thus nothing to do, or InvalidArgument. Unless its
+// replication_n is 0, `config` replaces the bucket's settings, and a missing bucket is created.
+absl::StatusOr<Configuration> flush_bucket(const Configuration& current,
+                                           const BucketConfig& config);
 
 // The check_user functions return InvalidArgument with the violated rule.
 absl::Status check_user_name(std::string_view name);

@@ -263,7 +263,7 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
     case Kind::kDeleteBucket:
       return delete_bucket(current, operation.bucket.name);
     case Kind::kFlushBucket:
-      return flush_bucket(current, operation.bucket.name);
+      return flush_bucket(current, operation.bucket);
     case Kind::kAdmit:
       return admit(operation.joiner, current);
     case Kind::kConfirm:

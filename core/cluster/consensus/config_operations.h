@@ -77,7 +77,7 @@ struct ConfigOperation {
     kSetFeatures,      // node, features: those that its binary supports
     kEnableFeatures,   // features: all remaining members must support them
     kChangeUser,       // user
-    kFlushBucket,      // bucket.name
+    kFlushBucket,      // bucket
   };
   Kind kind = Kind::kProgress;
   uint64_t id = 0;  // random; the same for all attempts
