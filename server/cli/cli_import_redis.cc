@@ -86,6 +86,7 @@ class RedisImporter final : RedisKeyReader {
   int copy_keys() {
     connect();
     source_keys_ = uint64_t(call({"DBSIZE"})->integer);
+    call({"SCAN", "0", "COUNT", "1"});  // a missing permission must fail before --replace deletes
     prepare_bucket();
     try {
       std::string cursor = "0";
@@ -174,7 +175,9 @@ class RedisImporter final : RedisKeyReader {
     if (reply->type != REDIS_REPLY_ERROR) return reply;
     throw CommandError(kCliRejected, "SOURCE_ERROR",
                        fmt::format("Redis rejected {}: {}", *arguments.begin(), reply_text(*reply)),
-                       "Check the user, password and database in the URL.");
+                       reply_text(*reply).starts_with("NOPERM")
+                           ? "The user needs the permissions `~* +@read +@connection +info`."
+                           : "Check the user, password and database in the URL.");
   }
 
   bool take_record(pb::DumpRecord&& record) override {
@@ -248,8 +251,13 @@ int import_redis(Cli& cli, ImportArguments arguments) {
   if (!arguments.password_file.empty()) {
     const absl::StatusOr<std::string> text = io::read_small_file(arguments.password_file);
     if (!text.ok()) fail_usage(std::string(text.status().message()));
+    // In redis://NAME@HOST, the name would otherwise be a password.
+    if (url.user.empty()) url.user = url.password.value_or("");
     url.password = text->substr(0, text->find_first_of("\r\n"));
   }
+  if (!arguments.ca_file.empty() && !url.uses_tls)
+    fail_usage("--source-ca-file was given, but a redis:// URL does not use TLS",
+               "Use rediss://, or omit the option.");
   if (arguments.into.empty()) {
     if (url.database >= redis::kDatabases)
       fail_usage(fmt::format("VorDB has no database {}", url.database),
@@ -274,7 +282,7 @@ void declare_import_redis_command(CLI::App& app, Cli& cli) {
   command->add_flag("--replace", arguments->replace, "Delete the existing keys of the bucket");
   command
       ->add_option("--source-password-file", arguments->password_file,
-                   "Read the Redis password from this file instead of the URL")
+                   "Read the Redis password from this file; the URL is then redis://[USER@]HOST")
       ->check(reject_empty);
   command
       ->add_option("--source-ca-file", arguments->ca_file,
