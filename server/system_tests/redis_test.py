@@ -285,6 +285,20 @@ class FaultTest(RedisTest):
             self.assertIn(total - acknowledged, range(sum(writer.unknown[index] for writer in writers) + 1))
         self.assertLessEqual(set().union(*(writer.members for writer in writers)), set(clients[0].call("SMEMBERS", "s")))
 
+    def test_a_flight_recording_shows_the_commands_on_a_key(self):
+        nodes = self.start_cluster(3, "--recorder-mb", 64, "--cache-size-mb", 8)
+        client = self.connect(nodes[0].redis_port)
+        client.pipeline([["HINCRBY", "wanted", "visits", 41], ["SET", "unrelated", 1], ["HLEN", "wanted"]])
+        client.pipeline([["SADD", f"set{number % 50}", number] for number in range(2000)])
+        for node in nodes:
+            node.process.terminate()
+            self.assertEqual(node.process.wait(), 0)
+        recordings = [path for node in nodes for path in (node.data_dir / "recorder").iterdir() if path.is_dir()]
+        run(BIN_DIR / "vordb-sim", "replay", *recordings)
+        report = run(BIN_DIR / "vordb-sim", "report", *recordings, "--key", "wanted", "--text")
+        self.assertRegex(report, r"(?s)redis-0: HINCRBY wanted visits 41.*redis_write: \":41")
+        self.assertNotIn("unrelated", report)
+
     def test_flushall_includes_databases_that_the_node_does_not_know_yet(self):
         nodes = self.start_cluster(3)
         for number in range(3):
@@ -326,6 +340,39 @@ class TransferTest(RedisTest):
             self.assertIn("is not empty", target.cli("load", dump, status=3, cwd=self.directory))
             target.cli("load", dump, "--replace", cwd=self.directory)
             self.assertEqual(contents(client), expected)
+
+    def test_load_replaces_a_database_that_clients_are_reading(self):
+        nodes = self.start_cluster(3)
+        client = self.connect(nodes[0].redis_port)
+        client.call("SET", "k", "dumped")
+        nodes[0].cli("dump", "redis-0", "-o", self.directory / "dump")
+        client.call("MSET", "k", "newer", "other", 1)
+        self.spawn("reader", "redis-cli", "-p", nodes[0].redis_port, "-r", -1, "GET", "k")
+        for _ in range(3):
+            nodes[0].cli("load", "dump", "--replace", "--quorums", "2,2,3", cwd=self.directory)
+        self.assertRegex(nodes[0].cli("bucket", "list"), r"redis-0 +redis +- +3 +2 +2")
+        self.assertEqual(contents(client), {b"k": (b"string", b"dumped", -1)})
+
+    def test_import_checks_the_source_before_it_changes_the_target(self):
+        port = self.start_redis()
+        self.connect(port).pipeline([
+            ["SET", "new", 1],
+            ["ACL", "SETUSER", "reader", "on", ">secret", "~*", "+@read", "+@connection", "+info"],
+            ["ACL", "SETUSER", "noscan", "on", ">secret", "~*", "+@all", "-scan"]])
+        (self.directory / "password").write_text("secret\n")
+        (node,) = self.start_cluster(1)
+        client = self.connect(node.redis_port)
+        client.call("SET", "old", 1)
+
+        def import_as(user, *flags, **options):
+            return node.cli("import-redis", f"redis://{user}@127.0.0.1:{port}", "--replace",
+                            "--source-password-file", self.directory / "password", *flags, **options)
+
+        self.assertIn("+@read", import_as("noscan", status=3))
+        self.assertIn("rediss://", import_as("reader", "--source-ca-file", "ca.crt", status=2))
+        self.assertEqual(client.call("KEYS", "*"), [b"old"])
+        import_as("reader")
+        self.assertEqual(client.call("KEYS", "*"), [b"new"])
 
     def test_import_copies_supported_keys_and_reports_the_others(self):
         port = self.start_redis("--requirepass", "p@ss")

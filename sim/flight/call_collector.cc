@@ -66,7 +66,8 @@ std::string summary_of(const ClientReply& reply) {
     case ClientReply::Kind::kError:
       return absl::StrCat(http_error_code(reply.error.code), ": ", reply.error.message);
     default:
-      return "ok";
+      return reply.value.empty() ? "ok"
+                                 : debug_string(reply.value, kMaxValueText);  // of a Redis write
   }
 }
 

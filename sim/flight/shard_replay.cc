@@ -3,9 +3,11 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "core/base/describe.h"
 #include "core/recorder/call_recorder.h"
+#include "core/redis/commands/resp.h"
 #include "core/wire/message_table.h"
 #include "sim/checkers/assertion_failure.h"
 #include "sim/machine/node.h"
@@ -282,9 +284,26 @@ std::string member_name(NodeNumber member, const Shard& shard) {
   return found != nullptr ? found->node_id : absl::StrCat("member ", member);
 }
 
+// Returns a text such as `redis-0: SET k v; EXPIRE k 10`.
+static std::string describe_commands(const ClientRequest& request) {
+  constexpr size_t kMaxText = 100;
+  std::string text = request.bucket + ":";
+  std::string_view input = request.value;
+  for (redis::ArgumentList arguments;
+       text.size() < kMaxText && redis::take_command(input, &arguments);) {
+    for (const std::string_view argument : arguments) {
+      if (text.size() < kMaxText)
+        absl::StrAppend(&text, " ", absl::CHexEscape(std::string(argument.substr(0, kMaxText))));
+    }
+    if (!input.empty()) text += ';';
+  }
+  return text.size() < kMaxText ? text : text.substr(0, kMaxText) + "...";
+}
+
 std::string describe_call(const RecordedCall& call, const Shard& shard) {
   constexpr size_t kMaxKeyText = 60;
   if (const auto* request = std::get_if<ClientRequest>(&call.arguments)) {
+    if (is_redis(request->operation) && !request->key.empty()) return describe_commands(*request);
     return absl::StrCat(to_string(request->operation), request->key.empty() ? "" : " ",
                         request->key.empty() ? "" : debug_string(request->key, kMaxKeyText));
   }
