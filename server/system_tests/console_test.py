@@ -9,7 +9,7 @@ from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 
-from harness import BIN_DIR, OUT_DIR, Node, SystemTest, run, wait_until
+from harness import BIN_DIR, OUT_DIR, Node, SystemTest, free_port, run, wait_until
 
 MARKUP = "<img src=x onerror=\"document.title='attacked'\"><script>document.title='attacked'</script>"
 
@@ -122,6 +122,17 @@ class ConsoleTest(SystemTest):
         self.click("#keys button", "alice")
         self.expect("#value", "3 apples")
         self.check_node_failures(nodes)
+
+    def test_a_redis_bucket_shows_how_to_connect(self):
+        port = free_port()
+        (node,) = self.start_cluster(1, "--redis-port", port)
+        node.cli("bucket", "create", "redis-3", "--type", "redis")
+        self.open_console(node)
+        self.click("#buckets button", "redis-3")
+        self.expect("#keys-status", f"redis-cli -h 127.0.0.1 -p {port}, then SELECT 3")
+        self.assertFalse(self.browser.find_element(By.ID, "lookup").is_displayed())
+        self.screenshot("redis")
+        self.assert_no_script_errors()
 
     def test_stored_data_is_shown_as_text(self):
         (node,) = self.start_cluster(1, "--zone", "<i>zone</i>")
