@@ -144,19 +144,17 @@ void write_sample(const std::string& file, const Sample& sample) {
 Sample read_sample(const std::string& file) {
   std::ifstream stream(file, std::ios::binary);
   Sample sample;
-  std::string hex;
   std::string* part = nullptr;
   for (std::string line; std::getline(stream, line);) {
     if (line.starts_with("--- ")) {
-      if (part) *part = absl::HexStringToBytes(std::exchange(hex, {}));
       part = line == "--- key" ? &sample.key : &sample.bytes;
     } else if (part) {
-      hex += line;
+      for (size_t at = 0; at < line.size(); at += 2)
+        part->push_back(char(std::stoi(line.substr(at, 2), nullptr, 16)));
     } else {
       sample.text += line + "\n";
     }
   }
-  if (part) *part = absl::HexStringToBytes(hex);
   return sample;
 }
 

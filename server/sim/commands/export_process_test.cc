@@ -153,7 +153,8 @@ TEST_CASE("export: sqlite contains all events and messages and supports the docu
   CHECK(query_rows(file,
                    "SELECT 1 FROM messages WHERE (arrived_event IS NULL) = (lost_event IS NULL)")
             .empty());
-  CHECK(query_rows(file, "SELECT outcome FROM run").at(0) == recorded.run["outcome"]);
+  CHECK(query_rows(file, "SELECT outcome FROM run").at(0) ==
+        recorded.run["outcome"].get<std::string>());
   const std::string query = documented_query();
   REQUIRE_FALSE(query.empty());
   query_rows(file, query);
