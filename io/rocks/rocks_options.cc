@@ -114,6 +114,9 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   family.write_buffer_size = options.cf_write_buffer_size_mb * kMiB;
   family.max_write_buffer_number = 3;
+  // Newer versions of RocksDB enable this by default. The sizes and compression below assume fixed
+  // levels.
+  family.level_compaction_dynamic_level_bytes = false;
   // Scaled to the small write buffers: level 1 holds 16 flushes, four times as much as level 0.
   family.max_bytes_for_level_base = std::max<uint64_t>(16 * kMiB, 16 * family.write_buffer_size);
   family.target_file_size_base = std::max<uint64_t>(4 * kMiB, 4 * family.write_buffer_size);
