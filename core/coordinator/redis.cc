@@ -29,6 +29,11 @@ const OwnerResponse& largest_response(const QuorumState& quorum) {
                            });
 }
 
+redis::Summary merged_summary(const QuorumState& quorum, const KeyState& merged) {
+  return redis::is_recount(quorum.read) ? redis::Summary::recount(merged)
+                                        : summary_of(largest_response(quorum));
+}
+
 ClientReply to_client_reply(std::optional<std::string> result) {
   if (!result) return ClientReply::from_error(redis::too_large_error());
   ClientReply reply;
@@ -104,8 +109,7 @@ void Coordinator::add_redis_summary(const QuorumState& quorum, MergedResponses& 
     return;
   }
   auto state = std::make_shared<KeyState>(*merged.state);
-  (redis::is_recount(quorum.read) ? redis::Summary::recount(*state) : summary_of(largest))
-      .store_in(*state);
+  merged_summary(quorum, *state).store_in(*state);
   merged.state = std::move(state);
 }
 
@@ -113,10 +117,8 @@ void Coordinator::attach_read_result(QuorumState& quorum, const KeyState& merged
   KeyMutation& mutation = *quorum.mutation;
   mutation.causal_context = std::make_shared<const CausalToken>(quorum.merged_token);
   mutation.is_recounted = redis::is_recount(quorum.read);
-  mutation.member_digest =
-      redis::member_digest(mutation.is_recounted ? redis::Summary::recount(merged)
-                                                 : summary_of(largest_response(quorum)),
-                           merged, quorum.read.subkeys, mutation.is_recounted);
+  mutation.member_digest = redis::member_digest(merged_summary(quorum, merged), merged,
+                                                quorum.read.subkeys, mutation.is_recounted);
 }
 
 ClientReply Coordinator::redis_reply(const RequestState& pending, const KeyState& state, bool more,

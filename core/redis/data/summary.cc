@@ -35,7 +35,8 @@ uint64_t member_digest(const Summary& summary, const KeyState& state,
     fingerprint.add(row.instance.word);
     if (is_recounted) fingerprint.add(row.dots);
   }
-  for (const std::string& member : is_recounted ? members.first(0) : members) {
+  if (is_recounted) return fingerprint.digest().first;
+  for (const std::string& member : members) {
     for (const KeyEntry& e : entries_with_prefix(state, member)) {
       for (const crdt::LiveDot& live : e.entry->live) {
         fingerprint.add(live.dot.replica.node);
