@@ -168,6 +168,17 @@ TEST_CASE("stable time: an owner's own pending mutation holds it back") {
   CHECK(time.local == Hlc{60});
 }
 
+TEST_CASE("stable time: the global time stays at or below the local one, whatever a peer reports") {
+  Fixture c;
+  PeerView two = c.view(2);
+  two.hlc = Hlc{50};
+  two.stable_time = Hlc{80};
+  StableTime time;
+  time.advance(Hlc{90}, VnodeClock{}, {&two});
+  CHECK(time.local == Hlc{50});
+  CHECK(time.global == Hlc{50});
+}
+
 TEST_CASE("stable time: for a sole owner all durable data is globally stable") {
   StableTime time;
   time.advance(Hlc{60}, VnodeClock{}, {});

@@ -347,6 +347,26 @@ TEST_CASE("D1: readers and coordinators see a write only once it is durable") {
   CHECK(!harness.is_acked_by(two, 3));
 }
 
+TEST_CASE("C12: a write that becomes durable after a version change is not acknowledged") {
+  for (const bool version_changes : {false, true}) {
+    CAPTURE(version_changes);
+    VnodeHarness harness(3);
+    harness.quiesce();
+    const OpId put = harness.put(1, "k", "one");
+    harness.run_until_idle(1);
+    harness.packets = take_packets(harness, 2);
+    harness.deliver(0);
+    harness.flush(2);
+    if (version_changes) {
+      harness.start_draining(3);
+      harness.apply_configuration(2);
+    }
+    harness.run_until_idle(2);
+    CHECK(harness.value(2, "k") == "one");
+    CHECK(harness.is_acked_by(put, 2) == !version_changes);
+  }
+}
+
 TEST_CASE("D15: entries of a bucket that the receiver does not have yet are sent again") {
   VnodeHarness harness(3);
   harness.quiesce();
