@@ -106,6 +106,10 @@ class Container:
     def cli(self, *arguments, **options):
         return run(*self.command("vordb-cli", *arguments), **options)
 
+    def redis(self, *arguments):
+        """Runs this machine's redis-cli in the container's network."""
+        return run("nsenter", f"--net=/run/netns/{self.network}", "redis-cli", *arguments)
+
     def wait_until_settled(self):
         self.cli("check", "--wait", "--wait-seconds", 60)
 
@@ -163,6 +167,8 @@ class ContainersTest(HostsTest):
                       {"/etc/hosts": self.write_hosts(nodes), service["volumes"][0].split(":")[1]: self.new_volume(name)})
             for (name, service), network in zip(nodes.items(), self.networks)]
         self.check_cluster(containers)
+        redis_port = nodes["node1"]["ports"][-1].split(":")[-1]
+        self.assertEqual(containers[1].redis("-h", "10.0.0.1", "-p", redis_port, "INCRBY", "likes", 3), "3\n")
         for container in containers:
             run(*container.command(*nodes[container.name]["healthcheck"]["test"][1:]))
             container.stop()
@@ -209,6 +215,11 @@ class ContainersTest(HostsTest):
         for probe in (spec[f"{kind}Probe"]["httpGet"] for kind in ("startup", "liveness", "readiness")):
             run("nsenter", f"--net=/run/netns/{self.networks[1]}", "curl", "--fail", "--insecure", "--noproxy", "*",
                 f"{probe['scheme']}://10.0.0.1:{ports[probe['port']]}{probe['path']}")
+
+        redis = ("-h", "10.0.0.1", "-p", ports["redis"], "--tls", "--cacert", secrets / "ca.crt", "--no-auth-warning")
+        self.assertIn("NOAUTH", containers[1].redis(*redis, "INCRBY", "likes", 3))
+        secret = containers[0].cli("user", "create", "default", "--grant", "read,write:redis-0").split()[0]
+        self.assertEqual(containers[1].redis(*redis, "-a", secret, "INCRBY", "likes", 3), "3\n")
 
     def test_image_and_manifests(self):
         self.image = build_image(self.directory)
