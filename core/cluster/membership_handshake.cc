@@ -211,9 +211,11 @@ void Membership::mark_clone(const std::string& other_address, Turn& turn) {
       LogLevel::kError,
       absl::StrCat("this disk is a stale clone: member ", options_.node_id, " has served at ",
                    other_address.empty() ? "another address" : other_address,
-                   " since the two disks diverged, and those writes are missing here. This process "
-                   "will not serve requests. If the disk is a backup that was restored at the "
-                   "member's own address, the node will erase it and rejoin the cluster"));
+                   " from a newer copy of the data directory. This disk lacks the writes made to "
+                   "that copy, so this process will not serve requests. If this disk is a backup "
+                   "restored at the member's own address, the node will erase the restored data "
+                   "and rejoin the cluster automatically. Otherwise, stop this process, and run "
+                   "the member only from the newer copy"));
   paxos_->abandon();
   change_service(ServiceLevel::kClone, turn);
 }

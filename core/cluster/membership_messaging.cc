@@ -31,7 +31,9 @@ std::string describe_clock_error(ClockMonitor::State state, int64_t error_ms, ui
   const char* effect = "the node uses the cluster time instead";
   if (state == ClockMonitor::State::kAhead) effect = "the node rejects writes";
   if (state == ClockMonitor::State::kUnverified)
-    effect = "no peer is reachable to confirm the step, so the node ignores it";
+    effect =
+        "the clock has jumped and no peer is reachable to confirm the new time, so the node "
+        "ignores the jump";
   return absl::StrCat("the local clock is ", std::abs(error_ms), " ms ",
                       error_ms > 0 ? "ahead of" : "behind",
                       " the cluster time (max_clock_drift_ms is ", drift_ms, "): ", effect,
@@ -319,8 +321,8 @@ void Membership::check_own_health(Turn& turn) {
     turn.env.telemetry.log(LogLevel::kError,
                            absl::StrCat("the disk is stalled: an operation has been pending for ",
                                         backlog.age_us / 1000,
-                                        " ms. This node's replicas reject requests until it "
-                                        "completes; check the device of data_dir"));
+                                        " ms. This node's replicas reject requests until the "
+                                        "operation completes; check the device of data_dir"));
   } else if (!health.disk_stalled && health_.disk_stalled) {
     turn.env.telemetry.log(LogLevel::kWarning, "the disk has recovered from its stall");
   }
@@ -404,13 +406,14 @@ void Membership::report_quarantine(Turn& turn) {
                           *clock_monitor_.cluster_offset_ms();
   turn.env.telemetry.log(
       LogLevel::kError,
-      absl::StrCat("the node is quarantined: its timestamps (", clock_monitor_.hlc_ms(now_us),
-                   " ms since 1970, ", lead_ms,
-                   " ms ahead of its cluster time) are later than those of all reachable members "
-                   "and would expire their keys. It rejects requests and replicates nothing until "
-                   "their time catches up. Correct the clock and restart the node; if the error "
-                   "remains, start it once with --fresh-start and seed_nodes, which discards the "
-                   "writes that only it holds"));
+      absl::StrCat(
+          "the node is quarantined: its timestamps are too far ahead of all reachable members and "
+          "could make keys expire early. Its logical clock (HLC) is at Unix time ",
+          clock_monitor_.hlc_ms(now_us), " ms, which is ", lead_ms,
+          " ms ahead of the cluster time. The node rejects data requests and replicates nothing "
+          "until the cluster time catches up. Correct the system clock and restart the node. If "
+          "the error remains, start the node once with --fresh-start and seed_nodes. Warning: "
+          "--fresh-start deletes this node's data, so writes stored only on this node are lost"));
 }
 
 }  // namespace vordb::cluster

@@ -21,7 +21,9 @@ std::vector<std::string> remaining_access_warnings(const UserChange& change,
   const bool deleted = change.kind == UserChange::Kind::kDelete;
   if (!deleted && change.kind != UserChange::Kind::kRevoke) return {};
   if (!authentication_enabled)
-    return {"access remains: this node does not check credentials; set admin_secret_file"};
+    return {
+        "access remains because this node does not check credentials; set admin_secret_file to "
+        "enable authentication"};
   std::vector<std::string> warnings;
   for (const User& user : users) {
     if (user.name != change.name && user.name != kAnonymousName) continue;

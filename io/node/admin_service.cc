@@ -514,7 +514,8 @@ void AdminService::keep_recording(AdminCallback<AdminOutcome> done) {
   if (recordings_ == nullptr) {
     return done({ClientError{ErrorCode::kConflict, Outcome::kRejected,
                              "the flight recorder is not running on this node",
-                             "set recorder_mb and restart the node; if it is set, see the log"}});
+                             "set recorder_mb and restart the node; if recorder_mb is already set, "
+                             "see the node's log"}});
   }
   shards_.front()->post([this, done = std::move(done)] {
     const absl::StatusOr<std::string> directory = recordings_->create_kept_directory();

@@ -195,11 +195,12 @@ absl::Status RocksStore::check_database() {
   const absl::StatusOr<std::string> discarded = check_wal();
   const std::string text(discarded.ok() ? *discarded : discarded.status().message());
   if (absl::IsDataLoss(discarded.status()) && !options_.accept_log_loss) {
-    return absl::DataLossError(absl::StrCat(text,
-                                            ". Restore the missing or corrupt file. In a cluster, "
-                                            "replace this node (vordb-cli cluster replace) "
-                                            "and start it with --fresh-start. To continue without "
-                                            "the lost writes, start once with --accept-log-loss"));
+    return absl::DataLossError(absl::StrCat(
+        text,
+        ". Restore the missing or corrupt file if you can. Otherwise, in a cluster, replace this "
+        "node (vordb-cli cluster replace) and start it with --fresh-start, which deletes its data. "
+        "On a single node, restore a backup, or start once with --accept-log-loss. Warning: "
+        "--accept-log-loss permanently discards acknowledged writes"));
   }
   if (!discarded.ok() && !absl::IsDataLoss(discarded.status())) return discarded.status();
   if (text.empty() || !options_.log) return absl::OkStatus();
@@ -295,8 +296,9 @@ absl::Status RocksStore::open_error(const rocksdb::Status& status) const {
   if (status.IsCorruption()) {
     return absl::DataLossError(
         text +
-        ". In a cluster, start this node once with --fresh-start and seed_nodes: it discards its "
-        "data and copies the other replicas. Otherwise restore a backup");
+        ". In a cluster, start this node once with --fresh-start and seed_nodes to copy the data "
+        "from the other replicas. Warning: --fresh-start deletes this node's data, so writes "
+        "stored only on this node are lost. On a single node, restore a backup instead");
   }
   if (!db_ && is_store_locked(options_.directory)) return in_use_error();
   return absl::UnavailableError(text);

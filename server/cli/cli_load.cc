@@ -286,7 +286,7 @@ class Loader {
         client_.accepts_token(state_.prepared_buckets(0), state_.cluster_token()))
       return;
     fail_usage(arguments_.state_file + " belongs to a load into another cluster",
-               "Connect to the same cluster, or delete the file and start again.");
+               "Connect to the same cluster, or delete the state file and start again.");
   }
 
   void save_state() {

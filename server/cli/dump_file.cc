@@ -55,12 +55,13 @@ size_t item_count(const pb::DumpRecord& record) {
 std::vector<std::string> warnings_of(const pb::DumpTrailer& trailer) {
   std::vector<std::string> warnings;
   for (const std::string& node : trailer.missing_replicas())
-    warnings.push_back(
-        node +
-        " did not respond during part of the dump, which may lack writes that only this node had");
+    warnings.push_back(node +
+                       " did not respond during part of the dump. Writes stored only on that node "
+                       "may be missing from the dump");
   for (const std::string& bucket : trailer.deleted_buckets())
-    warnings.push_back("the bucket " + bucket +
-                       " was deleted during the dump, which has only some of its keys");
+    warnings.push_back(
+        "the bucket " + bucket +
+        " was deleted during the dump. The dump contains only some of the bucket's keys");
   return warnings;
 }
 
@@ -212,7 +213,7 @@ void DumpReader::read_binary_frame(pb::DumpFrame* frame) {
   const std::string body = read_bytes(size);
   const uint64_t checksum = checksum_of(body, position_.checksum);
   if (checksum != read_big_endian<uint64_t>(std::string_view(prefix).substr(sizeof(uint32_t))))
-    fail("the dump is corrupt: a checksum does not match");
+    fail("the dump is corrupt: checksum mismatch");
   if (!frame->ParseFromString(body)) fail("the dump is corrupt: a frame cannot be parsed");
   validate(*frame);
   position_ = {position_.bytes + kFramePrefixBytes + size, position_.frames + 1, checksum};
@@ -277,7 +278,7 @@ bool DumpReader::next(pb::DumpFrame* frame) {
     fail("the dump is corrupt: the number of frames does not match its trailer");
   current_bucket_.clear();
   if (format_ == DumpFormat::kBinary ? !is_at_end() : read_line().has_value())
-    fail("the input continues after the end of the dump");
+    fail("unexpected data after the dump's trailer");
   return false;
 }
 

@@ -120,10 +120,9 @@ const Setting kTable[] = {
      .group = "Storage",
      .member = &S::durability,
      .choices = "fsync|buffered",
-     .description =
-         "`fsync`: acknowledged writes survive power loss. `buffered`: they survive kill "
-         "-9, but a power loss can lose up to the last second of writes, provided that a "
-         "sync takes less than 0.5 s."},
+     .description = "`fsync`: acknowledged writes survive power loss. `buffered`: acknowledged "
+                    "writes survive kill -9. With `buffered`, a power loss can lose the last "
+                    "second of writes, or more if a sync takes 0.5 s or longer."},
     {.name = "column_families",
      .group = "Storage",
      .member = &S::column_families,
@@ -137,7 +136,7 @@ const Setting kTable[] = {
      .member = &S::cf_write_buffer_size_mb,
      .min = 1,
      .max = 4096,
-     .default_text = "memory / (16 x column_families), 1 to 4",
+     .default_text = "memory / (16 x column_families), at least 1 and at most 4",
      .description = "Size of the write buffer (memtable) of each column family, in MiB."},
     {.name = "block_cache_size_mb",
      .group = "Storage",
@@ -178,8 +177,8 @@ const Setting kTable[] = {
      .max = kTebibyteMb / 2,
      .description =
          "Disk space for a recording of the node's most recent inputs, in MiB; 0 disables the "
-         "recorder. At least 4 times the larger of `cache_size_mb` and `shards`. Recordings of up "
-         "to two crashes take as much again each."},
+         "recorder. A nonzero value must be at least 4 x max(`cache_size_mb`, `shards`). Up to two "
+         "crash recordings are also kept, so allow for three times this space."},
     {.name = "recorder_dir",
      .group = "Flight recorder",
      .member = &S::recorder_dir,
@@ -254,9 +253,10 @@ const Setting kTable[] = {
      .member = &S::max_clock_drift_ms,
      .min = 100,
      .max = kDayMs,
-     .description =
-         "Largest tolerated difference between a node's clock and the cluster time, in ms. Beyond "
-         "it the node uses the cluster time and, if its clock is ahead, rejects writes."},
+     .description = "Largest tolerated difference between a node's clock and the cluster time, in "
+                    "ms. The cluster time is the median clock of the node and its reachable peers. "
+                    "A node that exceeds this limit uses the cluster time, and also rejects writes "
+                    "if its clock is ahead."},
 
     {.name = "default_ttl_seconds",
      .group = "Expiry",
@@ -294,8 +294,9 @@ const Setting kTable[] = {
      .member = &S::idle_timeout_ms,
      .min = 100,
      .max = kDayMs,
-     .description = "Time after which an idle client connection is closed, in ms. A Redis "
-                    "connection stays open unless it still has to log in."},
+     .description =
+         "Time after which an idle client connection is closed, in ms. Applies to a Redis "
+         "connection only while authentication is required and the client has not logged in."},
 
     {.name = "cluster_secret_file",
      .group = "Security",
@@ -306,9 +307,8 @@ const Setting kTable[] = {
     {.name = "tls_cert_file",
      .group = "Security",
      .member = &S::tls_cert_file,
-     .description =
-         "Path to the node's PEM certificate chain, issued by any CA or by `vordb-cli cert "
-         "create`. Makes both client ports require TLS."},
+     .description = "Path to the node's PEM certificate chain, issued by any CA or by `vordb-cli "
+                    "cert create`. Makes all client ports require TLS."},
     {.name = "tls_key_file",
      .group = "Security",
      .member = &S::tls_key_file,
@@ -323,8 +323,8 @@ const Setting kTable[] = {
      .group = "Security",
      .member = &S::insecure,
      .description =
-         "Allow listening on a wildcard or public address without a cluster secret, TLS or "
-         "client authentication. Does not disable any of them."},
+         "Allow listening on a wildcard or public address without a cluster secret, TLS or client "
+         "authentication. Security settings that are configured stay in effect."},
     {.name = "accept_plaintext",
      .group = "Security",
      .member = &S::accept_plaintext,

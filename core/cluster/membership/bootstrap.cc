@@ -202,9 +202,9 @@ void Bootstrap::receive_hello(const pb::BootstrapHello& hello, BootstrapEffects&
       if (member && member->disk_id == hello.disk_id()) return;
       return reject(
           absl::StrCat("bootstrap: ", hello.node_id(),
-                       " is in the initial configuration with a different disk ID; replace "
-                       "the member once the cluster is serving. If it never serves, empty the data "
-                       "directories of all initial members and restart them"));
+                       " is in the initial configuration with a different disk ID; replace the "
+                       "member once the cluster is serving. If the cluster never starts serving, "
+                       "empty the data directories of all initial members and restart them"));
     }
     bound_members_.erase(hello.node_id());
     if (hello.leader_disk_id() == record_.disk_id) {
@@ -319,19 +319,21 @@ pb::ClusterMessage respond_to_hello(const pb::BootstrapHello& hello, const Confi
     if (m.status == MemberStatus::kRemoved) {
       return make_bootstrap_rejection(
           hello, absl::StrCat("bootstrap: the cluster has removed this disk of ", m.node_id,
-                              "; empty the data directory and join through seed_nodes"));
+                              ". To rejoin, restart this node with an empty data directory and "
+                              "with seed_nodes instead of initial_members"));
     }
     return entry_message(current, leader_disk_id, reply_address);
   }
   if (member_by_id(current, hello.node_id())) {
     return make_bootstrap_rejection(
         hello, absl::StrCat("bootstrap: ", hello.node_id(),
-                            " is already a member with a different disk ID; replace the "
-                            "member, or join this node through seed_nodes"));
+                            " is already a member with a different disk ID; replace the member, or "
+                            "restart this node with seed_nodes instead of initial_members"));
   }
   return make_bootstrap_rejection(
       hello, absl::StrCat("bootstrap: the cluster already exists, and ", hello.node_id(),
-                          " is not a member; join it through seed_nodes"));
+                          " is not a member. To join the cluster, restart this node with "
+                          "seed_nodes instead of initial_members"));
 }
 
 pb::ClusterMessage make_bootstrap_rejection(const pb::BootstrapHello& hello, std::string reason) {

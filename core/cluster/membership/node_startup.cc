@@ -101,9 +101,9 @@ absl::Status check_identity(const NodeOptions& options, const pb::NodeRecord& no
                      ", but this binary supports only version ", kFormat));
   }
   if (node.node_id() != options.node_id) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the data directory belongs to node ", node.node_id(), ", not ",
-                     options.node_id, "; set node_id to that name, or use another data_dir"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the data directory belongs to node ", node.node_id(), ", not ", options.node_id,
+        "; set node_id to ", node.node_id(), ", or use another data_dir"));
   }
   if (node.ring_size() != options.ring_size) {
     return absl::FailedPreconditionError(absl::StrCat(
