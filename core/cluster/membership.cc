@@ -303,7 +303,13 @@ void Membership::force(const ClusterChange& change, Turn& turn) {
                             "send the request to the named node"};
     return reply_operator(change.request, other, turn);
   }
-  if (!change.accept_loss || installing_configuration_ || !is_member()) {
+  if (!is_member()) return reply_operator(change.request, kHasLeft, turn);
+  if (installing_configuration_) {
+    const ClientError busy{ErrorCode::kUnavailable, Outcome::kRejected,
+                           "the node is storing a new configuration", "try again"};
+    return reply_operator(change.request, busy, turn);
+  }
+  if (!change.accept_loss) {
     const ClientError rejected{ErrorCode::kConflict, Outcome::kRejected,
                                "data that only other members hold would be lost",
                                "set accept_loss to proceed"};

@@ -173,6 +173,8 @@ TEST_CASE("membership: a minority cannot make changes and reports an unknown out
   CHECK(harness.responses[other_node]->code == ErrorCode::kBadRequest);
   const uint64_t epoch_before = harness.configuration_of(0).epoch;
   const uint64_t accepted = harness.submit_change(0, Kind::kForce, "", true);
+  const uint64_t concurrent = harness.submit_change(0, Kind::kForce, "", true);
+  CHECK(harness.responses[concurrent]->code == ErrorCode::kUnavailable);
   REQUIRE(harness.run_until(5'000, [&] { return harness.has_response(accepted); }));
   CHECK(harness.has_succeeded(accepted));
   CHECK(harness.configuration_of(0).epoch == epoch_before + (1 << 20));
