@@ -17,7 +17,8 @@ class AckSender : Component {
  public:
   explicit AckSender(const Component& component) : Component(component) {}
 
-  // Schedules the reply to the task's mutation for when `dot` (its ID) is durable.
+  // Schedules the reply to the task's mutation. The reply is sent once `dot`, the mutation's ID, is
+  // durable.
   void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
   // Schedules the reply to a mutation that had no effect.
   void acknowledge_noop(KeyTask& task, Hlc hlc);
@@ -29,8 +30,9 @@ class AckSender : Component {
   // Acknowledges merged data once the newest pending commit group (write batch) is durable. The
   // data may be in that group or in an earlier one.
   void acknowledge_merge(const AckWaiter& waiter, bool is_rejected);
-  // Acknowledges durable data, or rejects it if the partition version has changed (C12). An
-  // acknowledgement for a later version is delayed until this node has that configuration.
+  // Acknowledges durable data, or rejects it if the partition version has changed (C12). If the
+  // sender has a later partition version, the acknowledgement is delayed until this node has that
+  // configuration.
   void acknowledge_durable(const AckWaiter& waiter);
   void send_ack(const AckWaiter& waiter, bool is_rejected);
 

@@ -1,7 +1,7 @@
 // Sends and receives announcements, the messages that drive anti-entropy. An announcement contains
-// an owner's vnode clock, timestamps and fence (latest replica ID per node), all as of one durable
-// batch (D2). If only the timestamps have changed, the shard sends one digest for all its vnodes
-// instead (core/shard/digest_sender.h).
+// an owner's vnode clock (the set of merged mutation IDs), timestamps and fence (latest replica ID
+// per node), all as of one durable batch (D2). If only the timestamps have changed, the shard sends
+// one digest (combined heartbeat) for all its vnodes instead (core/shard/digest_sender.h).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -21,10 +21,11 @@ class AnnouncementHandler : Component {
  public:
   explicit AnnouncementHandler(const Component& component) : Component(component) {}
 
-  // `request_reply` requests the peers' announcements, and `request_catch_up` the next batch of a
-  // backlog.
+  // Sends an announcement. `request_reply` asks the recipients for their announcements.
+  // `request_catch_up` asks for the next batch of mutations that this vnode has missed
+  // (catch_up.h).
   void announce(std::span<const NodeNumber> to, bool request_reply, bool request_catch_up = false);
-  // Requests the next batch of a catch-up, if one is due.
+  // Requests the next batch of a catch-up, if the vnode is ready for it.
   void continue_catch_up();
   // Called every sync interval. Announces if anything but the timestamps has changed.
   void tick();

@@ -1,6 +1,7 @@
-// Catch-up: a vnode that has missed more mutations than unsolicited gossip repairs requests the
-// backlog from one peer, one batch at a time (D18). The receiver drives the transfer, because only
-// it can limit the combined load from all peers and prevent them from sending the same mutations.
+// Catch-up: unsolicited gossip (anti-entropy) repairs only a few missed mutations. A vnode that has
+// missed more requests the backlog from one peer, one message (batch) at a time (D18). The receiver
+// drives the transfer, because only it can limit the combined load from all peers and prevent them
+// from sending the same mutations.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 

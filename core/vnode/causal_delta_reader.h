@@ -15,7 +15,7 @@ class CausalDeltaReader : Component {
  public:
   explicit CausalDeltaReader(const Component& component) : Component(component) {}
 
-  // Opens a disk snapshot and returns the bounds of a causal delta for the recipients `to`.
+  // Opens a disk snapshot and returns it with the size limits of a causal delta for the nodes `to`.
   CausalDelta::Bounds begin(std::span<const NodeNumber> to) const;
   // Continues the collection, starting with `read_result` if it is non-null. Returns nullopt if the
   // task was suspended to wait for the disk. Otherwise closes the disk snapshot and returns the

@@ -22,22 +22,23 @@ class ChangeWriter : Component {
                           const crdt::Entry* old_entry, crdt::Entry new_entry);
   // Like write_entry(), for an entry of any bucket type that is loaded in `task`.
   void replace_entry(KeyTask& task, std::string_view subkey, crdt::Entry new_entry);
-  // Writes the changes to a Redis key, with its summary and its row in the due index. Returns the
-  // subkeys that a mutation must replicate.
+  // Writes the changes to a Redis key, and updates the key's summary (element and field counts) and
+  // its row in the garbage collection queue. Returns the subkeys that a mutation must replicate.
   std::vector<std::string> write_redis_changes(const KeyTask& task, redis::KeyEditor& editor);
   // Assigns this vnode's next dot to a mutation with timestamp `hlc`.
   crdt::Dot assign_dot(KeyTask& task, Hlc hlc);
   crdt::Dot next_dot() const { return {vnode.self, vnode.clock.highest_of(vnode.self) + 1}; }
-  // Logs one of this vnode's dots and queues its delta for the other owners. `is_purge`: the
-  // mutation removed expired data, or is a non-final step of a deletion.
+  // Logs one of this vnode's dots and queues the changed entries for the other owners. For
+  // `is_purge`, see LoggedDot::is_purge.
   void log_dot(const KeyTask& task, const crdt::Dot& dot, std::vector<std::string> affected_subkeys,
                bool is_purge);
   void add_remote_dot(const crdt::Dot& dot);
-  // Adds to the clock, and logs, a void dot: one without effect because its bucket was dropped.
+  // Adds a void dot to the vnode clock and the log. A void dot has no effect, because its bucket
+  // was dropped.
   void add_void_dot(const crdt::Dot& dot);
   // Writes the log record of a local or remote dot.
   void write_log(const KeyTask& task, const LoggedDot& logged_dot);
-  // Whether an uncommitted group has a log record for the task's key with `flag` set.
+  // Whether an uncommitted write batch has a log record for the task's key with `flag` set.
   bool has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const;
 
  private:

@@ -58,15 +58,16 @@ struct Component {
   // If `status` is DataLoss, marks the vnode as corrupt and logs that once.
   void check_corruption(const absl::Status& status);
 
-  // Returns the open commit group and schedules its commit for the end of the turn.
+  // Returns the open commit group (the write batch being built) and schedules its commit for the
+  // end of the turn.
   CommitGroup& open_group();
-  // Returns the status for modification and schedules a write of the state record.
+  // Returns the ReplicaStatus for modification, and schedules a write of the vnode's state record.
   ReplicaStatus& mutable_status();
 
   // Fills `updates` with a causal delta (mutations with their dependencies) and the timestamp of
   // the durable state.
   void add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const;
-  // Returns the timestamp to report to the other owners now. All later mutations get a higher one.
+  // Returns the HLC timestamp to report to the other owners. Later mutations get higher timestamps.
   Hlc announced_time();
   // Sends a message to other owners, after filling in the fields that describe the sender.
   void send(std::span<const NodeNumber> to, pb::PeerMessage& message);

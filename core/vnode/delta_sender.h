@@ -17,12 +17,12 @@ class DeltaSender : Component {
 
   // Sends the deltas of a commit group (write batch) that has become durable.
   void send_group(const CommitGroup& group);
-  // Sends a delta together with the mutations that it depends on (`causal_delta`).
+  // Sends a delta once `causal_delta`, the delta with the mutations that it depends on, is
+  // collected.
   void finish_closed_delta(const ClosedDelta& delta, const CausalDelta& causal_delta);
 
-  // Begins a read repair or write-back, which copies entries to other owners so that a quorum has
-  // them. A coordinator requests a push when read responses differ, or to resend a mutation after
-  // the owners have changed.
+  // Begins a push, which copies entries to other owners so that a quorum has them. A coordinator
+  // requests a push for a read repair, or to resend a mutation after the owners have changed.
   void begin_push(KeyPush push);
   // Sends the push once its causal delta has been collected. `ok` is false after a read error.
   void finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok);

@@ -23,19 +23,20 @@ class GarbageCollector : Component {
   void begin_log_trim();
   // Reads the next page of each scan.
   void continue_scans();
-  // Reads the next page of each scan with a backlog, if the shard's limit allows it.
+  // Reads the next page of each scan that has fallen behind, if the shard's limit allows it.
   void continue_fast_scans();
   void process_page(const ScanTask& task, const ReadResult& result);
-  // plan() lists the reads that a SweepTask needs. Once they are loaded, sweep() deletes or purges
-  // the entry, and returns false if another page must be loaded.
+  // Lists the reads that a SweepTask needs.
   void plan(KeyTask& task);
+  // Deletes the loaded entry or purges its key. Returns false if another page must be loaded.
   bool sweep(KeyTask& task);
-  // Deletes the row of the due index that started this SweepTask.
+  // Deletes the row of the garbage collection queue (Table::kGcQueue) that started this SweepTask.
   void erase_due_row(const KeyTask& task);
-  // Whether it is this owner's turn to remove data that has been due since `due_time`.
+  // Whether this owner may purge data that became collectable at `due_time`. Each owner waits for a
+  // different delay, so that usually only the first one purges a key.
   bool may_purge(Hlc due_time, Hlc now) const;
-  // Whether the clock lacks a mutation of a replica ID that is no longer in use, and the owners
-  // have not yet agreed that it is lost (D9).
+  // Whether the vnode clock lacks a mutation of a replica ID that is no longer in use, and the
+  // owners have not yet sealed that gap, that is, agreed that the mutation is lost (D9).
   bool has_unsealed_gaps() const;
 
   // Starts a limited number of tasks that strip entries, that is, remove the parts of their causal

@@ -1,5 +1,6 @@
-// Gossip, the anti-entropy protocol: sends a peer the mutations that its reported vnode clock
-// lacks, with their dependencies (a causal delta, D3). Its next report is the acknowledgement.
+// Gossip, the anti-entropy protocol: sends a peer the mutations that are missing from its reported
+// vnode clock, with their dependencies (a causal delta, D3). The peer's next clock report serves as
+// the acknowledgement.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -14,9 +15,9 @@ class Gossip : Component {
  public:
   explicit Gossip(const Component& component) : Component(component) {}
 
-  // Begins a round if the peer lacks only a few mutations; it requests a larger backlog itself
-  // (catch_up.h). The peer is currently receiving the mutations of `active_replicas`, so their
-  // newest ones are not resent.
+  // Begins a round if the peer lacks only a few mutations. A peer with a larger backlog requests it
+  // (catch_up.h). `active_replicas` are the replicas from which the peer is currently receiving
+  // mutations. Their newest mutations are probably in flight, and are not resent.
   void maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas);
   // Begins a round that the peer requested.
   void begin_requested_round(NodeNumber to);

@@ -14,7 +14,7 @@ class GroupCommitter : Component {
  public:
   explicit GroupCommitter(const Component& component) : Component(component) {}
 
-  // Commits the open group, if it is in use, together with the vnode's changed metadata.
+  // Commits the open commit group, if it is in use, together with the vnode's changed metadata.
   void flush();
   // Raises the durable upper bound on the HLC if an owner is waiting for a timestamp beyond it.
   void renew_upper_bound();
@@ -23,8 +23,8 @@ class GroupCommitter : Component {
   void end_sole_ownership();
   // Erases the data of dropped buckets with the next batch.
   void erase_dropped_buckets();
-  // Completes the oldest group in flight, whose batch is now durable: updates the cache and sends
-  // its replies and deltas. Returns the multi-step tasks that can resume.
+  // Completes the oldest commit group in flight, which is now durable: updates the cache and sends
+  // the group's replies and replication messages. Returns the multi-step tasks that can resume.
   std::vector<KeyTask> on_durable(CommitGroup&& group);
 
  private:

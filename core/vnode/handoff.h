@@ -14,18 +14,18 @@ class Handoff : Component {
 
   // Activates an inactive vnode if the peer's announcement (periodic clock report) allows it.
   void try_activate(const PeerView& view);
-  // Re-evaluates the vnode's progress after an announcement, a commit or a tick.
+  // Re-evaluates the progress of the handoff after an announcement, a commit or a tick.
   void advance();
 
  private:
   void activate(Hlc min_hlc);
   // Counts the owners, including this one, whose announced mutations are all durable here.
   size_t count_covered_owners() const;
-  // Whether this vnode durably has all mutations that an owner with a full copy announced when it
-  // already knew this vnode's current replica ID.
+  // Whether this vnode has durably merged all mutations in the announcement of an owner with a full
+  // copy. The announcement counts only if that owner already knew this vnode's current replica ID.
   bool covers_complete_owner() const;
-  // If this owner has taken over the deduplication of retries, records when it has received all
-  // results that the other owners stored.
+  // Sets ReplicaStatus::results_since_epoch once this owner, having taken over the deduplication of
+  // retries, has received all request results that the other owners stored.
   void update_results_since();
   void fetch_snapshot();
   bool is_handed_off() const;

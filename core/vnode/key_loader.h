@@ -17,8 +17,7 @@ class KeyLoader : Component {
   // Performs the reads planned in `task.load`, starting with `read_result` if the task was waiting
   // for one. Returns kWaiting if the task was suspended to wait for the disk.
   LoadProgress load(KeyTask& task, ReadResult* read_result);
-  // Reuses the state that the previous task on the key loaded and kept up to date, instead of
-  // reading it again.
+  // Avoids disk reads by reusing the entries that the previous task on the key loaded and updated.
   void reuse_previous_load(KeyTask& task, KeyLoad&& previous);
 
  private:

@@ -28,7 +28,7 @@ struct ScrubStats {
   uint64_t matched_ranges = 0;
   uint64_t matched_entries = 0;
   uint64_t differences = 0;    // confirmed mismatches
-  uint64_t skipped_peers = 0;  // peers skipped after too many timeouts or differing clocks
+  uint64_t skipped_peers = 0;  // after too many timeouts or vnode clock mismatches
   VORDB_FIELDS(ScrubStats, matched_ranges, matched_entries, differences, skipped_peers)
 };
 

@@ -18,9 +18,11 @@ class MutationApplier : Component {
 
   // Applies one step of the mutation. Returns false if another page must be loaded first.
   bool apply(KeyTask& task, const Bucket& bucket, Hlc hlc);
-  // Removes the loaded elements or counts under one dot; if `causal_token` is set, only those that
-  // the client has seen. `is_final_step` also schedules the reply. `link_subkeys` are replicated
-  // with the dot to chain the steps of a large deletion. Returns nullopt if no dot was needed.
+  // Removes the loaded set elements, or resets the loaded counter entries, under one new dot. If
+  // `causal_token` is set, only data that the client has seen is removed. If `is_final_step` is
+  // set, the reply is scheduled too. The entries in `link_subkeys` are replicated with the dot,
+  // which makes each step of a large deletion depend on the previous one. Returns the dot, or
+  // nullopt if none was needed.
   std::optional<crdt::Dot> clear_entries(KeyTask& task, Hlc hlc, const CausalToken* causal_token,
                                          bool is_final_step,
                                          std::vector<std::string> link_subkeys = {});

@@ -29,17 +29,18 @@ class ReadHandler : Component {
   void resume(ReadTask task, ReadResult* read_result);
   void begin_listing(KeyList list);
   void resume_listing(ListTask task, ReadResult* read_result);
-  // Sends a reply that was held until its timestamp became durable.
+  // Sends a reply that was delayed until its timestamp became durable (see HeldReply).
   void send_held_reply(HeldReply held_reply);
 
  private:
-  // `current` is the state of the whole key, or null if it is not known. `may_wait`: the read may
-  // wait for a commit or for the result of another read of the key.
+  // `current` is the durable state of the whole key, or null if it is not known. If `may_wait` is
+  // set, the read may wait for a commit or for the result of another read of the key.
   void begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_wait);
   bool is_redis_bucket(BucketId id) const;
   void begin_redis_load(ReadTask& task);
   void finish_redis(ReadTask& task);
-  // `is_current`: `state` is still the durable state of the whole key.
+  // Serves the reads that waited for `task`. They reuse `state` if `is_current` is set, which means
+  // that it is still the durable state of the whole key. Otherwise they read the key again.
   void serve_followers(ReadTask& task, const std::shared_ptr<KeyState>& state, bool is_current);
   void list_entry(ListTask& task, const EntryName& name, const crdt::Entry& entry) const;
   void list_redis_entry(ListTask& task, const EntryName& name, SharedEntry entry) const;
@@ -52,13 +53,15 @@ class ReadHandler : Component {
   bool is_size_probe(const KeyRead& read) const;
   ReadRequest next_read(const ReadTask& task) const;
   void finish(ReadTask& task, const ReadResult& result);
-  // The gap-free prefix of the durable clock, sent with a reply; empty without other replicas.
+  // Returns the gap-free prefix of the durable vnode clock for a reply. It is empty if there are no
+  // other replicas.
   crdt::VersionVector durable_base() const;
-  // Returns the causal token of a reply. `now_ms` is the time used for expiry, or 0 if none.
-  // `may_be_newer`: `state` may include batches that `token` does not.
+  // Returns the causal token of a reply. `now_ms` is the time at which expiry was evaluated, or 0.
+  // `may_be_newer` means that `state` may include commits that `token` does not cover.
   std::string causal_token_of(const KeyState& state, uint64_t now_ms, const ReadToken& token,
                               bool may_be_newer = false);
-  // Whether the key has expired at `now_ms` but could reappear after a restart.
+  // Whether the key has expired at `now_ms`, but could reappear after a restart because its
+  // expiration time is later than the durable upper bound on the HLC.
   bool exposes_expiry(const KeyState& state, uint64_t now_ms) const;
   void send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state, bool has_more,
                   const ReadToken& token, crdt::VersionVector base, bool may_be_newer = false);

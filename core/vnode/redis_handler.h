@@ -1,6 +1,5 @@
-// Executes the writes to Redis keys, and removes their garbage (R4 to R6). Merges, strips and the
-// collection of reset shares are the same as for the other types, once plan() has selected their
-// entries.
+// Executes writes to Redis keys and garbage-collects their obsolete entries (R4 to R6). Other tasks
+// on a Redis key, such as merges, use only plan() and then run the same code as for other types.
 // Rule numbers refer to docs/internals/redis.md.
 #pragma once
 
@@ -14,14 +13,17 @@ class RedisHandler : Component {
  public:
   explicit RedisHandler(const Component& component) : Component(component) {}
 
-  // Selects the entries that a task of any kind needs.
+  // Selects the entries that the task must load. Handles every kind of KeyTask.
   void plan(KeyTask& task);
-  // Runs the commands of a mutation. Returns false if a deletion needs another step.
+  // Runs the commands of a mutation. Returns false if the task must continue after the next commit:
+  // a deletion needs another step, or the ExpansionBudget is exhausted.
   bool mutate(KeyTask& task);
 
-  // Whether the task collects the garbage of a whole Redis key.
+  // Whether the task garbage-collects a whole Redis key rather than a single entry.
   static bool is_key_sweep(const KeyTask& task);
-  // Purges one page of entries, or drops what is left of the header. Always returns true.
+  // Removes one page of obsolete entries with a replicated mutation. If there are none, locally
+  // deletes the key's obsolete tombstone, expired string or expiration time (R6). Always returns
+  // true.
   bool sweep(KeyTask& task);
 
  private:

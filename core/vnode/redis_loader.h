@@ -1,5 +1,7 @@
-// Loads the header of a Redis key and then the selected members. The header comes from the cache if
-// possible, and its summary determines which further reads are necessary.
+// Loads a Redis key: first its header, then the selected members. A member is a set element or hash
+// field. The header consists of all other entries: the string value, the expiration time and the
+// summary (member counts). It comes from the cache if possible, and the summary determines which
+// further reads are necessary.
 #pragma once
 
 #include <string_view>
@@ -15,23 +17,24 @@ class RedisLoader : Component {
  public:
   explicit RedisLoader(const Component& component) : Component(component) {}
 
-  // Each continues with `read_result` if the task was waiting for one, and returns false if the
-  // task was parked. A key task sees uncommitted writes. A read sees one durable state.
+  // Both overloads continue with `read_result` if the task was waiting for one, and return false if
+  // the task was suspended to wait for the disk. A KeyTask sees uncommitted writes. A ReadTask sees
+  // a consistent snapshot of the durable state.
   bool load(KeyTask& task, ReadResult* read_result);
   bool load(ReadTask& task, ReadResult* read_result);
 
-  // Takes over the entries that the previous task on the key loaded and kept up to date.
+  // Avoids disk reads by reusing the entries that the previous task on the key loaded and updated.
   static void reuse(KeyLoad& load, KeyLoad&& previous);
 
  private:
-  // The key and the state of a load, for both kinds of task.
+  // References to the fields of a KeyTask or ReadTask that the loader uses.
   struct Target {
     BucketId bucket;
     uint64_t hash;
     std::string_view key;
     RedisLoad& load;
     KeyState& state;
-    const ReadTask* reader;  // null for a key task
+    const ReadTask* reader;  // null for a KeyTask
   };
 
   template <typename AnyTask>

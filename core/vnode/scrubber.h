@@ -17,7 +17,7 @@ class Scrubber : Component {
  public:
   explicit Scrubber(const Component& component) : Component(component) {}
 
-  // Called every sync interval. Begins a scrub if one is due, and sends pending requests.
+  // Called every sync interval. Begins a scrub if one is scheduled, and sends pending requests.
   void tick();
   // Begins a scrub now: with all other owners if `is_urgent`, otherwise only with those that have
   // higher node numbers, so that each pair is compared once.

@@ -22,7 +22,7 @@ class SnapshotReceiver : Component {
   // `from` has reported.
   void maybe_fetch(NodeNumber from);
   void receive(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
-  // Called every shard tick. Sends requests that are due and retries those that timed out.
+  // Called every shard tick. Sends scheduled requests and retries those that timed out.
   void poll();
   // Begins comparing the local entries with the snapshot, once all parts have arrived and no commit
   // is pending.

@@ -1,5 +1,5 @@
-// Derives from the clocks that a partition's owners report which mutations can still arrive. It
-// maintains:
+// Determines which mutations can still arrive, from the vnode clocks (sets of merged mutation IDs)
+// that a partition's owners report. It maintains:
 // - The fence, a table of each node's latest replica ID. Earlier IDs and those of removed nodes are
 //   retired: their messages are rejected (D8).
 // - The seals. Once a retired ID is sealed, all its mutations up to an agreed counter count as
@@ -20,10 +20,12 @@ class StabilityTracker : Component {
   // in the partition. Otherwise adds the sender to the fence.
   bool admit_sender(const crdt::ReplicaId& from);
   void merge_fence(const Fence& fence);
-  // Once all owners agree, seals each retired replica up to the highest counter in any owner's
-  // clock, seals or stored causal contexts, so that all owners choose the same counter.
+  // Once all owners agree, seals each retired replica up to the highest counter that appears in any
+  // owner's vnode clock, seals or stored causal contexts. All owners therefore choose the same
+  // counter.
   void seal_retired_replicas();
-  // Adds all mutation IDs up to `sealed_counters` to the clock. Missing mutations count as no-ops.
+  // Adds all mutation IDs up to `sealed_counters` to the vnode clock. Missing mutations count as
+  // no-ops.
   void apply_seals(const crdt::VersionVector& sealed_counters);
   // Advances the local and global stable times. For a sole owner, all durable data is stable.
   void update_stable_time();

@@ -37,7 +37,7 @@ class VnodeState;
 
 namespace vordb::vnode {
 
-// The identity and initial clock of a new vnode.
+// The identity and initial HLC of a new vnode. A vnode gets a new generation whenever it starts.
 struct VnodeInit {
   NodeNumber node = 0;
   uint64_t incarnation = 0;
@@ -89,18 +89,19 @@ struct State {
   // Whether the data has been or is being erased. The vnode then ignores all events.
   bool is_erased() const { return lifecycle.is_dropping() || lifecycle.is_dropped(); }
   bool is_corrupt() const { return lifecycle.is_corrupt(); }
-  // Whether this owner has every stored result, so that an unknown idempotency key is new (D17).
+  // Whether this owner deduplicates retries and has every stored request result, so that an unknown
+  // idempotency key must belong to a new request (D17).
   bool has_all_results() const {
     return roles.is_idempotency_owner &&
            status.results_since_epoch == roles.idempotency_owner_since;
   }
   // Whether this node has stopped deduplicating idempotency keys but has stored results that are
-  // not durable yet. It must not announce (report its clock to its peers) meanwhile, because its
-  // successor would assume that the announced clock includes all results (D17).
+  // not durable yet. Until they are, it must not announce (report) its vnode clock, because the
+  // owner that takes over would assume that this clock covers all results (D17).
   bool has_pending_results() const;
   // Whether no other node has or will receive data of this partition.
   bool is_sole_owner() const { return roles.peers.empty() && roles.is_owner; }
-  // Whether every dot of `past` is durable or in an uncommitted batch.
+  // Whether every mutation in `past` is durable or in an uncommitted write batch.
   bool has_applied(const crdt::CausalPast& past) {
     const crdt::CausalPast& durable_past = durable.token(id)->decoded.past;
     if (durable_past.covers(past)) return true;
@@ -108,14 +109,14 @@ struct State {
     applied.join(durable_past);
     return applied.covers(past);
   }
-  // Whether a mutation may overwrite an entry without reading it, which requires a clock without
-  // gaps and no entries with a stored causal context.
+  // Whether a mutation may overwrite an entry without reading it, which requires a vnode clock
+  // without gaps and no entries with a stored causal context.
   bool allows_blind_writes() const { return unstripped_entries.empty() && clock.is_contiguous(); }
   // Whether this owner may lack many writes: it is catching up, or has received no announcement
   // since it started (D18).
   bool is_stale() const { return catch_up.is_active() || (peers.empty() && !roles.peers.empty()); }
-  // Whether a newer generation of this vnode exists, so that this one is a clone or restored
-  // backup.
+  // Whether a newer generation of this vnode exists, which means that this one runs from a cloned
+  // disk or a restored backup.
   bool is_superseded() const { return status.fence.is_retired(self); }
   size_t pending_count() const { return tasks.size() + uncommitted.group_count(); }
   bool is_idle() const { return tasks.is_idle() && uncommitted.empty(); }
@@ -131,7 +132,7 @@ struct State {
   PeerView own_view(const Configuration& configuration) const;
   // Whether all owners have announced the same data and none is waiting for a later timestamp.
   bool is_converged(const Configuration& configuration) const;
-  // For each receiver, the number of local mutations that it has not confirmed yet.
+  // For each node in Roles::receivers, the number of durable mutations that it has not confirmed.
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const;
   // Builds the on-disk state record. If `is_dropped`, it contains only the replica ID and that
   // flag.

@@ -12,18 +12,19 @@ class TaskRunner : Component {
  public:
   explicit TaskRunner(const Component& component) : Component(component) {}
 
-  // Runs the tasks started in this step, including those that they start.
+  // Runs all queued tasks, including those that they start in turn.
   void run_queued_tasks();
   // Resumes a parked task with the result of its read.
   void resume(Task task, ReadResult result);
-  // Resumes a multi-step task once the batch of its previous step is durable.
+  // Resumes a multi-step task once the write batch of its previous step is durable.
   void continue_steps(KeyTask task) { run(task, nullptr); }
 
  private:
   // `read_result` is the read result that the task was parked for, or null.
   void run(KeyTask& task, ReadResult* read_result);
   void run(CollectTask& task, ReadResult* read_result);
-  // Returns true if the task has ended, or false if it is waiting with its key latched.
+  // Returns true if the task has ended, or false if it is suspended and still holds its key's
+  // latch.
   bool run_steps(KeyTask& task, ReadResult* read_result);
   void plan(KeyTask& task);
   // Applies one step. Returns false if more must be loaded first.

@@ -33,7 +33,7 @@ struct Turn {
   BackgroundLimits& background_limits;
   bool is_clock_ahead = false;   // the local clock is too far ahead; mutations are rejected
   bool is_disk_stalled = false;  // requests are rejected
-  std::span<const NodeNumber> blocked_peers = {};    // running, but unable to store data
+  std::span<const NodeNumber> blocked_peers = {};    // peers that are up but cannot store data
   std::span<const NodeNumber> suspected_peers = {};  // peers not expected to respond
 };
 

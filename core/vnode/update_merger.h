@@ -17,8 +17,8 @@ class UpdateMerger : Component {
  public:
   explicit UpdateMerger(const Component& component) : Component(component) {}
 
-  // Starts a merge task for each key. `partition_version` is the sender's. `is_background` gives
-  // the disk reads low priority.
+  // Starts a merge task for each key. `partition_version` is the sender's partition version.
+  // `is_background` gives the disk reads low priority.
   void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t partition_version,
                bool is_background = false);
   // Starts the merge task of one key. `prototype` has the fields shared by all keys of the message.

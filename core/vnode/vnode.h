@@ -63,8 +63,8 @@ class Vnode {
   Vnode(PlacementId id, const VnodeInit& init, const Configuration& configuration)
       : state_(id, init, configuration) {}
 
-  // Restores the state of the previous generation with blocking reads. Call only at startup.
-  // Returns Unavailable on an I/O error; a corrupt index only marks the vnode as corrupt.
+  // Restores the state that was stored before the restart, using blocking reads. Call only at
+  // startup. Returns Unavailable on an I/O error; a corrupt index only marks the vnode as corrupt.
   absl::Status recover(const StoredVnode& stored, Turn& turn);
 
   void step(KeyMutation&& mutation, Turn& turn);
@@ -73,7 +73,7 @@ class Vnode {
   void step(KeyList list, Turn& turn);
   void step(KeyPush push, Turn& turn);
   void step(const pb::PeerMessage& message, Turn& turn);
-  // Classifies this vnode's state with respect to a message from another vnode or a coordinator.
+  // Classifies the state in which this vnode would receive `message`, such as dropped or corrupt.
   ReceiverState state_for(const pb::PeerMessage& message, const Configuration& configuration) const;
   void step(DiskEvent event, Turn& turn);
   // Adopts the roles in the new configuration and erases the data of dropped buckets.
@@ -92,12 +92,14 @@ class Vnode {
   // Refreshes the timestamps of the last announcement of `from`, or requests a new announcement if
   // the digest's hash does not match it.
   void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch, Turn& turn);
-  // Called every sweep interval to begin collecting due entries and old stored results.
+  // Called every sweep interval to begin garbage-collecting expired and deleted entries, and old
+  // results of idempotent requests.
   void sweep(Turn& turn);
   // Called every shard tick while needs_poll(), for work that cannot wait for the sync interval.
   void poll(Turn& turn);
   bool needs_poll() const;
-  // Continues a catch-up or a garbage collection that may be waiting for the shard's limits.
+  // Continues a catch-up (fetch of missed mutations) or a garbage collection scan that may be
+  // waiting for the shard's BackgroundLimits.
   void resume_backlog(Turn& turn);
   bool has_backlog() const { return is_catching_up() || state_.scan_cursors.has_backlog(); }
   void flush(Turn& turn);
@@ -131,7 +133,7 @@ class Vnode {
   }
   bool is_fetching_snapshot() const { return state_.incoming_snapshot.in_progress(); }
   bool is_catching_up() const { return state_.catch_up.is_active(); }
-  // An upper bound on the size of the replication log, which overcounts after a restart.
+  // An upper bound on the number of replication log records. It is too high after a restart.
   uint64_t dot_log_records() const;
   bool is_scrubbing() const { return state_.scrub.in_progress(); }
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const {

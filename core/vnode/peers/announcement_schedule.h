@@ -1,5 +1,5 @@
-// Tracks which of this vnode's announcements (its clock and status, sent to the other owners) were
-// sent and which are due.
+// Tracks which of this vnode's announcements (reports of its vnode clock and status to the other
+// owners) were sent and which are pending.
 #pragma once
 
 #include <cstdint>
@@ -24,8 +24,8 @@ class AnnouncementSchedule {
   bool is_last_broadcast(uint32_t content_hash) const { return content_hash_ == content_hash; }
   bool is_first_broadcast_pending() const { return content_hash_ == 0; }
 
-  // Schedules an announcement to `peer` for when its gossip (anti-entropy data) is durably merged.
-  // This acknowledges the gossip, so that the peer can send more.
+  // Schedules an announcement to `peer` for when the peer's gossip (anti-entropy data) is durably
+  // merged. The announcement acknowledges the gossip, so that the peer can send more.
   void schedule_ack(NodeNumber peer) { ack_peer_ = peer; }
   void cancel_ack(NodeNumber peer) {
     if (ack_peer_ == peer) ack_peer_ = 0;

@@ -15,9 +15,9 @@ namespace vordb::vnode {
 struct CatchUpState {
   enum class Phase : uint8_t {
     kIdle,
-    kQueued,     // waiting for a slot or for the rate limit
-    kRequested,  // waiting for a batch
-    kMerging,    // waiting for the batch to become durable
+    kQueued,     // waiting for the shard's concurrency or rate limit
+    kRequested,  // waiting for the next batch of mutations
+    kMerging,    // waiting for the received mutations to become durable
   };
   struct Session {
     Phase phase = Phase::kIdle;
@@ -30,7 +30,7 @@ struct CatchUpState {
   bool is_active() const { return session.phase != Phase::kIdle; }
 
   Session session;
-  // For each peer, the first mutation in its last reported clock that was missing locally.
+  // For each peer, the first mutation in its last reported vnode clock that was missing locally.
   std::map<NodeNumber, crdt::Dot> first_missing;
   VORDB_FIELDS(CatchUpState, session, first_missing)
 };

@@ -22,7 +22,7 @@ class Fence {
   bool raise(const crdt::ReplicaId& id);
   bool join(const Fence& other);
 
-  // Whether both fences have the same row for every member that appears in either.
+  // Whether both fences have the same row for every cluster member that appears in either.
   bool agrees_with(const Fence& other, const Configuration& configuration) const;
 
   const std::map<NodeNumber, crdt::ReplicaId>& rows() const { return rows_; }
@@ -30,7 +30,7 @@ class Fence {
   bool operator==(const Fence&) const = default;
 
  private:
-  // Whether this fence has the same row as `other` for every member that `other` lists.
+  // Whether this fence has the same row as `other` for every cluster member that `other` lists.
   bool covers_members(const Fence& other, const Configuration& configuration) const;
 
   std::map<NodeNumber, crdt::ReplicaId> rows_;
@@ -38,7 +38,7 @@ class Fence {
 };
 
 // Whether messages from this replica must be rejected, because its node has a newer generation or
-// is not a member.
+// is not a cluster member.
 bool is_retired(const crdt::ReplicaId& id, const Fence& fence, const Configuration& configuration);
 
 }  // namespace vordb::vnode

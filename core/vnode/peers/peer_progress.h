@@ -26,8 +26,8 @@ class PeerProgress {
     return rounds_.contains({to, is_requested});
   }
   bool in_any_round() const { return !rounds_.empty(); }
-  // Starts the next round to the peer after `last`, because the local replication log has none of
-  // the mutations that the peer lacks up to there.
+  // Makes the next round to the peer start after the mutation `last`. Used when the local
+  // replication log has none of the peer's missing mutations up to `last`.
   void skip_through(NodeNumber to, const crdt::Dot& last) { skip_positions_[to] = last; }
   // Returns and clears the position set by skip_through().
   std::optional<crdt::Dot> take_skip_position(NodeNumber to);

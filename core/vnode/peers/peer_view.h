@@ -1,8 +1,10 @@
 // The replication state that an owner periodically announces to a partition's other owners (D2):
-// its clock of dots (mutation IDs), its timestamps and its fence (latest replica ID per node).
+// its vnode clock (the set of merged dots, or mutation IDs), its timestamps and its fence (latest
+// replica ID per node).
 //
-// A replica ID is retired once its node has a later one or has left. The owners then seal it: all
-// its dots up to an agreed counter count as merged, even those that were lost with a disk (D9).
+// A replica ID is retired once its node has a later ID or has left the cluster. The owners then
+// seal it: all its dots up to an agreed counter count as merged, even those that were lost with a
+// disk (D9).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -20,7 +22,7 @@ namespace vordb::vnode {
 // The latest announcement of one owner.
 struct PeerView {
   crdt::ReplicaId replica;
-  crdt::VnodeClock clock;  // the durable dots, without the lost ones that only count as merged
+  crdt::VnodeClock clock;  // the durable dots, excluding lost dots that were added by a seal
   // For each sealed replica, the counter up to which all its dots count as merged.
   crdt::VersionVector sealed_counters;
   Hlc hlc;          // all mutations of the owner up to this time are in `clock`
@@ -29,7 +31,7 @@ struct PeerView {
   // For each retired replica, the highest counter in any entry's stored causal context.
   crdt::VersionVector retired_contexts;
   uint64_t epoch = 0;              // configuration epoch at the sender
-  uint64_t partition_version = 0;  // in that configuration
+  uint64_t partition_version = 0;  // partition version at the sender
   bool has_fence = false;          // the owner has learned the fence and is active
   bool is_complete = false;        // the owner has a full copy of the partition (D16)
   uint32_t content_hash = 0;       // announcement_hash()

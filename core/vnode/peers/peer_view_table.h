@@ -1,5 +1,5 @@
-// Stores the latest announcement (clock and status) of each other owner of a partition, and derives
-// whether all owners have a dot (mutation ID) and agree on which replica IDs are retired.
+// Stores the latest announcement (vnode clock and status) of each other owner of a partition, and
+// derives whether all owners have a dot (mutation ID) and agree on which replica IDs are retired.
 //
 // An announcement is current if all of these hold:
 // - It was made under the current partition version (the last change of the owners).
@@ -50,8 +50,8 @@ class PeerViewTable {
                                         std::span<const NodeNumber> nodes,
                                         const PeerContext& context) const;
   // Returns the announcements of all peers if all are current and agree with this vnode on the
-  // fence and on member removals; otherwise nullopt. Closing clock gaps and advancing the garbage
-  // collection watermark require this (D9, D10).
+  // fence and on the removed cluster members. Otherwise returns nullopt. Closing gaps in the vnode
+  // clock and advancing the garbage collection watermark require this agreement (D9, D10).
   std::optional<std::vector<const PeerView*>> agreeing_views(const PeerContext& context) const;
 
   bool operator==(const PeerViewTable&) const = default;

@@ -17,8 +17,8 @@ struct Roles {
   uint64_t epoch = 0;
   uint64_t partition_version = 0;  // epoch of the last change to the partition's owners
   uint64_t move_epoch = 0;         // epoch at which the current move began; 0: not moving
-  // The owners before and after the move. Removed members stay in both sets, so that quorums do not
-  // shrink, but never count toward a quorum.
+  // The owners before and after the move. Nodes that were removed from the cluster stay in both
+  // sets, so that quorums do not shrink, but never count toward a quorum.
   std::vector<NodeNumber> owners;
   std::vector<NodeNumber> next_owners;
   // The other nodes that must store all data. All mutations are replicated to them.

@@ -23,12 +23,12 @@ class SealTracker {
   void add(const crdt::VnodeClock::Replica& pre_seal_clock) {
     pre_seal_clocks_.try_emplace(pre_seal_clock.id, pre_seal_clock);
   }
-  // Whether all retired replicas are sealed: every replica ID before a node's latest, which `fence`
-  // lists, and all those of non-members.
+  // Whether all retired replica IDs are sealed: those that precede a node's latest ID in `fence`,
+  // and all IDs of nodes that have left the cluster.
   bool all_sealed(const Fence& fence, const Configuration& configuration) const;
   void mark_all_sealed(const Fence& fence, const Configuration& configuration);
 
-  // Returns `clock` without its void dots: the dots that peers may request and wait for.
+  // Returns `clock` without its void dots. Peers may request and wait for the remaining dots.
   crdt::VnodeClock without_voids(const crdt::VnodeClock& clock) const;
 
   // For each sealed replica, its part of the clock before sealing.

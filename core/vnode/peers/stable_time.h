@@ -15,8 +15,8 @@ namespace vordb::vnode {
 
 struct StableTime {
   Hlc local;   // this vnode has merged all mutations of all owners up to this time
-  Hlc global;  // every owner has done so
-  // Whether this vnode's own timestamp, rather than a peer's, is what holds `local` back.
+  Hlc global;  // the minimum of `local` over all owners
+  // Whether `local` is limited by this vnode's own timestamp rather than by a peer's.
   bool is_limited_locally = true;
 
   // Advances both times. All mutations of this vnode up to `own_hlc`, including future ones, must

@@ -55,9 +55,9 @@ class ByteRateLimit {
   VORDB_FIELDS(ByteRateLimit, busy_until_us_)
 };
 
-// Limits the uncommitted data of mutations that are much larger than their requests, such as APPEND
-// to a large string. Admission control sees only the requests. The count expires, so that a vnode
-// that is dropped cannot leak its part.
+// Limits the uncommitted bytes of mutations that write much more data than their requests contain,
+// such as APPEND to a large string. Admission control cannot do this, because it sees only request
+// sizes. The byte count expires, so that a dropped vnode cannot leak the bytes that it charged.
 class ExpansionBudget {
  public:
   static constexpr uint64_t kBytes = 16 << 20;
@@ -76,10 +76,10 @@ class ExpansionBudget {
 };
 
 struct BackgroundLimits {
-  SlotLeases catch_ups;  // transfers of missed mutations
+  SlotLeases catch_ups;  // concurrent transfers of missed mutations
   ByteRateLimit catch_up_rate;
-  ByteRateLimit gossip_rate;  // of unsolicited rounds
-  SlotLeases fast_scans;      // garbage collection scans with a backlog
+  ByteRateLimit gossip_rate;  // anti-entropy data that the peer did not request
+  SlotLeases fast_scans;      // concurrent garbage collection scans that have fallen behind
   ExpansionBudget expansions;
   VORDB_FIELDS(BackgroundLimits, catch_ups, catch_up_rate, gossip_rate, fast_scans, expansions)
 };

@@ -21,9 +21,9 @@ struct BodyLimits {
   size_t max_bytes = SIZE_MAX;
   size_t max_dots = SIZE_MAX;
   size_t max_requested = SIZE_MAX;       // dots explicitly requested, excluding dependencies
-  uint32_t max_entry_dots = UINT32_MAX;  // per entry and replica, in addition to the newest
-  // Entries of the requested dots. Each costs several reads, and a catch-up request must be served
-  // before it times out.
+  uint32_t max_entry_dots = UINT32_MAX;  // older dots sent per entry and replica
+  // The maximum number of entries that the requested dots touch. Each entry costs several reads,
+  // and the peer's request must be served before it times out.
   size_t max_entries = SIZE_MAX;
   VORDB_FIELDS(BodyLimits, max_bytes, max_dots, max_requested, max_entry_dots, max_entries)
 };

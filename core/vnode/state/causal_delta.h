@@ -2,14 +2,11 @@
 // message (D3). It is the transitive closure of these rules:
 // - A dot requires the entries that it modified.
 // - An entry requires the logged dots that modified it and that the receiver lacks.
-// - Both require the key's expiration time.
-// A hot entry may have millions of logged dots, so only the oldest few and the newest of each
-// replica are included, plus the key's purges (removals of expired data). The cost therefore does
-// not grow with the backlog.
+// - A dot also requires the entry with its key's expiration time, if the bucket has such entries.
 //
 // The caller alternates next_read() and consume(). All reads, including that of the vnode clock,
-// use one disk snapshot, so the clock base (gap-free prefix) sent with an entry is exactly the part
-// that was omitted from the entry's stored causal context.
+// use one disk snapshot, so that the clock's base (gap-free prefix) matches the entries: the base
+// sent with an entry is exactly the part that its stored causal context omits.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -90,19 +87,19 @@ class CausalDelta {
   bool empty() const {
     return finished_keys_.empty() && void_dots_.empty() && !first_unlogged_dot_;
   }
-  // Fills in all fields except the HLC timestamp.
+  // Fills in all fields of `updates` except the HLC timestamp.
   void add_to(pb::Updates* updates) const;
 
  private:
-  // A search for the dots of one replica that touched one entry. It reads a page of the oldest and
-  // then, if there are more, finds the newest.
+  // A search for the dots of one replica that touched one entry. It reads one page of the oldest
+  // dots and then, if there are more, finds the newest dot.
   struct DotSearch {
     std::string subkey;
     crdt::ReplicaId replica;
     uint64_t from = 0;    // first counter of the next read
     uint64_t last = 0;    // upper bound on the counters that touched the entry
     uint64_t newest = 0;  // highest counter found; 0 before the first page
-    uint64_t stride = 1;
+    uint64_t stride = 1;  // distance of `from` from the end; grows with each read
     VORDB_FIELDS(DotSearch, subkey, replica, from, last, newest, stride)
   };
   // A key whose closure is being computed.
@@ -114,7 +111,7 @@ class CausalDelta {
     std::vector<DotSearch> searches;
     std::vector<crdt::Dot> unread_dots;  // `found_dots` whose log record has not been read
     size_t bytes = 0;                    // approximate size in a message
-    bool omits_dots = false;
+    bool omits_dots = false;  // some logged dots are left out, so the purges must be added
     bool has_read_purges = false;
     VORDB_FIELDS(PendingKey, key, subkeys, found_dots, unsearched_subkeys, searches, unread_dots,
                  bytes, omits_dots, has_read_purges)
@@ -140,8 +137,8 @@ class CausalDelta {
   Step step_ = Step::kBase;
   std::optional<crdt::VnodeClock> clock_;
   std::vector<crdt::Dot> remaining_dots_;  // remaining requested dots, next one at the back
-  BodySize requested_size_;                // size of their log records read so far
-  size_t requested_entries_ = 0;           // entries that those records name
+  BodySize requested_size_;                // size of the requested log records read so far
+  size_t requested_entries_ = 0;           // number of entries that those records list
   size_t run_length_ = 0;                  // kRequested: number of dots being read
   crdt::Dot dot_;                          // kRecord: the dot being read
   std::string subkey_;                     // kEntry: the subkey being read

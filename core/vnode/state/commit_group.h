@@ -1,6 +1,6 @@
 // A commit group: the mutations and merges that are written to disk in one batch, and the responses
 // and messages that wait for that batch. Nothing derived from a group is sent before its batch is
-// durable (D1).
+// durable (D1). A dot is a mutation ID, and the vnode clock is the set of merged dots.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -31,7 +31,7 @@ struct Waiter {
   uint64_t partition_version = 0;
   uint64_t timestamp_ms = 0;
   crdt::Dot dot;
-  bool wants_acks = false;  // other owners must acknowledge it to the coordinator too
+  bool wants_acks = false;  // the other owners must also send acknowledgements to the coordinator
   std::string causal_token;
   std::string result = {};  // the replies to Redis commands
   VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, wants_acks,
@@ -46,6 +46,7 @@ struct AckWaiter {
   NodeNumber source = 0;
   VORDB_FIELDS(AckWaiter, op, from, shard, partition_version, source)
 };
+// The new value of one entry, used to update the cache and to build replication messages.
 struct Change {
   BucketId bucket = 0;
   uint64_t hash = 0;
@@ -69,7 +70,7 @@ struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
   bool affects_data = false;  // affects more than the key's expiration time
-  bool is_purge = false;      // removes expired data, or is part of a large deletion
+  bool is_purge = false;      // see LoggedDot::is_purge
   VORDB_FIELDS(LoggedKey, bucket, key, affects_data, is_purge)
 };
 // A reply that reports a key as expired. It is held until its timestamp is durable; otherwise the
@@ -86,30 +87,30 @@ struct CommitGroup {
   // group is committed even if it has no writes.
   bool in_use = false;
   Batch batch;
-  std::vector<crdt::Dot> dots;  // IDs of the mutations that this batch adds to the clock
-  size_t unlogged_dots = 0;     // `dots` without a log record so far
+  std::vector<crdt::Dot> dots;  // dots that this batch adds to the vnode clock
+  size_t unlogged_dots = 0;     // number of `dots` whose log record is still to be written
   // For replica IDs that are no longer in use: the counters up to which this batch declares all
   // mutations merged, including lost ones (D9).
   std::vector<crdt::Dot> sealed_bases;
-  crdt::VnodeClock snapshot_clock;  // clock of a snapshot that this batch completes
+  crdt::VnodeClock snapshot_clock;  // vnode clock of a snapshot that this batch completes
   std::vector<Change> changes;
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
   std::vector<HeldReply> held_replies;
-  std::vector<KeyRead> deferred_reads;   // their contexts cover dots of this or an earlier batch
+  std::vector<KeyRead> deferred_reads;   // reads whose causal tokens cover uncommitted dots
   std::vector<KeyTask> suspended_tasks;  // multi-step tasks that resume once this batch is durable
-  std::vector<KeyTask> next_tasks;       // tasks that start then, without holding their key
+  std::vector<KeyTask> next_tasks;       // new tasks that start once this batch is durable
   std::vector<Delta> deltas;
   std::vector<KeyedResult> stored_results;
   std::vector<LoggedKey> logged_keys;
-  std::optional<ReplicaStatus> status;  // as of this batch; set if it changed
+  std::optional<ReplicaStatus> status;  // the status as of this batch, if it changed
   // Per replica, the highest counter in any entry's stored causal context, as of this batch.
   crdt::VersionVector unstripped_contexts;
-  Hlc lowest_hlc = Hlc{UINT64_MAX};    // over the group's mutations
+  Hlc lowest_hlc = Hlc{UINT64_MAX};    // lowest timestamp of the group's local mutations
   Hlc highest_hlc;                     // the vnode's HLC when the batch was closed
   std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's bound
   uint64_t expanded_bytes = 0;         // charged to the ExpansionBudget
-  bool resumes_scans = false;          // garbage collection resumes once this is durable
+  bool resumes_scans = false;          // garbage collection resumes once the batch is durable
   bool erases_vnode = false;           // the batch erases the whole vnode
   bool record_changed = false;         // the batch must include the vnode's state record
   VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged_dots, sealed_bases, snapshot_clock,

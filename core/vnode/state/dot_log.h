@@ -1,7 +1,7 @@
 // The dot log (D15) maps each dot (mutation ID) to the entries that the mutation touched. A record
 // is written in the same batch as those entries and kept until every owner has the dot, so that any
-// owner can forward the mutation. There are two indexes: dots by entry (D3) and purges (removals of
-// expired data) by key (D12).
+// owner can forward the mutation. One index lists the dots that touched each entry (D3). Another
+// lists the purges (removals of expired data) of each key (D12).
 //
 // The rows are stored on disk. DotLog only adds their writes to batches and computes key ranges.
 // Rule numbers refer to docs/internals/replication.md.
@@ -30,7 +30,9 @@ struct LoggedDot {
   crdt::Dot dot;
   std::vector<std::string> subkeys;          // entries that the mutation touched
   std::optional<KeyedResult> stored_result;  // set if the request had an idempotency key
-  bool is_purge = false;  // removed expired data, or is a non-final step of a deletion
+  // The mutation removed data of an expired set or counter, or is a non-final step of a large
+  // deletion. A later write to the key must not be replicated without it.
+  bool is_purge = false;
   VORDB_FIELDS(LoggedDot, dot, subkeys, stored_result, is_purge)
 };
 
@@ -67,14 +69,15 @@ class DotLog {
   KeyRange purge_range(BucketId bucket, std::string_view key) const;
   // Returns the index range of all dots that touched the key.
   KeyRange key_range(BucketId bucket, std::string_view key) const;
-  // Returns the index ranges of the dots that touched the key's data, not only its expiry.
+  // Returns the index ranges of the dots that touched any entry of the key but its expiration time.
   std::vector<KeyRange> data_ranges(BucketId bucket, std::string_view key) const;
 
   // The records of all dots up to these counters have been deleted. Scans start above them, so that
-  // they need not skip the storage engine's tombstones. Not persisted; empty after a restart.
+  // they need not skip the storage engine's tombstones. The counters are not persisted, and are
+  // empty after a restart.
   const crdt::VersionVector& trimmed_through() const { return trimmed_through_; }
   void set_trimmed_through(const crdt::Dot& dot) { trimmed_through_.raise(dot); }
-  // Returns the range of the records of `last.replica` after the trimmed ones, through `last`.
+  // Returns the range of the untrimmed records of `last.replica`, up to and including `last`.
   KeyRange untrimmed_range(const crdt::Dot& last) const;
 
   bool operator==(const DotLog&) const = default;

@@ -2,8 +2,8 @@
 // built from it, so they never expose state that a crash could roll back.
 //
 // A vnode takes a new replica ID whenever it starts, which retires its earlier IDs. Mutations of a
-// retired ID that were lost with a disk leave gaps in the clock, the set of merged mutation IDs.
-// The owners close these gaps by sealing the retired ID: all its mutation IDs up to an agreed
+// retired ID that were lost with a disk leave gaps in the vnode clock, the set of merged mutation
+// IDs. The owners close these gaps by sealing the retired ID: all its mutation IDs up to an agreed
 // counter then count as merged (D9).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
@@ -31,7 +31,7 @@ struct CommitGroup;
 // The rarely changing replication status of a vnode, persisted in its state record.
 struct ReplicaStatus {
   Fence fence;        // each node's latest replica ID; earlier ones are retired
-  SealTracker seals;  // which retired replica IDs are sealed, and their clocks before that
+  SealTracker seals;  // the sealed replica IDs, and their clocks before sealing
   // True once the vnode has learned the fence from its peers. Until then it is inactive: it accepts
   // no data and serves no requests (D8).
   bool has_fence = false;
@@ -44,9 +44,10 @@ struct ReplicaStatus {
   bool is_complete = false;
   bool is_synced = false;         // has enough data to serve reads alone
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
-  // The configuration epoch since which this vnode has been the owner that deduplicates retries
-  // (Roles::idempotency_owner_since). The vnode records it only once it has all results that other
-  // owners stored before that epoch, so an older value means that results may be missing (D17).
+  // The value of Roles::idempotency_owner_since, the configuration epoch at which this vnode became
+  // the owner that deduplicates retries. It is recorded only once the vnode has all request results
+  // that other owners stored before that epoch. An older value means that results may be missing
+  // (D17).
   uint64_t results_since_epoch = 0;
   bool operator==(const ReplicaStatus&) const = default;
   VORDB_FIELDS(ReplicaStatus, fence, seals, has_fence, is_complete, is_synced, buckets,
@@ -66,7 +67,8 @@ struct DurableState {
   // Applies a commit group that became durable. Groups must be passed in commit order.
   void advance(const CommitGroup& group);
 
-  // The clock without the sealed mutation IDs that no owner has. Peers must not wait for those.
+  // The vnode clock without its void IDs: sealed mutation IDs that no owner has. Peers must not
+  // wait for void IDs.
   crdt::VnodeClock clock_without_voids() const { return status.seals.without_voids(clock); }
 
   // The number of batches that have become durable since the vnode started.

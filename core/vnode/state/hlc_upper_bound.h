@@ -1,8 +1,8 @@
-// A durable upper bound on the hybrid logical clocks of a shard's vnodes. After a restart, all of
-// them resume above it. The bound is kept ahead of the clocks, so that sending a timestamp to the
-// other owners or reporting an expiry rarely needs a disk write. It is raised along with batches
-// that are written anyway. An extra batch is written only while an owner waits for a later time, so
-// an idle node writes nothing.
+// A durable upper bound on the hybrid logical clocks (HLCs) of a shard's vnodes. After a restart,
+// all HLCs resume above the bound. The bound is kept ahead of the HLCs, so that sending a timestamp
+// to the other owners or reporting a key as expired rarely needs a disk write. Updates of the bound
+// are piggybacked on ordinary write batches. An extra batch is written only while an owner waits
+// for a later time, so an idle node writes nothing.
 #pragma once
 
 #include <algorithm>
@@ -23,10 +23,10 @@ class HlcUpperBound {
   explicit HlcUpperBound(Hlc start = {})
       : start_(start), written_bound_(start), durable_bound_(start) {}
 
-  // Records that an owner, local or remote, needs all owners' clocks to reach `time`.
+  // Records that an owner, local or remote, needs all owners' HLCs to reach `time`.
   void request(Hlc time) { requested_time_ = std::max(requested_time_, time); }
   // Returns true if the calling vnode must commit a batch to raise the bound: an owner waits for a
-  // later time, half of the bound's lead over the clock is used up, and no other vnode is already
+  // later time, half of the bound's lead over the HLC is used up, and no other vnode is already
   // renewing it.
   bool begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
   // Returns the bound to write with a batch whose highest timestamp is `batch_hlc`, or nullopt if
@@ -37,14 +37,14 @@ class HlcUpperBound {
 
   Hlc start() const { return start_; }
   Hlc written_bound() const { return written_bound_; }
-  // The bound above which clocks would resume after a crash.
+  // The bound above which the HLCs would resume after a crash.
   Hlc durable_bound() const { return durable_bound_; }
 
   bool operator==(const HlcUpperBound&) const = default;
 
  private:
   static Hlc target(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs, uint64_t divisor);
-  // Whether less than half of the lead remains.
+  // Whether less than half of the bound's lead over the HLC remains.
   bool is_lead_low(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) const;
 
   Hlc start_;

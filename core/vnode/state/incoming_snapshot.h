@@ -2,11 +2,11 @@
 // entries merged so far, and the data that is applied after the last part.
 //
 // Entries are merged as they arrive. For the duration of the transfer, a merged entry is treated as
-// having seen every dot (mutation ID) in the base (gap-free prefix) of the snapshot's clock, so its
-// stored causal context omits those dots. This avoids writing a context with every entry and
+// having seen every dot (mutation ID) in the base (gap-free prefix) of the snapshot's vnode clock,
+// so its stored causal context omits those dots. This avoids writing a context with every entry and
 // removing it afterwards. If the transfer is aborted, these entries have merely seen fewer dots,
-// and the next snapshot merges them again. There are two exceptions, because dots in the clock are
-// never sent again and their removals must therefore stay in effect:
+// and the next snapshot merges them again. Dots that are already in the local clock are never sent
+// again, however, so their removals must stay in effect. This requires two exceptions:
 // - An entry that arrives with dots keeps its full context.
 // - A context that is already stored is never reduced.
 // Rule numbers refer to docs/internals/replication.md.
@@ -60,9 +60,10 @@ struct SnapshotTail {
   // because they may only be stored together with the snapshot's clock.
   std::vector<CausalDelta::Key> log;
   std::vector<crdt::Dot> void_dots;  // logged dots without effect: their bucket was dropped
-  // Local entries that are absent from the snapshot, by name.
+  // Local entries that are absent from the snapshot, with their entry names (bucket, key, subkey).
   std::vector<std::pair<std::string, SharedEntry>> local_only_entries;
-  // For the Redis keys among them, by key_begin(): the header and all entries of those members.
+  // The data needed to change the Redis entries in `local_only_entries`, indexed by key_begin():
+  // each key's metadata entries, and all entries of the affected set elements and hash fields.
   std::map<std::string, KeyState> redis_keys;
   VORDB_FIELDS(SnapshotTail, clock, base, log, void_dots, local_only_entries, redis_keys)
 };
@@ -80,15 +81,15 @@ class IncomingSnapshot {
 
   // ---- requests
   void build_request(uint64_t now_us, pb::SnapshotPull* pull);
-  // Whether the next part is due or the last request has timed out.
+  // Whether it is time to request the next part, or the last request has timed out.
   bool should_request(uint64_t now_us, const VnodeKnobs& knobs) const;
   // Whether the requests for one part have timed out too often, which aborts the session.
   bool is_out_of_retries(uint64_t now_us, const VnodeKnobs& knobs) const;
 
   // ---- parts
   bool expects(const pb::SnapshotPart& part, NodeNumber from) const;
-  // Whether the session must be aborted: the sender has restarted, has a different session or has
-  // none, or a local merge failed.
+  // Whether the session must be aborted, because the sender has restarted, the sender's session has
+  // changed or ended, or a local merge failed.
   bool should_abort(const pb::SnapshotPart& part, const crdt::ReplicaId& from) const;
   // Returns false if `part` is not the next one.
   bool begin_part(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
@@ -96,7 +97,7 @@ class IncomingSnapshot {
   // a record is malformed or belongs to a bucket created after `epoch`.
   bool buffer_log(const pb::SnapshotPart& part, uint64_t epoch,
                   const crdt::VnodeClock& local_clock);
-  // The next part is not requested before `due_us`.
+  // Completes the current part. The next part is not requested before `due_us`.
   void end_part(bool last, uint64_t due_us);
 
   // ---- merges of entries from any owner
@@ -114,20 +115,22 @@ class IncomingSnapshot {
     const crdt::VersionVector& base_;
     crdt::VersionVector base_with_snapshot_;
   };
-  // Removes the dots implied by the snapshot's base from the `merged_context`, where allowed.
+  // Removes the dots implied by the snapshot's base from `merged_context`, subject to the two
+  // exceptions in the file comment.
   void shorten_context(const MergeTask& merge, const crdt::VersionVector& old_context,
                        crdt::VersionVector* merged_context) const;
   // Whether every entry that the dot touched was merged with its full context. Such a dot can be
-  // added to the clock before the transfer ends (D5), which keeps a hot key's log out of memory.
+  // added to the vnode clock before the transfer ends (D5), which avoids buffering a hot key's log
+  // records.
   bool can_add_to_clock(const KeyTask& key, const LoggedDot& logged_dot) const;
   void record_merge(const KeyTask& task);
-  // A failed merge of snapshot data invalidates the snapshot. Other data is resent by gossip.
+  // A failed merge of snapshot data invalidates the snapshot. Anti-entropy resends other data.
   void record_merge_failure(const MergeTask& merge);
 
   // ---- completion
   //
-  // Whether all parts have arrived. Key tasks are then held until the parts are durable and the
-  // final batch is built.
+  // Whether all parts have arrived. New key tasks are then paused until the parts are durable and
+  // the final batch is built.
   bool is_ending() const { return session_ && session_->phase != Phase::kParts; }
   // Enters the phase that compares local entries with the snapshot. Returns false if already in it.
   bool begin_comparison();
@@ -160,7 +163,7 @@ class IncomingSnapshot {
     uint32_t attempts = 0;       // requests sent for this part
     uint64_t due_us = 0;         // earliest time to request the next part
     NameSet merged_names;        // entries merged from the snapshot
-    NameSet names_with_context;  // the subset that arrived with dots
+    NameSet names_with_context;  // the subset of `merged_names` that arrived with dots
     bool merge_failed = false;   // an entry was not merged because a local read failed
     SnapshotTail tail;
     VORDB_FIELDS(Session, from, receiver_session, session, sender, phase, part, requested_us,

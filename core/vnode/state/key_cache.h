@@ -1,7 +1,8 @@
 // A per-shard cache of the complete, decoded, durable state of small keys. It may evict any key at
 // any time and never differs from the disk, so it is not part of a vnode's state. It is still
-// copied with the shard, because its content determines which reads go to the disk. Of a Redis key,
-// it holds only the header, which counts as the complete state here.
+// copied with the shard, because its content determines which reads go to the disk. For a Redis
+// key, the cached "complete state" is only the header: all entries except those of set elements and
+// hash fields.
 //
 // Most keys are registers or Redis strings. Their state is packed into one allocation with the
 // key and unpacked for each reader. Other states are shared with readers.
@@ -55,10 +56,12 @@ class KeyCache {
   void erase(uint64_t hash);
   void clear();
 
-  // For checkpoints (core/shard/shard.h). A cache without its index cannot be used.
+  // Checkpoints (core/shard/shard.h) omit the index. After drop_index(), the cache cannot be used
+  // until rebuild_index() is called.
   void drop_index() { index_ = {}; }
   void rebuild_index();
-  // Drops the last few pages of a cache without an index. Returns whether any remain.
+  // Frees a cache incrementally, a few pages per call, after drop_index(). Returns true if pages
+  // remain.
   bool release_pages();
 
   uint64_t bytes() const { return bytes_; }

@@ -1,6 +1,7 @@
 // Per-key latches that serialize a vnode's tasks. While a task waits for the disk, later tasks on
-// the same key are queued, so that none acts on data that another is changing. Tasks on all keys
-// can also be held at once, which is needed to merge the end of a snapshot.
+// the same key are queued, so that none acts on data that another is changing. Independently of the
+// latches, new tasks on all keys can be paused, which the final merge of a snapshot transfer
+// requires.
 #pragma once
 
 #include <deque>
@@ -24,11 +25,11 @@ class KeyLatchTable {
   // releases the latch and returns nullopt.
   std::optional<KeyTask> next(const std::string& key);
 
-  // Holds back the tasks on all keys until release().
+  // Pauses new tasks on all keys until release(). This does not affect the latches.
   void hold() { is_holding_ = true; }
-  // During a hold, moves the task into the hold queue and returns true.
+  // If tasks are paused, moves the task into the queue of paused tasks and returns true.
   bool queue_if_held(KeyTask& task);
-  // Ends the hold and returns the held tasks in order.
+  // Ends the pause and returns the paused tasks in order.
   std::deque<KeyTask> release();
 
   bool empty() const { return queues_by_key_.empty(); }

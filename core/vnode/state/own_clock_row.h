@@ -1,8 +1,8 @@
 // Decides when to write the on-disk counter of a vnode's own dots (mutation IDs). While the vnode
-// is the sole owner, the stored counter runs ahead of the real one, so most batches need not write
-// it. After a restart the vnode uses a new replica ID, so the skipped counters stay unused. A peer
-// would request those dots and trigger a needless snapshot, so the counter is made exact with the
-// first batch after another owner is added.
+// is the sole owner, it preallocates counters: the stored counter runs ahead of the real one, so
+// most write batches need not update it. After a restart the vnode uses a new replica ID, so the
+// skipped counters stay unused. A peer would request the skipped dots and trigger a needless
+// snapshot, so the counter is made exact with the first batch after another owner is added.
 #pragma once
 
 #include <cstdint>

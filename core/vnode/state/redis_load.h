@@ -1,4 +1,6 @@
-// The progress of loading the selected entries of a Redis key (core/vnode/redis_loader.h).
+// The progress of loading the selected entries of a Redis key (core/vnode/redis_loader.h). A member
+// is a set element or hash field, and the header consists of all other entries. A key that is
+// replaced or created again is a new instance, identified by its creation timestamp.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +16,16 @@
 namespace vordb::vnode {
 
 struct RedisLoad {
-  // One entry, or the subkeys in [begin, end).
+  // A planned read of one entry, or of the subkeys in [begin, end).
   struct Fetch {
     std::string begin;
     std::string end = {};  // empty for one entry
     uint64_t limit = 0;    // the number of members still wanted; 0: all
-    Hlc since = {};        // entries of earlier instances are skipped
-    // Whether entries without a value or a count are skipped too. Such a fetch is not a page.
+    Hlc since = {};        // entries of instances created before this time are skipped
+    // Whether the fetch samples existing members, as for SPOP, rather than reading a page of a
+    // scan. A sample skips entries without a value or a count, and does not set `page_end`.
     bool is_sample = false;
-    bool is_skipping = false;  // the last read found nothing, so the next one is larger
+    bool is_skipping = false;  // the last read found no member, so the next read is larger
     VORDB_FIELDS(Fetch, begin, end, limit, since, is_sample, is_skipping)
   };
   // The part of the key that `fetches` belong to.
@@ -33,19 +36,19 @@ struct RedisLoad {
   uint64_t max_bytes = UINT64_MAX;  // beyond this, the load ends with `is_too_large`
 
   Stage stage = Stage::kStart;
-  std::vector<Fetch> fetches;  // last one first
-  SnapshotId snapshot = 0;     // of a client's read
+  std::vector<Fetch> fetches;  // pending fetches, taken from the back
+  SnapshotId snapshot = 0;     // the disk snapshot of a ReadTask
   // The uncommitted writes in the range that is being read. Empty entries are removals.
   std::vector<KeyEntry> uncommitted_entries;
 
   absl::Status status;
   uint64_t bytes = 0;
   bool is_too_large = false;
-  bool is_deferred = false;        // nothing was loaded, because the mutation has to wait
+  bool is_deferred = false;        // nothing was loaded: the ExpansionBudget is exhausted
   bool has_header = false;         // the whole header is loaded
-  bool is_header_current = false;  // and it equals the durable state, so that it may be cached
-  std::string page_end;            // the members continue at this subkey; empty: they do not
-  std::string last_subkey;         // of a truncated page
+  bool is_header_current = false;  // the header equals the durable state, so it may be cached
+  std::string page_end;            // subkey at which the next page starts; empty: no next page
+  std::string last_subkey;         // the last subkey read, if the page was truncated
 
   bool is_done() const { return stage == Stage::kDone; }
   VORDB_FIELDS(RedisLoad, selection, page_bytes, max_bytes, stage, fetches, snapshot,

@@ -1,5 +1,6 @@
-// A vnode's bookkeeping for coordinator requests: the IDs of recent mutations from other nodes,
-// which detect network duplicates, and acknowledgements that wait for a newer configuration.
+// A vnode's bookkeeping for coordinator requests: the IDs of recent write requests from other
+// nodes, used to detect duplicate messages, and the acknowledgements that wait for a newer
+// configuration.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -18,11 +19,11 @@ namespace vordb::vnode {
 
 class RequestTracker {
  public:
-  // The number of mutation IDs retained. It must exceed the number of mutations that can arrive
+  // The number of request IDs retained. It must exceed the number of write requests that can arrive
   // between a request and its duplicate.
   static constexpr size_t kHistorySize = 1024;
 
-  // Records a mutation ID, or returns false if it is a duplicate. A duplicate must not be executed
+  // Records a request ID, or returns false if it is a duplicate. A duplicate must not be executed
   // even if the original was rejected, because a rejection guarantees that nothing is applied.
   bool try_record(NodeNumber from, uint16_t shard, OpId op);
 

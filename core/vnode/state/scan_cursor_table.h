@@ -17,8 +17,8 @@
 
 namespace vordb::vnode {
 
-// Returns the time at which the garbage collector should examine an entry (its key in
-// Table::kGcQueue), or nullopt if only a mutation can remove the entry.
+// Returns an entry's due time: the time at which the garbage collector should examine it, and by
+// which it is sorted in Table::kGcQueue. Returns nullopt if only a mutation can remove the entry.
 std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry);
 
 class ScanCursorTable {
@@ -26,8 +26,8 @@ class ScanCursorTable {
   using Kind = ScanTask::Kind;
   static constexpr Kind kKinds[] = {Kind::kDue, Kind::kResults, Kind::kDotLog, Kind::kUnstripped};
 
-  // Begins a scan, unless one of this kind is in progress. A scan of due entries stops at the fixed
-  // time `end_time`; with a moving end, it would never finish under constant load.
+  // Begins a scan, unless one of this kind is in progress. A kDue scan covers only entries that are
+  // due before `end_time`. Without this fixed end, it would never finish under constant load.
   void begin(Kind kind, Hlc end_time = {});
   Hlc end_time(Kind kind) const { return cursors_.at(kind).end_time; }
   bool in_progress(Kind kind) const { return cursors_.contains(kind); }
@@ -39,7 +39,7 @@ class ScanCursorTable {
   void mark_waiting(Kind kind) { cursors_.at(kind).is_waiting = true; }
   // Advances the cursor past `page`, or ends the scan if the page is the last or has an error.
   void advance(Kind kind, const ReadResult& page);
-  // Records that the last page was full of garbage, so the next should be read without delay.
+  // Records that the scan has fallen behind, so that its next page is read without delay.
   void mark_backlog(Kind kind);
   bool is_backlogged(Kind kind) const {
     return in_progress(kind) && cursors_.at(kind).is_backlogged;

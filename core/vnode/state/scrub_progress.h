@@ -1,10 +1,10 @@
 // Tracks a scrub (a hash comparison of entries between owners) at its initiator: the remaining
 // peers, the current range, and any suspected mismatch.
 //
-// Owners with equal clocks have equal entries, unless a read repair delivered the effects of a
-// mutation that is not in the clock yet. A range that differs is therefore only a suspected
-// mismatch at first. It is confirmed once all owners have reported that same clock with a timestamp
-// later than everything in the range.
+// Owners with equal vnode clocks (sets of merged mutation IDs) have equal entries, unless a read
+// repair delivered the effects of a mutation that is not in the clock yet. A range that differs is
+// therefore only a suspected mismatch at first. The mismatch is confirmed once all owners have
+// reported the compared clock with a timestamp later than every write in the range.
 #pragma once
 
 #include <cstdint>
@@ -41,10 +41,11 @@ class ScrubProgress {
   // Whether the range has reached the limit of inconclusive attempts, so the peer should be
   // skipped.
   bool is_out_of_retries() const;
-  // Whether a request for the range is due: the first one, or a retry.
+  // Whether to send a request for the range now, either the first request or a retry.
   bool should_request(uint64_t now_us, const VnodeKnobs& knobs) const;
   void record_request(uint64_t session, uint64_t now_us);
-  // Stores the end and clock of a locally hashed range. Returns false if the task is outdated.
+  // Stores the end of a locally hashed range and the hash of the vnode clock. Returns false if the
+  // task is outdated.
   bool record_local_read(const ScrubTask& task);
   // Whether a response from this node and session belongs to the current request.
   bool expects(NodeNumber from, uint64_t session) const;
@@ -76,10 +77,10 @@ class ScrubProgress {
     VORDB_FIELDS(SuspectedMismatch, hlc, entries)
   };
   struct Range {
-    std::string begin;      // an entry name
+    std::string begin;      // the first entry name (bucket, key, subkey)
     std::string end;        // start of the next range; empty for the last range
     Digest128 clock{0, 0};  // hash of the vnode clock that was compared
-    uint64_t session = 0;   // of the current request; 0: none
+    uint64_t session = 0;   // session ID of the current request; 0: none
     uint64_t requested_us = 0;
     uint32_t attempts = 0;
     std::optional<SuspectedMismatch> suspected_mismatch;

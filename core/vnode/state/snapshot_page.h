@@ -36,8 +36,8 @@ struct PartLimits {
 
 // The start position of a part. A snapshot consists of the entries, then the replication log, then
 // the stored results of idempotent requests. If a key spans several parts, its causal delta is sent
-// with the first, and the entries in it are not sent again. `sent_entries` is therefore bounded by
-// the size of one causal delta.
+// with the first part, and later parts skip the entries that it contained. `sent_entries` is
+// therefore bounded by the size of one causal delta.
 struct SnapshotPosition {
   Table table = Table::kEntries;
   std::string name;
@@ -63,7 +63,7 @@ class SnapshotPage {
   // state record, or the read's own error.
   absl::Status consume(const ReadResult& result, const Configuration& configuration);
 
-  // Fills in all fields except the clock base and the HLC timestamp.
+  // Fills in all fields of `updates` except the base of the vnode clock and the HLC timestamp.
   void add_to(pb::Updates* updates) const;
   // Returns the start position of the next part.
   SnapshotPosition next_position() const;

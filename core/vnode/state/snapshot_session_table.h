@@ -1,6 +1,6 @@
 // The sender's state of snapshot transfers (D16), with one session per receiver. It decides how to
-// handle each request for a part and when a session can end. The clock and all parts of a session
-// are read from one disk snapshot.
+// handle each request for a part and when a session can end. The vnode clock and all parts of a
+// session are read from one disk snapshot.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -29,8 +29,9 @@ struct SnapshotSession {
   uint64_t receiver_session = 0;
   SnapshotId disk_snapshot = 0;
   bool has_clock = false;
-  crdt::VnodeClock clock;    // the IDs of the mutations in the snapshot
-  crdt::VersionVector base;  // per replica, the counter up to which every entry has seen all IDs
+  crdt::VnodeClock clock;  // the IDs of the mutations in the snapshot
+  // Per replica, the counter up to which every entry has implicitly seen all mutation IDs.
+  crdt::VersionVector base;
   uint64_t part = 0;
   SnapshotPosition begin;  // start position of the current part
   // The serialized current part; empty while it is being read. A repeated request is served from
@@ -57,7 +58,7 @@ class SnapshotSessionTable {
   std::vector<NodeNumber> receivers() const;
   // Whether the receiver has a session with no read in progress. Only such a session may be ended.
   bool is_idle(NodeNumber receiver) const;
-  // Whether the receiver's idle session is outdated, because the request belongs to another one.
+  // Whether the receiver's idle session is outdated, because `pull` belongs to a different session.
   bool is_outdated(NodeNumber receiver, const pb::SnapshotPull& pull) const;
 
   // Returns the action that the request requires. Advances the session if it is kNextPart.
@@ -66,17 +67,17 @@ class SnapshotSessionTable {
              SnapshotId disk_snapshot, uint64_t now_us);
   const SnapshotSession& get(NodeNumber receiver) const { return sessions_.at(receiver); }
 
-  // Stores the clock of the disk snapshot. `transfer_clock`, which the receiver joins into its
-  // clock, excludes the IDs of lost mutations (D9). `base`, which is the implicit causal context of
-  // the entries, includes them.
+  // Stores the vnode clock of the disk snapshot. The receiver joins `transfer_clock` into its own
+  // clock, and uses `base` as the implicit causal context of the entries. The IDs of lost mutations
+  // are in `base` but not in `transfer_clock` (D9).
   void set_clock(NodeNumber receiver, crdt::VnodeClock transfer_clock, crdt::VersionVector base);
   // Stores the part that is about to be sent, for retransmission.
   void store_part(NodeNumber receiver, std::string part, std::optional<SnapshotPosition> next);
 
   // Whether the receiver has sent no request for `timeout_us`.
   bool has_timed_out(NodeNumber receiver, uint64_t now_us, uint64_t timeout_us) const;
-  // Whether the receiver's reported clock shows that it has the snapshot's data. After a restart,
-  // it may have received that data from another owner.
+  // Whether the receiver's reported clock shows that it has the snapshot's data. A receiver that
+  // has restarted may have obtained the data from another owner.
   bool is_delivered(NodeNumber receiver, const PeerView& receiver_view) const;
   // Ends the session and returns its disk snapshot, which the caller must close.
   SnapshotId end(NodeNumber receiver);

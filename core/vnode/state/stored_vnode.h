@@ -1,5 +1,6 @@
 // Reads and writes a vnode's on-disk metadata: a state record with the rarely changing fields, and
-// one clock row per replica, all in one key range. A batch writes only the rows that it changes.
+// the vnode clock as one row per replica ID, all in one key range. A write batch writes only the
+// rows that it changes.
 #pragma once
 
 #include <vector>
@@ -31,7 +32,8 @@ absl::Status decode_stored_vnode(PlacementId id, const std::vector<Record>& reco
                                  StoredVnode* stored);
 
 void put_clock_row(PlacementId id, const crdt::VnodeClock::Replica& replica, Batch* batch);
-// Writes the rows of `clock` that the group changed, except for the row of `skipped_replica`.
+// Writes the rows of `clock` that the commit group changed, except for the row of
+// `skipped_replica`.
 void put_clock_rows(PlacementId id, const crdt::VnodeClock& clock, const CommitGroup& group,
                     const crdt::ReplicaId& skipped_replica, Batch* batch);
 void put_record(PlacementId id, const pb::VnodeState& record, Batch* batch);

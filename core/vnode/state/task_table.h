@@ -1,6 +1,6 @@
-// The unfinished tasks of a vnode. A started task is queued and runs at the end of the current
-// step. While it waits for the disk, it is parked (suspended) under the operation ID of its read.
-// Tasks on the same key are serialized (key_latch_table.h).
+// The unfinished tasks of a vnode. A started task is queued and runs once the vnode has handled the
+// current event. While it waits for the disk, it is parked (suspended) under the operation ID of
+// its read. Tasks on the same key are serialized (key_latch_table.h).
 #pragma once
 
 #include <cstddef>
@@ -43,7 +43,7 @@ class TaskTable {
   // Returns a parked task that reads all entries of the key of `read`, or null.
   ReadTask* find_whole_key_read(const KeyRead& read);
 
-  // The total entry_count() of the parked pushes and closed deltas.
+  // The total CausalDelta::entry_count() of all parked CollectTasks except gossip rounds.
   size_t parked_closure_entries() const { return parked_closure_entries_; }
 
   // Whether the task would have to wait for another task on its key.
@@ -53,11 +53,11 @@ class TaskTable {
   // Ends a task and returns the next one queued for its key, if any.
   std::optional<KeyTask> end(const KeyTask& task);
 
-  // Holds all key tasks that are started from now on, until release().
+  // Pauses all key tasks that are started from now on, until release().
   void hold() { latches_.hold(); }
   void release();
 
-  // Whether no key task is in progress or ready to run. Held tasks do not count.
+  // Whether no key task is in progress or ready to run. Paused tasks do not count.
   bool are_key_tasks_idle() const { return latches_.empty() && key_tasks_.empty(); }
   bool is_idle() const {
     return are_key_tasks_idle() && collect_tasks_.empty() && parked_tasks_.empty();
@@ -70,7 +70,7 @@ class TaskTable {
   void check_invariants() const;
 
  private:
-  // A FIFO of started tasks. A vector suffices because the queue is drained in every step.
+  // A FIFO of started tasks. A vector suffices because the queue is drained after every event.
   template <typename TaskType>
   struct Queue {
     void push(TaskType&& task) { tasks.emplace_back(std::move(task)); }

@@ -1,5 +1,11 @@
 // The tasks of a vnode: operations that may have to wait for disk reads. A task is a plain value
-// without references, so that it can be parked in the TaskTable until its read completes.
+// without references, so that it can be parked (suspended) in the TaskTable until its read
+// completes.
+//
+// A key is stored as one or more entries, each identified by a subkey. An entry name combines the
+// bucket, key and subkey. A dot is a mutation ID, and the vnode clock is the set of merged dots. A
+// purge is a mutation that removes expired data. In a Redis key, a member is a set element or hash
+// field, and the header consists of all entries that do not belong to a member.
 #pragma once
 
 #include <cstdint>
@@ -29,32 +35,34 @@
 
 namespace vordb::vnode {
 
-// The limit on the total size of the subkeys that one dot (mutation ID) affects. Larger mutations
-// are split into several steps.
+// The limit on the total size of the subkeys that one mutation affects. A larger mutation is split
+// into several steps, each with its own dot.
 inline constexpr size_t kMaxDotBytes = 4 << 20;
 
-// The reads that a key task needs before it can be applied, and their results. The results include
-// uncommitted writes.
+// The data that a KeyTask must load before it can be applied. The task lists the reads, and
+// KeyLoader performs them and stores the results, which include uncommitted writes.
 struct KeyLoad {
-  std::optional<std::string> request_token;  // idempotency key to look up first
+  // ---- reads to perform
+  std::optional<std::string> request_token;  // idempotency key whose stored result is read first
   bool reads_range = false;                  // read all entries with a subkey after `range_after`
   std::optional<std::string> range_after;
   uint32_t limit = 0;                      // maximum entries in the range; 0: unlimited
-  std::vector<std::string> point_subkeys;  // subkeys to read, last one first
-  std::vector<KeyRange> probes;            // ranges to test for any record, last one first
-  Box<RedisLoad> redis;                    // for a Redis key; replaces the range and the points
+  std::vector<std::string> point_subkeys;  // subkeys to read, taken from the back
+  std::vector<KeyRange> probes;            // existence checks on the replication log's indexes
+  Box<RedisLoad> redis;                    // for a Redis key; replaces range and point reads
 
+  // ---- results
   KeyState state;
   std::optional<StoredResult> stored_result;
   bool probe_matched = false;  // one of `probes` contains a record
-  bool has_more = false;
-  std::string last_subkey;  // last subkey read, if the range was truncated (`has_more`)
+  bool has_more = false;       // the range was truncated, so the task needs another step
+  std::string last_subkey;     // last subkey read, if `has_more`
   // The key's uncommitted writes at the time the range read began. Empty entries are removals.
   std::vector<KeyEntry> uncommitted_entries;
   absl::Status status;
-  bool is_complete = false;  // `state` is the whole key
-  // `probe_matched` refers to the key's logged expiry removals. For a Redis key, it refers to all
-  // its logged mutations.
+  bool is_complete = false;  // `state` contains all entries of the key
+  // Whether `probe_matched` is the result of checking the dot log (replication log) for a purge of
+  // this key. For a Redis key, the check is for any mutation of the key.
   bool purges_probed = false;
   VORDB_FIELDS(KeyLoad, request_token, reads_range, range_after, limit, point_subkeys, probes,
                redis, state, stored_result, probe_matched, has_more, last_subkey,
@@ -64,20 +72,22 @@ struct KeyLoad {
 // A client's mutation.
 struct MutateTask {
   KeyMutation mutation;
-  std::vector<crdt::Dot> dots;             // dots assigned so far
-  bool is_purging = false;                 // the expired key is being cleared before the mutation
-  bool is_purged = false;                  // clearing has finished
-  std::optional<std::string> purge_after;  // the last subkey cleared
+  std::vector<crdt::Dot> dots;  // dots assigned so far
+  bool is_purging = false;      // the key has expired, and its old data is being purged first
+  bool is_purged = false;       // that purge has finished
+  // A multi-step purge or deletion resumes after this subkey.
+  std::optional<std::string> purge_after;
   uint32_t purge_steps = 0;
-  uint64_t deadline_us = UINT64_MAX;  // monotonic; applies until the first dot is assigned
-  bool is_duplicate = false;          // never applied; only a stored result is sent again
-  uint64_t seed = 0;                  // for Redis commands that choose random members
-  std::string result;                 // their replies
+  uint64_t deadline_us = UINT64_MAX;  // monotonic time; ignored once a dot is assigned
+  bool is_duplicate = false;          // a repeated message, which only resends a stored result
+  uint64_t seed = 0;                  // random seed for Redis commands such as SPOP
+  std::string result;                 // the replies to the Redis commands
   VORDB_FIELDS(MutateTask, mutation, dots, is_purging, is_purged, purge_after, purge_steps,
                deadline_us, is_duplicate, seed, result)
 };
 
-// A coordinator waiting for data sent by one owner to become durable at another.
+// The coordinator operation on whose behalf data is replicated. The receiving owner sends the
+// coordinator an acknowledgement once the data is durable.
 struct Origin {
   OpId op = 0;
   NodeNumber node = 0;
@@ -88,24 +98,24 @@ struct Origin {
 // Merges entries of one key received from another owner.
 struct MergeTask {
   crdt::ReplicaId from;
-  crdt::VersionVector base;  // the gap-free prefix of the sender's clock
+  crdt::VersionVector base;  // the gap-free prefix of the sender's vnode clock
   Hlc hlc;
   std::vector<KeyEntry> entries;
   std::vector<LoggedDot> dots;
-  std::vector<Origin> origins;     // coordinators to notify once this is durable
-  uint64_t partition_version = 0;  // at the sender
-  uint64_t fetch_session = 0;      // receiver_session if part of a snapshot, otherwise 0
-  bool is_background = false;      // gossip or snapshot data, for which no client waits
+  std::vector<Origin> origins;     // coordinators to notify once the merge is durable
+  uint64_t partition_version = 0;  // the sender's partition version
+  uint64_t fetch_session = 0;      // the receiver's snapshot session ID; 0: not snapshot data
+  bool is_background = false;      // anti-entropy or snapshot data; no client waits for it
   VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, partition_version, fetch_session,
                is_background)
 };
 
-// Deletes an entry that is due for garbage collection, or purges (clears) its expired key, unless
-// the entry has changed since it was indexed.
+// Garbage-collects one entry from Table::kGcQueue: deletes the entry, or purges its expired key. If
+// the entry's due time has changed since it was queued, only the stale queue row is deleted.
 struct SweepTask {
   std::string subkey;
-  Hlc due_time;
-  std::optional<std::string> purge_after;
+  Hlc due_time;                            // the time from which the entry may be collected
+  std::optional<std::string> purge_after;  // the subkey at which a multi-step purge resumes
   VORDB_FIELDS(SweepTask, subkey, due_time, purge_after)
 };
 
@@ -132,13 +142,15 @@ struct KeyTask {
 // A client's read, which sees only durable data.
 struct ReadTask {
   KeyRead read;
-  std::shared_ptr<const ReadToken> token;  // taken before the first disk read
-  uint64_t groups_at_start = 0;            // durable batches at the start; later ones may be missed
-  crdt::VersionVector base;                // the gap-free prefix of the durable clock
-  bool is_reading_meta = false;            // reading the entry with the key's expiration time
-  size_t next_subkey = 0;
+  std::shared_ptr<const ReadToken> token;  // causal token, taken before the first disk read
+  // DurableState::applied_groups() when the read began. If that count has changed by the end of the
+  // read, the result may be older or newer than the durable state and must not be cached.
+  uint64_t groups_at_start = 0;
+  crdt::VersionVector base;      // the gap-free prefix of the durable vnode clock
+  bool is_reading_meta = false;  // the current read fetches the key's expiration time
+  size_t next_subkey = 0;        // index in `read.subkeys`
   KeyState state;
-  std::vector<KeyRead> followers;  // later reads of the whole key that wait for this one
+  std::vector<KeyRead> followers;  // concurrent reads of the whole key that wait for this result
   Box<RedisLoad> redis;            // for a Redis key
   VORDB_FIELDS(ReadTask, read, token, groups_at_start, base, is_reading_meta, next_subkey, state,
                followers, redis)
@@ -149,39 +161,47 @@ struct ListTask {
   KeyList list;
   std::string from;  // entry name at which to continue
   std::vector<std::string> keys;
-  bool exposes_expiry = false;  // omitted a key whose expiry is after the durable HLC upper bound
-  // The Redis key whose header is being read, and its entries so far.
-  std::string redis_key;
-  KeyState redis_header;
+  // Whether a key was omitted as expired although a restart could move the HLC back before its
+  // expiration time. The reply must then wait for a commit (see HeldReply).
+  bool exposes_expiry = false;
+  std::string redis_key;  // the Redis key whose header is being read
+  KeyState redis_header;  // the header entries of `redis_key` read so far
   VORDB_FIELDS(ListTask, list, from, keys, exposes_expiry, redis_key, redis_header)
 };
 
-// One page of a garbage collection scan of the due entries, the stored results, the log or the
-// unstripped entries.
+// Reads one page of a table for the garbage collector.
 struct ScanTask {
-  enum class Kind : uint8_t { kDue, kResults, kDotLog, kUnstripped } kind = Kind::kDue;
-  crdt::Dot last = {};  // kDotLog: the end of the range being trimmed
+  enum class Kind : uint8_t {
+    kDue,         // entries whose time for garbage collection has come
+    kResults,     // stored results of idempotent requests
+    kDotLog,      // replication log records that all owners have
+    kUnstripped,  // entries that still store a causal context
+  } kind = Kind::kDue;
+  crdt::Dot last = {};  // for kDotLog: the last dot of the range being trimmed
   VORDB_FIELDS(ScanTask, kind, last)
 };
 
 // A round of gossip (anti-entropy) to one peer.
 struct GossipRound {
   NodeNumber to = 0;
-  bool is_peer_incomplete = false;  // it has no full copy: a dot not in the log requires a snapshot
-  std::optional<crdt::Dot> last;    // last dot looked up, if the peer may lack later ones
-  bool is_requested = false;        // the peer requested it to catch up
+  // The peer has no full copy of the partition. The round then stops at the first dot that is not
+  // in the dot log, because the peer needs a snapshot anyway.
+  bool is_peer_incomplete = false;
+  std::optional<crdt::Dot> last;  // the round's last dot, if the round reached its dot limit
+  bool is_requested = false;      // the peer requested this round as part of a catch-up
   VORDB_FIELDS(GossipRound, to, is_peer_incomplete, last, is_requested)
 };
 
-// Changed entries that must be sent with the mutations that they depend on, for example after a
-// purge of the key.
+// The recipient of a delta (changed entries) that must be sent together with its causal closure,
+// the mutations that it depends on. For example, a write after a purge must not arrive before the
+// purge.
 struct ClosedDelta {
   NodeNumber to = 0;
   std::vector<Origin> origins;  // coordinators waiting for acknowledgements
   VORDB_FIELDS(ClosedDelta, to, origins)
 };
 
-// Collects mutations with their dependencies, to send them to other owners.
+// Reads mutations and their dependencies from disk, to send them to other owners.
 struct CollectTask {
   std::variant<GossipRound, ClosedDelta, KeyPush> purpose;
   CausalDelta causal_delta;
@@ -198,11 +218,12 @@ struct SnapshotSendTask {
 // Scans the local entries at the end of an incoming snapshot, to find those that the snapshot
 // lacks.
 struct SnapshotScanTask {
-  std::string from;
-  // Changing a Redis entry requires the key's header and the other entries of its member. These are
-  // the records of the current ones, and whether the snapshot lacks any of the latter.
+  std::string from;  // record key at which to continue
+  // The header records of the Redis key being scanned. Changing any entry of the key requires them.
   std::vector<Record> redis_header = {};
+  // The records of the member being scanned. Changing one of them requires the others too.
   std::vector<Record> redis_member = {};
+  // Whether the snapshot lacks an entry of the member, or of the header, that is being scanned.
   bool has_local_only_entry = false;
   VORDB_FIELDS(SnapshotScanTask, from, redis_header, redis_member, has_local_only_entry)
 };
@@ -210,7 +231,7 @@ struct SnapshotScanTask {
 using Task = std::variant<KeyTask, ReadTask, ListTask, ScanTask, CollectTask, SnapshotSendTask,
                           SnapshotScanTask, ScrubTask>;
 
-// Whether the task's reads may be scheduled behind client reads (ReadRequest::background).
+// Whether the task's reads may be scheduled behind client reads (ReadRequest::is_background).
 template <typename AnyTask>
 bool is_background(const AnyTask& task) {
   if constexpr (std::is_same_v<AnyTask, KeyTask>) {

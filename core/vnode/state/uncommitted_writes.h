@@ -1,7 +1,8 @@
-// The writes of a vnode that are not durable yet: the open commit group, which collects the changes
-// of this event loop iteration into one batch, the groups being committed, and an overlay with the
-// newest version of every entry and stored result in them. Later mutations and merges read through
-// the overlay. Clients and other nodes never see it.
+// The writes of a vnode that are not durable yet. They are stored in:
+// - the open commit group, which collects the changes of this event loop iteration into one batch;
+// - the commit groups in flight;
+// - an overlay with the newest version of every entry and stored result in those groups. Later
+//   mutations and merges read through the overlay. Clients and other nodes never see it.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +44,7 @@ class UncommittedWrites {
   // Like entries_of_key(), for the subkeys in [begin, end).
   std::vector<KeyEntry> entries_in(BucketId bucket, std::string_view key, std::string_view begin,
                                    std::string_view end) const;
-  // Removes the entries with names in [begin, end).
+  // Removes the entries with names (bucket, key, subkey) in [begin, end) from the overlay.
   void erase(const std::string& begin, const std::string& end);
 
   void add_result(const KeyedResult& result);
@@ -79,7 +80,7 @@ class UncommittedWrites {
  private:
   struct Entry {
     SharedEntry entry;
-    uint64_t group = 0;  // number of the last group that changed it
+    uint64_t group = 0;  // number of the last commit group that changed the entry
     VORDB_FIELDS(Entry, entry, group)
   };
 

@@ -3,10 +3,11 @@
 // gap-free prefix of the vnode clock. Stripping an entry removes such dots from its context. The
 // index is derived from the entries alone, so a strip that failed is found again by the next query.
 //
-// During a catch-up, every set element and counter keeps a context until the end. Such entries are
-// therefore *spilled* once the index is full: only the join of their contexts stays in memory, and
-// a scan of Table::kUnstripped finds them when the base covers it. Rule numbers refer to
-// docs/internals/replication.md.
+// While a vnode catches up on missed mutations, every set element and counter that it receives
+// keeps a context. Once the index is full, further entries are therefore *spilled*: only the join
+// of their contexts stays in memory. When the base covers that join, a scan of Table::kUnstripped
+// finds the entries.
+// Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>
@@ -27,7 +28,7 @@ namespace vordb::vnode {
 class UnstrippedEntries {
  public:
   bool empty() const { return contexts_.empty() && spilled_.empty(); }
-  // All spilled entries together count as one.
+  // The number of indexed entries, plus one if any entries are spilled.
   size_t size() const { return contexts_.size() + !spilled_.empty(); }
   bool contains(const std::string& name) const { return contexts_.contains(name); }
 
@@ -69,8 +70,9 @@ class UnstrippedEntries {
   absl::btree_set<std::pair<crdt::Dot, std::string>> by_dot_;
   size_t active_strips_ = 0;
   uint64_t bytes_ = 0;
-  crdt::VersionVector spilled_;
-  bool is_scan_complete_ = false;  // the last scan reaches all spilled entries
+  crdt::VersionVector spilled_;  // the join of the spilled entries' contexts
+  // Set when a scan starts. Cleared if that scan may miss an entry, after a failure or a new spill.
+  bool is_scan_complete_ = false;
   VORDB_FIELDS(UnstrippedEntries, contexts_, by_dot_, active_strips_, bytes_, spilled_,
                is_scan_complete_)
 };

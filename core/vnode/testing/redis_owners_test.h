@@ -16,20 +16,21 @@
 namespace vordb::sim {
 
 struct RedisOwners {
-  // Every owner purges at once, and a step of a deletion or purge covers `step_entries`.
+  // Owners purge expired data without the usual staggered delay. Each step of a deletion or purge
+  // covers `step_entries` entries.
   explicit RedisOwners(uint64_t step_entries = 1000) : knobs(knobs_for(step_entries)) {
     for (const uint32_t node : kNodes) harness.apply_configuration(node);
     harness.quiesce(2);
   }
 
-  // Commits the commands. Their deltas stay undelivered.
+  // Commits the commands. The resulting replication messages stay undelivered.
   void run(NodeNumber node, std::string_view commands) {
     harness.advance_time(1);
     const OpId op = harness.redis_write(node, bucket, commands);
     harness.run_until_idle(node);
     REQUIRE(harness.ack_timestamp(op) != 0);
   }
-  // Like run(), but returns the deltas.
+  // Like run(), but returns the replication messages.
   std::vector<VnodeHarness::Packet> run_delayed(NodeNumber node, std::string_view commands) {
     run(node, commands);
     return std::exchange(harness.packets, {});
@@ -47,7 +48,8 @@ struct RedisOwners {
     harness.run_until_idle(node);
   }
 
-  // Describes the key as `node` shows it, such as "5", "{x y} expiring", "{f=1}" or "absent".
+  // Describes the key as a read on `node` sees it, such as "5", "{x y} expiring", "{f=1}" or
+  // "absent".
   std::string shown(NodeNumber node) {
     const KeyState state = harness.redis_entries(node, bucket);
     const redis::KeyView key(state, harness.now_ms(node));
@@ -73,7 +75,7 @@ struct RedisOwners {
     }
     harness.quiesce(2);
   }
-  // Returns what all owners show in the end, and checks that no garbage is left.
+  // Runs settle() and returns the converged shown() value. Checks that no collectable data is left.
   std::string outcome() {
     settle();
     CHECK(harness.divergence() == "");

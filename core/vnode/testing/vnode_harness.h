@@ -67,11 +67,12 @@ class VnodeHarness {
   // Like increment_idempotent(), but from the coordinator on node 2, which always uses the same
   // operation ID. Calls after the first are therefore resends.
   void resend_increment(NodeNumber node, const std::string& key, const std::string& token);
-  // Runs Redis commands, given as for encode_words(), on the key "k".
-  // With `quorum_clock`, they follow a quorum read that found no members.
+  // Runs Redis commands, given as for encode_words(), on the key "k". If `quorum_clock` is set, the
+  // commands behave as if they followed a quorum read that returned this causal token and found no
+  // set elements or hash fields.
   OpId redis_write(NodeNumber node, BucketId bucket, std::string_view commands,
                    TokenPtr quorum_clock = nullptr);
-  // All durable entries of that key.
+  // Returns all durable entries of the Redis key "k".
   KeyState redis_entries(NodeNumber node, BucketId bucket);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.
   uint64_t ack_timestamp(OpId op) const;
@@ -93,8 +94,8 @@ class VnodeHarness {
   // Starts a read that may have to wait for the disk. Its result is ignored.
   OpId begin_read(NodeNumber node, const std::string& key, BucketId bucket);
 
-  // Starts a push of one entry, as a request through `to` asks for it. The default is the
-  // expiration time of a set with a TTL.
+  // Starts a push (read repair) of one entry from `from` to `to`, as a coordinator would request
+  // it. The default entry is the expiration time of a set with a TTL.
   void begin_push(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket = kTtlSet,
                   const std::string& subkey = crdt::meta_subkey());
 
@@ -164,7 +165,7 @@ class VnodeHarness {
 
   // Runs `rounds` rounds of announcements, one second apart, and delivers and commits everything.
   void quiesce(int rounds = 6);
-  // Describes the first difference between two owners' clocks or entries; empty if there is none.
+  // Describes the first difference between two owners' vnode clocks or entries; empty if none.
   std::string divergence();
 
   vnode::Vnode& vnode(NodeNumber node);
