@@ -1,6 +1,6 @@
 // A binary encoding for any type with a field table (core/base/fields.h). It has no tags and no
-// versioning: bytes can be decoded only by a build for which add_schema() gives the same result.
-// It is used for flight recordings, never for the store or the network.
+// versioning: only a build with the same add_schema() result as the writer can decode the bytes. It
+// is used for flight recordings, never for the store or the network.
 #pragma once
 
 #include <cstddef>

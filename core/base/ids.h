@@ -10,7 +10,7 @@
 
 namespace vordb {
 
-// A member's number, assigned by the configuration entry that admitted it and never reused.
+// A cluster member's number, assigned by the configuration entry that admitted it and never reused.
 using NodeNumber = uint32_t;
 
 inline bool contains(std::span<const NodeNumber> nodes, NodeNumber node) {
@@ -20,8 +20,8 @@ inline bool contains(std::span<const NodeNumber> nodes, NodeNumber node) {
 // The epoch (sequence number) of the configuration entry that created a bucket.
 using BucketId = uint64_t;
 
-// The unit of replication: a partition, restricted to the buckets with replication factor n. It is
-// stored on the first n owners of the partition.
+// A placement, the unit of replication: the data of one partition in all buckets with replication
+// factor n. It is stored on the first n owners of the partition, and each copy is called a vnode.
 struct PlacementId {
   uint8_t n = 0;
   uint16_t partition = 0;

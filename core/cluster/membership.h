@@ -7,8 +7,7 @@
 //
 // - core/cluster/membership.cc: configuration changes (Paxos, ChangeQueue)
 // - core/cluster/membership_messaging.cc: messages and health (FailureDetector, ClockMonitor)
-// - core/cluster/membership_handshake.cc: handshakes (AddressProber, PeerProcessTracker,
-// CloneDetector)
+// - core/cluster/membership_handshake.cc: handshakes (AddressProber, CloneDetector)
 // - core/cluster/membership_join.cc: joining and admission (JoinAttempt)
 // - core/cluster/membership_bootstrap.cc: creating a cluster (Bootstrap)
 // - core/cluster/membership_maintenance.cc: periodic maintenance (MoveTracker, RebuildController)
@@ -72,7 +71,7 @@ class Membership {
   void step(ShardReport report, Turn& turn);
   void step(ClusterChange change, Turn& turn);
   void step(const IncomingMessage& incoming, Turn& turn);
-  // Classifies the actor's state as the receiver of this message.
+  // Returns the state in which the actor receives this message (see core/wire/message_table.h).
   ReceiverState state_for(const IncomingMessage& incoming) const;
   void step(const DiskEvent& event, Turn& turn);
   // Records that the node has received a message of any kind from a member that uses `epoch`.
@@ -80,10 +79,11 @@ class Membership {
   void tick(Turn& turn);
   // The local wall clock minus each other member's, in ms, as of that member's last report.
   std::vector<std::pair<NodeNumber, int64_t>> clock_skews_ms() const;
-  // The highest epoch that another member has reported; 0: none.
+  // The highest configuration epoch that `node` has reported; 0: none.
   uint64_t epoch_of(NodeNumber node) const { return failure_detector_.epoch_of(node); }
 
-  // The members that must still accept this process as the node's current one before it serves.
+  // The members that have yet to confirm that this process does not run on a stale clone of the
+  // node's disk. The process serves no requests until they do (see CloneDetector).
   const std::vector<NodeNumber>& awaited_members() const {
     return clone_detector_.awaited_members();
   }
@@ -122,9 +122,9 @@ class Membership {
       kServing
     };
     Kind kind = Kind::kOther;
-    std::vector<OutgoingMessage> responses = {};  // to be sent
-    NodeNumber node = 0;                          // the member number that this node assumes
-    bool is_chosen_locally = false;               // the other members must be notified
+    std::vector<OutgoingMessage> responses = {};            // to be sent
+    NodeNumber node = 0;                                    // this node's new member number
+    bool is_chosen_locally = false;                         // the other members must be notified
     std::optional<HandshakeStep> handshake = std::nullopt;  // to be sent
     OpId op = 0;
     VORDB_FIELDS(PendingWrite, kind, responses, node, is_chosen_locally, handshake, op)
@@ -242,8 +242,8 @@ class Membership {
   NodeOptions options_;
   NodeNumber self_ = 0;
   RebuildController rebuild_;
-  uint64_t nonce_ = 0;
-  std::shared_ptr<const Configuration> current_;  // durable
+  uint64_t nonce_ = 0;                            // identifies this disk in join requests
+  std::shared_ptr<const Configuration> current_;  // the latest durable configuration
   std::optional<Paxos> paxos_;                    // nullopt while the node is not in a cluster
 
   ChangeQueue change_queue_;
@@ -251,8 +251,8 @@ class Membership {
   std::deque<PendingWrite> pending_writes_;  // in commit order
   OpId last_op_ = 0;
   std::deque<pb::ClusterMessage> messages_to_self_;
-  // The last Paxos request of each proposer that must wait until the preceding configuration is
-  // durable here.
+  // Paxos requests for a future epoch, the latest from each proposer. They are handled once this
+  // node has stored the configuration that precedes that epoch.
   std::map<NodeNumber, pb::ClusterMessage> deferred_votes_;
 
   FailureDetector failure_detector_;
@@ -265,10 +265,10 @@ class Membership {
 
   std::optional<JoinAttempt> join_;
   std::optional<Bootstrap> bootstrap_;  // until the node becomes a member
-  std::string bootstrap_leader_;        // disk ID; known to initial members only
+  std::string bootstrap_leader_;        // the leader's disk ID; initial members only
 
   MoveTracker move_tracker_;
-  uint64_t features_current_us_ = 0;  // last time that no feature could be enabled
+  uint64_t features_current_us_ = 0;  // last time that no feature was waiting to be enabled
   uint64_t missing_features_logged_us_ = 0;
   bool removal_logged_ = false;
   VORDB_FIELDS(Membership, options_, self_, rebuild_, nonce_, current_, paxos_, change_queue_,

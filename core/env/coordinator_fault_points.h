@@ -15,8 +15,8 @@ enum class CoordinatorFaultPoint : uint8_t {
   kDuplicateMutation,     // a mutation for another node is sent twice
   kListSequentially,      // a key listing queries one partition at a time
   kFailOverListEarly,     // a key listing tries another replica without waiting
-  kRepeatQuorumRead,      // instead of retrying a pending repair or write-back
-  kForceByteReservation,  // a small request is treated like a large one
+  kRepeatQuorumRead,      // the read is repeated instead of its repair or write-back
+  kForceByteReservation,  // a small request must reserve memory, like a large one
 };
 
 }  // namespace vordb

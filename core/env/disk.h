@@ -36,7 +36,7 @@ struct ReadRequest {
   uint64_t limit_bytes = UINT64_MAX;  // stops after the record that reaches it
   SnapshotId snapshot = 0;
   bool is_background = false;  // no client waits for the result: other reads may go first
-  bool holds_memory = false;   // its task holds large results of earlier reads: it should go first
+  bool holds_memory = false;   // high priority: the caller holds much memory until it completes
 
   bool is_point() const { return end.empty(); }
   VORDB_FIELDS(ReadRequest, family, begin, end, limit_records, limit_bytes, snapshot, is_background,
@@ -126,7 +126,7 @@ class Disk {
 
   // A sequence number that grows with every batch that can no longer be lost in a crash. It never
   // decreases on one disk, even across restarts, so a lower number than before identifies a stale
-  // clone.
+  // copy of the disk, such as a restored backup.
   virtual uint64_t position() = 0;
 };
 

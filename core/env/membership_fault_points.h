@@ -7,11 +7,11 @@ namespace vordb {
 
 enum class MembershipFaultPoint : uint8_t {
   kSkipHeartbeat,
-  kSendExtraConfigUpdate,  // although the member has not requested it
+  kSendExtraConfigUpdate,  // a configuration is sent without having been requested
   kRequestExtraConfigUpdate,
   kSuspectMember,         // a healthy member is treated as unresponsive
-  kSendMoveReportEarly,   // the progress report on partition moves
-  kFailOverMoveReport,    // the report goes to the next member
+  kSendMoveReportEarly,   // progress on partition moves is reported before it is due
+  kFailOverMoveReport,    // the progress report goes to the next proposer
   kProposeProgressEarly,  // completed moves are proposed without delay
   kAbandonBallot,
   kDuplicatePaxosRequest,

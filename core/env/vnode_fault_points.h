@@ -16,49 +16,49 @@ enum class VnodeFaultPoint : uint8_t {
   kSingleRecordListPage,
   // ---- writes and replication
   kCommitEmptyBatch,
-  kRewriteVnodeRecord,  // although it is unchanged
-  kDelayAnnouncement,   // the periodic message with the vnode's replication state
+  kRewriteVnodeRecord,  // the vnode's metadata is written although it is unchanged
+  kDelayAnnouncement,   // the periodic message with the vnode clock is postponed
   kRepeatAnnouncement,
   kRequestAnnouncementReply,
   kDuplicateMutationReply,
   kDuplicateAck,
   kSendAckAsRejection,
-  kRejectEarlyAck,           // instead of deferring it until its partition version arrives
+  kRejectEarlyAck,           // an ack for a future partition version is not deferred
   kDuplicateDelta,           // a replication message is sent twice
   kFlushDeltaEarly,          // a replication message is sent before it is full
-  kGossipInFlightMutations,  // although their replication is probably still in progress
-  kStartCatchUpEarly,        // although the backlog is below the threshold
+  kGossipInFlightMutations,  // anti-entropy resends mutations that are probably in flight
+  kStartCatchUpEarly,        // a backlog is requested although it is below the threshold
   kDelayGossip,
   kSingleMutationGossip,
   kSingleKeyUpdateMessage,
-  kRejectPushRequest,  // a coordinator's request to repair other replicas
+  kRejectPushRequest,  // a coordinator's request to repair other replicas is rejected
   kDuplicatePush,
   // ---- snapshots
   kAbortSnapshotFetch,
   kDelaySnapshotFetch,
-  kForceSnapshotFetch,  // although the vnode's clock covers the peer's
+  kForceSnapshotFetch,  // a snapshot is fetched although no mutation is missing
   kDuplicatePartRequest,
   kRequestPartWithoutDelay,
   kDropSenderSession,
   kTimeOutSenderSession,
   kSingleRecordSnapshotPart,
   // ---- background work
-  kDelaySweep,  // the periodic garbage collection scan
+  kDelaySweep,  // the periodic garbage collection scan is postponed
   kSingleRecordSweepPage,
   kDelayLogTrim,
-  kKeepLogRecord,        // although it could be trimmed
-  kKeepStoredResult,     // although its idempotency key has expired
-  kPurgeWithoutStagger,  // an expired key is purged without waiting for earlier owners
+  kKeepLogRecord,        // a replication log record is kept although it could be trimmed
+  kKeepStoredResult,     // the result for an expired idempotency key is kept
+  kPurgeWithoutStagger,  // an expired key is removed without waiting for earlier owners
   kDelayPurge,
   kKeepObsoleteEntry,  // an entry that no longer has any effect is kept
-  kDelayContextStrip,  // the compaction of entries' causal contexts
+  kDelayContextStrip,  // the compaction of entries' causal contexts is postponed
   kStripSingleEntry,
-  kStartScrubEarly,  // the comparison of the replicas' entries
+  kStartScrubEarly,  // the comparison of the replicas' entries starts before it is due
   kAbortScrub,
   kReportScrubIncomparable,
   kDelayHandoff,
-  kDelayErase,       // of data that was handed off
-  kDelayStableTime,  // the time up to which all mutations are known to be merged
+  kDelayErase,       // the deletion of data that was handed off is postponed
+  kDelayStableTime,  // the stable time, which bounds garbage collection, does not advance
   kSkipTick,
 };
 

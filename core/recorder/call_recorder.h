@@ -32,7 +32,7 @@ class CallRecorder final : private Network, private Disk, private Random {
   CallRecorder& operator=(const CallRecorder&) = delete;
 
   // Each overload records a call that is about to be made, and returns the Env to pass to it. The
-  // clocks must not advance until the call returns.
+  // wall and monotonic clocks must not advance until the call returns.
   Env& record_call(RecordKind kind);  // a call without arguments
   Env& record_call(const ClientRequest& request);
   Env& record_call(const Envelope& envelope);
@@ -43,7 +43,8 @@ class CallRecorder final : private Network, private Disk, private Random {
   Env& env() { return env_; }
   const CallPosition& call_position() const { return position_; }
   void set_call_position(const CallPosition& position) { position_ = position; }
-  // Whether a response is being delivered. A call from there is nested, and cannot be recorded.
+  // Whether the shard is delivering a response. A call into the shard during the delivery would be
+  // nested in the current call, and cannot be recorded.
   bool is_replying() const { return is_replying_; }
 
  private:

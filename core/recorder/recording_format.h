@@ -7,7 +7,7 @@
 //
 // A frame is a varint size, the payload and a 4-byte checksum. A record is either a call into the
 // shard, or a result that the shard got from its Env during the preceding call. Outputs are not
-// stored; each call carries a hash of all earlier ones instead.
+// stored. Instead, each call carries a hash of all earlier outputs.
 #pragma once
 
 #include <cstddef>
@@ -32,7 +32,7 @@ inline constexpr size_t kLengthWordOffset = kInputsMagic.size();
 inline constexpr size_t kInputsPrefixBytes = kLengthWordOffset + sizeof(uint64_t);
 
 // The length word holds the number of valid bytes in the file, below 2^40, and a checksum of it. It
-// is updated with one store after each frame, so it is valid whenever the process dies.
+// is updated with a single memory write after each frame, so it stays valid if the process crashes.
 inline uint64_t length_word(uint64_t length) {
   return length | ((length + 1) * 0x9e3779b97f4a7c15 >> 40 << 40);
 }
@@ -77,15 +77,16 @@ const char* to_string(RecordKind kind);
 
 // A point between two calls.
 struct CallPosition {
-  uint64_t calls = 0;        // the number of the last call; the first call is 1
-  uint64_t output_hash = 0;  // of all outputs so far
-  uint64_t wall_ms = 0;      // the clocks during the last call
-  uint64_t monotonic_us = 0;
+  uint64_t calls = 0;         // the number of the last call; the first call is 1
+  uint64_t output_hash = 0;   // of all outputs so far
+  uint64_t wall_ms = 0;       // the wall clock during the last call
+  uint64_t monotonic_us = 0;  // the monotonic clock during the last call
   VORDB_FIELDS(CallPosition, calls, output_hash, wall_ms, monotonic_us)
 };
 
 struct SegmentHeader {
-  // These two fields must stay first, so that any build can name the build that it needs.
+  // `schema` and `version` must stay first, so that any build can report which build is needed to
+  // replay the recording.
   uint64_t schema = 0;  // schema_hash() of the node
   std::string version;  // of the node, with its commit
   std::string node_id;

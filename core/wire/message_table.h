@@ -1,7 +1,8 @@
 // A table of all peer message types: the sending actor, the receiving actor, and how the receiver
 // handles the message in each of its states. The table is descriptive and does not drive dispatch.
-// The simulator (sim/machine/message_coverage.h) counts which cells occur and reports any that are
-// marked impossible. core/wire/message_table_test.cc checks that every message type has a row.
+// The simulator (sim/machine/message_coverage.h) counts which combinations of message and state
+// occur, and reports any that are marked impossible. core/wire/message_table_test.cc checks that
+// every message type has a row.
 #pragma once
 
 #include <array>

@@ -29,7 +29,8 @@ absl::StatusOr<Envelope> from_peer(const pb::PeerMessage& message);
 // Returns the kind of actor that receives the message.
 ActorKind peer_target(const pb::PeerMessage& message);
 
-// Whether the message is from one vnode to another, rather than between shards like a digest.
+// Whether the message is from one vnode to another. False for an anti-entropy digest, which shards
+// exchange.
 bool is_between_vnodes(const pb::PeerMessage& message);
 
 }  // namespace vordb

@@ -11,13 +11,13 @@
 
 namespace vordb::cluster {
 
-// Limit on the total size of all users, which every configuration carries to every member.
+// Limit on the total size of all user records, because every configuration contains them all.
 inline constexpr size_t kMaxUsersBytes = 64 << 10;
 
 // Returns the next configuration, or InvalidArgument for a malformed change, NotFound for an
-// unknown user, or FailedPrecondition if the current state does not allow it. Never returns
-// AlreadyExists, which would report success without consensus: `current` may be stale, so even a
-// redundant grant creates an entry.
+// unknown user, or FailedPrecondition if the current state does not allow it. Even a redundant
+// grant creates a new configuration. Returning AlreadyExists would report success without
+// consensus, although `current` may be stale.
 absl::StatusOr<Configuration> change_user(const Configuration& current, const UserChange& change);
 
 }  // namespace vordb::cluster

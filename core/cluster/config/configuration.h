@@ -1,6 +1,6 @@
 // The cluster configuration: members, partition owners, buckets and users. Configurations are
-// immutable and form a log, in which entry e+1 is the result of one operation on entry e. A node
-// persists a configuration before it uses it (C1, C6).
+// immutable and form a log, numbered by epoch. Configuration e+1 is the result of one operation on
+// configuration e. A node persists a configuration before it uses it (C1, C6).
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -62,11 +62,12 @@ struct Member {
                features)
 };
 
-// The owners of one partition. The first n of `owners` store its placement for n: the data of the
-// buckets with n replicas. During a move, the first n of `next_owners` are the pending owners.
+// The owners (replicas) of one partition. A bucket with n replicas is stored on the first n of
+// `owners`. The partition combined with one value of n is called a placement. While the partition
+// moves to other nodes, the first n of `next_owners` are the pending (future) owners.
 struct Partition {
-  uint64_t partition_version =
-      0;                    // epoch of the last change to its owner sets or idempotency owner
+  // The epoch of the last change to the owner lists or to Configuration::idempotency_owner().
+  uint64_t partition_version = 0;
   uint64_t move_epoch = 0;  // epoch at which the current move began; 0: not moving
   std::vector<NodeNumber> owners;
   std::vector<NodeNumber> next_owners;
@@ -95,8 +96,8 @@ struct Configuration {
   uint64_t previous_checksum = 0;
   uint32_t ring_size = 0;
   std::vector<Member> members;  // ascending by node; includes removed members
-  NodeNumber last_node = 0;
-  uint64_t removed_epoch = 0;  // epoch of the last removal
+  NodeNumber last_node = 0;     // the highest member number assigned so far
+  uint64_t removed_epoch = 0;   // epoch of the last removal of a member
   std::vector<Partition> partitions;
   // At index n - 1: the epoch at which a bucket first used replication_n = n; 0: never.
   std::array<uint64_t, kMaxReplication> replication_since{};
@@ -104,7 +105,8 @@ struct Configuration {
   std::map<std::string, BucketId, std::less<>> bucket_names;
   // IDs of the latest operations, oldest first. Proposers use them to detect success.
   std::vector<uint64_t> recent_operations;
-  // Every member that is not leaving or removed supports these. A feature is never disabled.
+  // Every member that is not leaving or removed supports these features. A feature is never
+  // disabled.
   Features enabled_features;
   std::vector<User> users;  // ascending by id
 
@@ -129,7 +131,7 @@ struct Configuration {
   // The owner that handles requests with idempotency keys: the first that has not been removed, or
   // 0 if there is none (D17).
   NodeNumber idempotency_owner(PlacementId placement) const;
-  // Whether the operation with this ID produced one of the last kRecentOperations entries.
+  // Whether the operation with this ID produced one of the last kRecentOperations configurations.
   bool has_applied(uint64_t operation) const;
   uint64_t cluster_hash() const;  // hash of cluster_id, sent in every peer message
 
@@ -168,9 +170,9 @@ absl::Status check_bucket_config(const BucketConfig& config);
 absl::StatusOr<Configuration> create_bucket(const Configuration& current, BucketConfig config);
 // Returns the next configuration, or NotFound, or PermissionDenied for a default bucket.
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name);
-// Empties a Redis database by giving its name a new bucket ID. Returns the next configuration, or
-// AlreadyExists if there is no such bucket and thus nothing to do, or InvalidArgument. Unless its
-// replication_n is 0, `config` replaces the bucket's settings, and a missing bucket is created.
+// Empties a Redis database by giving its name a new bucket ID. If `config.replication_n` is not 0,
+// `config` also replaces the bucket's settings, and a missing bucket is created. Returns the next
+// configuration, InvalidArgument, or AlreadyExists if there is no bucket to empty.
 absl::StatusOr<Configuration> flush_bucket(const Configuration& current,
                                            const BucketConfig& config);
 

@@ -10,9 +10,9 @@ namespace vordb::cluster {
 // Shares are fixed-point numbers in which this value represents one replica.
 inline constexpr uint64_t kShareUnit = 1 << 20;
 
-// Returns each member's share, in kShareUnit, of `width` replicas for each of `partitions`, where
-// the replicas of a partition span as many zones as possible. `zones` holds each member's zone
-// index, which is below `zone_count`.
+// Returns each member's share, in kShareUnit, of all replicas. There are `partitions` partitions
+// with `width` replicas each, and the replicas of a partition span as many zones as possible.
+// `zones` holds each member's zone index, which is below `zone_count`.
 std::vector<uint64_t> fair_shares(const std::vector<size_t>& zones, size_t zone_count, size_t width,
                                   size_t partitions);
 

@@ -33,7 +33,8 @@ void rebalance(Configuration& next);
 
 // Extends the owner lists after a bucket has raised the largest replication_n above `previous_n`.
 // The new positions hold no data, so nothing moves. Lists shorter than `previous_n` are left
-// unchanged until their move completes, because their missing positions already have data.
+// unchanged until their move completes, because data already exists for their unfilled positions
+// and must be copied.
 void extend_owner_lists(Configuration& next, size_t previous_n);
 
 // Promotes the pending owners to owners. Former owners start draining (handing off their data).

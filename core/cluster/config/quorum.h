@@ -18,7 +18,8 @@ constexpr size_t smallest_majority(size_t group_size) { return group_size / 2 + 
 // Whether every write quorum of w and read quorum of r among n owners overlap.
 constexpr bool quorums_overlap(size_t w, size_t r, size_t n) { return w + r > n; }
 
-// The fewest of n owners that overlap every set of `quorum` owners (C18); 0 if n < quorum.
+// The smallest number of owners, out of n, that intersects every set of `quorum` owners (C18).
+// Returns 0 if n < quorum.
 constexpr size_t min_to_overlap(size_t quorum, size_t n) { return n < quorum ? 0 : n - quorum + 1; }
 
 namespace quorum_laws {

@@ -78,7 +78,7 @@ class ChangeQueue {
   ChangeEffects finish_leaves(const Configuration& current);
   ChangeEffects reject_leaves(const ClientError& error);
 
-  // Whether this node has queued such a change automatically.
+  // Whether an automatic change of this kind is already queued for `node`.
   bool has_internal_change(ConfigOperation::Kind kind, NodeNumber node) const;
   bool is_admitting(uint64_t nonce) const;  // whether this joiner's admission is queued
   bool is_empty() const { return queue_.empty() && decided_changes_.empty(); }
@@ -97,7 +97,7 @@ class ChangeQueue {
   struct DecidedChange {
     Requester requester;
     std::optional<ClientError> rejection;
-    uint64_t epoch = 0;           // must be in use before the response
+    uint64_t epoch = 0;           // all shards must use it before the response is sent
     NodeNumber leaving_node = 0;  // member that starts leaving; 0: none
     VORDB_FIELDS(DecidedChange, requester, rejection, epoch, leaving_node)
   };
@@ -112,10 +112,10 @@ class ChangeQueue {
                     ChangeEffects& effects);
   void respond_to_decided(uint64_t now_us, ChangeEffects& effects);
 
-  std::deque<Change> queue_;  // only the first is being proposed
+  std::deque<Change> queue_;  // only the first change is being proposed
   std::vector<DecidedChange> decided_changes_;
   std::vector<PendingLeave> pending_leaves_;
-  std::vector<uint64_t> shard_epochs_;  // by shard
+  std::vector<uint64_t> shard_epochs_;  // the epoch that each shard uses
   VORDB_FIELDS(ChangeQueue, queue_, decided_changes_, pending_leaves_, shard_epochs_)
 };
 

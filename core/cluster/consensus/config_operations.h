@@ -1,6 +1,6 @@
 // Configuration operations: pure functions from one configuration to the next. Members propose
-// operations rather than results (C7). If a competing operation is chosen first, the loser is
-// reapplied to the new configuration, where its precondition may no longer hold.
+// operations rather than results (C7). If a competing operation is chosen first, the losing
+// operation is reapplied to the new configuration, where its precondition may no longer hold.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -16,16 +16,18 @@
 
 namespace vordb::cluster {
 
-// The number of current owners whose data a pending owner must hold to be caught up: q of C18, over
-// all buckets of the placement (a partition and replication factor). It is capped at the number of
-// owners that have not been removed, which matters after an operator has accepted data loss.
+// The number of current owners whose data a pending (future) owner must copy to be caught up. This
+// is q in C18, computed over all buckets of the placement (a partition and replication factor). It
+// is capped at the number of owners that have not been removed, which matters after an operator has
+// accepted data loss.
 size_t handoff_quorum(const Configuration& configuration, PlacementId placement);
-// The same number without the cap.
+// Like handoff_quorum(), but without the cap.
 size_t full_handoff_quorum(const Configuration& configuration, PlacementId placement);
 
 // The number of pending owners that must be caught up before they become owners (the cutover, C20).
 size_t cutover_quorum(const Configuration& configuration, PlacementId placement);
-// Whether every placement of the partition that is in use has a cutover quorum.
+// Whether cutover_quorum() pending owners are caught up in each placement of the partition that is
+// in use.
 using IsCaughtUp = std::function<bool(NodeNumber node, PlacementId placement)>;
 bool has_cutover_quorum(const Configuration& configuration, uint16_t partition,
                         const IsCaughtUp& is_caught_up);
@@ -41,7 +43,7 @@ struct Joiner {
   VORDB_FIELDS(Joiner, node_id, address, zone, ring_size, nonce, features, replaced_node)
 };
 
-// A move that has a cutover quorum.
+// A partition move whose pending owners are ready to become the owners.
 struct CompletedMove {
   uint16_t partition = 0;
   uint64_t move_epoch = 0;
@@ -70,11 +72,11 @@ struct ConfigOperation {
     kFinishLeave,      // node: removes it after its handoff
     kMarkDown,         // node: marks it as down
     kMarkUp,           // node: marks it as up again
-    kRemove,           // node, accept_loss: its disk is lost
+    kRemove,           // node, accept_loss: removes it without a handoff
     kReplace,          // like kRemove, but requires a member that can take its place
     kProgress,         // completed_moves, completed_handoffs
     kSetLocation,      // node, address, zone
-    kSetFeatures,      // node, features: those that its binary supports
+    kSetFeatures,      // node, features: records the features of its binary
     kEnableFeatures,   // features: all remaining members must support them
     kChangeUser,       // user
     kFlushBucket,      // bucket

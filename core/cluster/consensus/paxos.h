@@ -78,7 +78,7 @@ class Paxos {
   struct Proposal {
     Phase phase = Phase::kNone;
     std::shared_ptr<const Configuration> own_value;  // this node's proposal
-    std::shared_ptr<const Configuration> value;      // the value of this ballot
+    std::shared_ptr<const Configuration> value;      // own_value, or an adopted accepted value
     Ballot ballot;
     Ballot accepted_ballot;  // highest accepted ballot in any promise
     std::set<NodeNumber> responders;

@@ -1,8 +1,8 @@
-// Tracks the candidate addresses of missing members and verifies them with nonces (C27).
+// Tracks the candidate addresses of unreachable members and verifies them with nonces (C27).
 //
 // A member that restarts at a new address cannot record it in the configuration until other members
-// can reach it. So, while any member is missing, a node probes every candidate address. An address
-// is verified when a response echoes a random nonce that was sent only to that address.
+// can reach it. So, while any member is unreachable, a node probes every candidate address. An
+// address is verified when a response echoes a random nonce that was sent only to that address.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -34,9 +34,9 @@ class AddressProber {
   // Invalidates all responses in flight.
   void invalidate_nonces() { nonces_.clear(); }
 
-  // Adds an address at which another member has seen a member.
+  // Adds a candidate address that another node has reported.
   void add_hint(const std::string& address);
-  // Drops the reported addresses. Called when no member is missing.
+  // Drops the reported addresses. Called when all members are reachable.
   void clear_hints() { reported_addresses_.clear(); }
   // Returns the configured and the reported addresses.
   std::set<std::string> hints() const;

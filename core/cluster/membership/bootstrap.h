@@ -4,10 +4,10 @@
 // a pure state machine that returns the messages to send and the state to persist.
 //
 // The initial member with the lowest node ID is the leader and creates the entry. Every other
-// member persists the leader's disk ID and never changes it; the member is then called bound. A
-// member accepts only an entry that carries this ID and lists the member's own disk ID. The entry
-// requires all members to be bound, so a leader that loses its disk cannot bootstrap a second
-// cluster.
+// member binds itself to the leader: it persists the random ID of the leader's disk and never
+// changes it. A member accepts only an entry that carries this ID and lists the member's own disk
+// ID. The leader creates the entry only after all members are bound, so a leader that loses its
+// disk cannot bootstrap a second cluster.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -36,7 +36,7 @@ inline constexpr size_t kMaxInitialMembers = 9;
 
 // Parses initial_members and sorts them by node ID. Returns InvalidArgument unless there are 1 to 9
 // members with distinct names and addresses, including this node, and seed_nodes is empty. The
-// message is meant to follow the name of the setting.
+// caller prefixes the error message with the name of the setting.
 absl::StatusOr<std::vector<Seed>> parse_initial_members(const NodeOptions& options);
 
 // Formats the list canonically, so that it compares equal on all members.

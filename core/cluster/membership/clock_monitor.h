@@ -2,13 +2,13 @@
 // (C33). Hybrid logical clocks (HLCs) never run backwards and spread to every replica, so a wrong
 // wall clock must be detected before it is used.
 //
-// Every clock is kept as an offset: its wall time minus this node's monotonic time. A step of the
-// local wall clock therefore does not change the estimate. The error of a peer's offset is bounded
-// by a measured round trip (Cristian, "Probabilistic clock synchronization", 1989).
+// Every wall clock is kept as an offset: its wall time minus this node's monotonic time. A step of
+// the local wall clock therefore does not change the estimate. The error of a peer's offset is
+// bounded by a measured round trip (Cristian, "Probabilistic clock synchronization", 1989).
 //
 // A node without a reachable peer has to use its wall clock unchecked, and stores the resulting
-// timestamps. The monitor therefore also tracks the node's HLC, which a peer must confirm whenever
-// the process starts, before the node may send data (C35).
+// timestamps. The monitor therefore also tracks the node's HLC. After every start, the node sends
+// no data until a peer confirms that this HLC is not too far ahead (C35).
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -33,8 +33,8 @@ class ClockMonitor {
  public:
   // The result of comparing this node's HLC with those of its peers.
   enum class Verdict : uint8_t {
-    kUnconfirmed,  // no reachable peer confirms or contradicts it
-    kQuarantined,  // it is ahead of all reachable peers
+    kUnconfirmed,  // no reachable peer confirms or contradicts the HLC
+    kQuarantined,  // the HLC is too far ahead of all reachable peers
     kConfirmed,    // final until a restart or reset_history()
   };
 
@@ -45,7 +45,8 @@ class ClockMonitor {
   void start(uint64_t now_us) { observe(stored_ms_, now_us); }
   // Called when the node has become a member with an empty store.
   void reset_history();
-  // Called when the node joins an established cluster: the next tie goes to the peers' clocks.
+  // Called when the node joins an established cluster. If the wall clocks then split into two equal
+  // groups, the estimate follows the peers rather than this node.
   void defer_to_peers();
 
   // The clock fields of a peer's message (pb::Heartbeat).
@@ -58,15 +59,16 @@ class ClockMonitor {
   };
   // Peers are identified by name, because a joining node has no member numbers yet.
   void record(const std::string& peer, const Reading& reading, const Instant& now);
-  // A lower bound of the peer's monotonic time, from which it derives the round trip; 0: unknown.
+  // A lower bound of the peer's current monotonic time; 0: unknown. This node sends it to the peer,
+  // which derives the round-trip time from it.
   uint64_t echo_us(std::string_view peer, uint64_t now_us) const;
   // The local wall clock minus the peer's at its last reading, in milliseconds.
   std::optional<int64_t> lead_ms(std::string_view peer) const;
 
   enum class State : uint8_t {
     kInSync,
-    kAhead,         // of the cluster time, by more than the allowed drift
-    kBehind,        // likewise
+    kAhead,         // the wall clock leads the cluster time by more than the allowed drift
+    kBehind,        // the wall clock lags the cluster time by more than the allowed drift
     kUnverified,    // the wall clock has stepped, and no peer is reachable
     kAwaitingPeer,  // no peer has been reachable since startup
   };
@@ -85,10 +87,10 @@ class ClockMonitor {
 
  private:
   struct Sample {
-    int64_t offset_ms = 0;      // a lower bound: the message may have been delayed
-    int64_t hlc_offset_ms = 0;  // likewise
+    int64_t offset_ms = 0;      // of the peer's wall clock; too low if the message was delayed
+    int64_t hlc_offset_ms = 0;  // of the peer's HLC; too low if the message was delayed
     int64_t max_delay_ms = 0;
-    int64_t lead_ms = 0;
+    int64_t lead_ms = 0;  // the local wall clock minus the peer's
     uint64_t sent_us = 0;
     uint64_t received_us = 0;
     VORDB_FIELDS(Sample, offset_ms, hlc_offset_ms, max_delay_ms, lead_ms, sent_us, received_us)
@@ -105,7 +107,7 @@ class ClockMonitor {
 
   std::map<std::string, Sample, std::less<>> samples_;
   std::optional<int64_t> cluster_offset_ms_;
-  std::optional<int64_t> previous_offset_ms_;  // the last estimate, or the clock of a single node
+  std::optional<int64_t> previous_offset_ms_;  // the last estimate; if alone, the local offset
   uint64_t stored_ms_;
   bool is_joining_ = false;
   State state_ = State::kInSync;

@@ -1,11 +1,12 @@
 // Clone detection: decides whether this process may serve requests, or its disk is a stale clone,
-// such as a restored backup or a copy of a running machine (C24). The decision is based on the
-// other members' reports of which process of this node they accept (see PeerProcessTracker).
+// such as a restored backup or a copy of a running machine (C24). Every other member accepts one
+// process as this node, and reports which one in its handshakes (see PeerProcessTracker). The
+// decision is based on these reports.
 //
-// A restarted process serves once all other members accept it. Members that respond to no handshake
-// within the timeout are skipped, even if their heartbeats arrive. The process votes only after a
-// majority of the acceptors, including itself, has accepted it; with fewer, a disk and its clone
-// could both vote.
+// A restarted process serves once all other members accept it. Members that do not respond to a
+// handshake within the timeout are skipped, even if their heartbeats arrive. The process votes only
+// after a majority of the acceptors, including itself, has accepted it. Otherwise, a disk and its
+// clone could both vote.
 //
 // Before it serves, the process also waits for its wall clock to pass the stored HLC upper bound
 // (D2).
@@ -77,13 +78,13 @@ class CloneDetector {
   };
 
   // Must be called frequently. Returns true if the process was paused since the last call, or on
-  // the first call. Earlier acceptances are then void, and the caller must drop responses in
+  // the first call. Earlier acceptances are then invalid, and the caller must drop responses in
   // flight.
   bool detect_pause(uint64_t now_us, const Timeouts& timeouts);
   // Waits for acceptance again, as if the node had just started.
   void restart_wait(uint64_t now_us);
 
-  // Records a handshake response from the member, whichever process it accepts.
+  // Records a handshake response from the member, even if the member does not accept this process.
   void record_response(NodeNumber node, uint64_t now_us) { peers_[node].responded_us = now_us; }
   // Records a member's handshake. `nonce_sent_us`: when this node sent the nonce that it echoes;
   // nullopt if it echoes none.
@@ -103,17 +104,17 @@ class CloneDetector {
   void record_acceptance(NodeNumber node, uint64_t nonce_sent_us);
   bool is_accepted_by(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
 
-  // One conflicting report marks a waiting process as a clone. Once the process is serving, it
-  // takes conflicting reports from a majority.
+  // A report conflicts if it shows writes that this disk lacks. One conflicting report marks a
+  // waiting process as a clone. A process that is already serving is marked only if a majority of
+  // the acceptors sends conflicting reports.
   Verdict verdict(const Configuration& configuration, NodeNumber self, uint64_t now_us,
                   const Timeouts& timeouts) const;
-  // Among the recent reports of writes that this disk lacks, returns the report on the latest
-  // process; null if there is none.
+  // Returns the recent conflicting report that names the latest process; null if there is none.
   const PeerReport* find_conflict(uint64_t now_us, const Timeouts& timeouts) const;
 
   // Called periodically on a clone. Returns true if the disk is a backup that was restored in place
-  // of the original: all members that know the last serving process locate it at `address`, and
-  // that process has not been seen for `timeouts.wait_us`.
+  // of the original: all members that know the last serving process report that it ran at
+  // `address`, and that process has not been seen for `timeouts.wait_us`.
   bool is_restored_backup(const std::string& address, uint64_t now_us, const Timeouts& timeouts);
   // Records a handshake from another process with this node's member number.
   void record_duplicate(uint64_t now_us) { duplicate_seen_us_ = now_us; }

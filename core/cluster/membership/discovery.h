@@ -1,7 +1,7 @@
 // Discovery probes the addresses in seed_nodes to find either an existing cluster or other empty
 // nodes. Empty nodes bootstrap a cluster only when a distinct empty node with the same settings has
 // responded at every address (C28). An unresponsive address could belong to an existing cluster,
-// and a second one must not be created beside it.
+// and a second cluster must not be created.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -38,8 +38,8 @@ class Discovery {
   // Handles a response, or a probe that this node has sent to itself.
   void receive(const pb::DiscoveryProbe& probe, uint64_t now_us);
 
-  // Returns the nodes at all addresses, including this one, sorted by node ID. Returns none while
-  // any address is unresponsive, belongs to a member, or has different settings.
+  // Returns the nodes at all addresses, including this one, sorted by node ID. Returns an empty
+  // list while any address is unresponsive, belongs to a member, or has different settings.
   std::vector<DiscoveredNode> initial_members(uint64_t now_us) const;
   // The addresses in seed_nodes, except this node's.
   std::vector<std::string> seeds() const;

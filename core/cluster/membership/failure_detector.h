@@ -1,5 +1,6 @@
 // The heartbeat-based failure detector. For each other member it tracks the time of the last
-// message, the epoch in use and the reported health, and derives the set of suspected members.
+// message, the configuration epoch in use and the reported health. From these it derives the
+// suspected members, which are not expected to respond to requests.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -21,7 +22,7 @@ namespace vordb::cluster {
 // The health that a member reports in each heartbeat (pb::Heartbeat).
 struct HealthReport {
   bool disk_stalled = false;
-  bool is_slow = false;  // it is starting, or its disk was slow recently
+  bool is_slow = false;  // the member is starting, or its disk was slow recently
   std::vector<NodeNumber> unresponsive_nodes = {};
   bool is_quarantined = false;  // its timestamps are too far ahead, so it rejects requests
 
@@ -45,7 +46,8 @@ class FailureDetector {
   void schedule_heartbeats_now() { due_us_ = 0; }
 
   // Records a message from a member that uses `epoch`. The message proves liveness only if
-  // `is_verified`: it is from the member's accepted process and addressed to this node (C24, C27).
+  // `is_verified`: it is addressed to this node, and comes from the process that PeerProcessTracker
+  // accepts as that member (C24, C27).
   void record_message(NodeNumber from, uint64_t epoch, bool is_verified, uint64_t now_us);
   bool is_reachable(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
   bool is_unresponsive(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const {
@@ -63,8 +65,8 @@ class FailureDetector {
   // Whether a majority of the acceptors of `current` have stored it (C9).
   bool is_stored_by_majority(const Configuration& current, NodeNumber self) const;
 
-  // Limits configuration updates and requests for them to one per member and interval. A true
-  // result counts as a send.
+  // Rate limit for configuration updates and requests for them: returns true at most once per
+  // member and interval.
   bool may_send_update(NodeNumber to, uint64_t now_us, uint64_t interval_us);
 
   void record_health(NodeNumber from, HealthReport report) {

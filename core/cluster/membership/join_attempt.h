@@ -60,8 +60,9 @@ class JoinAttempt {
 
   // Holds back join requests until every shard has reported that it is paused and empty.
   void pause();
-  // Whether the attempt is waiting for this report. If so, and the shard is empty, the caller calls
-  // record_empty_report(). The pause ends after `reports_needed` of them from every shard.
+  // Whether the attempt is waiting for this report. If so, and the shard is empty, the caller must
+  // call record_empty_report(). The pause ends when every shard has sent `reports_needed` such
+  // reports.
   bool is_waiting_for(const ShardReport& report) const {
     return phase_ == Phase::kPausing && report.is_paused;
   }
@@ -82,7 +83,8 @@ class JoinAttempt {
   const std::string& wait_reason() const { return wait_reason_; }
   bool is_rejoin() const { return is_rejoin_; }
   bool is_confirming() const { return phase_ == Phase::kConfirming; }
-  // Whether the attempt can still be abandoned by restoring the service level.
+  // Whether the node has not been admitted yet, so that it can still abandon the attempt and resume
+  // serving.
   bool is_undecided() const { return phase_ == Phase::kPausing || phase_ == Phase::kRequesting; }
   // Whether this is a new node that no seed has admitted yet.
   bool is_first_join(const Configuration& current) const {
@@ -112,7 +114,7 @@ class JoinAttempt {
   std::string wait_reason_;
   uint64_t next_log_us_ = 0;  // next time to log wait_reason_
   bool is_rejoin_ = false;
-  std::vector<uint8_t> empty_reports_;  // by shard, since the pause
+  std::vector<uint8_t> empty_reports_;  // count per shard, since pause()
   VORDB_FIELDS(JoinAttempt, options_, phase_, request_, deadline_us_, seeds_, seed_name_,
                next_seed_, retry_us_, nonce_, rejection_, wait_reason_, next_log_us_, is_rejoin_,
                empty_reports_)

@@ -24,7 +24,7 @@ struct StartupState {
   // Has epoch 0 if the node is not in a cluster yet; `node` and `incarnation` are then 0 too.
   std::shared_ptr<const Configuration> configuration;
   NodeNumber node = 0;
-  uint64_t incarnation = 0;
+  uint64_t incarnation = 0;  // the epoch at which this disk was admitted
   cluster::ProcessHistory history;
   cluster::PeerProcessTracker peer_processes;  // each peer's process that passed the clone check
   uint64_t nonce = 0;                          // identifies this disk in join requests
@@ -44,7 +44,7 @@ pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t n
 // The put_ functions add a record to `batch`.
 void put_node(const pb::NodeRecord& node, Batch* batch);
 // Records the processes that ran on this disk and, for each peer, the process that was verified not
-// to run on a stale clone. The current process is marked as serving if it is also
+// to run on a stale clone. The current process is marked as serving if it is the same as
 // `history.last_serving`.
 void put_process_history(const cluster::ProcessHistory& history,
                          const cluster::PeerProcessTracker& peer_processes, Batch* batch);

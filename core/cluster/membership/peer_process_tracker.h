@@ -49,15 +49,15 @@ class PeerProcessTracker {
     bool is_serving = false;
     bool is_accepted_unresponsive = false;  // the accepted process has sent nothing recently
   };
-  // Considers a process whose address has been verified. The candidate is accepted if the
-  // previously accepted process has ended and the candidate's disk has all writes that the last
-  // serving process reported. After kUpdated, the state must be persisted.
+  // Decides whether to accept a process whose address has been verified. The candidate is accepted
+  // if the previously accepted process has ended and the candidate's disk has all writes that the
+  // last serving process reported. After kUpdated, the state must be persisted.
   enum class Verdict { kUnchanged, kUpdated, kRejected };
   Verdict consider(const Candidate& candidate);
   // Records a heartbeat of the accepted process. Returns true if the process is seen serving for
   // the first time.
   bool record_heartbeat(NodeNumber node, const ProcessRecord& start, bool is_serving);
-  // Records that a process has identified its disk as a clone. If that process was accepted,
+  // Records that a process has detected that its own disk is a clone. If that process was accepted,
   // reverts to the last process seen serving and returns true.
   bool record_clone(NodeNumber node, uint64_t start_id);
 

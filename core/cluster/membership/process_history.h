@@ -1,11 +1,11 @@
 // The history of the processes that ran on a disk, used to tell a disk from a stale clone of it
 // (C24). Every process gets a random start ID. A clone lacks the Paxos promises and the writes that
-// the original made after it was copied, which other members detect by comparing its history with
-// the last process that they saw serving.
+// the original made after it was copied. Other members detect this by comparing the clone's history
+// with the last process that they saw serving.
 //
 // Only processes that served requests are compared. A process that never served has made no Paxos
-// promises, and counting its boot number would misidentify a healthy disk as a clone. Rule numbers
-// refer to docs/internals/membership.md.
+// promises, and counting its boot number would misidentify a healthy disk as a clone.
+// Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Tracks the progress of partition moves from the members' reports (C19, C22), and decides which
 // cutovers (ownership switches) and completed handoffs to propose. Each report carries the sender's
-// full state and is repeated, so reports may be lost.
+// full state and is repeated, so lost reports do no harm.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -50,7 +50,8 @@ class MoveTracker {
   ConfigOperation propose(const Configuration& current,
                           const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs);
 
-  // Returns the unresponsive members that have blocked moves for 30 s, at most once a minute.
+  // Returns the unresponsive members that block moves, once moves have been blocked for 30 s.
+  // Returns a non-empty list at most once a minute.
   std::vector<NodeNumber> blockers_to_report(const Configuration& current,
                                              const std::vector<NodeNumber>& unresponsive_nodes,
                                              uint64_t now_us);

@@ -36,8 +36,9 @@ class RebuildController {
   Action next_action(const MemberState& state, bool found_corruption) const;
   void set_corrupt(bool has_corruption) { is_corrupt_ = has_corruption; }
   // Records an attempt to leave. Returns true if the leave must be exclusive, that is, no other
-  // member may be joining or leaving. This restriction ends after `timeout_us`, because a leaving
-  // member waits until all owners hold its data, which another corrupt owner never will.
+  // member may be joining or leaving. This restriction ends after `timeout_us`, to avoid a
+  // deadlock: a leaving member waits until all owners hold its data, which never happens if another
+  // owner is corrupt too.
   bool request_leave(uint64_t now_us, uint64_t timeout_us);
   // Sets whether the member leaves in order to rebuild. False if the proposal was rejected or an
   // operator requested the leave.
