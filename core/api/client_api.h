@@ -41,25 +41,25 @@ struct ClientRequest {
   Operation operation = Operation::kPing;
   // Set for GET over HTTP and `get` over TCP: the bucket's type selects the read operation.
   bool is_generic_get = false;
-  bool all_replicas = false;  // get and list_keys: wait for every reachable replica
-  // Redis reads and writes have a stored key, and their commands in `value`
-  // (core/redis/commands/program.h). The reply's `value` holds the encoded results.
-  bool is_resp3 = false;
-  bool returns_data = false;     // a Redis write that also requires the permission `read`
+  bool all_replicas = false;     // get and list_keys: wait for every reachable replica
+  bool is_resp3 = false;         // Redis: encode the replies in RESP3 instead of RESP2
+  bool returns_data = false;     // Redis: the write also requires the permission `read`
   bool replaces_bucket = false;  // create_bucket: first deletes a Redis bucket of this name
   std::string bucket;            // empty: the default bucket of the operation's type
-  std::string key;
-  std::string value;                  // put
+  std::string key;               // Redis: the result of redis::stored_key()
+  // put: the value. Redis: the encoded commands (core/redis/commands/program.h).
+  std::string value;
   std::vector<std::string> elements;  // set_add, set_remove; one for set_contains
   uint64_t amount = 1;                // increments and decrements, 1..2^63-1
-  std::string context;                // causal token from an earlier reply, or empty
+  std::string context;                // causal context from an earlier reply, or empty
   std::string request_token;          // idempotency key, valid for ten minutes, or empty
   uint64_t expires_at_ms = 0;  // Unix time; shortens the bucket's TTL for this write. 0: not set
   uint32_t w = 0;              // 0: the bucket's write quorum
-  uint32_t r = 0;
-  uint32_t limit = 0;                // page size for a set or keys; 0: all (keys: 1,000)
+  uint32_t r = 0;              // 0: the bucket's read quorum
+  uint32_t limit = 0;          // page size; 0: all elements of a set, or 1,000 keys of a listing
   std::optional<std::string> after;  // `next` of the previous page; nullopt: first page
-  BucketConfig config;  // create_bucket; 0 for replication_n or a quorum: the node's default
+  // For create_bucket. A replication_n or quorum of 0 selects the node's default.
+  BucketConfig config;
   VORDB_FIELDS(ClientRequest, client, connection, user, operation, is_generic_get, all_replicas,
                is_resp3, returns_data, replaces_bucket, bucket, key, value, elements, amount,
                context, request_token, expires_at_ms, w, r, limit, after, config)
@@ -121,18 +121,18 @@ struct ClientReply {
   Kind kind = Kind::kOk;
   // The request's operation. For a generic get, the read operation of the bucket's type.
   Operation operation = Operation::kPing;
-  uint16_t progress = 0;      // of a key listing, in 1/1000
-  uint32_t member_count = 0;  // list_buckets
+  uint16_t progress = 0;      // list_keys: the fraction of partitions listed so far, in 1/1000
+  uint32_t member_count = 0;  // list_buckets: the number of nodes in the cluster
   uint64_t timestamp_ms = 0;
   uint64_t expires_at_ms = 0;  // Unix time; 0: the key does not expire
   BucketId bucket_id = 0;      // list_keys
-  std::string value;
-  std::vector<std::string> items;   // members or keys, in byte order
+  std::string value;           // a register's value, or the RESP-encoded replies to Redis commands
+  std::vector<std::string> items;   // set elements or keys, in byte order
   std::optional<std::string> next;  // the `after` value for the next page; nullopt: last page
   bool contains = false;
   int64_t counter = 0;
   bool saturated = false;  // the counter's true value is outside int64
-  std::string context;     // causal token for the client's next request
+  std::string context;     // causal context for the client's next request
   std::vector<BucketConfig> buckets;
   std::vector<std::string> missing_replicas;  // node IDs; only for `all_replicas`
   ClientError error;

@@ -24,7 +24,7 @@ inline constexpr std::string_view kRedisBuckets = "redis";
 
 // The features of this binary.
 Features supported_features();
-// The supported features without those above. Upgrade tests start from this set.
+// The supported features except the four above. Upgrade tests use this set for the old version.
 Features previous_version_features();
 
 bool has_feature(const Features& features, std::string_view name);

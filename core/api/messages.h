@@ -2,8 +2,10 @@
 // coordinators and vnodes may go to another node, encoded as pb::PeerMessage
 // (core/wire/peer_codec.h). Vnode-to-vnode and membership traffic uses pb::PeerMessage directly.
 //
-// A placement is a partition with a replication factor. `partition_version` is the version of its
-// owner sets under which the coordinator made the request (C11).
+// A placement is a partition combined with a replication factor, and a vnode is one node's replica
+// of a placement. An entry is the unit of storage within a key, and is identified by a subkey. A
+// dot is the unique ID of a mutation. `partition_version` is the version of the partition's owner
+// sets that the coordinator used for the request (C11).
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -32,16 +34,18 @@ struct Configuration;
 struct KeyState;
 struct CausalToken;
 
-// Coordinator -> vnode: mutate one key. The vnode replies once the mutation is durable. Other
-// owners that receive its delta acknowledge directly to the coordinator (KeyAck).
+// Coordinator -> vnode: mutate one key. The vnode replies once the mutation is durable, and sends
+// the changed entries to the other owners, which acknowledge directly to the coordinator (KeyAck).
 struct KeyMutation {
   OpId op = 0;
   NodeNumber from = 0;  // the coordinator's node; 0: this node
   uint16_t shard = 0;   // the coordinator's shard
   uint64_t partition_version = 0;
-  bool wants_acks = false;    // the other owners must send a KeyAck
-  bool is_resp3 = false;      // see ClientRequest
-  bool is_recounted = false;  // `member_digest` covers all members, not only the named ones
+  bool wants_acks = false;  // the other owners must send a KeyAck
+  bool is_resp3 = false;    // see ClientRequest
+  // Whether `member_digest` covers all set elements or hash fields of the Redis key. Otherwise it
+  // covers only those that the commands name.
+  bool is_recounted = false;
   PlacementId placement;
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
@@ -51,13 +55,15 @@ struct KeyMutation {
   std::vector<std::string> elements;
   uint64_t amount = 0;
   uint64_t now_ms = 0;  // for keys with a TTL: the vnode advances its HLC to at least this time
-  std::shared_ptr<const CausalToken> causal_context;  // the client's causal token, or null
-  std::string request_token;
+  // The updates that the client has seen, or null. For a Redis write that follows a quorum read,
+  // the updates that the replicas in that quorum have seen.
+  std::shared_ptr<const CausalToken> causal_context;
+  std::string request_token;  // idempotency key, or empty
   // The mutation is rejected unless it is applied within this time after arrival. 0: no limit.
   uint32_t timeout_ms = 0;
   uint64_t expires_at_ms = 0;  // see ClientRequest
-  // For a Redis command after a quorum read, `causal_context` is the join of the responders'
-  // clocks, and this is redis::member_digest() of the merged responses.
+  // For a Redis write that follows a quorum read: redis::member_digest() of the read's result. The
+  // vnode compares it with its own data to detect that it is behind the quorum (C16).
   uint64_t member_digest = 0;
   VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3, is_recounted,
                placement, bucket, key_hash, operation, key, value, elements, amount, now_ms,
@@ -70,27 +76,30 @@ struct KeyMutationReply {
   uint64_t timestamp_ms = 0;
   std::string context;
   NodeNumber node = 0;  // the vnode's node; 0: this node
-  crdt::Dot dot;        // the mutation's unique ID; counter 0: it was a no-op
+  crdt::Dot dot;        // its counter is 0 if the mutation was a no-op
   // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool has_version_changed = false;
-  std::string result;  // the replies to Redis commands
+  std::string result;  // for a Redis write: the RESP-encoded replies to its commands
   VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed,
                result)
 };
 
-// A scan over the members of a Redis key. The first four values are sent between nodes.
+// Selects the set elements or hash fields ("members") of a Redis key that a vnode loads with a
+// range scan. The subkey at which the scan starts determines the type, set or hash. Only the first
+// four values are sent between nodes.
 enum class MemberScan : uint8_t {
   kNone,
-  kPage,      // the members of one type, except those that were replaced
-  kSample,    // the present members of one type, wrapping around at the end
-  kAllTypes,  // like kPage, for both sets and hashes
-  kDeletion,  // all entries, for one step of a deletion
-  kPurge,     // like kDeletion, if the key has garbage
+  kPage,      // consecutive members of one type, including expired ones (SMEMBERS, HSCAN)
+  kSample,    // visible members of one type, wrapping around at the end (SRANDMEMBER, SPOP)
+  kAllTypes,  // like kPage, but covers both set elements and hash fields
+  kDeletion,  // the members for one step of DEL, whether or not they are visible
+  kPurge,     // like kDeletion, for garbage collection; skipped if there is nothing to collect
 };
 
 // Coordinator -> vnode: read one key, or a page of a set. For a Redis key, `subkeys`, `scan`,
-// `after` and `limit` are a redis::Selection, and "whole key" means its header.
+// `after` and `limit` encode a redis::Selection, and a "whole key" read returns only the key's
+// header: all entries except those of set elements and hash fields.
 struct KeyRead {
   OpId op = 0;
   NodeNumber from = 0;  // as in KeyMutation
@@ -108,7 +117,7 @@ struct KeyRead {
   bool single_replica = false;
   MemberScan scan = MemberScan::kNone;
   std::shared_ptr<const CausalToken> causal_context;
-  uint64_t max_bytes = 0;  // a larger result is answered with its size only; 0: no limit
+  uint64_t max_bytes = 0;  // if the result is larger, only its size is returned; 0: no limit
   bool is_whole_key() const { return subkeys.empty() && limit == 0 && !after; }
   VORDB_FIELDS(KeyRead, op, from, shard, partition_version, placement, bucket, key_hash, key,
                subkeys, after, limit, now_ms, single_replica, scan, causal_context, max_bytes)
@@ -120,28 +129,29 @@ struct KeyReadReply {
   std::shared_ptr<const KeyState> state;  // the requested entries; null: none
   bool more = false;                      // the set continues after this page
   std::string context;
-  // The vnode's time. A key that had expired by then stays expired for every later read (D14).
+  // The time at which the vnode evaluated expiry. A key that had expired by then stays expired for
+  // every later read (D14).
   uint64_t now_ms = 0;
   NodeNumber node = 0;               // the vnode's node; 0: this node
-  crdt::VersionVector base;          // contiguous part of the vnode clock (D6); only for R > 1
+  crdt::VersionVector base;          // gap-free prefix of the merged dots (D6); only for R > 1
   bool has_version_changed = false;  // the partition version differs: ignore this reply (C14)
   bool is_stale = false;             // the replica is catching up (D18)
-  uint64_t required_bytes = 0;       // if not 0, the result has this size and exceeds max_bytes
+  uint64_t required_bytes = 0;       // the size of a result that exceeded max_bytes; otherwise 0
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base,
                has_version_changed, is_stale, required_bytes)
 };
 
-// Coordinator -> vnode: list the live keys of one bucket that follow the raw key `after`, in the
-// partition's key order.
+// Coordinator -> vnode: list one page of a bucket's keys in this partition, in storage order.
+// Deleted and expired keys are omitted.
 struct KeyList {
   OpId op = 0;
   NodeNumber from = 0;
   uint16_t shard = 0;
   PlacementId placement;
   BucketId bucket = 0;
-  std::string after;
-  uint32_t limit = 0;
-  uint64_t now_ms = 0;  // keys that have expired by then are not listed
+  std::string after;    // the last key of the previous page (not a cursor); empty: first page
+  uint32_t limit = 0;   // maximum number of keys
+  uint64_t now_ms = 0;  // the time at which expiry is evaluated
   VORDB_FIELDS(KeyList, op, from, shard, placement, bucket, after, limit, now_ms)
 };
 
@@ -164,9 +174,9 @@ struct KeyPush {
   PlacementId placement;
   BucketId bucket = 0;
   std::string key;
-  std::vector<std::string> subkeys;  // sorted; if empty and `dot` is set: the dot's entries
-  crdt::Dot dot;
-  // May include the receiver, which acknowledges if it has the dot.
+  std::vector<std::string> subkeys;  // the entries to send, sorted
+  crdt::Dot dot;  // if set and `subkeys` is empty, the entries that this mutation changed are sent
+  // May include the receiving vnode's own node, which then acknowledges if it has merged `dot`.
   std::vector<NodeNumber> targets;
   VORDB_FIELDS(KeyPush, op, from, shard, partition_version, placement, bucket, key, subkeys, dot,
                targets)
@@ -178,11 +188,11 @@ struct KeyAck {
   OpId op = 0;
   NodeNumber node = 0;       // 0: this node
   NodeNumber source = 0;     // the sender of the acknowledged delta or push
-  bool is_rejected = false;  // the version differs, or the node could not store the entries
+  bool is_rejected = false;  // partition version mismatch, or `node` could not store the entries
   VORDB_FIELDS(KeyAck, op, node, source, is_rejected)
 };
 
-// Coordinator -> membership: create, delete or flush a bucket.
+// Coordinator -> membership: create, delete or flush (empty) a bucket.
 struct BucketChange {
   OpId op = 0;
   uint16_t shard = 0;
@@ -199,7 +209,15 @@ struct BucketChangeReply {
 
 // An operator's request to change the cluster, and its reply (Network::reply_to_operator).
 struct ClusterChange {
-  enum class Kind : uint8_t { kJoin, kLeave, kDown, kRemove, kReplace, kForce, kUser };
+  enum class Kind : uint8_t {
+    kJoin,
+    kLeave,
+    kDown,  // mark a member as down
+    kRemove,
+    kReplace,
+    kForce,  // make this node a single-node cluster, after the permanent loss of a majority
+    kUser,   // create, modify or delete a user
+  };
   Kind kind = Kind::kJoin;
   uint64_t request = 0;      // request ID, echoed in the reply
   std::string node;          // a node ID; for kJoin, the seed's host:port or name@host[:port]
@@ -233,11 +251,15 @@ struct MemberEndpoints {
 
 // Membership -> every shard: the result of comparing the wall clock with those of the peers (C33).
 struct ClockStatus {
-  bool is_ahead = false;  // by more than max_clock_drift_ms: mutations are rejected
-  // Cluster time minus local monotonic time; nullopt: only the local clock is available.
+  // The local wall clock is ahead by more than max_clock_drift_ms, so mutations are rejected.
+  bool is_ahead = false;
+  // Cluster time (the median of the nodes' wall clocks) minus local monotonic time. nullopt if no
+  // peer's wall clock is known.
   std::optional<int64_t> cluster_offset_ms = std::nullopt;
-  bool awaits_peer_clock = false;  // the node started while no peer was reachable
-  bool is_muted = false;  // no peer has confirmed the HLC yet: only membership may send (C35)
+  bool awaits_peer_clock = false;  // no peer has been reachable for a comparison since startup
+  // No peer has confirmed yet that this node's hybrid logical clock (HLC) is plausible. Until one
+  // does, only the membership actor may send messages to other nodes (C35).
+  bool is_muted = false;
   VORDB_FIELDS(ClockStatus, is_ahead, cluster_offset_ms, awaits_peer_clock, is_muted)
 };
 
@@ -249,7 +271,7 @@ struct NodeRejoined {
   VORDB_FIELDS(NodeRejoined, configuration, node)
 };
 
-// Membership -> every shard: the node's service level has changed.
+// Membership -> every shard: the node now accepts a different set of requests (see ServiceLevel).
 struct ServiceChanged {
   ServiceLevel service = ServiceLevel::kFull;
   VORDB_FIELDS(ServiceChanged, service)
@@ -259,15 +281,16 @@ struct ServiceChanged {
 struct ShardReport {
   uint16_t shard = 0;
   uint16_t shards = 1;     // the node's shard count
-  uint64_t epoch = 0;      // of the configuration that the shard uses
+  uint64_t epoch = 0;      // the epoch of the configuration that the shard uses
   bool is_paused = false;  // mutations are rejected, and none is in flight
   struct CaughtUpVnode {
     PlacementId placement;
-    uint64_t move = 0;
+    uint64_t move = 0;  // the configuration epoch in which the partition's move began
     bool operator==(const CaughtUpVnode&) const = default;
     VORDB_FIELDS(CaughtUpVnode, placement, move)
   };
-  std::vector<CaughtUpVnode> caught_up_vnodes;  // pending owners that are caught up for their move
+  // The vnodes of moving partitions that have received enough data to become owners.
+  std::vector<CaughtUpVnode> caught_up_vnodes;
   // Partitions that this node has handed off: it is listed as a former owner and has no data left.
   std::vector<uint16_t> drained_partitions;
   bool has_data = false;        // some vnode holds a live entry

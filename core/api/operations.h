@@ -37,7 +37,7 @@ enum class Operation : uint8_t {
   kRedisRead,
   kRedisWrite,
   kRedisScan,
-  kRedisOpen,  // creates a numbered database
+  kRedisOpen,  // creates the bucket of a numbered database on first use
   kRedisFlush,
 };
 inline constexpr int kOperations = 21;
@@ -57,7 +57,7 @@ inline constexpr BucketTypeRow kBucketTypes[] = {
      Operation::kCounterIncrement},
     {BucketType::kRedis, "redis", "", Operation::kGet, Operation::kRedisWrite},
 };
-// The types whose keys HTTP and the binary protocol serve.
+// The "native" bucket types: those whose keys are accessible over HTTP and the binary protocol.
 inline constexpr auto kNativeBucketTypes = std::span(kBucketTypes).first<3>();
 
 struct OperationRow {
@@ -69,7 +69,7 @@ struct OperationRow {
   Permission permission;
   bool is_key_op;  // operates on a key, not on a bucket or the node
   bool is_mutation;
-  BucketType type = BucketType::kLww;  // the required bucket type; delete: any native one
+  BucketType type = BucketType::kLww;  // the required bucket type; delete accepts any native type
 
   const char* verb = nullptr;     // last segment of the HTTP path; nullptr: implied by the method
   const char* command = nullptr;  // vordb-cli command; nullptr: not generated from this table

@@ -15,12 +15,12 @@ namespace vordb {
 struct PeerHealth {
   using Link = std::pair<NodeNumber, NodeNumber>;  // the lower number first
 
-  // Not expected to respond: unresponsive, marked down, or among `blocked_nodes`.
+  // Nodes that are not expected to respond: unresponsive, marked down, or in `blocked_nodes`.
   std::vector<NodeNumber> suspected_nodes;
-  // Running, but unable to store data from this node: its messages do not reach them, their disk is
-  // stalled, or they are quarantined because their timestamps are too far ahead.
+  // Nodes that are running but cannot store data from this node: they do not receive its messages,
+  // their disk is stalled, or they are quarantined because their timestamps are too far ahead.
   std::vector<NodeNumber> blocked_nodes;
-  // Expected to respond late: they are starting, or their disk was slow recently.
+  // Nodes that are expected to respond late: they are starting, or their disk was slow recently.
   std::vector<NodeNumber> slow_nodes;
   // Pairs of unsuspected members in which at least one cannot reach the other.
   std::vector<Link> broken_links;

@@ -12,18 +12,18 @@ namespace vordb {
 enum class ReceiverState : uint8_t {
   // ---- determined before dispatch: the message does not reach the actor
   kIllFormed,         // violates the schema, or its sender differs from the envelope's
-  kFromSelf,          // from this node's own number, or from none where a member is required
+  kFromSelf,          // the sender is this node, or is missing although one is required
   kInvalidTarget,     // for a placement or shard that does not exist in this cluster
   kStarting,          // this node has just started and is not serving yet
   kNoCluster,         // this node is not in a cluster yet
   kWrongCluster,      // from another cluster
   kWrongMember,       // for another member, which previously had this node's address
   kNonMember,         // the sender is not a member in this node's configuration
-  kUnknownSender,     // membership: the sender is not even a removed member
+  kUnknownSender,     // membership: the sender is neither a current nor a removed member
   kUnacceptedSender,  // from a process of the sender that this node has not accepted
   kUnrelatedSender,   // vnode: the sender has no role in the placement
   kRetiredSender,     // vnode: a newer generation of the sender is known
-  kFutureDots,        // vnode: refers to mutation IDs that it has not issued yet (D7)
+  kFutureDots,        // vnode: refers to dots (mutation IDs) that the vnode has not issued yet (D7)
 
   // ---- vnode states
   kAbsent,       // no vnode, and this node does not serve the placement
@@ -32,11 +32,11 @@ enum class ReceiverState : uint8_t {
   kDropping,     // the batch that erases the data is in flight
   kCorrupt,      // has detected corruption
   kSuperseded,   // a newer generation of this vnode is known
-  kUnfenced,     // has not yet learned which generations are retired (D8)
+  kUnfenced,     // has not yet learned the latest generation of each peer (D8)
   kDraining,     // a former owner that is handing off its data
   kFormerOwner,  // a former owner whose data no owner is waiting for
-  kReceiving,    // a pending owner
-  kCaughtUp,     // a pending owner that is caught up (C19)
+  kReceiving,    // a pending owner: the partition is moving to this node
+  kCaughtUp,     // a pending owner that has received enough data to become an owner (C19)
   kIncomplete,   // an owner that lacks data and cannot yet be a source for others
   kOwner,
   kShard,  // the message is for all vnodes of the shard
@@ -56,10 +56,10 @@ enum class ReceiverState : uint8_t {
   // ---- membership states
   kRequestingJoin,    // not in a cluster: requesting admission
   kBootstrapping,     // not in a cluster: bootstrapping one with the initial members
-  kStoring,           // persisting the configuration that admits it
+  kStoring,           // persisting the configuration that admits this node
   kSwitchingCluster,  // a single-node cluster that an operator has ordered to join another
-  kRejoining,         // its disk is a stale clone: requesting admission as a new member
-  kJoining,           // this and the following values: a member with that status
+  kRejoining,         // the disk is a stale clone: requesting admission as a new member
+  kJoining,           // this and the following values mirror the node's MemberStatus
   kUp,
   kLeaving,
   kDown,

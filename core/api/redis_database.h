@@ -11,7 +11,7 @@ inline constexpr int kDatabases = 15;
 
 inline std::string database_name(int number) { return "redis-" + std::to_string(number); }
 
-// Returns the number of a database from 0 to 15, or -1 for any other bucket.
+// Returns the database number (0 to 15) of a bucket, or -1 if it is not a numbered database.
 inline int database_number(std::string_view bucket) {
   for (int number = 0; number <= kDatabases; ++number) {
     if (bucket == database_name(number)) return number;

@@ -1,5 +1,5 @@
-// The service level of a node: which requests it accepts from clients and peers. Membership sets it
-// for all shards.
+// The service level of a node determines which requests it accepts from clients and peers. The
+// membership actor sets it for all shards.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -8,15 +8,21 @@
 namespace vordb {
 
 enum class ServiceLevel : uint8_t {
-  // The node has started, and the other members have not yet accepted its process (C24). Requests
-  // are queued until they do.
+  // The node has just started, and waits for the other members to confirm that its disk is not a
+  // stale clone (C24). Requests are queued.
   kStarting,
-  kUnconfirmed,  // like kStarting, but it has taken too long: requests are rejected
+  // The confirmation is overdue. The node keeps waiting, but rejects requests.
+  kUnconfirmed,
+  // Normal operation: the node serves reads and writes.
   kFull,
-  kReadOnly,  // the node may be about to discard its data to join another cluster
-  kNoData,    // the data was discarded: no vnodes until the node rejoins as a new member
-  kClone,     // the disk is a clone of one that is serving elsewhere, or has served since
-  // Like kUnconfirmed, because the node's timestamps are too far ahead of the other members' (C35).
+  // The node is trying to join another cluster, which would discard its data. It rejects writes.
+  kReadOnly,
+  // The node has discarded its data. It has no vnodes until it rejoins as a new member.
+  kNoData,
+  // The node's disk is a stale copy of a member's disk: the original is in use by another process,
+  // or was written to after the copy was made. The node has no vnodes and rejects requests.
+  kClone,
+  // The node's timestamps are too far ahead of the other members' (C35). It rejects requests.
   kQuarantined,
 };
 

@@ -21,7 +21,8 @@ namespace vordb::coordinator {
 // A queue per connection, served round-robin, so that one connection cannot starve the others.
 class AdmissionQueue {
  public:
-  // Consecutive requests of one connection per round. Their responses can share a write.
+  // The number of consecutive requests that one connection gets per round. Their responses can then
+  // be sent with one socket write.
   static constexpr uint32_t kQuantum = 8;
 
   bool empty() const { return size_ == 0; }
@@ -57,7 +58,7 @@ class ConcurrencyLimit {
   static constexpr uint64_t kMinTargetUs = 100'000;
 
   size_t value(size_t max) const { return std::min(limit_, max); }
-  // `is_uncontended`: at most kMin others were in flight when the request began and when it ended.
+  // `is_uncontended`: at most kMin other requests were in flight when this one began and ended.
   void record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
   // Called every tick. `demand` is the number of requests in flight or waiting for admission.
   // The target latency never exceeds `max_target_us`.
@@ -65,7 +66,7 @@ class ConcurrencyLimit {
 
  private:
   size_t limit_ = SIZE_MAX;
-  uint64_t base_latency_us_ = 0;  // a moving average
+  uint64_t base_latency_us_ = 0;  // moving average of the latency of uncontended requests
   uint64_t last_decrease_us_ = 0;
   uint64_t latency_sum_us_ = 0;  // since the last tick
   uint64_t samples_ = 0;
@@ -112,8 +113,8 @@ class TransferBackoff {
   static constexpr uint64_t kMaxDelayUs = 30'000'000;
 
   void record_fast() { exponent_ -= exponent_ > 0; }
-  // The delay is at most 2 to 16 times `base_us`, and at least a quarter of that. `random`:
-  // uniformly distributed bits.
+  // Starts a backoff of between a quarter of the range and the whole range, which is 2 to 16 times
+  // `base_us` and at most kMaxDelayUs. `random` must be uniformly distributed.
   void record_slow(uint64_t bytes, uint64_t base_us, uint64_t now_us, uint64_t random);
   bool should_reject(uint64_t bytes, uint64_t now_us) const {
     return now_us < until_us_ && bytes >= min_bytes_;
@@ -128,10 +129,10 @@ class TransferBackoff {
   VORDB_FIELDS(TransferBackoff, exponent_, until_us_, min_bytes_)
 };
 
-// Predicts the size of the responses to reads of whole keys and of set pages, because a replica has
-// to read a large value just to report its size. In a bucket with recent large responses, a key is
-// expected to have its previous size, or else the size of the largest recent keys. Pages are
-// compared only with pages of a similar length.
+// Predicts the response size of whole-key reads and set pages, because a replica has to read a
+// large value just to report its size. The estimate is the size of the key's previous response or,
+// for an unknown key, the size of the largest recent responses in its bucket. Pages are compared
+// only with pages of a similar length.
 class ResponseSizes {
  public:
   // Returns the expected size in bytes, or 0 if the response is expected to be small. Returns

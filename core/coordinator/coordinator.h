@@ -11,7 +11,7 @@
 //   read.cc         single-replica and quorum reads
 //   write.cc        mutations: one owner executes, W owners store the result
 //   repair.cc       read repair and write-back
-//   reply.cc        builds the client's reply from the entries of a key
+//   reply.cc        builds the client's reply from the entries (units of storage) of a key
 //   list_keys.cc    key listing
 //   redis.cc        the parts of reads and writes that are specific to Redis keys
 //
@@ -100,12 +100,12 @@ class Coordinator {
   void configuration_changed(Turn& turn);
   // Sends retries, fails over to other replicas, and fails operations that have timed out.
   void tick(Turn& turn);
-  // Reads keep their reservations until the end of the turn. Local reads complete at once, so a
-  // backlog of large ones would otherwise block the event loop.
+  // Reads keep their byte reservations until the end of the event loop iteration. Local reads
+  // complete at once, so a backlog of large ones would otherwise block the event loop.
   bool has_completed_reads() const { return completed_read_bytes_ != 0; }
   void release_completed_reads() { byte_budget_.release(std::exchange(completed_read_bytes_, 0)); }
 
-  // Resets the HLC. Only for a node that has joined another cluster.
+  // Resets the hybrid logical clock (HLC). Only for a node that has joined another cluster.
   void reset_clock() { hlc_ = HlcClock(); }
 
   // The number of requests that have not been replied to yet.
@@ -130,7 +130,8 @@ class Coordinator {
   static constexpr size_t kSaturatedQueueFactor = 8;
   static constexpr size_t kMaxQueueFactor = 16;
 
-  // Left out of the fingerprint: it holds times, and has no effect below the concurrency limit.
+  // Excluded from Shard::fingerprint(), because it contains times and affects behavior only under
+  // overload.
   struct LoadStats {
     std::map<NodeNumber, uint64_t> last_response_us;
     ConcurrencyLimit limit;
@@ -142,11 +143,11 @@ class Coordinator {
                  deferred_retries)
   };
 
-  // A large write that has been answered, but that some replicas have not acknowledged yet.
+  // A large write that has been acknowledged to the client, but not yet by all replicas.
   struct Replication {
     uint64_t bytes = 0;  // still reserved
     uint64_t deadline_us = 0;
-    std::vector<NodeNumber> nodes;
+    std::vector<NodeNumber> nodes;  // the replicas that have not acknowledged
     VORDB_FIELDS(Replication, bytes, deadline_us, nodes)
   };
 
@@ -231,7 +232,7 @@ class Coordinator {
   void send_mutation(OpId op, Turn& turn);
   void handle_rejection(OpId op, ClientError error, Turn& turn);
   void check_write_quorum(OpId op, Turn& turn);
-  // Brings W owners up to date on entries that the reply describes but the mutation did not touch.
+  // Replicates to W owners the entries that the reply depends on but the mutation did not change.
   void write_back_unmodified(OpId op, Turn& turn);
   void handle_local_reply(KeyMutationReply&& reply, Turn& turn);
 
@@ -249,16 +250,18 @@ class Coordinator {
 
   // ---- redis.cc
   bool try_cached_redis_read(const ClientRequest& request, Turn& turn);
-  // Moves the commands of a read into `quorum`, and selects the entries that they need.
+  // Moves the request's commands into `quorum`, and selects the entries that they need.
   static void plan_redis_read(AdmittedRequest& request, QuorumState& quorum, Turn& turn);
-  // Repeats the read for the whole key if the responses are insufficient. Returns true if it did.
+  // If the result may depend on set elements or hash fields that were not read, restarts the read
+  // for all of them, so that they can be counted (redis::is_recount()). Returns true if it did.
   bool widen_redis_read(OpId op, Turn& turn);
-  // Repeats the original read, because the whole key is too large.
+  // Falls back to the original read after widen_redis_read(), because the key is too large.
   void abandon_recount(OpId op, Turn& turn);
   static void add_redis_summary(const QuorumState& quorum, MergedResponses& merged);
-  // Lets the executing owner detect that it has members which the quorum has removed (C16).
+  // Adds a hash of the quorum read's result to the mutation. The executing owner uses it to detect
+  // that it still has set elements or hash fields that the quorum has removed (C16).
   static void attach_read_result(QuorumState& quorum, const KeyState& merged);
-  // `more`: the owners returned a page of members that ends with `last`.
+  // Runs the commands on `state`. If `more`, `state` is a partial page that ends at subkey `last`.
   static ClientReply redis_reply(const RequestState& pending, const KeyState& state, bool more,
                                  std::string_view last);
 
@@ -314,14 +317,14 @@ inline bool is_allowed(const ClientRequest& request, const Turn& turn) {
   return request.user == kAdminUser || is_granted(request, turn.configuration);
 }
 
-// Returns the best member that is in `candidates` and not in `excluded`, or 0 if there is none. The
-// order of preference is this node (unless `self_last`), healthy nodes, slow or partly connected
-// nodes, and suspected nodes (C34).
+// Returns the best replica that is in `candidates` and not in `excluded`, or 0 if there is none.
+// The order of preference is this node (unless `self_last`), healthy nodes, slow or partly
+// connected nodes, and suspected nodes (C34).
 NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
                           bool self_last, const Turn& turn);
 
-// Returns the members to query first for a read quorum. Slow and partly connected members are
-// omitted if the others suffice, because a replica that responds may have to repair other replicas.
+// Returns the replicas to query first for a read quorum. Slow and partly connected ones are omitted
+// if the others suffice, because a replica that responds may have to repair other replicas.
 OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn);
 
 // Addresses `message` to the vnode of its placement on `node`.

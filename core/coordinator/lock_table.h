@@ -2,12 +2,13 @@
 // arrival. It waits for every earlier request that it conflicts with, including those that are
 // still waiting. No request waits for a later one, so there is no deadlock.
 //
-//   lock on     held by                          conflicts
-//   a key       its reads and mutations          reads with mutations; mutations with each other,
-//                                                unless all go directly to the key's only vnode
-//   a bucket    operations on its keys,          listings with mutations, and an operation on the
-//               listings, operations on itself   bucket itself with everything
-//   the table   changes and listings of buckets  changes with listings
+//   lock on          held by                    conflicts
+//   a key            its reads and mutations    reads with mutations; mutations with each other,
+//                                               unless all go directly to the key's only vnode
+//   a bucket         key operations, listings   key listings with key mutations; an operation on
+//                    and bucket operations      the bucket itself with everything
+//   the bucket       changes and listings       changes with listings
+//   table            of buckets
 //
 // A lock is identified by a hash of connection, bucket and key. A hash collision causes unnecessary
 // waiting but is otherwise harmless. A lock exists only while a request holds it or waits for it.
@@ -86,7 +87,7 @@ class LockTable {
     VORDB_FIELDS(Waiter, request, mode)
   };
   struct Lock {
-    // Holders per mode; some may be waiting for their other lock.
+    // The number of holders in each mode. A holder may still be waiting for its second lock.
     std::array<uint32_t, 4> holder_counts{};
     uint8_t waiting_modes = 0;    // bit mask of the waiters' modes
     std::vector<Waiter> waiters;  // valid from index `first`, in arrival order

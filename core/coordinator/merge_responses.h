@@ -1,9 +1,10 @@
 // Merges the responses of several owners to a read of one key, and determines which of them already
 // hold the result.
 //
-// A response consists of an owner's durable entries and the base of its clock: per replica, the
-// counter up to which it has merged all dots (mutation IDs). A dot is live while its value is still
-// in effect. If an entry is missing, none of the dots within the base is live in it (D6).
+// A response consists of an owner's durable entries and the base of its vnode clock: per replica,
+// the counter up to which the owner has merged all dots (mutation IDs). A dot is live while its
+// value is still in effect. If a response lacks an entry, none of the dots within the base is live
+// in that entry (D6).
 //
 // An owner holds a merged entry if it has the same live dots and baseline (the counter totals that
 // deletions have cancelled), and has seen every dot that is live in another response but not in the
@@ -13,7 +14,7 @@
 //
 // One case goes undetected: an element was added and removed, and one owner has seen both while
 // another has seen neither. Both then report the element as absent. `exact_absence` detects this
-// for explicitly requested entries by comparing the clocks, at the cost of more write-backs.
+// for explicitly requested entries by comparing the vnode clocks, at the cost of more write-backs.
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 

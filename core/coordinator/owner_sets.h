@@ -26,7 +26,7 @@ struct OwnerSets {
   absl::InlinedVector<NodeNumber, 6> nodes;
   OwnerMask owners = 0;
   OwnerMask next_owners = 0;  // the next owner set; 0: the placement is not moving
-  OwnerMask members = 0;      // the nodes that have not been removed
+  OwnerMask members = 0;      // the nodes that have not been removed from the cluster
 
   static OwnerSets of(const Configuration& configuration, PlacementId placement);
 

@@ -26,7 +26,7 @@ enum class Stage : uint8_t {
   kReadingOne,      // trying one owner at a time until one responds
   kReadingQuorum,   // waiting for the responses of a read quorum
   kRepairingOwner,  // pushing the quorum's state to the owner that will execute the mutation
-  kWaiting,         // no owner has accepted the mutation; waiting to retry
+  kWaiting,         // waiting to retry, for a byte reservation, or for a handoff to complete
   kMutating,        // the mutation was sent to one owner; waiting for its reply
   kCollecting,      // waiting for W acknowledgements of the mutation's dot (unique ID)
   kWritingBack,     // waiting until W owners hold the state that the reply reports
@@ -36,8 +36,8 @@ enum class Stage : uint8_t {
 struct RedisRead {
   std::string commands;
   bool is_resp3 = false;
-  uint64_t seed = 0;
-  std::string page_begin;
+  uint64_t seed = 0;       // for commands that return random elements
+  std::string page_begin;  // the subkey at which a paginated read continues; empty: first page
   VORDB_FIELDS(RedisRead, commands, is_resp3, seed, page_begin)
 };
 
@@ -50,11 +50,11 @@ struct QuorumState {
   bool is_probing_set = false;      // the page was empty: checking whether the set exists
   bool needs_read = false;          // a mutation that needs a quorum read first (C16)
   bool wants_all_replicas = false;  // a read that also waits for the other reachable owners
-  bool may_recount = true;          // false once a Redis key was too large to be read as a whole
+  bool may_recount = true;          // false once a Redis key proved too large to read in full
 
   KeyRead read;  // the read that is sent to owners
-  std::shared_ptr<const CausalToken>
-      causal_context;  // the result must include these updates; may be null
+  // The updates that the result must include; may be null.
+  std::shared_ptr<const CausalToken> causal_context;
   Box<KeyMutation> mutation;
   Box<RedisRead> redis_read;
 
@@ -69,7 +69,7 @@ struct QuorumState {
   OwnerMask tried_owners = 0;  // owners that failed; a mutation goes to another one
   OwnerMask responders = 0;
   std::vector<OwnerResponse> responses;
-  CausalToken merged_token;          // join of the responses' causal tokens
+  CausalToken merged_token;          // union of the responses' causal contexts
   std::optional<ClientError> error;  // the last error from an owner
   void clear_responses() {
     responders = 0;
@@ -82,8 +82,8 @@ struct QuorumState {
   // acknowledged the push of every sender.
   std::vector<std::string> subkeys;
   OwnerMask senders = 0;
-  // The owners that need no push: their response had the merged state of `subkeys` or, after the
-  // mutation, they have acknowledged its dot.
+  // The owners that need no push, because their read response had the merged state of `subkeys`.
+  // After the mutation was sent: the owners that have acknowledged it.
   OwnerMask holders = 0;
   std::vector<OwnerMask> acked_senders;  // per owner: the senders whose pushes it acknowledged
 
@@ -91,8 +91,8 @@ struct QuorumState {
   NodeNumber mutator = 0;    // the owner that executes the mutation
   bool was_resent = false;   // if so, a rejection does not prove that nothing was applied
   bool ignore_acks = false;  // the partition version changed after the mutation was sent
-  // For the deletion of a set or counter: all entries that any owner reported in the read. For a
-  // Redis write: those that fewer than W owners held.
+  // For the deletion of a set or counter: all entries that any owner returned in the quorum read.
+  // For a Redis write: the returned entries whose merged state fewer than W owners had.
   std::vector<std::string> reported_subkeys;
   // The reported entries that the deletion may not touch, although some owners still have them. The
   // coordinator copies their state to W owners before it replies. There are two cases:
@@ -105,7 +105,7 @@ struct QuorumState {
 
   ClientReply reply;  // sent when the request completes
 
-  uint64_t retry_us = UINT64_MAX;  // when to retry
+  uint64_t retry_us = UINT64_MAX;  // monotonic time of the next retry
   uint8_t retry_round = 0;
   VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_probing_set, needs_read,
                wants_all_replicas, may_recount, read, causal_context, mutation, redis_read,
@@ -126,7 +126,7 @@ struct ListingState {
   bool wants_all_replicas = false;
   uint8_t min_responses = 1;
   std::vector<NodeNumber> missing_nodes;
-  uint32_t max_parts = 1;  // in flight
+  uint32_t max_parts = 1;  // the number of partitions that may be queried concurrently
   VORDB_FIELDS(ListingState, bucket, replication_n, parts, next_partition, keys, wants_all_replicas,
                min_responses, missing_nodes, max_parts)
 };
@@ -135,7 +135,7 @@ struct ListingPart {
   OpId listing = 0;
   std::string after;
   uint32_t limit = 0;
-  OwnerMask tried_owners = 0;  // owners that were already tried
+  OwnerMask tried_owners = 0;
   uint64_t retry_us = 0;
   bool is_done = false;
   std::vector<std::string> keys;
@@ -155,8 +155,10 @@ struct RequestState {
   PlacementId placement;
   uint32_t limit = 0;           // page size
   bool is_uncontended = false;  // see ConcurrencyLimit
-  bool is_exempt = false;       // exempt from the limit: waits for bytes or unresponsive replicas
-  bool awaits_bytes = false;    // waits for a reservation (Coordinator::wait_for_bytes)
+  // The request does not count toward the concurrency limit, because it waits for a byte
+  // reservation or for unresponsive replicas.
+  bool is_exempt = false;
+  bool awaits_bytes = false;  // waits for a byte reservation (Coordinator::wait_for_bytes)
   uint64_t reserved_bytes = 0;
   uint64_t transfer_bytes = 0;  // the granted reservation, even if it was released early
   uint64_t transfer_start_us = 0;

@@ -1,6 +1,6 @@
 // A causal past: the dots (mutation IDs) that a client has observed in one partition. For each
-// node, it contains all dots of the generations (vnode lifetimes) below some bound, plus a clock
-// for the later generations. The bound keeps it small no matter how often nodes restart.
+// node, it contains all dots of the generations (vnode lifetimes) below some bound, and lists the
+// dots of later generations in a VnodeClock. The bound keeps it small however often nodes restart.
 #pragma once
 
 #include <utility>

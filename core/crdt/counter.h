@@ -38,7 +38,8 @@ inline bool is_counter_present(const Entry& entry) {
   return share.p != 0 || share.n != 0;
 }
 
-// Whether the entry is fully reset and every owner has merged the reset (`global_stable`).
+// Whether the entry is fully reset and every owner has merged the reset. `global_stable` is the
+// timestamp up to which all owners have merged all mutations.
 bool can_drop_counter(const Entry& entry, Hlc global_stable);
 
 // The exact sum of the shares of several entries. Reads saturate at the limits of int64, and

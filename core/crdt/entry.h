@@ -3,7 +3,7 @@
 // entry). It holds the dots (mutation IDs) that are live, that is, still in effect, with their
 // payloads, and a causal context of the other dots that it has merged. Storage omits the part of
 // the context that follows from the vnode clock, the set of all dots that the vnode has merged.
-// Rule numbers refer to docs/internals/replication.md.
+// Rule numbers refer to docs/internals/replication.md and redis.md.
 #pragma once
 
 #include <cstdint>
@@ -26,23 +26,23 @@ enum class EntryKind : uint8_t {
   kCounter,
   kMeta,
   kString,
-  kDeadline,
-  kShare,   // one replica's increments of a string or field; merges like kCounter
-  kMember,  // a set member or the value of a hash field; merges like kElement
+  kDeadline,  // the expiration time that EXPIRE or PERSIST has set
+  kShare,     // one replica's increments of a string or hash field; merges like kCounter
+  kMember,    // a set element or the value of a hash field; merges like kElement
 };
 
 // The payload of a live dot. Set elements have none.
 struct Payload {
-  Hlc hlc;                   // registers
-  Number expires_at_ms = 0;  // registers and meta entries; 0 = never
+  Hlc hlc;                   // registers; Redis strings, deadlines and hash fields
+  Number expires_at_ms = 0;  // registers, meta entries, Redis strings and deadlines; 0 = never
   Number counter_epoch = 0;  // counters: identifies this series of totals (D13)
-  // Redis members and shares: the creation time of the key's instance. Redis deadlines: the cutoff,
-  // before which all instances are obsolete.
+  // For kMember and kShare: the creation time of the Redis key that the write applied to (R1).
+  // For kDeadline: the cutoff. Data of a key that was created before it is obsolete (R2).
   Hlc instance;
   CounterTotal p = 0;         // counters: cumulative increments in this counter epoch
   CounterTotal n = 0;         // counters: cumulative decrements in this counter epoch
-  bool is_tombstone = false;  // registers
-  std::string value;          // registers
+  bool is_tombstone = false;  // registers and Redis strings
+  std::string value;          // registers; Redis strings and hash fields
   auto operator<=>(const Payload&) const = default;
   VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, instance, p, n, is_tombstone, value)
 };
@@ -89,8 +89,8 @@ std::string meta_subkey();
 std::string element_subkey(std::string_view element);
 std::string counter_subkey(const ReplicaId& replica);
 
-// The subkeys of Redis keys (core/redis/data/key_layout.h). The summary is local to each owner, and
-// parse_kind() rejects its subkey. Tags from 8 on are reserved.
+// The subkeys of Redis keys (core/redis/data/key_layout.h). The summary entry is never replicated,
+// so parse_kind() rejects its subkey. Tags from 8 on are reserved.
 inline constexpr std::string_view kSummarySubkey = "\x02";
 inline constexpr std::string_view kStringSubkey = "\x03";
 inline constexpr std::string_view kDeadlineSubkey = "\x04";
@@ -104,7 +104,8 @@ constexpr bool is_redis(EntryKind kind) { return kind >= EntryKind::kString; }
 constexpr bool keeps_all_dots(EntryKind kind) {
   return kind == EntryKind::kElement || kind == EntryKind::kMeta || kind == EntryKind::kMember;
 }
-// Whether the entry's live dot supersedes everything that its holder has seen of the entry.
+// Whether the entry is a register or a Redis string. Its live dot then supersedes all other writes
+// to the entry that the replica has seen.
 constexpr bool is_single_value(std::string_view subkey) {
   return subkey == kRegisterSubkey || subkey == kStringSubkey;
 }

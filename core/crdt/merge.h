@@ -10,7 +10,7 @@
 
 namespace vordb::crdt {
 
-// An entry and the base (gap-free prefix) of its vnode's clock. The base restores the part of the
+// An entry and the base (gap-free prefix) of its vnode clock. The base restores the part of the
 // causal context that is omitted in storage. Dots above the base are never used for this (D6).
 struct EntryWithBase {
   const Entry& entry;

@@ -4,8 +4,7 @@
 // traffic of an idle cluster does not depend on its data. If a hash does not match the last
 // announcement received, the receiver requests a new one.
 //
-// While the owners are in sync and no work waits for them, an unchanged digest is resent less
-// often.
+// An unchanged digest is resent less often while the owners are in sync and no work is pending.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // A Network that drops all messages to other nodes. Vnodes use it until the node is allowed to
 // serve. If the disk is a clone, their messages would make peers reject the original member's
-// vnodes (C24). If the node's clock is wrong, they would expire keys on other nodes (C35).
+// vnodes (C24). If the node's wall clock is ahead, they would expire keys on other nodes (C35).
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 

@@ -53,8 +53,8 @@ class Shard {
 
   // Reads the durable state and starts all vnodes. Shard 0 must be started first: it increments the
   // boot number and initializes an empty disk. After an error the node must not serve.
-  // FailedPrecondition: the data belongs to another node or ring size, or needs a newer version.
-  // DataLoss: a record is corrupt or missing. Unavailable: an I/O error.
+  // Returns FailedPrecondition if the data belongs to another node or ring size or needs a newer
+  // version, DataLoss if a record is corrupt or missing, and Unavailable after an I/O error.
   absl::Status start(Env& env);
 
   void submit(ClientRequest&& request, Env& env);
@@ -122,7 +122,7 @@ class Shard {
   bool release_cache_pages();
   // Returns the shard from which a checkpoint was encoded, or nullopt if `bytes` are malformed.
   static std::optional<Shard> decode(std::string_view bytes);
-  // Adds the layout of encoded checkpoints (core/base/field_codec.h).
+  // Adds the layout of encoded checkpoints to the hash `schema` (core/base/field_codec.h).
   static void add_checkpoint_schema(Fingerprint& schema);
 
  private:

@@ -51,7 +51,7 @@ struct Shard::Impl {
   uint64_t ticks = 0;
   uint64_t last_config_tick = 0;
   uint64_t last_converged_ms = 0;  // wall time at which all vnodes were last seen in sync; 0: never
-  ShardReport last_report;         // sent to the membership actor
+  ShardReport last_report;         // the last report sent to the membership actor
   uint64_t last_report_tick = 0;
 
   std::vector<Envelope> outbox;
@@ -60,7 +60,7 @@ struct Shard::Impl {
   size_t next_out = 0;
   size_t next_request = 0;
   bool is_dispatching = false;
-  bool committed_in_turn = false;  // by an actor other than a vnode
+  bool committed_in_turn = false;  // a non-vnode actor may have written in this loop iteration
   uint64_t commits = 0;
   std::map<ReceiverState, uint64_t> rejected_messages;  // by the result of rejection_reason()
 

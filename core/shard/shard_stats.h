@@ -19,7 +19,7 @@ namespace vordb {
 struct PeerStats {
   uint64_t unacknowledged_dots = 0;       // mutations stored here but not acknowledged by the peer
   std::optional<int64_t> clock_ahead_ms;  // local wall clock minus the peer's; shard 0 only
-  uint64_t epoch = 0;  // last epoch received from the peer; 0: unknown; shard 0 only
+  uint64_t epoch = 0;  // the peer's configuration epoch, or 0 if unknown; shard 0 only
 };
 
 // A snapshot taken on the shard's thread. Counters are cumulative since the process started.
@@ -34,12 +34,12 @@ struct ShardStats {
   uint64_t commits = 0;
   DiskBacklog disk;  // for the whole node
   uint64_t corrupt_vnodes = 0;
-  bool is_rebuilding = false;  // the node is leaving because of corruption, to rejoin empty
-  uint64_t waiting_operations = 0;
-  uint64_t queued_requests = 0;   // waiting for admission
-  uint64_t shed_requests = 0;     // rejected because of overload
-  uint64_t deferred_retries = 0;  // postponed by the retry budget
-  uint64_t dot_log_records = 0;   // mutations retained for repair; an upper bound
+  bool is_rebuilding = false;       // the node is leaving because of corruption, to rejoin empty
+  uint64_t waiting_operations = 0;  // requests that have not been replied to yet
+  uint64_t queued_requests = 0;     // waiting for admission
+  uint64_t shed_requests = 0;       // rejected because of overload
+  uint64_t deferred_retries = 0;    // postponed by the retry budget
+  uint64_t dot_log_records = 0;     // mutations retained for repair; an upper bound
   uint64_t catching_up_vnodes = 0;
   uint64_t moving_vnodes = 0;     // current or pending owners of a moving partition
   uint64_t receiving_vnodes = 0;  // subset of moving: pending owners that are not owners yet
@@ -50,30 +50,30 @@ struct ShardStats {
   uint64_t delta_bytes = 0;
   uint64_t gossip_keys = 0;
   uint64_t gossip_bytes = 0;
-  uint64_t read_repairs = 0;         // read repairs
-  uint64_t uncollected_entries = 0;  // garbage found by the last scans that cannot be deleted yet
-  uint64_t fetching_vnodes = 0;      // currently receiving a snapshot
+  uint64_t read_repairs = 0;
+  uint64_t uncollected_entries = 0;     // expired or deleted entries that cannot be collected yet
+  uint64_t fetching_vnodes = 0;         // currently receiving a snapshot
   uint64_t handoff_received_bytes = 0;  // snapshot bytes
   uint64_t handoff_sent_bytes = 0;
   uint64_t handoff_received_entries = 0;
   uint64_t scrubbing_vnodes = 0;   // comparing their entries with other replicas
   uint64_t scrub_ranges = 0;       // ranges found equal
   uint64_t scrub_entries = 0;      // entries in those ranges
-  uint64_t scrub_differences = 0;  // ranges that differ although the clocks are equal
+  uint64_t scrub_differences = 0;  // ranges that differ although the vnode clocks are equal
   uint64_t scrubs_abandoned = 0;   // comparisons that could not be completed
   // Replication backlog: the sum over all vnodes of the mutations that the peer furthest behind has
   // not acknowledged.
   uint64_t unacknowledged_dots = 0;
   // Replication lag: now minus the stable time, up to which a vnode has merged all mutations. It is
-  // the maximum over vnodes whose owners are not in sync or that wait for that time to advance.
+  // the maximum over the vnodes that are out of sync or have work waiting for the stable time.
   uint64_t stable_lag_ms = 0;
   LagHistogram convergence;  // sampled time from local commit until all owners have acknowledged
   std::map<NodeNumber, PeerStats> peers;
   std::vector<NodeNumber> suspected_members;  // members that are not expected to respond
   bool is_isolated = false;                   // there are other members, and all are suspected
-  std::vector<NodeNumber>
-      awaited_members;         // members whose confirmation is needed before serving (C24)
-  std::string joining_reason;  // why the node is not a member yet
+  // The members whose confirmation this node needs before it serves requests (C24).
+  std::vector<NodeNumber> awaited_members;
+  std::string joining_reason;                           // why the node is not a member yet
   std::map<ReceiverState, uint64_t> rejected_messages;  // rejected peer messages, by reason
 };
 

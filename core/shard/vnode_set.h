@@ -26,8 +26,8 @@ class VnodeSet {
 
   // Sets this node's identity and discards the vnodes of any earlier one.
   void reset(const StartupState& start_state);
-  // Recovers this shard's vnodes from disk, during startup only. `hlc_bound` is the stored HLC
-  // upper bound. Returns DataLoss for a corrupt record, or the error of a failed read.
+  // Recovers this shard's vnodes from disk, during startup only. Their hybrid logical clocks resume
+  // above `hlc_bound`. Returns DataLoss for a corrupt record, or the error of a failed read.
   absl::Status recover(Hlc hlc_bound, vnode::Turn& turn);
 
   // Returns the vnode for modification, copying it first if a copy of this set shares it. Null
@@ -45,10 +45,10 @@ class VnodeSet {
   // Call every kTickMs. Each vnode is ticked once per sync interval and garbage-collected once per
   // sweep interval; the calls are spread evenly over the interval.
   void tick(vnode::Turn& turn);
-  // Commits the changes that each vnode has accumulated, as one batch per vnode.
+  // Commits the changes that each vnode has accumulated, as one atomic write batch per vnode.
   void flush(vnode::Turn& turn);
   void announce_all(vnode::Turn& turn);  // every vnode sends its replication state to its peers
-  void scrub_all(vnode::Turn& turn);     // every vnode starts comparing its entries with them
+  void scrub_all(vnode::Turn& turn);     // every vnode starts comparing its entries with its peers'
   void on_digest(const pb::PeerMessage& message, vnode::Turn& turn);
 
   // Calls visit(in_other, in_this) with the VnodeTable::Slot of each vnode that both sets have.
@@ -76,7 +76,7 @@ class VnodeSet {
   // Shard-wide state that vnodes access through vnode::Turn.
   std::vector<PlacementId> unflushed_vnodes;
   vnode::HlcUpperBound hlc_upper_bound;
-  uint32_t active_fetches = 0;
+  uint32_t active_fetches = 0;  // vnodes that are receiving a snapshot
   vnode::VnodeMetrics metrics;
   vnode::BackgroundLimits background_limits;
 

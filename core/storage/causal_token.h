@@ -32,8 +32,8 @@ struct ReadToken {
   VORDB_FIELDS(ReadToken, decoded, encoded)
 };
 
-// An encoded token lists each replica's dots (mutation IDs) as a gap-free prefix plus ranges after
-// it. This limits the total number of ranges, not of dots. A replica loses its oldest ranges first.
+// The maximum number of ranges (not of dots) in an encoded token. A token lists each replica's dots
+// (mutation IDs) as a gap-free prefix plus ranges. Each replica's oldest ranges are dropped first.
 inline constexpr size_t kMaxTokenDots = 64;
 
 // Larger tokens are not returned to clients, because a request could not carry them.

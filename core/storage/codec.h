@@ -23,7 +23,7 @@ using ReplicaClocks = google::protobuf::RepeatedPtrField<pb::ReplicaClock>;
 void to_pb(const crdt::VnodeClock& from, ReplicaClocks* to);
 void to_pb(const crdt::VersionVector& from, ReplicaClocks* to);
 void to_pb(const crdt::VnodeClock::Replica& from, pb::ReplicaClock* to);
-// Adds the dots (mutation IDs) of one replica to a clock.
+// Adds the dots (mutation IDs) of one replica to a vnode clock.
 void join_from_pb(const pb::ReplicaClock& from, crdt::VnodeClock* to);
 crdt::VnodeClock clock_from_pb(const ReplicaClocks& from);
 crdt::VersionVector vector_from_pb(const ReplicaClocks& from);
@@ -44,7 +44,7 @@ void write_clock(const crdt::ReplicaId& id, uint64_t base,
 // such as a value returned for the wrong key.
 
 std::string encode_record(std::string_view key, const google::protobuf::MessageLite& message);
-// Returns DataLoss if the checksum does not match or the message cannot be parsed.
+// Returns DataLoss on a checksum mismatch or if the message cannot be parsed.
 absl::Status decode_record(std::string_view key, std::string_view value,
                            google::protobuf::MessageLite* message);
 

@@ -16,12 +16,13 @@
 
 namespace vordb::vnode {
 
-// The tables of a vnode, each described as name -> value. A dot is a mutation ID.
+// The tables of a vnode, each described as name -> value. A dot is a mutation ID. The dot log
+// (kDots, indexed by kEntryDots and kPurges) holds the mutations that another owner may still lack.
 enum class Table : char {
   kEntries = 'e',     // bucket, key, subkey -> Entry
   kDots = 'd',        // dot -> DotRecord
-  kEntryDots = 't',   // bucket, key, subkey, dot -> empty: an entry's logged dots (D3)
-  kPurges = 'p',      // bucket, key, dot -> empty: a key's logged expiry removals (D12)
+  kEntryDots = 't',   // bucket, key, subkey, dot -> empty: logged dots that touched an entry (D3)
+  kPurges = 'p',      // bucket, key, dot -> empty: logged dots that removed expired data (D12)
   kUnstripped = 'x',  // bucket, key, subkey -> empty: entries with a stored causal context (D6)
   kGcQueue = 'g',     // time, bucket, key, subkey -> empty: garbage collection queue
   kResults = 'a',     // idempotency key -> StoredResult
@@ -34,8 +35,8 @@ std::string acceptor_record_key();
 std::string corruption_record_key();
 std::string start_history_key();  // the history of the node's processes
 std::string vnode_state_key(PlacementId id);
-// The key of one replica's row of a vnode clock. These rows directly follow the vnode's state
-// record.
+// The key of the record ("row") that holds one replica's part of a vnode clock. These records
+// directly follow the vnode's state record.
 std::string clock_row_key(PlacementId id, const crdt::ReplicaId& replica);
 // Extracts the placement from a vnode state key or a clock row key. Returns false for other keys.
 bool parse_vnode_key(std::string_view key, PlacementId* id);
@@ -76,10 +77,10 @@ std::string dot_name(const crdt::Dot& dot);
 bool parse_dot_name(std::string_view name, crdt::Dot* dot);
 inline constexpr size_t kDotNameBytes = 4 + 8 + 8 + 8;
 
-// Returns the prefix of an entry's names in Table::kEntryDots. Each is followed by a dot name.
+// Returns the common prefix of an entry's records in Table::kEntryDots. A dot_name() follows it.
 std::string entry_dots_prefix(BucketId bucket, std::string_view key, std::string_view subkey);
 
-// Returns the name in Table::kGcQueue for the entry name `entry`.
+// Returns the name in Table::kGcQueue that schedules `entry`, an entry_name(), for `due_time`.
 std::string gc_queue_name(Hlc due_time, std::string_view entry);
 inline constexpr size_t kDueTimeBytes = 8;
 inline constexpr size_t kTablePrefixBytes = 1 + 2 + 1;

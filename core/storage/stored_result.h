@@ -1,6 +1,6 @@
-// The stored result of a mutation that had an idempotency key (D17). It is written in the
-// mutation's batch and replicated with its dot (mutation ID), so that another node can take over
-// the deduplication of retries.
+// The stored result of a mutation that had an idempotency key (D17). It is written atomically with
+// the mutation and replicated with its dot (mutation ID), so that another node can take over the
+// deduplication of retries.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -24,8 +24,8 @@ struct KeyMutation;
 struct StoredResult {
   crdt::Dot dot;
   Hlc hlc;
-  std::string fingerprint;
-  bool is_noop = false;  // the mutation was a no-op: the dot only replicates this result
+  std::string fingerprint;  // see fingerprint_of()
+  bool is_noop = false;     // the mutation was a no-op: the dot only replicates this result
   // Returns the mutation's dot, or a dot with counter 0 if it was a no-op.
   crdt::Dot effective_dot() const { return is_noop ? crdt::Dot{} : dot; }
   bool operator==(const StoredResult&) const = default;

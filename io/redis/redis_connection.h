@@ -25,12 +25,12 @@ struct SharedRedisState : SharedServerState {
 
   const uint64_t max_held_bytes;
   const std::shared_ptr<RedisNodeState> node;
-  uint64_t held_bytes = 0;  // memory of all connections
+  uint64_t held_bytes = 0;  // memory used by all Redis connections of this shard
   std::mt19937_64 random{std::random_device()()};
 };
 
 struct RedisCommand : PendingRequest {
-  const redis::Command* command = nullptr;  // null if it is unknown
+  const redis::Command* command = nullptr;  // null for an unknown command
   uint32_t bytes = 0;                       // request size
   uint64_t start_us = 0;
 
@@ -52,7 +52,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   // ---- ServerConnection
   void handle_input() override;
   bool prepare_read() override;
-  // Pooled connections are idle for hours, so only one that has not logged in times out.
+  // Pooled connections can be idle for hours, so only unauthenticated connections time out.
   bool check_request_timeout(uint64_t) override { return !login_.is_restricted(); }
   size_t parser_bytes() const override { return session_.held_bytes(); }
   void on_sent(size_t) override { update_held_bytes(); }
@@ -107,7 +107,8 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   SharedRedisState& server_state_;  // *shared_, as its derived type
   redis::RequestParser parser_;
   redis::Session session_;
-  // The parser holds a command that has to wait. It refers to `in_`, which must not change.
+  // The parser holds a complete command that cannot start yet. The command points into `in_`, so
+  // that buffer must not change meanwhile.
   bool has_parsed_command_ = false;
   uint64_t charged_bytes_ = 0;  // this connection's part of the server's held_bytes
 };

@@ -37,7 +37,7 @@ class RedisNodeState {
   // Returns false if too many parameters are set.
   bool set_parameter(const std::string& name, std::string_view value);
 
-  // Logs once per process.
+  // Warns that SET with NX is not a safe lock in a cluster. Logs at most once per process.
   void warn_about_lock(const std::string& address);
 
  private:

@@ -2,8 +2,8 @@
 // each connection to a session (core/redis/session/session.h).
 //
 // Replies are written in the order of the commands. Many clients send a whole pipeline before they
-// read, so a connection may buffer far more replies than one of the binary protocol. All methods
-// except the constructor must be called on the event loop's thread.
+// read, so a Redis connection may buffer far more replies than a binary protocol connection. All
+// methods except the constructor must be called on the event loop's thread.
 #pragma once
 
 #include <cstdint>

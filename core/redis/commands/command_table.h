@@ -1,5 +1,5 @@
-// The table of all Redis commands. It drives dispatch, and generates the replies of COMMAND and
-// docs/reference/redis-commands.md.
+// The table of all Redis commands. It is used for dispatch, for the replies of COMMAND, and to
+// generate docs/reference/redis-commands.md. A "member" is a set element or a hash field.
 #pragma once
 
 #include <cstdint>
@@ -19,17 +19,19 @@ class Task;
 
 // Executes a command on the loaded entries of one key (key_call.h). It is deterministic.
 using KeyFunction = void(KeyCall&);
-// Executes a command on the client's node (core/redis/session/job.h). It may send any number of
-// single-key commands.
+// Executes a command as a coroutine on the node that the client is connected to
+// (core/redis/session/job.h). It may send any number of single-key commands.
 using Procedure = Task(Job&, Arguments);
 
+// The category of a command in the Redis documentation.
 enum class Group : uint8_t { kString, kGeneric, kSet, kHash, kConnection, kTransactions, kServer };
 const char* to_string(Group group);
 
-// The entries that a KeyFunction reads, in addition to the key's header.
+// The entries that must be loaded for a KeyFunction, in addition to the key's header
+// (core/redis/data/key_layout.h). Argument 0 is the command name, and argument 1 is the key.
 enum class Needs : uint8_t {
-  kHeader,
-  kNothing,     // not even the old value, unless an option refers to it
+  kHeader,      // only the header
+  kNothing,     // a blind write: the old string is loaded only for options such as NX and GET
   kOneMember,   // the member named by argument 2
   kEachMember,  // the members named by all arguments from 2 on
   kEachField,   // the members named by arguments 2, 4 and so on
@@ -46,7 +48,7 @@ struct Command {
     kAddsData = 4,         // rejected while disk space is low
     kBeforeLogin = 8,      // allowed without authentication
     kChangesSession = 16,  // waits for the connection's earlier commands
-    kNotQueued = 32,       // runs at once between MULTI and EXEC
+    kNotQueued = 32,       // runs immediately, even between MULTI and EXEC
     kAdmin = 64,           // requires the permission `admin`
   };
   // The indexes of the keys among the arguments. A negative `last` counts from the end.
@@ -63,8 +65,9 @@ struct Command {
   KeyPositions keys;
   Needs needs = Needs::kHeader;
   KeyFunction* on_key = nullptr;
-  Procedure* procedure = nullptr;  // if there are both: for arguments that need several requests
-  std::string_view syntax;         // of the arguments
+  // If `on_key` is set too, the procedure runs only when the command needs several requests.
+  Procedure* procedure = nullptr;
+  std::string_view syntax;  // the arguments, as shown in the documentation
   std::string_view summary;
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
@@ -82,14 +85,14 @@ const Command* find_command(std::string_view name);
 std::vector<const Command*> subcommands_of(const Command& container);
 
 // Returns the command or subcommand that `arguments` invoke. If there is none, or the number of
-// arguments is wrong, returns null and sets `error` to the reply of Redis.
+// arguments is wrong, returns null and sets `error` to the message that Redis would return.
 const Command* resolve_command(Arguments arguments, std::string* error);
 std::string arity_error(const Command& command);
 
 // Returns the keys among the arguments of a resolved command.
 std::vector<std::string_view> keys_of(const Command& command, Arguments arguments);
 
-// Returns docs/reference/redis-commands.md.
+// Generates the content of docs/reference/redis-commands.md.
 std::string command_reference();
 
 }  // namespace vordb::redis

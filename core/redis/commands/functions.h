@@ -1,5 +1,5 @@
-// The functions of the command table. A function that serves several commands distinguishes them by
-// name.
+// The implementations of the commands in the command table. A function that implements several
+// commands distinguishes them by the command's name.
 #pragma once
 
 #include "core/redis/commands/command_table.h"
@@ -11,7 +11,7 @@ KeyFunction get, set, setnx, setex, getset, getdel, getex, strlen, append, getra
     incrbyfloat;
 // key_commands.cc
 KeyFunction del, exists, type, expire, ttl, persist, memory_usage;
-// member_commands.cc: for sets and hashes, for sets, and for hashes
+// member_commands.cc, in this order: shared by sets and hashes, sets only, hashes only
 KeyFunction size, contains, remove, list, scan, random_members;
 KeyFunction sadd, smismember, spop;
 KeyFunction hset, hsetnx, hget, hmget, hstrlen, hincrby, hincrbyfloat;

@@ -9,8 +9,8 @@ namespace vordb::redis {
 inline constexpr std::string_view kExpensivePatternError =
     "ERR matching the pattern takes too long; use a shorter pattern";
 
-// One match can take O(pattern x text) time, so all matches of one matcher share a budget. It grows
-// in proportion to the texts.
+// A match can take O(pattern length x text length) time, so all calls on one matcher share a budget
+// of steps. Each call adds to the budget in proportion to the length of its text.
 class GlobMatcher {
  public:
   // Supports `*`, `?`, `[a-z]`, `[^a]` and `\` as an escape. Returns false once is_exhausted().

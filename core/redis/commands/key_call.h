@@ -24,16 +24,16 @@ inline constexpr std::string_view kInfinityError = "ERR increment would produce 
 inline constexpr std::string_view kWrongTypeError =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
 
-// The limit on the replies to one single-key request.
+// The limit on the total size of the replies to one single-key request.
 inline constexpr size_t kMaxKeyReplyBytes = 14 << 20;
 
-// The parameters of a request that are not in its commands.
+// The inputs of a request other than its commands.
 struct RunContext {
   uint64_t now_ms = 0;
   bool is_resp3 = false;
   uint64_t seed = 0;                 // the state of the random number generator
-  std::string_view page_begin = {};  // SMEMBERS and the like omit the members before this subkey
-  std::string_view page_end = {};    // the members continue at this subkey; empty: they do not
+  std::string_view page_begin = {};  // paginated reads: the subkey at which this page starts
+  std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
 };
 
 struct KeyCall {
@@ -44,7 +44,7 @@ struct KeyCall {
   ReplyWriter& out;
   RunContext& context;
 
-  // Each of these writes the error reply if it returns false or nullopt.
+  // The next three functions write an error reply to `out` if they return false or nullopt.
   // Whether the key is absent or has this type.
   bool check_type(Type type);
   bool check_value_size(uint64_t bytes);

@@ -1,6 +1,7 @@
-// A program is the content of a single-key request: one command, or the commands of a transaction
-// on one key. The entries that it needs follow from its arguments. Once they are loaded, it runs
-// without interruption: on the executing owner if it writes, and on the coordinator otherwise.
+// A program is the list of commands in a single-key request: one command, or a transaction on one
+// key. The commands' arguments determine which entries must be loaded. The program then runs
+// without interruption, on one of the key's owners if it writes, and on the coordinator otherwise.
+// A "member" is a set element or a hash field.
 #pragma once
 
 #include <cstddef>
@@ -21,9 +22,9 @@ namespace vordb::redis {
 // replication message. A program with a single member or value may exceed kMaxProgramBytes.
 inline constexpr size_t kMaxProgramMembers = 1000;
 inline constexpr size_t kMaxProgramBytes = 3 << 20;
-// The most members that one request returns for SMEMBERS, SSCAN and the like.
+// The maximum number of members that one request returns for SMEMBERS, SSCAN and similar commands.
 inline constexpr uint32_t kMaxPageMembers = 10'000;
-// A sample is drawn from the requested number of consecutive members plus this many more.
+// To pick N random members, a command loads N + kSampleSlack consecutive ones to choose from.
 inline constexpr uint32_t kSampleSlack = 64;
 
 // The number of members that a command names or removes, and at least 1.
@@ -38,25 +39,26 @@ ClientError too_large_error();
 
 class Program {
  public:
-  // `encoded` is a sequence of commands as by append_command(), and must outlive the program.
+  // `encoded` holds commands encoded with append_command(), and must outlive the program.
   explicit Program(std::string_view encoded);
 
-  // False if `encoded` is malformed, has a command that is not for one key, or exceeds a limit.
-  // Only has() and returns_data() may be called then.
+  // False if `encoded` is malformed, exceeds a limit or contains a command that is not a single-key
+  // command. Only has() and returns_data() may be called on an invalid program.
   bool is_valid() const { return is_valid_; }
   bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }
   bool returns_data() const;
   // Whether the stored data or the replies can be much larger than the commands.
   bool may_expand() const;
   bool reads_only_header() const;
-  // Whether only named members of this type determine the replies, if the key has that type.
+  // Whether the replies depend only on the members that select() loads, if the key has this type.
   bool reads_only_members_of(Type type) const;
-  // Whether the program cannot run on a truncated scan.
+  // Whether the scanned members must fit into one page. Transactions cannot be paginated.
   bool needs_complete_scan() const { return steps_.size() > 1; }
-  // Draws the seed for select() and RunContext, if the program needs one.
+  // Returns a random seed for select() and RunContext, or 0 if no command picks random members.
   uint64_t draw_seed(Random& random) const;
 
-  // `page_begin` continues SMEMBERS and the like after a truncated page.
+  // Returns the members to load. `page_begin` is the subkey at which a paginated command such as
+  // SMEMBERS continues, or empty for the first page.
   Selection select(std::string_view page_begin, uint64_t seed) const;
   // Returns the replies of all commands. `writer` must edit `state`; it may be null if no command
   // writes. Returns nullopt if the replies exceed kMaxKeyReplyBytes; the edits must then be

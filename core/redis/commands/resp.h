@@ -72,19 +72,19 @@ class RequestParser {
 
   enum class Status : uint8_t { kIncomplete, kComplete, kError };
 
-  // Parses the request at the start of `input`. After kIncomplete, the next call must pass the same
-  // bytes and more, and only parses the new ones. A request larger than `max_bytes` is an error.
+  // Parses the request at the start of `input`. After kIncomplete, call it again with the extended
+  // input; only the new bytes are parsed. A request larger than `max_bytes` is an error.
   // `is_unauthenticated` only selects the text of that error.
   Status parse(std::string_view input, size_t max_bytes, bool is_unauthenticated = false);
 
-  // After kComplete, and valid until the next call or a change of the input. An empty request has
-  // no arguments and no reply.
+  // The results after kComplete. They are valid until the next parse() or a change of the input.
+  // An empty request has no arguments and gets no reply.
   Arguments arguments() const { return arguments_; }
-  std::string_view encoded() const { return encoded_; }  // as by encode_command()
+  std::string_view encoded() const { return encoded_; }  // equals encode_command(arguments())
   size_t consumed_bytes() const { return consumed_bytes_; }
   // After kIncomplete: a lower bound of the request's size, or 0 if unknown.
   size_t expected_bytes() const { return expected_bytes_; }
-  // After kError: the reply, after which the connection must be closed.
+  // After kError: the error to send to the client before closing the connection.
   const std::string& error() const { return error_; }
 
  private:
@@ -93,8 +93,8 @@ class RequestParser {
   Status fail(std::string_view problem);
   Status complete(size_t consumed_bytes, std::string_view encoded);
 
-  size_t offset_ = 0;       // of the next bulk string
-  int64_t remaining_ = -1;  // bulk strings; negative before the array's header
+  size_t offset_ = 0;       // where the next bulk string starts
+  int64_t remaining_ = -1;  // bulk strings left to parse; negative until the array length is read
   size_t expected_bytes_ = 0;
   size_t consumed_bytes_ = 0;
   ArgumentList arguments_;

@@ -1,5 +1,6 @@
-// Modifies the loaded entries of a Redis key. KeyEditor keeps the summary up to date and records
-// the changes for the vnode to store. KeyWriter builds the entries of a mutation (R4, R5, R8).
+// Modifies the loaded entries of a Redis key. KeyEditor records the changes for the vnode to store,
+// and keeps the key's summary (summary.h) up to date. KeyWriter builds the entries of a mutation
+// (R4, R5, R8). key_layout.h defines "header", "member", "share", "deadline" and "instance".
 // Rule numbers refer to docs/internals/redis.md.
 #pragma once
 
@@ -28,9 +29,9 @@ class KeyEditor {
   explicit KeyEditor(KeyState& state);
 
   const KeyState& state() const { return state_; }
-  // Replaces an entry. An empty one removes it.
+  // Replaces the entry at `subkey`, or removes it if `entry` is empty.
   void put(std::string_view subkey, crdt::Entry entry);
-  // Includes an entry among the changes without modifying it, so that it is replicated with them.
+  // Adds an unmodified entry to the changes, so that replicas receive it together with them.
   void attach(std::string_view subkey);
   // Updates the summary entry. Required before a new KeyView of the state is created.
   void update_summary();
@@ -38,7 +39,7 @@ class KeyEditor {
   bool has_changes() const { return !changes_.empty(); }
   // Returns the changed and attached entries, including the summary, sorted by subkey.
   std::span<const Change> finish();
-  // The key's KeyView::due_time() before the changes.
+  // The time for which the key's garbage collection was scheduled before the changes.
   std::optional<Hlc> previous_due_time() const { return previous_due_time_; }
 
  private:
@@ -48,12 +49,12 @@ class KeyEditor {
   absl::InlinedVector<Change, 2> changes_;
 };
 
-// All entries that a KeyWriter writes have the same dot. Each function takes a view of the key as
-// it was before the current command.
+// All entries that a KeyWriter writes have the same dot (mutation ID). A `key` argument must be a
+// view of the key as it was before the current command.
 class KeyWriter {
  public:
-  // `clock` is the vnode's clock, which does not contain `dot` yet. `hlc` must be higher than every
-  // timestamp in the key.
+  // `clock` is the set of dots that the vnode has merged, and must not contain `dot` yet. `hlc` is
+  // the mutation's timestamp, and must be higher than every timestamp in the key.
   KeyWriter(KeyEditor& editor, const crdt::VnodeClock& clock, const crdt::Dot& dot, Hlc hlc)
       : editor_(editor), clock_(clock), dot_(dot), hlc_(hlc) {}
 
@@ -66,20 +67,21 @@ class KeyWriter {
   // `expires_at_ms` is a Unix time, or 0 for none. A time in the past takes effect now.
   void set_string(std::string_view value, uint64_t expires_at_ms);
   void set_deadline(const KeyView& key, uint64_t expires_at_ms);
-  // `member` is a member_subkey(). The value of a set member is empty.
+  // `member` is a member_subkey(). `value` is empty for a set element.
   void set_member(const KeyView& key, std::string_view member, std::string_view value);
   void remove_member(std::string_view member);
-  // Adds to the string (`prefix` is kStringShares) or to a field (its member_subkey()). Returns
-  // false, without effect, if this replica's total would exceed kMaxCounterTotal.
+  // Increments the string (`prefix` is kStringShares) or a hash field (`prefix` is its subkey).
+  // Returns false, and changes nothing, if this replica's total would exceed kMaxCounterTotal.
   bool increment(const KeyView& key, std::string_view prefix, int64_t amount);
   // Removes the string and all loaded members.
   void remove_key();
   bool has_removed_key() const { return has_removed_key_; }
-  // Makes everything that the key holds obsolete at once, including what this replica has not seen.
+  // Writes a tombstone that hides all older data of the key, even data not yet received here.
   void replace_with_tombstone();
 
-  // Removes the entries that are obsolete at the stable time or have lost to another type, from the
-  // header and from the members in [begin, end), which must be fully loaded.
+  // Garbage-collects the header and the members in [begin, end), which must be fully loaded (R5).
+  // Removes the entries that are obsolete in `stable`, the view at the stable time, and those that
+  // are hidden in `now` because a concurrent write gave the key another type.
   void purge(const KeyView& now, const KeyView& stable, std::string_view begin,
              std::string_view end);
 

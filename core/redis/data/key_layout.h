@@ -1,5 +1,16 @@
-// The stored form of Redis keys, members and fields (docs/internals/redis.md). Both begin with a
-// hash, so that a position in storage order fits into the integer cursor of SCAN and SSCAN.
+// The storage layout of Redis keys (docs/internals/redis.md). A key is stored as several entries,
+// each identified by a subkey. The code in core/redis/ uses these terms:
+//
+//   member    a set element or a hash field
+//   share     an entry with one replica's increments of a string or hash field (INCR, HINCRBY)
+//   deadline  the entry that EXPIRE and PERSIST write
+//   header    the entries that belong to no member: the summary (summary.h), the string, the
+//             deadline and the string's shares
+//   instance  one lifetime of a key, from its creation until it is overwritten, deleted or expires;
+//             identified by the creation timestamp
+//
+// Stored keys and member subkeys begin with a hash, so that a position in storage order fits into
+// the integer cursor of SCAN and SSCAN.
 #pragma once
 
 #include <cstddef>
@@ -12,12 +23,12 @@
 namespace vordb::redis {
 
 inline constexpr size_t kMaxKeyBytes = 65'000;
-inline constexpr size_t kMaxMemberBytes = 1'000'000;  // set members and hash field names
+inline constexpr size_t kMaxMemberBytes = 1'000'000;  // set elements and hash field names
 inline constexpr size_t kMaxValueBytes = 8'000'000;
 
-// In ascending order of precedence among instances with equal timestamps (R3).
+// If instances of different types have the same timestamp, the higher enumerator wins (R3).
 enum class Type : uint8_t { kNone, kHash, kSet, kString };
-// Returns the reply of TYPE.
+// Returns the name that the TYPE command reports.
 const char* to_string(Type type);
 
 // ---- keys
@@ -33,8 +44,7 @@ inline uint16_t partition_of(std::string_view stored, uint32_t ring_size) {
   return uint16_t(uint32_t{slot_of(client_key(stored))} * ring_size / 16384);
 }
 
-// ---- subkeys. A key's header consists of its summary, its string, its deadline and the shares of
-// its string. All other entries belong to a member, which is a set member or a hash field.
+// ---- subkeys
 
 inline constexpr std::string_view kMembersBegin = "\x06";
 inline constexpr std::string_view kMembersEnd = "\x08";
@@ -42,25 +52,27 @@ inline bool is_header(std::string_view subkey) { return subkey < kMembersBegin; 
 
 // Returns the type of the data in an entry; kNone for the summary and the deadline.
 Type type_of(std::string_view subkey);
-// The prefix of all member subkeys of a set or hash, and the first subkey after them.
+// The half-open range of the member subkeys of a set or hash. members_begin() is also their prefix.
 std::string_view members_begin(Type type);
 std::string_view members_end(Type type);
 
-// Returns the subkey of a set member, or of a hash field's value.
+// Returns the subkey of a set element, or of a hash field's value.
 std::string member_subkey(Type type, std::string_view name);
-// The following take any valid subkey of a member, including that of a field's share.
-std::string_view member_of(std::string_view subkey);  // its member_subkey()
+// Return the member_subkey() and the name of the member that an entry belongs to. `subkey` may also
+// be that of a hash field's share.
+std::string_view member_of(std::string_view subkey);
 std::string_view name_of(std::string_view subkey);
-// Returns an upper bound of all subkeys that start with `member`, which is below the next member.
+// Returns the exclusive upper bound of the subkeys of one member, including its shares.
 std::string member_end(std::string_view member);
 
 // The prefix of the subkeys of a string's shares. A field's shares start with its member_subkey().
 inline constexpr std::string_view kStringShares = "\x05";
 std::string share_subkey(std::string_view prefix, const crdt::ReplicaId& replica, uint8_t index);
 
-// A position is a 32-bit hash of a member's name. A page of members never ends within a position.
+// A position is the 32-bit hash of a member's name, and serves as the cursor of SSCAN and HSCAN.
+// Members with the same position are always on the same page. Returns the position's lower bound.
 std::string position_begin(Type type, uint32_t position);
-// Returns the lower bound of the position after that of a member's subkey.
+// Returns the exclusive upper bound of the subkeys that have the same position as `subkey`.
 std::string position_end(std::string_view subkey);
 // The inverse of position_begin(). Returns 0 for the end of the members.
 uint32_t position_of(std::string_view bound);

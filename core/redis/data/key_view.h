@@ -1,8 +1,12 @@
-// The type, value and expiration time of a Redis key, as a pure function of its entries and the
-// time (R1 to R3), and the garbage among those entries (R5, R6).
+// Computes the type, value and expiration time of a Redis key as a pure function of its entries and
+// the time (R1 to R3), and determines which entries can be garbage-collected (R5, R6). key_layout.h
+// defines "header", "member", "share" and "deadline".
 //
 // A key that is replaced or created again is a new instance, identified by its creation timestamp.
-// Every entry names its instance, so that one write to the header can hide any number of members.
+// Every entry records its instance, so that one write to the header can hide any number of members.
+// An instance is obsolete, and its entries are invisible, once it is overwritten or has expired.
+// The deadline entry also stores a cutoff: instances before it are obsolete, so that extending the
+// deadline cannot revive them.
 // Rule numbers refer to docs/internals/redis.md.
 #pragma once
 
@@ -20,7 +24,8 @@
 
 namespace vordb::redis {
 
-// The value of a string or a field: either a view into its entry, or the text of a sum.
+// The value of a string or hash field. It points into the stored entry, unless increments were
+// added to the value. It then owns the text of the sum.
 class Value {
  public:
   explicit Value(std::string_view stored) : stored_(stored) {}
@@ -34,10 +39,11 @@ class Value {
 
 class KeyView {
  public:
-  // `state` must hold the whole header, and outlive the view. The view reflects the header as of
-  // its construction, but the current values and members.
+  // `state` must hold the whole header, and outlive the view. The type, instance, size and expiry
+  // are computed here, but values and members are read from `state` on each call.
   KeyView(const KeyState& state, uint64_t now_ms);
-  // Returns a view in which only the expiration times before `stable_time` have passed.
+  // Returns a view in which only expiration times before `stable_time` have passed. The stable time
+  // is the timestamp up to which this replica has merged the mutations of all owners.
   static KeyView at_stable_time(const KeyState& state, Hlc stable_time) {
     return {state, std::max<uint64_t>(stable_time.ms(), 1) - 1};
   }
@@ -53,34 +59,37 @@ class KeyView {
 
   // Returns nullopt unless the key is a string.
   std::optional<Value> string() const;
-  // Returns the value of a field, an empty value for a set member, or nullopt if the member is
-  // absent. `member` is its subkey, and its entries must be loaded.
+  // Returns the value of a hash field, an empty value for a set element, or nullopt if the member
+  // is absent. `member` is a member_subkey(), and the member's entries must be loaded.
   std::optional<Value> member(std::string_view member) const;
-  // Returns the subkeys of the loaded members that are present, from the subkey `begin` on.
+  // Returns the subkeys of the loaded members that are visible, starting at the subkey `begin`.
   std::vector<std::string_view> members(std::string_view begin = {}) const;
 
-  // R2. Instances before replaced_before() stay obsolete, whatever happens to the deadline.
+  // Whether the instance has been overwritten or has expired (R2).
   bool is_obsolete(Type type, Hlc instance) const;
+  // Instances before this timestamp are permanently obsolete, even if the deadline changes.
   Hlc replaced_before() const { return std::max(string_.hlc, deadline_.cutoff); }
   // Sets and hashes are obsolete exactly if their instance is before this timestamp.
   Hlc obsolete_before() const;
-  // Whether the summary counts members of `type` (kNone: any) with at least this instance.
+  // Whether the key stores members of `type` (kNone: any type) from `instance` or a later one.
   bool has_members_since(Type type, Hlc instance) const;
-  // The cutoff of a deadline that is written now (R4).
+  // Returns the cutoff to store in a new deadline entry. It is above all obsolete instances (R4).
   Hlc next_cutoff() const;
   // Whether the string entry holds a value that is not obsolete.
   bool has_string_value() const;
 
   // ---- garbage collection
-  // Whether entries that are not obsolete have lost to the current type.
+  // Whether the key has entries that are not obsolete, but hidden because another type won (R3).
   bool has_losers() const;
-  // Whether the deadline entry has a part in when the string entry becomes obsolete.
+  // Whether the deadline entry or its cutoff applies to the string entry, because it is newer.
   bool is_string_under_deadline() const;
-  // R6, without its conditions on replication. The time of the view must be the stable time.
+  // Whether the string entry, the deadline entry or the cutoff is no longer needed (R6). Call these
+  // on a view from at_stable_time(). The caller must check that no older entry can still arrive.
   bool can_drop_string() const;
   bool can_drop_deadline() const;
   bool can_clear_cutoff() const;
-  // The earliest time at which the key has garbage, or nullopt. Independent of the view's time.
+  // Returns the earliest time at which one of the key's entries can be garbage-collected, or
+  // nullopt if there is none. The result does not depend on the view's time.
   std::optional<Hlc> due_time() const;
 
  private:
@@ -119,7 +128,7 @@ class KeyView {
   Hlc instance_;
 };
 
-// Returns the latest instance among the live dots of a member or share, or 0 if there are none.
+// Returns the newest instance that a member or share has a value for, or 0 if it has no value.
 Hlc latest_instance(const crdt::Entry& entry);
 
 }  // namespace vordb::redis

@@ -13,7 +13,7 @@ std::optional<int64_t> parse_integer(std::string_view text);
 
 std::string integer_text(__int128 value);
 
-// Whether the text is a floating-point number other than NaN. Infinity is one.
+// Whether the text is a floating-point number. Accepts infinity, but not NaN.
 bool is_float(std::string_view text);
 bool is_finite_float(std::string_view text);
 // Adds two numbers that satisfy is_float(), in extended precision. The result has up to 17 decimal

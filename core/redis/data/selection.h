@@ -1,4 +1,5 @@
-// The entries of a Redis key that a request needs in addition to the header.
+// Describes the members (set elements or hash fields) of a Redis key that a request needs to load.
+// The key's other entries, its header (key_layout.h), are loaded in addition.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,7 @@ struct Selection {
   MemberScan scan = MemberScan::kNone;
   std::string begin;      // the subkey at which the scan starts
   uint32_t limit = 0;     // the number of members that the scan should return
-  bool is_blind = false;  // the old value of the string is not needed
+  bool is_blind = false;  // a blind write, such as a plain SET: the old string is not needed
 
   static Selection of(const KeyRead& read) {
     return {read.subkeys, read.scan, read.after.value_or(""), read.limit};
@@ -31,8 +32,8 @@ struct Selection {
   VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind)
 };
 
-// Whether a read selects all members of a key, so that the coordinator can count them. It fails
-// with kTooLarge above kMaxRecountedBytes.
+// Whether the read is a recount: it loads all members of a key, so that the coordinator can count
+// them after merging the replicas' responses. It fails with kTooLarge above kMaxRecountedBytes.
 inline bool is_recount(const KeyRead& read) {
   return read.scan == MemberScan::kAllTypes && read.limit == UINT32_MAX;
 }

@@ -1,7 +1,8 @@
-// The summary of a Redis key (R7): its member counts by type and instance. It answers TYPE, SCARD
-// and HLEN without a scan, and tells garbage collection what is left of the key. Each owner derives
-// it from its own entries and stores it in the same batch, as an entry that is never replicated. A
-// key that consists only of a string has no summary.
+// The summary of a Redis key (R7) counts its members (set elements or hash fields) by type and
+// instance. It serves TYPE, SCARD and HLEN without a scan, and shows the garbage collector which
+// instances still have entries. Each owner derives the summary from its own entries and writes it
+// atomically with them, as an entry that is never replicated. A plain string has no summary.
+// key_layout.h defines "header", "share" and "instance".
 // Rule numbers refer to docs/internals/redis.md.
 #pragma once
 
@@ -19,11 +20,11 @@ struct Summary {
     Type type = Type::kNone;
     Hlc instance;
     uint64_t members = 0;  // each member counts once, under its latest instance
-    uint64_t dots = 0;     // live dots of members, and shares that are not reset; never 0
+    uint64_t dots = 0;     // writes still in effect (live dots), including shares; never 0
     bool operator==(const Row&) const = default;
   };
   absl::InlinedVector<Row, 2> rows;  // sorted by type and instance
-  uint64_t field_shares = 0;         // stored entries, including those that are reset or removed
+  uint64_t field_shares = 0;         // stored shares of hash fields, even reset or removed ones
 
   // Decodes the summary that is stored in `state`, if any.
   static Summary stored_in(const KeyState& state);
@@ -49,13 +50,13 @@ struct Summary {
 // Returns the entries of `state` whose subkeys start with `prefix`.
 std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix);
 
-// Hashes the state that the result of a mutation depends on, apart from the header: the types and
-// instances in `summary`, and the live dots of `members` in `state`. With `is_recounted`, it hashes
-// the number of dots of all members instead of the dots of `members`.
+// Returns a hash of the members that a mutation's result depends on, for comparing an owner with a
+// read quorum. It always covers the types and instances in `summary`. If `is_recounted`, it also
+// covers their Row::dots counts. Otherwise it covers the live dots of `members` in `state`.
 uint64_t member_digest(const Summary& summary, const KeyState& state,
                        std::span<const std::string> members, bool is_recounted);
 
-// Whether the subkey is that of a share of a string or a field.
+// Whether the subkey identifies a share of a string or hash field.
 bool is_share(std::string_view subkey);
 
 // Convert between the encoded summary and its entry.

@@ -1,4 +1,5 @@
-// A job executes one command by running its procedure, a coroutine that may wait for requests.
+// A job executes a Redis command that is not just a single request to the coordinator. It runs the
+// command's procedure, a coroutine that may send requests and wait for their replies.
 #pragma once
 
 #include <coroutine>
@@ -21,12 +22,12 @@ class Job {
   static constexpr size_t kMaxReplyBytes = 128 << 20;
 
   using MakeRequest = std::function<ClientRequest(size_t index)>;
-  // Returns false to stop. It is still called for the requests that were already sent.
+  // Returns false to stop sending. It is still called for the requests that were already sent.
   using TakeReply = std::function<bool(size_t index, ClientReply& reply)>;
 
   Job(Session& owner, const Command& command, std::string_view encoded);
 
-  // ---- for the session
+  // ---- called by the session
   void start();
   void store_reply(size_t index, ClientReply&& reply);
   bool is_ready() const { return waiting_ && missing_replies_ == 0; }
@@ -35,7 +36,7 @@ class Job {
   bool only_reads() const { return only_reads_; }
   uint64_t held_bytes() const { return encoded_.size() + output.size() + buffered_bytes_; }
 
-  // ---- for procedures. Each appends exactly one reply to `output`.
+  // ---- used by procedures. Each procedure appends exactly one reply to `output`.
   Session& session;
   std::string output;
   ReplyWriter out() { return {&output, session.client.is_resp3}; }
@@ -43,8 +44,8 @@ class Job {
   // Runs any command and appends its reply.
   Task execute(const Command& command, Arguments arguments);
   // Sends `count` requests, a limited number at a time, and passes their replies to `take` in
-  // order. It first creates the selected database if necessary. The `value` of a failed request's
-  // reply is the RESP error.
+  // order. Creates the selected database first if necessary. If a request fails, the `value` of its
+  // reply is the RESP-encoded error.
   Task send_all(size_t count, MakeRequest make, TakeReply take);
   Task send(ClientRequest request, ClientReply* reply);
   // Returns the request for a command on one key.
@@ -57,7 +58,7 @@ class Job {
   std::string check_memory(size_t bytes);
 
  private:
-  // Sends `requests_` and suspends the procedure until all have replies.
+  // Awaiting a Round sends `requests_` and suspends the procedure until all replies have arrived.
   struct Round : std::suspend_always {
     explicit Round(Job& owner) : job(owner) {}
     void await_suspend(std::coroutine_handle<> procedure);
@@ -69,7 +70,7 @@ class Job {
   const std::string encoded_;
   ArgumentList arguments_;
   std::vector<ClientRequest> requests_;
-  std::vector<std::string> buckets_;  // of `requests_`
+  std::vector<std::string> buckets_;  // the bucket of each request in the current round
   std::vector<ClientReply> replies_;
   size_t missing_replies_ = 0;
   size_t buffered_bytes_ = 0;
@@ -77,7 +78,7 @@ class Job {
   Task task_;
 };
 
-// Returns the RESP form of an error.
+// Returns `text` encoded as a RESP error.
 std::string encode_error(std::string_view text);
 
 }  // namespace vordb::redis

@@ -1,9 +1,10 @@
-// The state of one Redis connection, without its I/O. A session turns commands into requests to the
-// coordinator and their replies into RESP.
+// The state of one Redis connection, without its I/O. A session translates commands into requests
+// to the coordinator, and the coordinator's replies into RESP, the Redis wire format.
 //
-// Most commands are one request for one key. They are pipelined, and the coordinator keeps those on
-// the same key in order. Any other command is a job (job.h), which may send requests in several
-// rounds. While a job is active, later commands wait, unless they and all active jobs only read.
+// Most commands become a single request for one key. Such requests are pipelined, and the
+// coordinator keeps those on the same key in order. Any other command runs as a job (job.h), which
+// may send several rounds of requests. While a job is active, later commands wait, unless both they
+// and all active jobs are read-only.
 #pragma once
 
 #include <cstdint>
@@ -21,14 +22,14 @@ namespace vordb::redis {
 
 // The commands between MULTI and EXEC.
 struct Transaction {
-  std::string commands;  // as by append_command()
+  std::string commands;  // encoded with append_command()
   size_t count = 0;
   bool has_failed = false;  // a command could not be queued
 };
 
 class Session {
  public:
-  // Command IDs must be unique among the unanswered commands in these bits; others are ignored.
+  // The significant bits of a command ID. They must be unique among the commands in flight.
   static constexpr uint32_t kCommandIdMask = UINT32_MAX >> 1;
 
   Session(SessionHost& host, ClientInfo client);
@@ -36,24 +37,24 @@ class Session {
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
-  // Whether the command may start now. If not, it may once a reply has arrived.
+  // Whether the command may start now. If not, check again after the next reply has arrived.
   bool can_start(Arguments arguments) const;
-  // Executes a command, whose form as by encode_command() is `encoded`. Both arguments need to be
+  // Executes a command. `encoded` must equal encode_command(arguments). Both need to be
   // valid only during the call.
   void start(uint32_t command_id, Arguments arguments, std::string_view encoded);
-  // Takes the reply to SessionHost::submit(). It never submits a request.
+  // Handles the reply to a SessionHost::submit() call. Never submits another request.
   void complete(uint32_t tag, ClientReply&& reply);
 
   // Whether a job has received the replies that it waits for. resume_jobs() then continues it.
   bool has_ready_jobs() const;
   void resume_jobs();
-  // For a closed connection: ends such jobs with an empty reply instead.
+  // Ends the ready jobs with an empty reply instead of resuming them. For a closed connection.
   void cancel_ready_jobs();
 
-  // The approximate memory of jobs and queued commands.
+  // The approximate memory usage of the jobs and the queued transaction.
   uint64_t held_bytes() const;
 
-  // ---- for procedures
+  // ---- used by jobs and their procedures
   SessionHost& host;
   ClientInfo client;
   std::optional<Transaction> transaction;
@@ -64,7 +65,7 @@ class Session {
   ClientRequest key_request(const Command& command, Arguments arguments, std::string encoded);
   // Whether the selected database is a numbered one that does not exist yet.
   bool needs_database() const;
-  // Audits a reply and, if it is an error, stores the error's RESP form in its `value`.
+  // Passes a reply to the audit log. If it is an error, stores the RESP-encoded error in `value`.
   void finish_reply(const std::string& bucket, ClientReply* reply);
   void submit_for(Job& job, size_t index, ClientRequest&& request);
   void publish_client();
@@ -76,12 +77,13 @@ class Session {
 
   uint32_t single_requests_ = 0;                   // in flight
   std::map<uint32_t, std::unique_ptr<Job>> jobs_;  // by command ID
-  // The job and the index in its round, by tag. These tags are odd, and all others are even.
+  // Maps the tag of a job's request to the job and the request's index in the current round. Jobs
+  // use odd tags, and single requests use even ones.
   std::map<uint32_t, std::pair<Job*, size_t>> job_requests_;
   uint32_t next_job_tag_ = 1;
 };
 
-// Returns the Redis error for a failed request. Clients act on its first word.
+// Returns the Redis error message for a failed request. Its first word is the error code.
 std::string error_text(const ClientError& error, Operation operation);
 
 }  // namespace vordb::redis

@@ -62,15 +62,17 @@ class SessionHost {
   virtual UserId user() const = 0;
   virtual std::optional<ClientError> log_in(const Credentials& credentials) = 0;
   virtual void log_out() = 0;
-  // Each returns the error, if any, and writes the audit log.
+  // These two record a denied command in the audit log, and return the error for the client.
   virtual ClientError reject_unauthenticated(std::string_view command) = 0;
   virtual std::optional<ClientError> authorize_admin(std::string_view command) = 0;
-  // Called for each reply of the coordinator. It may replace the error.
+  // Called for each reply from the coordinator, for the audit log. May replace the reply's error.
   virtual void audit_reply(const std::string& bucket, ClientReply* reply) = 0;
-  // Called for each SET with NX and an expiration time, on a cluster of several nodes.
+  // Called for each SET with NX and an expiration time in a multi-node cluster. Clients use this
+  // command as a lock, but two of them can acquire it at once on different nodes.
   virtual void warn_about_lock() = 0;
 
   virtual ServerInfo server_info() const = 0;
+  // Adds or updates the connection's entry in the node-wide list that clients() returns.
   virtual void publish_client(const ClientInfo& client) = 0;
   virtual std::vector<ClientInfo> clients() const = 0;
   // The parameters of CONFIG SET. set_parameter() returns false if there are too many.

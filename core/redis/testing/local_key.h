@@ -11,7 +11,7 @@
 
 namespace vordb::sim {
 
-// Encodes commands that are separated by semicolons, with words separated by spaces.
+// Encodes text such as "SET k 1;GET k" as a sequence of RESP commands.
 std::string encode_words(std::string_view commands);
 
 class LocalKey {
@@ -25,7 +25,7 @@ class LocalKey {
   HlcClock hlc_;
 };
 
-// Returns why the summary of a key differs from a recount of its entries, or an empty string.
+// Describes how the key's stored summary differs from its entries; empty if they are consistent.
 // `state` must hold all stored entries of the key.
 std::string why_summary_is_wrong(const KeyState& state);
 

@@ -69,7 +69,7 @@ class ShardHarness {
   // ---- time
   void advance(uint64_t ms) { clock_.now_ms += ms; }
   void rewind_wall_clock(uint64_t ms) { clock_.back_ms += ms; }
-  // Advances time by `ms`, ticking every shard and settling after each tick.
+  // Advances time by `ms`, ticking every shard and running until idle after each tick.
   void run_for(uint64_t ms);
 
   Shard& shard(uint16_t index = 0) { return shards_[index]; }
