@@ -76,10 +76,10 @@ enum class ErrorCode : uint8_t {
   kBucketNotFound,
   kBucketExists,
   kTypeMismatch,
-  kOverflow,     // a counter would leave the range of int64
-  kTooLarge,     // a request or reply exceeds a size limit
-  kTokenReused,  // the idempotency key was used for a different request
-  kUnavailable,  // too few replicas, or a timeout
+  kOverflow,              // a counter would leave the range of int64
+  kTooLarge,              // a request or reply exceeds a size limit
+  kIdempotencyKeyReused,  // the idempotency key was used for a different request
+  kUnavailable,           // too few replicas, or a timeout
   kDiskFull,
   kCorrupt,          // the local data is corrupt and is not served
   kPurging,          // an expired key is still being purged

@@ -45,7 +45,7 @@ struct KeyMutation {
   bool is_resp3 = false;    // see ClientRequest
   // Whether `member_digest` covers all set elements or hash fields of the Redis key. Otherwise it
   // covers only those that the commands name.
-  bool is_recounted = false;
+  bool digest_covers_all_members = false;
   PlacementId placement;
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
@@ -65,9 +65,10 @@ struct KeyMutation {
   // For a Redis write that follows a quorum read: redis::member_digest() of the read's result. The
   // vnode compares it with its own data to detect that it is behind the quorum (C16).
   uint64_t member_digest = 0;
-  VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3, is_recounted,
-               placement, bucket, key_hash, operation, key, value, elements, amount, now_ms,
-               causal_context, request_token, timeout_ms, expires_at_ms, member_digest)
+  VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3,
+               digest_covers_all_members, placement, bucket, key_hash, operation, key, value,
+               elements, amount, now_ms, causal_context, request_token, timeout_ms, expires_at_ms,
+               member_digest)
 };
 
 struct KeyMutationReply {
@@ -215,8 +216,9 @@ struct ClusterChange {
     kDown,  // mark a member as down
     kRemove,
     kReplace,
-    kForce,  // make this node a single-node cluster, after the permanent loss of a majority
-    kUser,   // create, modify or delete a user
+    kForceSingleNode,  // make this node a single-node cluster, after the permanent loss of a
+                       // majority
+    kUser,             // create, modify or delete a user
   };
   Kind kind = Kind::kJoin;
   uint64_t request = 0;      // request ID, echoed in the reply
@@ -259,8 +261,8 @@ struct ClockStatus {
   bool awaits_peer_clock = false;  // no peer has been reachable for a comparison since startup
   // No peer has confirmed yet that this node's hybrid logical clock (HLC) is plausible. Until one
   // does, only the membership actor may send messages to other nodes (C35).
-  bool is_muted = false;
-  VORDB_FIELDS(ClockStatus, is_ahead, cluster_offset_ms, awaits_peer_clock, is_muted)
+  bool awaits_hlc_confirmation = false;
+  VORDB_FIELDS(ClockStatus, is_ahead, cluster_offset_ms, awaits_peer_clock, awaits_hlc_confirmation)
 };
 
 // Membership -> every shard: this node has joined another cluster and its store was erased. All
@@ -272,9 +274,9 @@ struct NodeRejoined {
 };
 
 // Membership -> every shard: the node now accepts a different set of requests (see ServiceLevel).
-struct ServiceChanged {
-  ServiceLevel service = ServiceLevel::kFull;
-  VORDB_FIELDS(ServiceChanged, service)
+struct ServiceLevelChanged {
+  ServiceLevel service = ServiceLevel::kNormal;
+  VORDB_FIELDS(ServiceLevelChanged, service)
 };
 
 // Every shard -> membership, periodically: the progress of the shard's vnodes (C19, C22).
@@ -302,7 +304,7 @@ struct ShardReport {
 using Message = std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList,
                              KeyListReply, KeyPush, KeyAck, BucketChange, BucketChangeReply,
                              ConfigurationChosen, ConfigurationInUse, PeerHealth, MemberEndpoints,
-                             ClockStatus, NodeRejoined, ServiceChanged, ShardReport>;
+                             ClockStatus, NodeRejoined, ServiceLevelChanged, ShardReport>;
 
 // A message and its destination. `node` 0 is this node. Only messages between coordinators and
 // vnodes may be addressed to another node.

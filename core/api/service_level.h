@@ -14,7 +14,7 @@ enum class ServiceLevel : uint8_t {
   // The confirmation is overdue. The node keeps waiting, but rejects requests.
   kUnconfirmed,
   // Normal operation: the node serves reads and writes.
-  kFull,
+  kNormal,
   // The node is trying to join another cluster, which would discard its data. It rejects writes.
   kReadOnly,
   // The node has discarded its data. It has no vnodes until it rejoins as a new member.

@@ -34,10 +34,10 @@ Membership::Membership(const StartupState& start, const NodeOptions& options)
       nonce_(start.nonce),
       current_(start.configuration),
       change_queue_(options.shards, start.configuration->epoch),
-      clock_monitor_(start.hlc_upper_bound.ms(), start.service == ServiceLevel::kFull
+      clock_monitor_(start.hlc_upper_bound.ms(), start.service == ServiceLevel::kNormal
                                                      ? ClockMonitor::Verdict::kConfirmed
                                                      : ClockMonitor::Verdict::kUnconfirmed),
-      start_tracker_(start.peer_processes),
+      peer_processes_(start.peer_processes),
       clone_detector_(start.history, start.service, start.hlc_upper_bound.ms()),
       prober_(options),
       bootstrap_leader_(start.bootstrap.leader_disk_id),
@@ -72,7 +72,7 @@ void Membership::step(ClusterChange change, Turn& turn) {
   using Kind = ClusterChange::Kind;
   if (change.kind == Kind::kJoin) return begin_join(change, turn);
   if (current_->epoch == 0) return reply_operator(change.request, kNotAMember, turn);
-  if (change.kind == Kind::kForce) return force(change, turn);
+  if (change.kind == Kind::kForceSingleNode) return force(change, turn);
   ConfigOperation operation;
   if (change.kind == Kind::kUser) {
     operation.kind = ConfigOperation::Kind::kChangeUser;
@@ -271,8 +271,8 @@ void Membership::on_installed(bool is_chosen_locally, Turn& turn) {
     }
   }
   apply_effects(change_queue_.on_installed(*current_, turn.env.clock.monotonic_us()), turn);
-  for (const auto& [from, message] : std::exchange(deferred_votes_, {}))
-    receive_vote(from, message, turn);
+  for (const auto& [from, message] : std::exchange(deferred_paxos_requests_, {}))
+    receive_paxos_message(from, message, turn);
   if (!is_member()) apply_effects(change_queue_.reject_queued(kHasLeft), turn);
 }
 
@@ -282,10 +282,10 @@ void Membership::notify_shards(const Message& message, Turn& turn) {
   }
 }
 
-void Membership::change_service(ServiceLevel service, Turn& turn) {
+void Membership::set_service_level(ServiceLevel service, Turn& turn) {
   clone_detector_.set_service(service);
-  if (service == ServiceLevel::kFull && is_quarantined()) service = ServiceLevel::kQuarantined;
-  notify_shards(ServiceChanged{service}, turn);
+  if (service == ServiceLevel::kNormal && is_quarantined()) service = ServiceLevel::kQuarantined;
+  notify_shards(ServiceLevelChanged{service}, turn);
 }
 
 void Membership::step(ConfigurationInUse in_use, Turn& turn) {
@@ -340,7 +340,7 @@ void Membership::tick(Turn& turn) {
   log_removal(turn);
   tick_rebuild(turn);
   send_heartbeats(turn);
-  evaluate_start(turn);
+  run_clone_check(turn);
   find_suspects(turn);
   if (!is_waiting_to_serve(clone_detector_.service())) check_clock(turn);
   if (turn.env.buggify(MembershipFaultPoint::kAbandonBallot)) paxos_->abandon();

@@ -118,7 +118,7 @@ class Membership {
       kAdmission,
       kBootstrapRecord,
       kBootstrapEntry,
-      kStarts,
+      kProcessHistory,
       kServing
     };
     Kind kind = Kind::kOther;
@@ -148,7 +148,7 @@ class Membership {
   void store(Batch batch, PendingWrite continuation, Turn& turn);
   const Member* self() const { return current_->member(self_); }
   bool has_status(MemberStatus status) const { return self() && self()->status == status; }
-  void change_service(ServiceLevel service, Turn& turn);
+  void set_service_level(ServiceLevel service, Turn& turn);
   // Whether the node is trying to join or rejoin a cluster and has not been admitted yet.
   bool is_joining() const { return join_ && !join_->is_confirming(); }
   bool is_member() const { return current_->epoch != 0 && current_->is_member(self_); }
@@ -163,7 +163,7 @@ class Membership {
   void receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
   void receive_config_update(const pb::ConfigurationUpdate& update, uint64_t epoch, NodeNumber from,
                              Turn& turn);
-  void receive_vote(NodeNumber from, const pb::ClusterMessage& message, Turn& turn);
+  void receive_paxos_message(NodeNumber from, const pb::ClusterMessage& message, Turn& turn);
   pb::Heartbeat heartbeat(NodeNumber to, Turn& turn) const;
   void send_heartbeat(NodeNumber to, Turn& turn);
   void send_heartbeats(Turn& turn);
@@ -182,20 +182,20 @@ class Membership {
   Timeouts timeouts(const Turn& turn) const;
   const std::string& address_of(const Member& member) const;
   bool is_missing(const Member& member, const Turn& turn) const;
-  void probe_missing(Turn& turn);
+  void probe_missing_members(Turn& turn);
   void send_handshake(const HandshakeStep& next, Turn& turn);
   void receive_handshake(const pb::PeerMessage& message, Turn& turn);
-  bool consider_start(NodeNumber from, const pb::Handshake& handshake,
-                      const ProcessHistory& history, Turn& turn);
+  bool consider_peer_process(NodeNumber from, const pb::Handshake& handshake,
+                             const ProcessHistory& history, Turn& turn);
   void handle_duplicate(const pb::Handshake& handshake, const ProcessHistory& history,
                         const HandshakeStep& next, Turn& turn);
   void check_for_pause(Turn& turn);
-  void evaluate_start(Turn& turn);
+  void run_clone_check(Turn& turn);
   void begin_serving(Turn& turn);
   void on_serving_durable(Turn& turn);
   void mark_clone(const std::string& other_address, Turn& turn);
-  void put_first_start(Batch* batch);
-  void store_starts(std::optional<HandshakeStep> continuation, Turn& turn);
+  void put_initial_process_history(Batch* batch);
+  void store_process_history(std::optional<HandshakeStep> continuation, Turn& turn);
   bool is_in_flight(PendingWrite::Kind kind) const;
 
   // ---- Joining and admission
@@ -253,13 +253,13 @@ class Membership {
   std::deque<pb::ClusterMessage> messages_to_self_;
   // Paxos requests for a future epoch, the latest from each proposer. They are handled once this
   // node has stored the configuration that precedes that epoch.
-  std::map<NodeNumber, pb::ClusterMessage> deferred_votes_;
+  std::map<NodeNumber, pb::ClusterMessage> deferred_paxos_requests_;
 
   FailureDetector failure_detector_;
   ClockMonitor clock_monitor_;
   HealthReport health_;  // of this node
   uint64_t slow_until_us_ = 0;
-  PeerProcessTracker start_tracker_;
+  PeerProcessTracker peer_processes_;
   CloneDetector clone_detector_;
   AddressProber prober_;
 
@@ -268,14 +268,14 @@ class Membership {
   std::string bootstrap_leader_;        // the leader's disk ID; initial members only
 
   MoveTracker move_tracker_;
-  uint64_t features_current_us_ = 0;  // last time that no feature was waiting to be enabled
+  uint64_t features_up_to_date_us_ = 0;  // last time that no feature was waiting to be enabled
   uint64_t missing_features_logged_us_ = 0;
   bool removal_logged_ = false;
   VORDB_FIELDS(Membership, options_, self_, rebuild_, nonce_, current_, paxos_, change_queue_,
                installing_configuration_, pending_writes_, last_op_, messages_to_self_,
-               deferred_votes_, failure_detector_, clock_monitor_, health_, slow_until_us_,
-               start_tracker_, clone_detector_, prober_, join_, bootstrap_, bootstrap_leader_,
-               move_tracker_, features_current_us_, missing_features_logged_us_, removal_logged_)
+               deferred_paxos_requests_, failure_detector_, clock_monitor_, health_, slow_until_us_,
+               peer_processes_, clone_detector_, prober_, join_, bootstrap_, bootstrap_leader_,
+               move_tracker_, features_up_to_date_us_, missing_features_logged_us_, removal_logged_)
 };
 
 }  // namespace vordb::cluster

@@ -92,7 +92,7 @@ void Membership::store_bootstrap_entry(std::shared_ptr<const Configuration> chos
   const NodeNumber node = member_by_id(*chosen, options_.node_id)->node;
   Batch batch;
   put_bootstrap_record(batch, node);
-  put_first_start(&batch);
+  put_initial_process_history(&batch);
   put_configuration(*chosen, &batch);
   installing_configuration_ = std::move(chosen);
   store(std::move(batch), {.kind = PendingWrite::Kind::kBootstrapEntry, .node = node}, turn);

@@ -1,5 +1,5 @@
 // Membership: handshakes. A node probes every candidate address of a missing member
-// (AddressProber). Each side uses the handshake to decide which start of the other to accept
+// (AddressProber). Each side uses the handshake to decide which process of the other to accept
 // (PeerProcessTracker) and whether it may serve itself (CloneDetector).
 #include <algorithm>
 #include <utility>
@@ -32,7 +32,7 @@ Timeouts Membership::timeouts(const Turn& turn) const {
 }
 
 const std::string& Membership::address_of(const Member& member) const {
-  const AcceptedProcess* accepted = start_tracker_.find(member.node);
+  const AcceptedProcess* accepted = peer_processes_.find(member.node);
   return accepted ? accepted->address : member.address;
 }
 
@@ -41,13 +41,13 @@ bool Membership::is_missing(const Member& member, const Turn& turn) const {
   const Timeouts limits = timeouts(turn);
   if (!failure_detector_.is_reachable(member.node, now_us, limits)) return true;
   const bool accepts = clone_detector_.is_accepted_by(member.node, now_us, limits);
-  return !start_tracker_.find(member.node) || (!clone_detector_.has_majority() && !accepts);
+  return !peer_processes_.find(member.node) || (!clone_detector_.has_majority() && !accepts);
 }
 
-void Membership::probe_missing(Turn& turn) {
+void Membership::probe_missing_members(Turn& turn) {
   std::set<std::string> addresses = prober_.hints();
   std::set<std::string> reachable;
-  // The first message already reports the member's last known start, so that a stale disk is
+  // The first message already reports the member's last known process, so that a stale disk is
   // detected even if no response can get through.
   std::map<std::string, NodeNumber> expected;
   size_t members = 0, present = 1;
@@ -86,9 +86,10 @@ void Membership::send_handshake(const HandshakeStep& next, Turn& turn) {
     if (m.node != self_ && failure_detector_.is_reachable(m.node, now_us, timeouts(turn)))
       handshake->add_member_addresses(address_of(m));
   }
-  // Report only durable records: otherwise this node could accept a different start after a crash.
-  const AcceptedProcess* accepted = start_tracker_.find(next.to);
-  if (accepted && !is_in_flight(PendingWrite::Kind::kStarts)) {
+  // Report only durable records: otherwise this node could accept a different process after a
+  // crash.
+  const AcceptedProcess* accepted = peer_processes_.find(next.to);
+  if (accepted && !is_in_flight(PendingWrite::Kind::kProcessHistory)) {
     pb::KnownStart* known = handshake->mutable_receiver();
     known->set_node(next.to);
     known->set_start_id(accepted->id);
@@ -117,12 +118,12 @@ void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
   if (is_known) clone_detector_.record_handshake(from, self_, handshake, nonce_sent_us, now_us);
   if (!handshake.is_clone()) record_clock(from, handshake.heartbeat(), turn);
   const bool changed =
-      is_known &&
-      (handshake.is_clone() ? start_tracker_.record_clone(from, history.current.id)
-                            : nonce_sent_us && consider_start(from, handshake, history, turn));
+      is_known && (handshake.is_clone()
+                       ? peer_processes_.record_clone(from, history.current.id)
+                       : nonce_sent_us && consider_peer_process(from, handshake, history, turn));
   if (changed) {
-    notify_shards(MemberEndpoints{start_tracker_.endpoints()}, turn);
-    store_starts(next.step <= kLastStep ? std::optional(next) : std::nullopt, turn);
+    notify_shards(MemberEndpoints{peer_processes_.endpoints()}, turn);
+    store_process_history(next.step <= kLastStep ? std::optional(next) : std::nullopt, turn);
   } else if (next.step <= kLastStep) {
     send_handshake(next, turn);
   }
@@ -131,17 +132,17 @@ void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
   if (!is_waiting_to_serve(clone_detector_.service()) &&
       clock_monitor_.verdict() != ClockMonitor::Verdict::kConfirmed)
     check_clock(turn);
-  evaluate_start(turn);
+  run_clone_check(turn);
 }
 
-// Called once the member's address is verified. Returns true if the accepted start has changed.
-bool Membership::consider_start(NodeNumber from, const pb::Handshake& handshake,
-                                const ProcessHistory& history, Turn& turn) {
+// Called once the member's address is verified. Returns true if the accepted process has changed.
+bool Membership::consider_peer_process(NodeNumber from, const pb::Handshake& handshake,
+                                       const ProcessHistory& history, Turn& turn) {
   const bool serving = handshake.heartbeat().serving();
-  const PeerProcessTracker::Verdict verdict = start_tracker_.consider(
+  const PeerProcessTracker::Verdict verdict = peer_processes_.consider(
       {from, history, handshake.address(), serving, is_unresponsive(from, turn)});
   if (verdict == PeerProcessTracker::Verdict::kRejected)
-    failure_detector_.record_rejected_start(from, turn.env.clock.monotonic_us());
+    failure_detector_.record_rejected_process(from, turn.env.clock.monotonic_us());
   return verdict == PeerProcessTracker::Verdict::kUpdated;
 }
 
@@ -150,7 +151,8 @@ void Membership::handle_duplicate(const pb::Handshake& handshake, const ProcessH
                                   const HandshakeStep& next, Turn& turn) {
   if (handshake.is_clone()) return;
   // This write advances the disk position, so every existing clone of the disk becomes stale.
-  if (clone_detector_.is_serving() && next.step <= kLastStep) return store_starts(next, turn);
+  if (clone_detector_.is_serving() && next.step <= kLastStep)
+    return store_process_history(next, turn);
   if (handshake.step() == 1 || !handshake.heartbeat().serving() ||
       !is_waiting_to_serve(clone_detector_.service()))
     return;
@@ -169,7 +171,7 @@ void Membership::check_for_pause(Turn& turn) {
   if (clone_detector_.detect_pause(now_us, timeouts(turn))) prober_.invalidate_nonces();
 }
 
-void Membership::evaluate_start(Turn& turn) {
+void Membership::run_clone_check(Turn& turn) {
   if (join_) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const Timeouts limits = timeouts(turn);
@@ -181,7 +183,7 @@ void Membership::evaluate_start(Turn& turn) {
     case CloneDetector::Action::kServe:
       return begin_serving(turn);
     case CloneDetector::Action::kRejectRequests:
-      return change_service(ServiceLevel::kUnconfirmed, turn);
+      return set_service_level(ServiceLevel::kUnconfirmed, turn);
     case CloneDetector::Action::kMarkClone:
       const CloneDetector::PeerReport* conflict = clone_detector_.find_conflict(now_us, limits);
       return mark_clone(conflict ? conflict->serving_address : "", turn);
@@ -192,16 +194,16 @@ void Membership::begin_serving(Turn& turn) {
   if (is_in_flight(PendingWrite::Kind::kServing)) return;
   clone_detector_.mark_serving();
   Batch batch;
-  put_process_history(clone_detector_.history(), start_tracker_, &batch);
+  put_process_history(clone_detector_.history(), peer_processes_, &batch);
   store(std::move(batch), {.kind = PendingWrite::Kind::kServing}, turn);
 }
 
-// Other members must learn that this start is serving before they rely on its writes, so that they
-// can recognize an earlier clone of the disk as stale.
+// Other members must learn that this process is serving before they rely on its writes, so that
+// they can recognize an earlier clone of the disk as stale.
 void Membership::on_serving_durable(Turn& turn) {
   if (!is_waiting_to_serve(clone_detector_.service())) return;
   check_clock(turn);
-  change_service(ServiceLevel::kFull, turn);
+  set_service_level(ServiceLevel::kNormal, turn);
   failure_detector_.schedule_heartbeats_now();
   send_heartbeats(turn);
 }
@@ -217,22 +219,22 @@ void Membership::mark_clone(const std::string& other_address, Turn& turn) {
                    "and rejoin the cluster automatically. Otherwise, stop this process, and run "
                    "the member only from the newer copy"));
   paxos_->abandon();
-  change_service(ServiceLevel::kClone, turn);
+  set_service_level(ServiceLevel::kClone, turn);
 }
 
 // ---- Persistence
 
 // For a batch that makes this disk a member. A new member serves immediately.
-void Membership::put_first_start(Batch* batch) {
+void Membership::put_initial_process_history(Batch* batch) {
   clone_detector_.mark_serving();
   put_process_history(clone_detector_.history(), {}, batch);
 }
 
-void Membership::store_starts(std::optional<HandshakeStep> continuation, Turn& turn) {
+void Membership::store_process_history(std::optional<HandshakeStep> continuation, Turn& turn) {
   Batch batch;
-  put_process_history(clone_detector_.history(), start_tracker_, &batch);
+  put_process_history(clone_detector_.history(), peer_processes_, &batch);
   store(std::move(batch),
-        {.kind = PendingWrite::Kind::kStarts, .handshake = std::move(continuation)}, turn);
+        {.kind = PendingWrite::Kind::kProcessHistory, .handshake = std::move(continuation)}, turn);
 }
 
 bool Membership::is_in_flight(PendingWrite::Kind kind) const {

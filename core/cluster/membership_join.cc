@@ -39,7 +39,7 @@ void Membership::begin_join(const ClusterChange& change, Turn& turn) {
   const auto reject = [&](ClientError error) {
     reply_operator(change.request, std::move(error), turn);
   };
-  if (join_ && (join_->request() || !join_->is_undecided())) {
+  if (join_ && (join_->request() || !join_->is_awaiting_admission())) {
     return reject(conflict("the node is already joining a cluster"));
   }
   const std::optional<Seed> seed = parse_seed(change.node);
@@ -77,7 +77,7 @@ void Membership::begin_join(const ClusterChange& change, Turn& turn) {
   }
   join_.emplace(options_, *seed, turn.env.random.next() | 1, change.request, now_us);
   join_->pause();
-  change_service(ServiceLevel::kReadOnly, turn);
+  set_service_level(ServiceLevel::kReadOnly, turn);
 }
 
 // Other members have relied on data that this disk lacks. The node persists that fact before it
@@ -108,7 +108,7 @@ void Membership::begin_rejoin(Turn& turn) {
     if (m.node != self_ && m.status != MemberStatus::kRemoved) others.push_back(address_of(m));
   }
   join_ = JoinAttempt::for_rejoin(options_, std::move(others), nonce_);
-  change_service(ServiceLevel::kNoData, turn);
+  set_service_level(ServiceLevel::kNoData, turn);
 }
 
 // Whether the node may rejoin, that is, it was not removed by an operator. Its old member may also
@@ -168,7 +168,7 @@ void Membership::store_admission(std::shared_ptr<const Configuration> admission,
       node_record(options_, clone_detector_.history().current.boot, join_->nonce());
   record.set_node(node);
   put_node(record, &batch);
-  put_first_start(&batch);
+  put_initial_process_history(&batch);
   put_configuration(*admission, &batch);
   installing_configuration_ = std::move(admission);
   store(std::move(batch), {.kind = PendingWrite::Kind::kAdmission, .node = node}, turn);
@@ -192,11 +192,11 @@ void Membership::become_member(NodeNumber node, Turn& turn) {
   self_ = node;
   paxos_.emplace(self_, clone_detector_.history().current.boot, current_, AcceptorState{});
   messages_to_self_.clear();
-  deferred_votes_.clear();
+  deferred_paxos_requests_.clear();
   failure_detector_.reset(turn.env.clock.monotonic_us());
   health_.unresponsive_nodes.clear();
-  start_tracker_ = {};
-  clone_detector_ = CloneDetector(clone_detector_.history(), ServiceLevel::kFull, 0);
+  peer_processes_ = {};
+  clone_detector_ = CloneDetector(clone_detector_.history(), ServiceLevel::kNormal, 0);
   prober_ = AddressProber(options_);
   removal_logged_ = false;
   move_tracker_.reset(self_);
@@ -205,12 +205,13 @@ void Membership::become_member(NodeNumber node, Turn& turn) {
   check_clock(turn);
   notify_shards(NodeRejoined{current_, node}, turn);
   notify_shards(PeerHealth{}, turn);
-  change_service(ServiceLevel::kFull, turn);
+  set_service_level(ServiceLevel::kNormal, turn);
 }
 
 void Membership::end_join(std::optional<ClientError> error, Turn& turn) {
   const std::optional<JoinAttempt> attempt = std::exchange(join_, std::nullopt);
-  if (attempt->is_undecided() && current_->epoch != 0) change_service(ServiceLevel::kFull, turn);
+  if (attempt->is_awaiting_admission() && current_->epoch != 0)
+    set_service_level(ServiceLevel::kNormal, turn);
   if (attempt->request()) reply_operator(*attempt->request(), std::move(error), turn);
   if (current_->epoch == 0 && options_.initial_members.empty())
     join_ = JoinAttempt::for_first_start(options_, nonce_);

@@ -85,8 +85,8 @@ void Membership::propose_features(Turn& turn) {
   operation.kind = ConfigOperation::Kind::kEnableFeatures;
   operation.features = features_to_enable(*current_);
   if (operation.features.empty()) {
-    features_current_us_ = now_us;
-  } else if (pick_proposer(features_current_us_, turn) == self_) {
+    features_up_to_date_us_ = now_us;
+  } else if (pick_proposer(features_up_to_date_us_, turn) == self_) {
     enqueue_internal(std::move(operation), turn);
   }
 }
@@ -108,8 +108,8 @@ void Membership::report_blocked_moves(Turn& turn) {
                 turn);
 }
 
-// Rebuild after corruption (see class Rebuild): the member records the corruption, leaves, discards
-// its data and rejoins.
+// Rebuild after corruption (see RebuildController): the member records the corruption, leaves,
+// discards its data and rejoins.
 
 void Membership::tick_rebuild(Turn& turn) {
   if (join_ || !pending_writes_.empty()) return;

@@ -102,19 +102,19 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
   }
   record_message(incoming.addressing, from, message.epoch(), turn);
   // A chosen configuration is valid regardless of its sender. All other messages are ignored if
-  // they were meant for a previous member at this address, or come from a start that is not
+  // they were meant for a previous member at this address, or come from a process that is not
   // accepted.
   if (body.has_config_update())
     receive_config_update(body.config_update(), message.epoch(), from, turn);
   if (incoming.addressing.to != self_ ||
-      !start_tracker_.accepts(from, incoming.addressing.start_id))
+      !peer_processes_.accepts(from, incoming.addressing.start_id))
     return;
   if (body.body_case() == Body::kHeartbeat) {
     receive_heartbeat(from, body.heartbeat(), turn);
   } else if (body.body_case() == Body::kMoves) {
     if (current_->is_member(from)) move_tracker_.receive(from, body.moves(), current_->ring_size);
   } else {
-    receive_vote(from, body, turn);
+    receive_paxos_message(from, body, turn);
   }
   propose_next(turn);
   deliver_to_self(turn);
@@ -133,7 +133,7 @@ ReceiverState Membership::state_for(const IncomingMessage& incoming) const {
   if (from == self_) return ReceiverState::kFromSelf;
   if (!current_->member(from)) return ReceiverState::kUnknownSender;
   if (incoming.addressing.to != self_) return ReceiverState::kWrongMember;
-  return start_tracker_.accepts(from, incoming.addressing.start_id)
+  return peer_processes_.accepts(from, incoming.addressing.start_id)
              ? receiver_state()
              : ReceiverState::kUnacceptedSender;
 }
@@ -169,7 +169,7 @@ void Membership::record_message(const Addressing& addressing, NodeNumber from, u
                                 Turn& turn) {
   if (current_->epoch == 0 || from == self_ || !current_->member(from)) return;
   const bool is_verified =
-      addressing.to == self_ && start_tracker_.accepts(from, addressing.start_id);
+      addressing.to == self_ && peer_processes_.accepts(from, addressing.start_id);
   failure_detector_.record_message(from, epoch, is_verified, turn.env.clock.monotonic_us());
   if (epoch > current_->epoch) {
     if (!installing_configuration_ && may_send_update(from, turn))
@@ -218,7 +218,8 @@ void Membership::receive_config_update(const pb::ConfigurationUpdate& update, ui
 
 // An acceptor that already has the chosen configuration responds with it. A lagging acceptor first
 // fetches the preceding configuration, and votes once that is durable (C5).
-void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message, Turn& turn) {
+void Membership::receive_paxos_message(NodeNumber from, const pb::ClusterMessage& message,
+                                       Turn& turn) {
   uint64_t epoch = 0;
   if (message.has_prepare()) epoch = message.prepare().epoch();
   if (message.has_accept()) epoch = message.accept().epoch();
@@ -229,7 +230,7 @@ void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message
   if (is_request && health_.disk_stalled)
     return;  // the votes would pile up behind the stalled commit
   if (is_request && epoch > (installing_configuration_ ? current_->epoch : current_->epoch + 1)) {
-    deferred_votes_[from] = message;
+    deferred_paxos_requests_[from] = message;
     return;
   }
   if (installing_configuration_) return;
@@ -244,8 +245,8 @@ void Membership::receive_vote(NodeNumber from, const pb::ClusterMessage& message
 
 void Membership::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn) {
   const ProcessRecord start{heartbeat.start_id(), heartbeat.boot(), heartbeat.position()};
-  if (start_tracker_.record_heartbeat(from, start, heartbeat.serving()))
-    store_starts(std::nullopt, turn);
+  if (peer_processes_.record_heartbeat(from, start, heartbeat.serving()))
+    store_process_history(std::nullopt, turn);
   record_clock(from, heartbeat, turn);
   failure_detector_.record_health(from, {heartbeat.disk_stalled(),
                                          heartbeat.slow(),
@@ -284,8 +285,8 @@ void Membership::send_heartbeats(Turn& turn) {
   if (!failure_detector_.should_send_heartbeats(turn.env.clock.monotonic_us(), timeouts(turn)))
     return;
   if (!is_member() && !change_queue_.has_pending_leaves()) return;
-  // A heartbeat would make other members wait for this node to accept their starts.
-  if (has_no_vnodes(clone_detector_.service())) return probe_missing(turn);
+  // A heartbeat would make other members wait for this node to accept their processes.
+  if (has_no_vnodes(clone_detector_.service())) return probe_missing_members(turn);
   for (const Member& m : current_->members) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
     // A silent member may have been down for so long that all members known to it are gone.
@@ -296,7 +297,7 @@ void Membership::send_heartbeats(Turn& turn) {
       send(m.node, make_config_update(true), turn);
     if (!turn.env.buggify(MembershipFaultPoint::kSkipHeartbeat)) send_heartbeat(m.node, turn);
   }
-  probe_missing(turn);
+  probe_missing_members(turn);
 }
 
 bool Membership::is_unresponsive(NodeNumber node, const Turn& turn) const {
@@ -391,7 +392,8 @@ void Membership::check_clock(Turn& turn) {
 
 void Membership::report_quarantine(Turn& turn) {
   if (has_no_vnodes(clone_detector_.service())) return;
-  if (clone_detector_.service() == ServiceLevel::kFull) change_service(ServiceLevel::kFull, turn);
+  if (clone_detector_.service() == ServiceLevel::kNormal)
+    set_service_level(ServiceLevel::kNormal, turn);
   failure_detector_.schedule_heartbeats_now();
   if (!is_quarantined()) {
     const bool confirmed = clock_monitor_.verdict() == ClockMonitor::Verdict::kConfirmed;

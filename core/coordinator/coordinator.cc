@@ -405,7 +405,7 @@ bool Coordinator::reject_if_unready(const AdmittedRequest& request, Turn& turn) 
   } else if (has_no_vnodes(turn.service)) {
     reject(request, ErrorCode::kNotReady, "this node's disk is a stale clone and is not served",
            "retry on another node", turn);
-  } else if (turn.service != ServiceLevel::kFull && mutates(request.operation)) {
+  } else if (turn.service != ServiceLevel::kNormal && mutates(request.operation)) {
     reject(request, ErrorCode::kNotReady, "the node is joining another cluster",
            "retry on another node", turn);
   } else if (turn.clock_ahead && mutates(request.operation)) {

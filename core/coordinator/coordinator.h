@@ -66,7 +66,7 @@ struct Turn {
   std::vector<Envelope>& outbox;
   NodeNumber node = 0;  // this node
   const PeerHealth& peers;
-  ServiceLevel service = ServiceLevel::kFull;
+  ServiceLevel service = ServiceLevel::kNormal;
   bool clock_ahead = false;  // mutations are rejected (C33)
   LocalVnodes& vnodes;
   bool disk_stalled = false;  // this node's vnodes reject requests

@@ -32,7 +32,7 @@ const Bucket* bucket_of(const ClientRequest& request, const Turn& turn) {
 // Whether this node serves reads. If not, reject_if_unready() reports the reason.
 bool serves_reads(const Turn& turn) {
   return turn.configuration.is_member(turn.node) &&
-         (turn.service == ServiceLevel::kFull || turn.service == ServiceLevel::kReadOnly);
+         (turn.service == ServiceLevel::kNormal || turn.service == ServiceLevel::kReadOnly);
 }
 
 bool is_set_update(Operation operation) {

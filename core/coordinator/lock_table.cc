@@ -34,10 +34,10 @@ constexpr uint8_t conflicts(LockMode mode) {
       return bit_of(kKeyMutation) | bit_of(kWholeBucket);
     case kWholeBucket:
       return kAllModes;
-    case kTableChange:
-      return bit_of(kTableList);
-    case kTableList:
-      return bit_of(kTableChange);
+    case kBucketTableChange:
+      return bit_of(kBucketTableList);
+    case kBucketTableList:
+      return bit_of(kBucketTableChange);
   }
   return 0;
 }
@@ -56,7 +56,7 @@ LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool
   const uint64_t connection = request.connection;
   if (connection == 0 || request.operation == Operation::kPing) return {};
   if (request.operation == Operation::kListBuckets) {
-    return {{{{lock_id(connection, kTable, {}), kTableList}, {}}}};
+    return {{{{lock_id(connection, kTable, {}), kBucketTableList}, {}}}};
   }
   const uint64_t bucket_lock = lock_id(connection, kBucket, bucket);
   switch (request.operation) {
@@ -66,7 +66,8 @@ LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool
     case Operation::kDeleteBucket:
     case Operation::kRedisOpen:
     case Operation::kRedisFlush:
-      return {{{{bucket_lock, kWholeBucket}, {lock_id(connection, kTable, {}), kTableChange}}}};
+      return {
+          {{{bucket_lock, kWholeBucket}, {lock_id(connection, kTable, {}), kBucketTableChange}}}};
     case Operation::kListKeys:
     case Operation::kRedisScan:
       return {{{{bucket_lock, kListing}, {}}}};

@@ -36,8 +36,8 @@ enum class LockMode : uint8_t {
   kKeyMutation,
   kListing,
   kWholeBucket,
-  kTableChange = 8,
-  kTableList,
+  kBucketTableChange = 8,
+  kBucketTableList,
 };
 
 // The locks of one request. Lock ID 0 marks an unused item.

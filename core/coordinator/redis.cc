@@ -116,9 +116,10 @@ void Coordinator::add_redis_summary(const QuorumState& quorum, MergedResponses& 
 void Coordinator::attach_read_result(QuorumState& quorum, const KeyState& merged) {
   KeyMutation& mutation = *quorum.mutation;
   mutation.causal_context = std::make_shared<const CausalToken>(quorum.merged_token);
-  mutation.is_recounted = redis::is_recount(quorum.read);
-  mutation.member_digest = redis::member_digest(merged_summary(quorum, merged), merged,
-                                                quorum.read.subkeys, mutation.is_recounted);
+  mutation.digest_covers_all_members = redis::is_recount(quorum.read);
+  mutation.member_digest =
+      redis::member_digest(merged_summary(quorum, merged), merged, quorum.read.subkeys,
+                           mutation.digest_covers_all_members);
 }
 
 ClientReply Coordinator::redis_reply(const RequestState& pending, const KeyState& state, bool more,

@@ -106,7 +106,7 @@ void Coordinator::wait_for_owner(OpId op, Turn& turn) {
 }
 
 void Coordinator::send_mutation(OpId op, Turn& turn) {
-  if (turn.service != ServiceLevel::kFull) {
+  if (turn.service != ServiceLevel::kNormal) {
     return fail(op,
                 rejected(ErrorCode::kNotReady, "the node is joining another cluster",
                          "retry on another node"),

@@ -35,12 +35,12 @@ struct ReadRequest {
   uint32_t limit_records = 1;
   uint64_t limit_bytes = UINT64_MAX;  // stops after the record that reaches it
   SnapshotId snapshot = 0;
-  bool is_background = false;  // no client waits for the result: other reads may go first
-  bool holds_memory = false;   // high priority: the caller holds much memory until it completes
+  bool is_background = false;     // no client waits for the result: other reads may go first
+  bool is_high_priority = false;  // high priority: the caller holds much memory until it completes
 
   bool is_point() const { return end.empty(); }
   VORDB_FIELDS(ReadRequest, family, begin, end, limit_records, limit_bytes, snapshot, is_background,
-               holds_memory)
+               is_high_priority)
 };
 
 struct Record {

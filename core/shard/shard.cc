@@ -68,7 +68,7 @@ struct Shard::Call final : LocalVnodes {
   Env& vnode_env() {
     const bool held = is_waiting_to_serve(s.service);
     Env& timed = held || s.clock.awaits_peer_clock ? corrected.emplace(env, 0).env : checked_env();
-    return held || s.clock.is_muted ? muted.emplace(timed).env : timed;
+    return held || s.clock.awaits_hlc_confirmation ? muted.emplace(timed).env : timed;
   }
 
   // ---- actors
@@ -170,7 +170,7 @@ struct Shard::Call final : LocalVnodes {
 
   void send_remote(const ActorId& to, const Message& message, NodeNumber node) {
     pb::PeerMessage out;
-    if (s.clock.is_muted || !to_peer(message, to, &out)) return;
+    if (s.clock.awaits_hlc_confirmation || !to_peer(message, to, &out)) return;
     out.set_from_node(s.start_state.node);
     out.set_cluster(s.configuration->cluster_hash());
     out.set_epoch(s.configuration->epoch);
@@ -213,7 +213,7 @@ struct Shard::Call final : LocalVnodes {
     update_peers();
   }
   void handle(ActorId, ClockStatus&& m) { s.clock = m; }
-  void handle(ActorId, ServiceChanged&& m) {
+  void handle(ActorId, ServiceLevelChanged&& m) {
     s.service = m.service;
     std::move(s.queued_requests.begin(), s.queued_requests.end(), std::back_inserter(s.requests));
     s.queued_requests.clear();

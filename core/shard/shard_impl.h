@@ -45,7 +45,7 @@ struct Shard::Impl {
   PeerHealth peer_health;
   DiskBacklog backlog;  // as of the last tick
   std::map<NodeNumber, MemberEndpoint> endpoints;
-  ServiceLevel service = ServiceLevel::kFull;
+  ServiceLevel service = ServiceLevel::kNormal;
   ClockStatus clock;
   KeyCache cache;
   uint64_t ticks = 0;

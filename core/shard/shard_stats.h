@@ -25,7 +25,7 @@ struct PeerStats {
 // A snapshot taken on the shard's thread. Counters are cumulative since the process started.
 struct ShardStats {
   uint32_t vnodes = 0;
-  ServiceLevel service = ServiceLevel::kFull;
+  ServiceLevel service = ServiceLevel::kNormal;
   uint64_t cache_hits = 0;
   uint64_t cache_misses = 0;
   uint64_t cache_bytes = 0;

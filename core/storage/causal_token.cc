@@ -56,13 +56,13 @@ std::string encode_token(const CausalToken& token) {
   const auto& full_below = token.past.generation_bounds();
   // Distribute the range budget over the replicas in order. Each keeps its newest ranges.
   absl::InlinedVector<size_t, 8> dots;
-  size_t left = kMaxTokenDots;
+  size_t left = kMaxTokenRanges;
   for (const crdt::VnodeClock::Replica& replica : replicas) {
     dots.push_back(std::min(left, replica.ranges.size()));
     left -= dots.back();
   }
   MessageWriter out((1 + replicas.size() + full_below.size()) * kMaxPartBytes +
-                    2 * (kMaxTokenDots - left) * kMaxVarintBytes);
+                    2 * (kMaxTokenRanges - left) * kMaxVarintBytes);
   for (size_t i = full_below.size(); i-- > 0;) write_id(5, full_below[i], out);
   for (size_t i = replicas.size(); i-- > 0;) {
     const absl::Span<const crdt::VnodeClock::Range> above = replicas[i].ranges;

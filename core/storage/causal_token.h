@@ -21,7 +21,7 @@ namespace vordb {
 struct CausalToken {
   PlacementId placement;
   Hlc hlc;                // requests with this token are evaluated at a later time
-  crdt::CausalPast past;  // may omit mutations after a gap (kMaxTokenDots)
+  crdt::CausalPast past;  // may omit mutations after a gap (kMaxTokenRanges)
   VORDB_FIELDS(CausalToken, placement, hlc, past)
 };
 
@@ -34,7 +34,7 @@ struct ReadToken {
 
 // The maximum number of ranges (not of dots) in an encoded token. A token lists each replica's dots
 // (mutation IDs) as a gap-free prefix plus ranges. Each replica's oldest ranges are dropped first.
-inline constexpr size_t kMaxTokenDots = 64;
+inline constexpr size_t kMaxTokenRanges = 64;
 
 // Larger tokens are not returned to clients, because a request could not carry them.
 inline constexpr size_t kMaxTokenBytes = 4096;

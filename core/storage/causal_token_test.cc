@@ -48,7 +48,7 @@ TEST_CASE("causal context: excess dots above the base are omitted, and none are 
   CHECK(clock.covers(decoded->past.clock()));
   size_t above = 0;
   for (const VnodeClock::Replica& r : decoded->past.clock().replicas()) above += r.ranges.size();
-  CHECK(above == kMaxTokenDots);
+  CHECK(above == kMaxTokenRanges);
   CHECK(decoded->past.contains({kA, 200}));
   CHECK_FALSE(decoded->past.contains({kA, 2}));
 }

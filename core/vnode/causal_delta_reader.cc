@@ -18,7 +18,7 @@ CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) con
           crdt::VnodeClock(known)};
 }
 
-// Every write can start a push or a closed delta for a stale replica, with a size that depends on
+// Every write can start a push or a causal delta for a stale replica, with a size that depends on
 // earlier writes. Without these limits, they would starve the catch-up that ends the need for them
 // (I8).
 bool CausalDeltaReader::exceeds_limits(const CollectTask& task) const {

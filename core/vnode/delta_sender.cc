@@ -118,7 +118,7 @@ void DeltaSender::send_group(const CommitGroup& group) {
     const std::span<const Delta* const> of_key(&deltas[first], next - first);
     if (std::any_of(of_key.begin(), of_key.end(),
                     [](const Delta* d) { return d->needs_closure; })) {
-      begin_closed_delta(of_key);
+      begin_delta_with_dependencies(of_key);
       continue;
     }
     pb::KeyUpdate* key = open_body()->add_keys();
@@ -126,7 +126,7 @@ void DeltaSender::send_group(const CommitGroup& group) {
     key->set_key(std::string(name.second));
     for (const Delta* delta : of_key) {
       add_dot(delta->logged_dot, key);
-      if (const auto origin = origin_of(*delta)) add_origin(*origin, key);
+      if (const auto origin = ack_recipient_of(*delta)) add_ack_recipient(*origin, key);
     }
     for (const std::string_view subkey : touched_by(of_key)) {
       add_entry(subkey, entry_at(changes, {name.first, name.second, subkey}), key);
@@ -144,7 +144,7 @@ void DeltaSender::send_group(const CommitGroup& group) {
 
 // Returns the coordinator that receivers must acknowledge the delta to, unless the partition
 // version has changed since the mutation arrived.
-std::optional<Origin> DeltaSender::origin_of(const Delta& delta) const {
+std::optional<Origin> DeltaSender::ack_recipient_of(const Delta& delta) const {
   const std::optional<Waiter>& waiter = delta.waiter;
   if (!waiter || !waiter->wants_acks || waiter->partition_version != vnode.roles.partition_version)
     return std::nullopt;
@@ -153,30 +153,31 @@ std::optional<Origin> DeltaSender::origin_of(const Delta& delta) const {
 
 // A mutation of a purged key must not arrive before the purge, or its renewed expiry would revive
 // the expired data (D12). It is therefore sent with its causal closure, which includes the purge.
-void DeltaSender::begin_closed_delta(std::span<const Delta* const> deltas) {
+void DeltaSender::begin_delta_with_dependencies(std::span<const Delta* const> deltas) {
   std::vector<Dot> dots;
   std::vector<Origin> origins;
   for (const Delta* each : deltas) {
     dots.push_back(each->logged_dot.dot);
-    if (const auto origin = origin_of(*each)) origins.push_back(*origin);
+    if (const auto origin = ack_recipient_of(*each)) origins.push_back(*origin);
   }
   // The closure for a stale receiver can be large, and must not delay the other receivers.
   for (const NodeNumber to : vnode.roles.receivers) {
     // Skip peers that are down, or the purge would be resent with every write until they return.
     if (contains(turn.suspected_peers, to)) continue;
     vnode.tasks.start(
-        CollectTask{ClosedDelta{to, origins},
+        CollectTask{DeltaWithDependencies{to, origins},
                     CausalDelta::of_dots(CausalDeltaReader(*this).begin({&to, 1}), dots)});
   }
 }
 
-void DeltaSender::finish_closed_delta(const ClosedDelta& delta, const CausalDelta& causal_delta) {
+void DeltaSender::finish_delta_with_dependencies(const DeltaWithDependencies& delta,
+                                                 const CausalDelta& causal_delta) {
   // The bucket was dropped or the causal delta is too large. Gossip handles both cases.
   if (causal_delta.keys().empty()) return;
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_delta());
   pb::KeyUpdate* key = message.mutable_delta()->mutable_keys(0);
-  for (const Origin& origin : delta.origins) add_origin(origin, key);
+  for (const Origin& origin : delta.origins) add_ack_recipient(origin, key);
   ++turn.metrics.replication.delta_messages;
   ++turn.metrics.replication.delta_keys;
   turn.metrics.replication.delta_bytes += message.delta().ByteSizeLong();
@@ -219,7 +220,7 @@ void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_del
   pb::PeerMessage message;
   add_updates(causal_delta, message.mutable_push());
   const Origin origin{push.op, push.from == 0 ? vnode.self.node : push.from, push.shard};
-  add_origin(origin, message.mutable_push()->mutable_keys(0));
+  add_ack_recipient(origin, message.mutable_push()->mutable_keys(0));
   for (const NodeNumber target : push.targets) {
     if (target == vnode.self.node) {
       AckSender(*this).send_ack(waiter, false);

@@ -19,7 +19,8 @@ class DeltaSender : Component {
   void send_group(const CommitGroup& group);
   // Sends a delta once `causal_delta`, the delta with the mutations that it depends on, is
   // collected.
-  void finish_closed_delta(const ClosedDelta& delta, const CausalDelta& causal_delta);
+  void finish_delta_with_dependencies(const DeltaWithDependencies& delta,
+                                      const CausalDelta& causal_delta);
 
   // Begins a push, which copies entries to other owners so that a quorum has them. A coordinator
   // requests a push for a read repair, or to resend a mutation after the owners have changed.
@@ -28,9 +29,9 @@ class DeltaSender : Component {
   void finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok);
 
  private:
-  std::optional<Origin> origin_of(const Delta& delta) const;
+  std::optional<Origin> ack_recipient_of(const Delta& delta) const;
   // Begins collecting the mutations that `deltas` depend on, to send them in the same message.
-  void begin_closed_delta(std::span<const Delta* const> deltas);
+  void begin_delta_with_dependencies(std::span<const Delta* const> deltas);
 };
 
 }  // namespace vordb::vnode

@@ -12,7 +12,7 @@
 namespace vordb::vnode {
 
 LoadProgress KeyLoader::load(KeyTask& task, ReadResult* read_result) {
-  KeyLoad& load = task.load;
+  KeyLoadState& load = task.load;
   if (load.request_token) {
     if (load_stored_result(task, read_result) == LoadProgress::kWaiting)
       return LoadProgress::kWaiting;
@@ -35,8 +35,8 @@ LoadProgress KeyLoader::load(KeyTask& task, ReadResult* read_result) {
 
 // A range read takes a round trip to the disk's threads while the key is latched. Without this, a
 // hot key that is not cached would complete one task per round trip.
-void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoad&& previous) {
-  KeyLoad& load = task.load;
+void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoadState&& previous) {
+  KeyLoadState& load = task.load;
   const bool mutates = std::holds_alternative<MutateTask>(task.action);
   if (!previous.status.ok() || !(mutates || std::holds_alternative<MergeTask>(task.action))) return;
   if (load.redis && previous.redis) return RedisLoader::reuse(load, std::move(previous));
@@ -46,16 +46,16 @@ void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoad&& previous) {
     load.reads_range = false;
     load.point_subkeys.clear();
   }
-  if (previous.purges_probed) {
+  if (previous.is_log_checked) {
     load.probe_matched = previous.probe_matched ||
                          ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::is_purge);
-    load.purges_probed = true;
+    load.is_log_checked = true;
     load.probes.clear();
   }
 }
 
 LoadProgress KeyLoader::load_stored_result(KeyTask& task, ReadResult* read_result) {
-  KeyLoad& load = task.load;
+  KeyLoadState& load = task.load;
   const std::string token = *load.request_token;
   if (const StoredResult* pending = read_result ? nullptr : vnode.uncommitted.find_result(token)) {
     load.stored_result = *pending;
@@ -90,7 +90,7 @@ bool KeyLoader::load_cached(KeyTask& task) {
 }
 
 LoadProgress KeyLoader::load_range(KeyTask& task, ReadResult* read_result) {
-  KeyLoad& load = task.load;
+  KeyLoadState& load = task.load;
   if (!read_result && !load.range_after && load_cached(task)) {
     load.reads_range = false;
     return LoadProgress::kReady;
@@ -117,7 +117,7 @@ LoadProgress KeyLoader::load_range(KeyTask& task, ReadResult* read_result) {
 }
 
 void KeyLoader::consume_range(KeyTask& task, const ReadResult& result) {
-  KeyLoad& load = task.load;
+  KeyLoadState& load = task.load;
   load.reads_range = false;
   load.has_more = result.more;
   load.status.Update(result.status);
@@ -145,7 +145,7 @@ void KeyLoader::consume_range(KeyTask& task, const ReadResult& result) {
 }
 
 LoadProgress KeyLoader::load_points(KeyTask& task, ReadResult* read_result) {
-  KeyLoad& load = task.load;
+  KeyLoadState& load = task.load;
   const bool first_read = !read_result && load.state.entries.empty() && !load.point_subkeys.empty();
   if (first_read && load_cached(task)) load.point_subkeys.clear();
   while (!load.point_subkeys.empty()) {
@@ -170,7 +170,7 @@ LoadProgress KeyLoader::load_points(KeyTask& task, ReadResult* read_result) {
 }
 
 LoadProgress KeyLoader::load_probes(KeyTask& task, ReadResult* read_result) {
-  KeyLoad& load = task.load;
+  KeyLoadState& load = task.load;
   while (!load.probes.empty()) {
     const auto request = [&] {
       ReadRequest probe;

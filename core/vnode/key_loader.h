@@ -1,5 +1,5 @@
 // Loads the state that a KeyTask needs from the cache, the uncommitted writes and the disk. A
-// failed read is recorded in KeyLoad::status, and corruption also marks the vnode as corrupt.
+// failed read is recorded in KeyLoadState::status, and corruption also marks the vnode as corrupt.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ class KeyLoader : Component {
   // for one. Returns kWaiting if the task was suspended to wait for the disk.
   LoadProgress load(KeyTask& task, ReadResult* read_result);
   // Avoids disk reads by reusing the entries that the previous task on the key loaded and updated.
-  void reuse_previous_load(KeyTask& task, KeyLoad&& previous);
+  void reuse_previous_load(KeyTask& task, KeyLoadState&& previous);
 
  private:
   LoadProgress load_stored_result(KeyTask& task, ReadResult* read_result);

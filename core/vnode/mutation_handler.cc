@@ -97,13 +97,13 @@ void MutationHandler::plan(KeyTask& task) {
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   if (!bucket || has_timed_out(mutate) || bucket->is_redis() != is_redis(m.operation)) return;
   if (bucket->is_redis()) return RedisHandler(*this).plan(task);
-  KeyLoad& load = task.load;
+  KeyLoadState& load = task.load;
   if (!m.request_token.empty()) load.request_token = m.request_token;
   const bool has_expiry = bucket->has_expiry_entries();
   if (has_expiry) load.point_subkeys.push_back(crdt::meta_subkey());
   if (has_expiry && vnode.log.has_purges() && !vnode.is_sole_owner()) {
     load.probes.push_back(vnode.log.purge_range(task.bucket, task.key));
-    load.purges_probed = true;
+    load.is_log_checked = true;
   }
   if (mutate.is_purging || (m.operation == Operation::kDelete && is_collection(*bucket))) {
     load.reads_range = true;
@@ -190,7 +190,7 @@ bool MutationHandler::handle_retry(KeyTask& task) {
   const StoredResult& stored = *task.load.stored_result;
   if (stored.fingerprint != fingerprint_of(m)) {
     AckSender(*this).reject(m,
-                            rejected(ErrorCode::kTokenReused,
+                            rejected(ErrorCode::kIdempotencyKeyReused,
                                      "the idempotency key was already used for a different request",
                                      "use a new idempotency key for each request"));
     return true;

@@ -79,13 +79,13 @@ void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current,
       return;
     }
     if (ReadTask* leader = may_wait ? vnode.tasks.find_whole_key_read(read) : nullptr) {
-      leader->followers.push_back(std::move(read));
+      leader->coalesced_reads.push_back(std::move(read));
       return;
     }
   }
   ReadTask task;
-  task.is_reading_meta = !read.subkeys.empty() || read.after;
-  task.groups_at_start = vnode.durable.applied_groups();
+  task.is_reading_expiry = !read.subkeys.empty() || read.after;
+  task.commit_count_at_start = vnode.durable.durable_commit_count();
   // The base is captured before the read. If it covered dots that the read did not see, they would
   // be treated as removed.
   task.base = durable_base();
@@ -104,7 +104,7 @@ std::optional<CachedKey> ReadHandler::find_cached(const CachedRead& read) {
   const KeyState* state = turn.cache.peek(read.key_hash, read.bucket, read.key);
   if (!state || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) return std::nullopt;
   const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
-  if (exposes_expiry(*state, now_ms)) return std::nullopt;
+  if (needs_durable_hlc(*state, now_ms)) return std::nullopt;
   if (!read.wants_context) return CachedKey{state, {}, now_ms};
   std::string context = causal_token_of(*state, now_ms, *vnode.durable.token(vnode.id));
   return CachedKey{state, std::move(context), now_ms};
@@ -138,7 +138,7 @@ void ReadHandler::finish_redis(ReadTask& task) {
   } else {
     send_reply(task.read, state, !load.page_end.empty(), *task.token, std::move(task.base));
   }
-  serve_followers(task, state, load.status.ok() && load.is_header_current);
+  serve_coalesced_reads(task, state, load.status.ok() && load.is_header_current);
 }
 
 void ReadHandler::send_error(const KeyRead& read, ClientError error) {
@@ -154,8 +154,8 @@ void ReadHandler::observe_time(uint64_t now_ms) {
   vnode.time.advance(now);
 }
 
-void ReadHandler::deliver(Envelope reply, uint64_t partition_version, bool exposes_expiry) {
-  if (!exposes_expiry) {
+void ReadHandler::deliver(Envelope reply, uint64_t partition_version, bool needs_durable_hlc) {
+  if (!needs_durable_hlc) {
     turn.outbox.push_back(std::move(reply));
     return;
   }
@@ -183,9 +183,9 @@ ReadRequest ReadHandler::next_read(const ReadTask& task) const {
   const Bucket* bucket = turn.configuration.bucket(read.bucket);
   if (bucket && bucket->config.type == BucketType::kLww && !read.after && read.subkeys.empty())
     return point_read(Table::kEntries, entry_name(read.bucket, read.key, crdt::kRegisterSubkey));
-  if (task.is_reading_meta || !read.subkeys.empty()) {
+  if (task.is_reading_expiry || !read.subkeys.empty()) {
     const std::string& subkey =
-        task.is_reading_meta ? crdt::meta_subkey() : read.subkeys[task.next_subkey];
+        task.is_reading_expiry ? crdt::meta_subkey() : read.subkeys[task.next_subkey];
     return point_read(Table::kEntries, entry_name(read.bucket, read.key, subkey));
   }
   const std::string begin =
@@ -213,18 +213,18 @@ void ReadHandler::resume(ReadTask task, ReadResult* read_result) {
     const auto request = [&] { return next_read(task); };
     std::optional<ReadResult> result = next_result(task, read_result, request);
     if (!result) return;
-    const bool points = task.is_reading_meta || !task.read.subkeys.empty();
+    const bool points = task.is_reading_expiry || !task.read.subkeys.empty();
     if (!points || !result->status.ok()) return finish(task, *result);
     absl::Status status;
     if (!result->records.empty()) {
       SharedEntry entry = decode(result->records[0], &status);
       if (!status.ok()) return finish(task, ReadResult{status, {}, false});
       task.state.set(
-          task.is_reading_meta ? crdt::meta_subkey() : task.read.subkeys[task.next_subkey],
+          task.is_reading_expiry ? crdt::meta_subkey() : task.read.subkeys[task.next_subkey],
           std::move(entry));
     }
-    if (!task.is_reading_meta) ++task.next_subkey;
-    task.is_reading_meta = false;
+    if (!task.is_reading_expiry) ++task.next_subkey;
+    task.is_reading_expiry = false;
     const bool all = !task.read.subkeys.empty() && task.next_subkey == task.read.subkeys.size();
     if (all) return finish(task, ReadResult{});
   }
@@ -256,7 +256,7 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
     const bool whole = !points && !read.after && !result.more;
     const bool has_uncommitted = !vnode.uncommitted.entries_of_key(read.bucket, read.key).empty();
     const bool may_be_newer =
-        has_uncommitted || task.groups_at_start != vnode.durable.applied_groups();
+        has_uncommitted || task.commit_count_at_start != vnode.durable.durable_commit_count();
     if (has_uncommitted) {
       turn.cache.erase(read.key_hash);
     } else if (whole && !may_be_newer) {
@@ -266,14 +266,14 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
     }
     send_reply(read, state, result.more, *task.token, std::move(task.base), may_be_newer);
   }
-  serve_followers(task, state, is_current);
+  serve_coalesced_reads(task, state, is_current);
 }
 
-void ReadHandler::serve_followers(ReadTask& task, const std::shared_ptr<KeyState>& state,
-                                  bool is_current) {
-  if (task.followers.empty()) return;
+void ReadHandler::serve_coalesced_reads(ReadTask& task, const std::shared_ptr<KeyState>& state,
+                                        bool is_current) {
+  if (task.coalesced_reads.empty()) return;
   const uint64_t bytes = state->bytes();
-  for (KeyRead& follower : task.followers) {
+  for (KeyRead& follower : task.coalesced_reads) {
     if (follower.max_bytes != 0 && bytes > follower.max_bytes) {
       send_size(follower, bytes);
     } else {
@@ -313,7 +313,7 @@ std::string ReadHandler::causal_token_of(const KeyState& state, uint64_t now_ms,
   return extended ? encode_token(*extended) : token.encoded;
 }
 
-bool ReadHandler::exposes_expiry(const KeyState& state, uint64_t now_ms) const {
+bool ReadHandler::needs_durable_hlc(const KeyState& state, uint64_t now_ms) const {
   return now_ms != 0 && expires_between(state, turn.hlc_upper_bound.durable_bound().ms(), now_ms);
 }
 
@@ -339,7 +339,7 @@ void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState
   reply.has_version_changed = read.partition_version != vnode.roles.partition_version;
   reply.base = std::move(base);
   reply.is_stale = vnode.is_stale();
-  const bool held = exposes_expiry(*reply.state, expiry_now_ms);
+  const bool held = needs_durable_hlc(*reply.state, expiry_now_ms);
   deliver(to_coordinator(vnode.self.node, read, std::move(reply)), read.partition_version, held);
 }
 
@@ -368,7 +368,7 @@ void ReadHandler::list_entry(ListTask& task, const EntryName& name, const Entry&
   const bool expired =
       name.subkey == crdt::meta_subkey() && crdt::is_expired_at(entry, task.list.now_ms);
   const bool visible = is_visible(name.subkey, entry, task.list.now_ms);
-  task.exposes_expiry |= expires_between(
+  task.needs_durable_hlc |= expires_between(
       name.subkey, entry, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
   if (visible) task.keys.emplace_back(name.key);
   // The key's other entries are irrelevant, so skip to the next key.
@@ -387,7 +387,7 @@ void ReadHandler::list_redis_entry(ListTask& task, const EntryName& name, Shared
 
 void ReadHandler::end_redis_key(ListTask& task) const {
   const KeyState header = std::exchange(task.redis_header, {});
-  task.exposes_expiry |=
+  task.needs_durable_hlc |=
       expires_between(header, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
   if (redis::KeyView(header, task.list.now_ms).exists()) task.keys.push_back(task.redis_key);
 }
@@ -438,7 +438,7 @@ void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
     if (change.bucket == task.list.bucket) turn.cache.erase(change.hash);
   });
   reply.keys = std::move(task.keys);
-  deliver(to_coordinator(vnode.self.node, task.list, std::move(reply)), 0, task.exposes_expiry);
+  deliver(to_coordinator(vnode.self.node, task.list, std::move(reply)), 0, task.needs_durable_hlc);
 }
 
 }  // namespace vordb::vnode

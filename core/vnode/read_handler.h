@@ -41,7 +41,8 @@ class ReadHandler : Component {
   void finish_redis(ReadTask& task);
   // Serves the reads that waited for `task`. They reuse `state` if `is_current` is set, which means
   // that it is still the durable state of the whole key. Otherwise they read the key again.
-  void serve_followers(ReadTask& task, const std::shared_ptr<KeyState>& state, bool is_current);
+  void serve_coalesced_reads(ReadTask& task, const std::shared_ptr<KeyState>& state,
+                             bool is_current);
   void list_entry(ListTask& task, const EntryName& name, const crdt::Entry& entry) const;
   void list_redis_entry(ListTask& task, const EntryName& name, SharedEntry entry) const;
   void end_redis_key(ListTask& task) const;
@@ -49,7 +50,7 @@ class ReadHandler : Component {
   void send_size(const KeyRead& read, uint64_t bytes);
   // Advances the HLC, so that later requests evaluate expiry at `now_ms` or later.
   void observe_time(uint64_t now_ms);
-  void deliver(Envelope reply, uint64_t partition_version, bool exposes_expiry);
+  void deliver(Envelope reply, uint64_t partition_version, bool needs_durable_hlc);
   bool is_size_probe(const KeyRead& read) const;
   ReadRequest next_read(const ReadTask& task) const;
   void finish(ReadTask& task, const ReadResult& result);
@@ -62,7 +63,7 @@ class ReadHandler : Component {
                               bool may_be_newer = false);
   // Whether the key has expired at `now_ms`, but could reappear after a restart because its
   // expiration time is later than the durable upper bound on the HLC.
-  bool exposes_expiry(const KeyState& state, uint64_t now_ms) const;
+  bool needs_durable_hlc(const KeyState& state, uint64_t now_ms) const;
   void send_reply(const KeyRead& read, std::shared_ptr<const KeyState> state, bool has_more,
                   const ReadToken& token, crdt::VersionVector base, bool may_be_newer = false);
 };

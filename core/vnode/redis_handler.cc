@@ -33,7 +33,7 @@ bool is_behind_quorum(const KeyTask& task, State& vnode) {
   return mutation.causal_context &&
          redis::member_digest(redis::Summary::stored_in(state), state,
                               task.load.redis->selection.members,
-                              mutation.is_recounted) != mutation.member_digest &&
+                              mutation.digest_covers_all_members) != mutation.member_digest &&
          !vnode.has_applied(mutation.causal_context->past);
 }
 
@@ -73,7 +73,7 @@ void RedisHandler::plan_mutation(KeyTask& task) {
   }
   mutate.seed = program.draw_seed(turn.env.random);
   load.selection = program.select({}, mutate.seed);
-  load.selection.is_blind &= vnode.allows_blind_writes();
+  load.selection.is_blind_write &= vnode.allows_blind_writes();
   load.max_bytes = std::max<uint64_t>(2 * turn.options.max_reply_bytes, 32 << 20);
   if (!mutate.purge_after) return;
   load.selection.begin = redis::position_end(*mutate.purge_after);
@@ -163,10 +163,10 @@ void RedisHandler::plan_sweep(KeyTask& task) {
     selection.begin = sweep.purge_after.value_or(std::string(redis::kMembersBegin));
   }
   if (vnode.is_sole_owner()) {
-    task.load.purges_probed = true;
+    task.load.is_log_checked = true;
   } else if (!sweep.purge_after && sweep.due_time < vnode.stable_time.local) {
     // A batch that is in flight now may become durable after the probe has read the disk.
-    task.load.purges_probed = true;
+    task.load.is_log_checked = true;
     task.load.probe_matched =
         ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::affects_data);
     task.load.probes.push_back(vnode.log.key_range(task.bucket, task.key));
@@ -212,7 +212,7 @@ void RedisHandler::purge(KeyTask& task, redis::KeyEditor& editor) {
 // R6. No logged dot names the key, so every owner has announced its header. This owner also has all
 // that they had written before, so no older entry that the header hides can still arrive.
 bool RedisHandler::may_drop(const KeyTask& task) const {
-  if (!task.load.purges_probed || task.load.probe_matched ||
+  if (!task.load.is_log_checked || task.load.probe_matched ||
       turn.env.buggify(VnodeFaultPoint::kKeepObsoleteEntry))
     return false;
   if (vnode.is_sole_owner()) return true;

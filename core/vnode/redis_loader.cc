@@ -67,7 +67,7 @@ bool RedisLoader::load(ReadTask& task, ReadResult* read_result) {
   return true;
 }
 
-void RedisLoader::reuse(KeyLoad& load, KeyLoad&& previous) {
+void RedisLoader::reuse(KeyLoadState& load, KeyLoadState&& previous) {
   if (!previous.redis->has_header || previous.redis->is_too_large) return;
   const redis::Selection& before = previous.redis->selection;
   const redis::Selection& selection = load.redis->selection;
@@ -112,7 +112,7 @@ void RedisLoader::advance(const Target& target) {
       if (!target.state.entries.empty()) {
         load.fetches.push_back(
             {std::string(crdt::kStringSubkey), std::string(redis::kMembersBegin)});
-      } else if (load.selection.is_blind) {
+      } else if (load.selection.is_blind_write) {
         load.stage = RedisLoad::Stage::kDone;
       } else {
         load.fetches.push_back({std::string(crdt::kStringSubkey)});
@@ -138,7 +138,7 @@ void RedisLoader::begin_header(const Target& target) {
     load.fetches.push_back({std::string(crdt::kSummarySubkey)});
     return;
   }
-  if (load.selection.is_blind && uncommitted.empty() && !cached->find(crdt::kSummarySubkey)) {
+  if (load.selection.is_blind_write && uncommitted.empty() && !cached->find(crdt::kSummarySubkey)) {
     load.stage = RedisLoad::Stage::kDone;
     return;
   }
@@ -152,7 +152,7 @@ void RedisLoader::end_header(const Target& target) {
   load.has_header = true;
   load.stage = RedisLoad::Stage::kMembers;
   // Unlike a key task, a read does not keep other tasks from changing the key meanwhile.
-  if (target.reader && target.reader->groups_at_start != vnode.durable.applied_groups())
+  if (target.reader && target.reader->commit_count_at_start != vnode.durable.durable_commit_count())
     load.is_header_current = false;
   if (load.is_header_current && !turn.env.buggify(VnodeFaultPoint::kSkipCachingLoad))
     turn.cache.put(target.hash, target.bucket, target.key,
@@ -212,10 +212,11 @@ void RedisLoader::plan_purge(RedisLoad& load, const KeyState& header,
   const Hlc before =
       redis::KeyView::at_stable_time(header, vnode.stable_time.local).obsolete_before();
   const auto& rows = key.summary().rows;
-  if (!key.has_losers() && std::none_of(rows.begin(), rows.end(),
-                                        [&](const auto& row) { return row.instance < before; }))
+  if (!key.has_type_conflict() && std::none_of(rows.begin(), rows.end(), [&](const auto& row) {
+        return row.instance < before;
+      }))
     return;
-  if (key.has_losers() && key.type() != redis::Type::kString) {
+  if (key.has_type_conflict() && key.type() != redis::Type::kString) {
     load.fetches.push_back({std::string(redis::members_begin(key.type())),
                             std::string(redis::members_end(key.type())), 1, key.instance(), true});
   }
@@ -246,7 +247,7 @@ ReadRequest RedisLoader::next_read(const Target& target) {
   request.snapshot = load.snapshot;
   const crdt::Entry* string = target.state.find(crdt::kStringSubkey);
   const bool has_string = string && !string->live.empty();
-  request.holds_memory =
+  request.is_high_priority =
       load.bytes + (has_string ? string->live.back().payload.value.size() : 0) >= kLargeLoadBytes;
   if (fetch.end.empty()) return request;
   // The key is latched during the read, so only writes that are uncommitted now can differ from the

@@ -24,7 +24,7 @@ class RedisLoader : Component {
   bool load(ReadTask& task, ReadResult* read_result);
 
   // Avoids disk reads by reusing the entries that the previous task on the key loaded and updated.
-  static void reuse(KeyLoad& load, KeyLoad&& previous);
+  static void reuse(KeyLoadState& load, KeyLoadState&& previous);
 
  private:
   // References to the fields of a KeyTask or ReadTask that the loader uses.

@@ -75,7 +75,7 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   common.base = snapshot.tail().base;
   common.hlc = Hlc{part.updates().hlc()};
   common.is_background = true;
-  common.fetch_session = part.receiver_session();
+  common.snapshot_session_id = part.receiver_session();
   turn.metrics.replication.received_bytes += part.ByteSizeLong();
   for (const pb::KeyUpdate& key : part.updates().keys()) {
     turn.metrics.replication.received_entries += uint64_t(key.entries_size());
@@ -93,7 +93,7 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
       rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate;
   snapshot.end_part(part.last(), turn.env.clock.monotonic_us() + cost_us);
   if (part.last()) {
-    vnode.tasks.hold();
+    vnode.tasks.pause_key_tasks();
     return advance();
   }
   if (cost_us < kPollIntervalUs) request_part();
@@ -169,23 +169,24 @@ bool SnapshotReceiver::track_redis_record(SnapshotScanTask& task, const Record& 
   const Bucket* bucket = turn.configuration.bucket(name.bucket);
   if (!bucket || !bucket->is_redis()) return true;
   const bool is_header = redis::is_header(name.subkey);
-  if (!task.redis_member.empty() || !task.redis_header.empty()) {
-    const EntryName last = entry_name_of(task.redis_member.empty() ? task.redis_header.back()
-                                                                   : task.redis_member.front());
+  if (!task.redis_member_records.empty() || !task.redis_header.empty()) {
+    const EntryName last =
+        entry_name_of(task.redis_member_records.empty() ? task.redis_header.back()
+                                                        : task.redis_member_records.front());
     const bool is_same_key = last.bucket == name.bucket && last.key == name.key;
     if (!is_same_key || (!is_header && (redis::is_header(last.subkey) ||
                                         !name.subkey.starts_with(redis::member_of(last.subkey)))))
       end_redis_member(task, status);
     if (!is_same_key) task.redis_header.clear();
   }
-  (is_header ? task.redis_header : task.redis_member).push_back(record);
+  (is_header ? task.redis_header : task.redis_member_records).push_back(record);
   if (name.subkey == crdt::kSummarySubkey) return false;
   task.has_local_only_entry |= is_local_only;
   return true;
 }
 
 void SnapshotReceiver::end_redis_member(SnapshotScanTask& task, absl::Status* status) {
-  std::vector<Record> member = std::exchange(task.redis_member, {});
+  std::vector<Record> member = std::exchange(task.redis_member_records, {});
   if (!std::exchange(task.has_local_only_entry, false)) return;
   const EntryName first = entry_name_of(member.empty() ? task.redis_header[0] : member[0]);
   KeyState& state = vnode.incoming_snapshot.redis_key(key_begin(first.bucket, first.key));
@@ -213,7 +214,7 @@ void SnapshotReceiver::finish() {
   StabilityTracker(*this).apply_seals(tail.base);
   merge_local_only_entries(tail, base_before);
   GarbageCollector(*this).begin_strips();
-  vnode.tasks.release();
+  vnode.tasks.resume_key_tasks();
 }
 
 // Goes backwards, so that removals from a large Redis key do not move its remaining entries.
@@ -261,7 +262,7 @@ void SnapshotReceiver::add_logged_dots(const SnapshotTail& tail) {
 void SnapshotReceiver::abort_session() {
   vnode.incoming_snapshot.end();
   --turn.incoming_snapshots;
-  vnode.tasks.release();
+  vnode.tasks.resume_key_tasks();
 }
 
 }  // namespace vordb::vnode

@@ -69,7 +69,7 @@ struct State {
   PeerViewTable peers;
   StableTime stable_time;
   AnnouncementSchedule announcement_schedule;
-  PeerProgress progress;
+  GossipProgress progress;
   CatchUpState catch_up;
 
   IncomingSnapshot incoming_snapshot;

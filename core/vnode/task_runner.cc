@@ -59,7 +59,7 @@ void TaskRunner::run(KeyTask& task, ReadResult* read_result) {
     // Sweeps and strips do not keep their loaded state up to date.
     const bool current = std::holds_alternative<MutateTask>(task.action) ||
                          std::holds_alternative<MergeTask>(task.action);
-    KeyLoad previous = current ? std::move(task.load) : KeyLoad{};
+    KeyLoadState previous = current ? std::move(task.load) : KeyLoadState{};
     task = *std::move(next);
     plan(task);
     KeyLoader(*this).reuse_previous_load(task, std::move(previous));
@@ -84,7 +84,7 @@ bool TaskRunner::run_steps(KeyTask& task, ReadResult* read_result) {
 }
 
 void TaskRunner::plan(KeyTask& task) {
-  task.load = KeyLoad{};
+  task.load = KeyLoadState{};
   if (std::holds_alternative<MutateTask>(task.action)) {
     MutationHandler(*this).plan(task);
   } else if (const Bucket* bucket = turn.configuration.bucket(task.bucket);
@@ -116,8 +116,8 @@ void TaskRunner::run(CollectTask& task, ReadResult* read_result) {
   if (!status) return;
   if (const auto* round = std::get_if<GossipRound>(&task.purpose)) {
     Gossip(*this).finish(*round, task.causal_delta, status->ok());
-  } else if (const auto* delta = std::get_if<ClosedDelta>(&task.purpose)) {
-    if (status->ok()) DeltaSender(*this).finish_closed_delta(*delta, task.causal_delta);
+  } else if (const auto* delta = std::get_if<DeltaWithDependencies>(&task.purpose)) {
+    if (status->ok()) DeltaSender(*this).finish_delta_with_dependencies(*delta, task.causal_delta);
   } else {
     DeltaSender(*this).finish_push(std::get<KeyPush>(task.purpose), task.causal_delta,
                                    status->ok());

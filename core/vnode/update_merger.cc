@@ -114,7 +114,7 @@ void UpdateMerger::merge_entries(KeyTask& task, const crdt::VersionVector& base_
                               {*remote.entry, merge.base});
     vnode.incoming_snapshot.shorten_context(merge, before.context, &after.context);
     if (crdt::is_single_value(remote.subkey) && !remote.entry->live.empty() &&
-        merge.fetch_session == 0) {
+        merge.snapshot_session_id == 0) {
       // A live value supersedes everything that its sender had seen, so it needs no context to
       // suppress those values (D6). This avoids stripping, and thus rewriting, every register of
       // a catch-up.

@@ -108,7 +108,7 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_expires_at_ms(from.expires_at_ms);
   to->set_resp3(from.is_resp3);
   to->set_member_digest(from.member_digest);
-  to->set_recounted(from.is_recounted);
+  to->set_recounted(from.digest_covers_all_members);
 }
 
 void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
@@ -216,7 +216,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
     return malformed("MutateRequest.request_token: must be empty for a Redis command");
   to->is_resp3 = from.resp3();
   to->member_digest = from.member_digest();
-  to->is_recounted = from.recounted();
+  to->digest_covers_all_members = from.recounted();
   to->key = from.key();
   to->value = from.value();
   to->elements.assign(from.elements().begin(), from.elements().end());

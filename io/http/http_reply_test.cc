@@ -88,7 +88,7 @@ TEST_CASE("http reply: each error maps to its HTTP status and error code") {
            {ErrorCode::kBucketNotFound, Operation::kSetAdd, 400, "bucket_not_found"},
            {ErrorCode::kBucketExists, Operation::kCreateBucket, 409, "bucket_already_exists"},
            {ErrorCode::kOverflow, Operation::kCounterIncrement, 400, "overflow"},
-           {ErrorCode::kTokenReused, Operation::kPut, 400, "token_reused"},
+           {ErrorCode::kIdempotencyKeyReused, Operation::kPut, 400, "token_reused"},
            {ErrorCode::kTooLarge, Operation::kSetMembers, 400, "too_large"},
            {ErrorCode::kForbidden, Operation::kDeleteBucket, 403, "forbidden"},
            {ErrorCode::kUnavailable, Operation::kGet, 503, "unavailable"},

@@ -52,7 +52,7 @@ HttpRoute route_join(HttpRequest& request) {
 // node.
 HttpRoute route_change(Kind kind, HttpRequest& request) {
   JsonFieldParser fields({"node_id", "accept_loss"});
-  const bool defaults_to_self = kind == Kind::kLeave || kind == Kind::kForce;
+  const bool defaults_to_self = kind == Kind::kLeave || kind == Kind::kForceSingleNode;
   if (!defaults_to_self || !request.body.empty()) {
     if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   }
@@ -77,7 +77,7 @@ struct ChangeName {
 constexpr ChangeName kChangeNames[] = {
     {"join", Kind::kJoin, true},       {"leave", Kind::kLeave, true},
     {"down", Kind::kDown, false},      {"remove", Kind::kRemove, true},
-    {"replace", Kind::kReplace, true}, {"force", Kind::kForce, false}};
+    {"replace", Kind::kReplace, true}, {"force", Kind::kForceSingleNode, false}};
 
 // A dry run of a membership change: {"change": "join", "node_id": name, "zone": name}.
 HttpRoute route_plan(HttpRequest& request) {

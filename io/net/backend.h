@@ -65,7 +65,7 @@ inline int http_status(const ClientError& error, Operation operation) {
     case ErrorCode::kTypeMismatch:
     case ErrorCode::kOverflow:
     case ErrorCode::kTooLarge:
-    case ErrorCode::kTokenReused:
+    case ErrorCode::kIdempotencyKeyReused:
     case ErrorCode::kUndecodable:
       return 400;
     case ErrorCode::kBucketNotFound:

@@ -18,7 +18,7 @@ constexpr uint64_t kMaxHeldReplyBytes = 192u << 20;
 
 // A web page can make a browser send an HTTP request whose body consists of inline commands.
 bool looks_like_http(std::string_view name) {
-  return redis::is_word(name, "post") || redis::is_word(name, "host:");
+  return redis::matches_keyword(name, "post") || redis::matches_keyword(name, "host:");
 }
 
 RequestStatus status_of_reply(std::string_view reply) {

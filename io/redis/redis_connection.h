@@ -84,7 +84,9 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   void audit_reply(const std::string& bucket, ClientReply* reply) override {
     login_.audit_reply(login_.user(), reply->operation, bucket, reply);
   }
-  void warn_about_lock() override { server_state_.node->warn_about_lock(login_.address()); }
+  void warn_about_unsafe_lock() override {
+    server_state_.node->warn_about_unsafe_lock(login_.address());
+  }
   redis::ServerInfo server_info() const override { return server_state_.node->server_info(); }
   void publish_client(const redis::ClientInfo& client) override {
     server_state_.node->publish_client(client);

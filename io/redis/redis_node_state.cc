@@ -65,7 +65,7 @@ bool RedisNodeState::set_parameter(const std::string& name, std::string_view val
   return true;
 }
 
-void RedisNodeState::warn_about_lock(const std::string& address) {
+void RedisNodeState::warn_about_unsafe_lock(const std::string& address) {
   if (has_warned_.exchange(true)) return;
   logger_->warn(
       "the Redis client at {} sent SET with NX and an expiration time, which is often used as a "

@@ -38,7 +38,7 @@ class RedisNodeState {
   bool set_parameter(const std::string& name, std::string_view value);
 
   // Warns that SET with NX is not a safe lock in a cluster. Logs at most once per process.
-  void warn_about_lock(const std::string& address);
+  void warn_about_unsafe_lock(const std::string& address);
 
  private:
   const std::string version_;

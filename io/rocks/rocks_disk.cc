@@ -137,7 +137,7 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
     events.push_back({DiskEvent::Kind::kRead, actor, op, read_device(store, request, view.get())});
     channel->deliver(std::move(events));
   };
-  store_.read_pool().post(std::move(run), request.is_background, request.holds_memory);
+  store_.read_pool().post(std::move(run), request.is_background, request.is_high_priority);
   return std::nullopt;
 }
 

@@ -90,7 +90,7 @@ class Node : Clock, Network, Random, Telemetry {
   uint64_t responses() const { return responses_; }
   bool has_all_members(size_t count) const {
     const auto configuration = shard_.configuration();
-    return configuration->members.size() == count && shard_.service() == ServiceLevel::kFull;
+    return configuration->members.size() == count && shard_.service() == ServiceLevel::kNormal;
   }
 
  private:

@@ -107,7 +107,7 @@ void add(Mixer& mixer, const MemberEndpoints& m) {
 
 void add(Mixer& mixer, const ClockStatus& m) { mixer.add(m.is_ahead); }
 void add(Mixer& mixer, const NodeRejoined& m) { mixer.add(m.node); }
-void add(Mixer& mixer, const ServiceChanged& m) { mixer.add(uint64_t(m.service)); }
+void add(Mixer& mixer, const ServiceLevelChanged& m) { mixer.add(uint64_t(m.service)); }
 
 void add(Mixer& mixer, const ShardReport& m) {
   mixer.add(m.shard);

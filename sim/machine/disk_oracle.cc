@@ -132,7 +132,7 @@ void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
     for (const auto& [prefix, state] : keys) {
       if (!state) continue;
       findings_->record_check(Property::kRedisSummaries, state->entries.size() > 1);
-      std::string problem = why_summary_is_wrong(*state);
+      std::string problem = describe_summary_mismatch(*state);
       PlacementId id;
       vnode::Table table;
       parse_prefix(prefix, &id, &table);

@@ -88,7 +88,7 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
       const auto configuration = node->shards()[shard].configuration();
       const std::string label = label_of(*node) + " shard " + std::to_string(shard);
       if (configuration->epoch == 0) return label + " has not joined a cluster";
-      if (node->shards()[shard].service() != ServiceLevel::kFull)
+      if (node->shards()[shard].service() != ServiceLevel::kNormal)
         return label + " is not fully serving yet";
       if (!first) first = configuration;
       if (configuration->cluster_hash() != first->cluster_hash())

@@ -25,7 +25,7 @@ bool has_detected_corruption(const SimNode& node) {
 
 bool is_healthy(const SimNode& node) {
   return node.is_up() && !node.disk().has_corrupt_record() && !has_detected_corruption(node) &&
-         node.shards()[0].service() == ServiceLevel::kFull;
+         node.shards()[0].service() == ServiceLevel::kNormal;
 }
 
 }  // namespace
@@ -465,7 +465,7 @@ void SimOperator::check_clones() {
   for (const uint32_t clone : with_role(MachineRole::kClone)) {
     const SimNode& node = host_->machine(clone);
     findings_->record_check(Property::kCloneRejected, node.is_up());
-    if (node.is_up() && node.shards()[0].service() == ServiceLevel::kFull)
+    if (node.is_up() && node.shards()[0].service() == ServiceLevel::kNormal)
       findings_->record_violation(Property::kCloneRejected,
                                   machine_name(clone) + " is serving from a clone of the disk of " +
                                       node.options().node_id);
@@ -484,7 +484,7 @@ void SimOperator::check_false_clone_detection() {
     const SimNode& node = host_->machine(machine);
     if (!node.is_up()) continue;
     const ServiceLevel service = node.shards()[0].service();
-    if (service == ServiceLevel::kFull) machines_[machine].is_restored = false;
+    if (service == ServiceLevel::kNormal) machines_[machine].is_restored = false;
     if (service == ServiceLevel::kClone && !machines_[machine].is_restored)
       findings_->record_violation(Property::kCloneRejected,
                                   machine_name(machine) + " wrongly detected its disk as a clone");

@@ -162,7 +162,7 @@ bool loses_data(const Configuration& next) {
     if (!used) continue;
     for (uint32_t p = 0; p < next.ring_size; ++p) {
       const PlacementId id{n, uint16_t(p)};
-      if (handoff_quorum(next, id) < full_handoff_quorum(next, id)) return true;
+      if (handoff_quorum(next, id) < uncapped_handoff_quorum(next, id)) return true;
     }
   }
   return false;
@@ -328,7 +328,7 @@ absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
 Configuration force_single_member(const Configuration& current, NodeNumber node,
                                   std::string cluster_id) {
   Configuration next = successor(current);
-  next.epoch = current.epoch + kForcedEpochs;
+  next.epoch = current.epoch + kForcedEpochSkip;
   next.cluster_id = std::move(cluster_id);
   for (const Member& m : current.members) {
     if (m.node != node && m.status != MemberStatus::kRemoved) remove_member(next, m.node);
@@ -415,7 +415,7 @@ Quorums quorums_of(const Configuration& configuration, PlacementId placement) {
 
 }  // namespace
 
-size_t full_handoff_quorum(const Configuration& configuration, PlacementId placement) {
+size_t uncapped_handoff_quorum(const Configuration& configuration, PlacementId placement) {
   const size_t owners = configuration.owners(placement).size();
   const size_t needed = min_to_overlap(quorums_of(configuration, placement).lowest, owners);
   return std::clamp<size_t>(needed, 1, std::max<size_t>(owners, 1));
@@ -425,7 +425,7 @@ size_t handoff_quorum(const Configuration& configuration, PlacementId placement)
   const auto owners = configuration.owners(placement);
   const auto remaining = std::count_if(
       owners.begin(), owners.end(), [&](NodeNumber node) { return configuration.is_member(node); });
-  return std::min(full_handoff_quorum(configuration, placement), size_t(remaining));
+  return std::min(uncapped_handoff_quorum(configuration, placement), size_t(remaining));
 }
 
 size_t cutover_quorum(const Configuration& configuration, PlacementId placement) {

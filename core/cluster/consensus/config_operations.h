@@ -22,7 +22,7 @@ namespace vordb::cluster {
 // accepted data loss.
 size_t handoff_quorum(const Configuration& configuration, PlacementId placement);
 // Like handoff_quorum(), but without the cap.
-size_t full_handoff_quorum(const Configuration& configuration, PlacementId placement);
+size_t uncapped_handoff_quorum(const Configuration& configuration, PlacementId placement);
 
 // The number of pending owners that must be caught up before they become owners (the cutover, C20).
 size_t cutover_quorum(const Configuration& configuration, PlacementId placement);
@@ -111,7 +111,7 @@ void remove_member(Configuration& next, NodeNumber node);
 
 // The number of epochs that a forced change skips. The other members may have chosen epochs unknown
 // to this one, and bucket IDs, which are epochs, must not be reused (C26).
-inline constexpr uint64_t kForcedEpochs = 1 << 20;
+inline constexpr uint64_t kForcedEpochSkip = 1 << 20;
 // Returns a configuration with a new cluster ID and `node` as the only member. Data that only the
 // other members hold is lost (C10). This is not part of apply(), because it bypasses consensus.
 Configuration force_single_member(const Configuration& current, NodeNumber node,

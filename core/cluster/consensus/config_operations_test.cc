@@ -227,7 +227,7 @@ TEST_CASE("operations: a removal that could lose acknowledged writes requires ac
     CHECK(p.next_owners == std::vector<NodeNumber>{1});
   }
   CHECK(handoff_quorum(one, {3, 0}) == 1);
-  CHECK(full_handoff_quorum(one, {3, 0}) == 2);
+  CHECK(uncapped_handoff_quorum(one, {3, 0}) == 2);
   another.node = 1;
   CHECK(error_of(another, one) == absl::StatusCode::kFailedPrecondition);
   CHECK(error_of(make_operation(ConfigOperation::Kind::kReplace, 3), three) ==

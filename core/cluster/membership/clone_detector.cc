@@ -75,7 +75,7 @@ CloneDetector::Action CloneDetector::evaluate(const Configuration& configuration
     return is_waiting_to_serve(service_) ? Action::kServe : Action::kNone;
   const Verdict verdict = this->verdict(configuration, self, inputs.now_us, inputs.timeouts);
   if (verdict == Verdict::kClone) return Action::kMarkClone;
-  // While it waits for its clock, a start must keep renewing its acceptances.
+  // While it waits for its clock, a process must keep renewing its acceptances.
   const bool clock_is_behind = is_waiting_to_serve(service_) && must_wait_for_clock(inputs);
   if (verdict == Verdict::kServe && !clock_is_behind) has_majority_ = true;
   if (!is_waiting_to_serve(service_)) return Action::kNone;
@@ -155,7 +155,7 @@ const CloneDetector::PeerReport* CloneDetector::find_conflict(uint64_t now_us,
 
 bool CloneDetector::is_restored_backup(const std::string& address, uint64_t now_us,
                                        const Timeouts& timeouts) {
-  // A member that was down at the time may not know the last start and its address.
+  // A member that was down at the time may not know the last process and its address.
   uint64_t last_boot = 0;
   for (const auto& [node, peer] : peers_) {
     if (is_fresh(peer.report, now_us, timeouts))

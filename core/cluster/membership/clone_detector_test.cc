@@ -26,7 +26,7 @@ struct Fixture {
     clone_detector.detect_pause(100, kLimits);
   }
   Verdict verdict_at(uint64_t now_us, bool serving = false) {
-    clone_detector.set_service(serving ? ServiceLevel::kFull : ServiceLevel::kStarting);
+    clone_detector.set_service(serving ? ServiceLevel::kNormal : ServiceLevel::kStarting);
     return clone_detector.verdict(configuration, 1, now_us, kLimits);
   }
   void receive_report(NodeNumber node, CloneDetector::PeerReport report, uint64_t now_us) {
@@ -123,7 +123,7 @@ TEST_CASE("clone detector: a start serves and votes once the other members accep
   start.clone_detector.record_acceptance(3, 101);
   CHECK(start.evaluate(102) == Action::kServe);
   CHECK_FALSE(start.clone_detector.can_vote());
-  start.clone_detector.set_service(ServiceLevel::kFull);
+  start.clone_detector.set_service(ServiceLevel::kNormal);
   CHECK(start.clone_detector.can_vote());
   CHECK(start.evaluate(103) == Action::kNone);
 }
@@ -133,7 +133,7 @@ TEST_CASE("clone detector: an isolated start serves only at its known address an
   CHECK(start.evaluate(200) == Action::kNone);
   start.configuration.members[0].address = "h:1";
   CHECK(start.evaluate(200) == Action::kServe);
-  start.clone_detector.set_service(ServiceLevel::kFull);
+  start.clone_detector.set_service(ServiceLevel::kNormal);
   CHECK(start.clone_detector.is_serving());
   CHECK_FALSE(start.clone_detector.can_vote());
 }

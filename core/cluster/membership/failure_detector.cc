@@ -48,7 +48,7 @@ bool FailureDetector::was_seen_recently(NodeNumber node, uint64_t now_us,
                                         const Timeouts& timeouts) const {
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return false;
-  const uint64_t last_us = std::max(peer->second.last_message_us, peer->second.rejected_start_us);
+  const uint64_t last_us = std::max(peer->second.last_message_us, peer->second.rejected_process_us);
   return last_us != 0 && now_us < last_us + timeouts.wait_us;
 }
 

@@ -54,8 +54,8 @@ class FailureDetector {
     return is_past_grace_period(now_us, timeouts) && !is_reachable(node, now_us, timeouts);
   }
   // Records a handshake from a process of the member that this node has not accepted.
-  void record_rejected_start(NodeNumber node, uint64_t now_us) {
-    peers_[node].rejected_start_us = now_us;
+  void record_rejected_process(NodeNumber node, uint64_t now_us) {
+    peers_[node].rejected_process_us = now_us;
   }
   // Whether any process of the member, accepted or not, was seen within `timeouts.wait_us`. A node
   // that would replace the member must wait longer than a restart takes.
@@ -85,10 +85,10 @@ class FailureDetector {
   struct Peer {
     uint64_t epoch = 0;  // highest reported
     uint64_t last_message_us = 0;
-    uint64_t last_update_us = 0;     // last configuration update or request sent
-    uint64_t rejected_start_us = 0;  // last handshake from a rejected process
+    uint64_t last_update_us = 0;       // last configuration update or request sent
+    uint64_t rejected_process_us = 0;  // last handshake from a rejected process
     HealthReport health;
-    VORDB_FIELDS(Peer, epoch, last_message_us, last_update_us, rejected_start_us, health)
+    VORDB_FIELDS(Peer, epoch, last_message_us, last_update_us, rejected_process_us, health)
   };
 
   std::map<NodeNumber, Peer> peers_;

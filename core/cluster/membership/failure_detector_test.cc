@@ -58,7 +58,7 @@ TEST_CASE("failure detector: a member can be replaced once none of its starts wa
   detector.record_message(2, 5, true, 100);
   CHECK(detector.was_seen_recently(2, 189, kLimits));
   CHECK_FALSE(detector.was_seen_recently(2, 190, kLimits));
-  detector.record_rejected_start(2, 150);
+  detector.record_rejected_process(2, 150);
   CHECK(detector.was_seen_recently(2, 239, kLimits));
 }
 

@@ -85,7 +85,9 @@ class JoinAttempt {
   bool is_confirming() const { return phase_ == Phase::kConfirming; }
   // Whether the node has not been admitted yet, so that it can still abandon the attempt and resume
   // serving.
-  bool is_undecided() const { return phase_ == Phase::kPausing || phase_ == Phase::kRequesting; }
+  bool is_awaiting_admission() const {
+    return phase_ == Phase::kPausing || phase_ == Phase::kRequesting;
+  }
   // Whether this is a new node that no seed has admitted yet.
   bool is_first_join(const Configuration& current) const {
     return !request_ && current.epoch == 0 && phase_ == Phase::kRequesting;

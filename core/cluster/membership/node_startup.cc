@@ -268,7 +268,7 @@ absl::StatusOr<StartupState> start_node(uint16_t shard, const NodeOptions& optio
   if (status = read_bootstrap_record(node, &state); !status.ok()) return status;
   if (status = read_corruption_flag(env, &state); !status.ok()) return status;
   if (status = read_votes(env, &state); !status.ok()) return status;
-  if (shard != 0 || state.node == 0 || state.service != ServiceLevel::kFull) return state;
+  if (shard != 0 || state.node == 0 || state.service != ServiceLevel::kNormal) return state;
   state.history.last_serving = state.history.current;
   Batch batch;
   put_process_history(state.history, state.peer_processes, &batch);

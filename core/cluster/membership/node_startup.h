@@ -29,9 +29,9 @@ struct StartupState {
   cluster::PeerProcessTracker peer_processes;  // each peer's process that passed the clone check
   uint64_t nonce = 0;                          // identifies this disk in join requests
   uint16_t column_families = 0;
-  ServiceLevel service = ServiceLevel::kFull;  // initial service level
-  Hlc hlc_upper_bound;                         // above all timestamps of earlier processes
-  bool has_corruption = false;                 // corruption was recorded: the node must rebuild
+  ServiceLevel service = ServiceLevel::kNormal;  // initial service level
+  Hlc hlc_upper_bound;                           // above all timestamps of earlier processes
+  bool has_corruption = false;                   // corruption was recorded: the node must rebuild
   cluster::AcceptorState votes;
   cluster::BootstrapRecord bootstrap;  // empty unless started with initial_members or seed_nodes
   VORDB_FIELDS(StartupState, configuration, node, incarnation, history, peer_processes, nonce,

@@ -16,13 +16,14 @@ void to_pb(const ProcessRecord& from, pb::ProcessRecord* to) {
 
 PeerProcessTracker::PeerProcessTracker(const pb::StartsRecord& record) {
   for (const pb::KnownStart& known : record.members()) {
-    starts_[known.node()] = {known.start_id(), known.address(), from_pb(known.last_serving()),
-                             known.serving_address(), false};
+    accepted_processes_[known.node()] = {known.start_id(), known.address(),
+                                         from_pb(known.last_serving()), known.serving_address(),
+                                         false};
   }
 }
 
 void PeerProcessTracker::add_to(pb::StartsRecord& record) const {
-  for (const auto& [node, start] : starts_) {
+  for (const auto& [node, start] : accepted_processes_) {
     pb::KnownStart* known = record.add_members();
     known->set_node(node);
     known->set_start_id(start.id);
@@ -33,13 +34,13 @@ void PeerProcessTracker::add_to(pb::StartsRecord& record) const {
 }
 
 const AcceptedProcess* PeerProcessTracker::find(NodeNumber node) const {
-  const auto at = starts_.find(node);
-  return at == starts_.end() ? nullptr : &at->second;
+  const auto at = accepted_processes_.find(node);
+  return at == accepted_processes_.end() ? nullptr : &at->second;
 }
 
 std::map<NodeNumber, MemberEndpoint> PeerProcessTracker::endpoints() const {
   std::map<NodeNumber, MemberEndpoint> endpoints;
-  for (const auto& [node, start] : starts_) endpoints[node] = {start.id, start.address};
+  for (const auto& [node, start] : accepted_processes_) endpoints[node] = {start.id, start.address};
   return endpoints;
 }
 
@@ -49,15 +50,15 @@ bool PeerProcessTracker::accepts(NodeNumber node, uint64_t start_id) const {
 }
 
 PeerProcessTracker::Verdict PeerProcessTracker::consider(const Candidate& candidate) {
-  for (auto& [node, start] : starts_) {
+  for (auto& [node, start] : accepted_processes_) {
     if (start.address == candidate.address && start.id != candidate.history.current.id)
       start.has_ended = true;
   }
-  const auto [at, is_first] = starts_.try_emplace(candidate.node);
+  const auto [at, is_first] = accepted_processes_.try_emplace(candidate.node);
   AcceptedProcess& accepted = at->second;
   const bool is_accepted = accepted.id == candidate.history.current.id;
   if (!is_accepted && !is_first) {
-    const bool has_ended = accepted.has_ended || candidate.is_accepted_unresponsive;
+    const bool has_ended = accepted.has_ended || candidate.accepted_process_is_unresponsive;
     if (!has_ended || !descends_from(candidate.history, accepted.last_serving))
       return Verdict::kRejected;
   }
@@ -72,8 +73,8 @@ PeerProcessTracker::Verdict PeerProcessTracker::consider(const Candidate& candid
 
 bool PeerProcessTracker::record_heartbeat(NodeNumber node, const ProcessRecord& start,
                                           bool is_serving) {
-  const auto at = starts_.find(node);
-  if (!is_serving || at == starts_.end() || at->second.id != start.id) return false;
+  const auto at = accepted_processes_.find(node);
+  if (!is_serving || at == accepted_processes_.end() || at->second.id != start.id) return false;
   AcceptedProcess& accepted = at->second;
   const bool is_new = accepted.last_serving.id != start.id;
   const uint64_t before = is_new ? 0 : accepted.last_serving.position;
@@ -84,11 +85,11 @@ bool PeerProcessTracker::record_heartbeat(NodeNumber node, const ProcessRecord& 
 }
 
 bool PeerProcessTracker::record_clone(NodeNumber node, uint64_t start_id) {
-  const auto at = starts_.find(node);
-  if (at == starts_.end() || at->second.id != start_id) return false;
+  const auto at = accepted_processes_.find(node);
+  if (at == accepted_processes_.end() || at->second.id != start_id) return false;
   AcceptedProcess& accepted = at->second;
   if (accepted.last_serving.id == 0) {
-    starts_.erase(at);
+    accepted_processes_.erase(at);
     return true;
   }
   accepted.id = accepted.last_serving.id;

@@ -47,7 +47,8 @@ class PeerProcessTracker {
     ProcessHistory history;
     std::string address;
     bool is_serving = false;
-    bool is_accepted_unresponsive = false;  // the accepted process has sent nothing recently
+    bool accepted_process_is_unresponsive =
+        false;  // the accepted process has sent nothing recently
   };
   // Decides whether to accept a process whose address has been verified. The candidate is accepted
   // if the previously accepted process has ended and the candidate's disk has all writes that the
@@ -62,8 +63,8 @@ class PeerProcessTracker {
   bool record_clone(NodeNumber node, uint64_t start_id);
 
  private:
-  std::map<NodeNumber, AcceptedProcess> starts_;
-  VORDB_FIELDS(PeerProcessTracker, starts_)
+  std::map<NodeNumber, AcceptedProcess> accepted_processes_;
+  VORDB_FIELDS(PeerProcessTracker, accepted_processes_)
 };
 
 ProcessRecord from_pb(const pb::ProcessRecord& point);

@@ -19,7 +19,7 @@ TEST_CASE("peer process tracker: a process is replaced only after it has ended (
   CHECK(tracker.accepts(2, 11));
   CHECK_FALSE(tracker.accepts(2, 22));
 
-  SUBCASE("the original is unresponsive") { successor.is_accepted_unresponsive = true; }
+  SUBCASE("the original is unresponsive") { successor.accepted_process_is_unresponsive = true; }
   SUBCASE("the successor has the address of the original") { successor.address = "a:1"; }
   CHECK(tracker.consider(successor) == Verdict::kUpdated);
   CHECK(tracker.accepts(2, 22));

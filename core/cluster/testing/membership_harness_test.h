@@ -185,7 +185,7 @@ class MembershipHarness {
     REQUIRE(started.ok());
     node.configuration = started->configuration;
     node.number = started->node;
-    node.is_paused = started->service != ServiceLevel::kFull;
+    node.is_paused = started->service != ServiceLevel::kNormal;
     node.start_id = started->history.current.id;
     node.endpoints = started->peer_processes.endpoints();
     node.suspected_nodes.clear();
@@ -357,8 +357,8 @@ class MembershipHarness {
       node.endpoints.clear();
       use(rejoined->configuration);
     }
-    if (const auto* changed = std::get_if<ServiceChanged>(&message))
-      node.is_paused = changed->service != ServiceLevel::kFull;
+    if (const auto* changed = std::get_if<ServiceLevelChanged>(&message))
+      node.is_paused = changed->service != ServiceLevel::kNormal;
     if (const auto* found = std::get_if<MemberEndpoints>(&message)) node.endpoints = found->members;
     if (const auto* clock = std::get_if<ClockStatus>(&message)) node.clock_ahead = clock->is_ahead;
     if (const auto* suspects = std::get_if<PeerHealth>(&message)) {

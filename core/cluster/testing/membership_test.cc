@@ -167,13 +167,13 @@ TEST_CASE("membership: a minority cannot make changes and reports an unknown out
   CHECK(harness.responses[create]->code == ErrorCode::kUnavailable);
   CHECK(harness.responses[create]->outcome == Outcome::kUnknown);
   CHECK(harness.nodes[0]->suspected_nodes == std::vector<NodeNumber>{2, 3});
-  const uint64_t forced = harness.submit_change(0, Kind::kForce, "");
+  const uint64_t forced = harness.submit_change(0, Kind::kForceSingleNode, "");
   CHECK(harness.responses[forced]->code == ErrorCode::kConflict);
-  const uint64_t other_node = harness.submit_change(0, Kind::kForce, "n2", true);
+  const uint64_t other_node = harness.submit_change(0, Kind::kForceSingleNode, "n2", true);
   CHECK(harness.responses[other_node]->code == ErrorCode::kBadRequest);
   const uint64_t epoch_before = harness.configuration_of(0).epoch;
-  const uint64_t accepted = harness.submit_change(0, Kind::kForce, "", true);
-  const uint64_t concurrent = harness.submit_change(0, Kind::kForce, "", true);
+  const uint64_t accepted = harness.submit_change(0, Kind::kForceSingleNode, "", true);
+  const uint64_t concurrent = harness.submit_change(0, Kind::kForceSingleNode, "", true);
   CHECK(harness.responses[concurrent]->code == ErrorCode::kUnavailable);
   REQUIRE(harness.run_until(5'000, [&] { return harness.has_response(accepted); }));
   CHECK(harness.has_succeeded(accepted));

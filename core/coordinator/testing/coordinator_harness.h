@@ -220,7 +220,7 @@ class CoordinatorHarness {
   }
   void suspect(std::vector<NodeNumber> nodes) { peer_health_.suspected_nodes = std::move(nodes); }
   PeerHealth& peers() { return peer_health_; }
-  void pause(bool paused) { service_ = paused ? ServiceLevel::kReadOnly : ServiceLevel::kFull; }
+  void pause(bool paused) { service_ = paused ? ServiceLevel::kReadOnly : ServiceLevel::kNormal; }
   void set_clock_ahead(bool ahead) { clock_ahead_ = ahead; }
   void advance_ms(uint64_t ms) {
     for (uint64_t left = ms; left > 0; left -= std::min<uint64_t>(left, 50)) {
@@ -318,7 +318,7 @@ class CoordinatorHarness {
   NodeOptions options_;
   KeyCache cache_{0};
   PeerHealth peer_health_;
-  ServiceLevel service_ = ServiceLevel::kFull;
+  ServiceLevel service_ = ServiceLevel::kNormal;
   bool clock_ahead_ = false;
   std::vector<Envelope> outbox_;
   std::deque<std::pair<NodeNumber, Message>> sent_messages_;

@@ -13,7 +13,7 @@ namespace vordb::redis {
 namespace table {
 namespace {
 
-using enum Group;
+using enum CommandGroup;
 using enum Needs;
 
 constexpr uint8_t kRead = Command::kReads;
@@ -27,15 +27,15 @@ constexpr Command::KeyPositions kKeyPairs = {1, -1, 2};
 constexpr Command kCommands[] = {
     {"get", 2, kRead, kString, kOneKey, kHeader, on_key::get, nullptr, "key",
      "Returns the value of a string."},
-    {"set", -3, kAdd, kString, kOneKey, kNothing, on_key::set, nullptr,
+    {"set", -3, kAdd, kString, kOneKey, kBlindWrite, on_key::set, nullptr,
      "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT "
      "unix-milliseconds | KEEPTTL]",
      "Replaces a key of any type with a string. With GET, it also requires `read`."},
     {"setnx", 3, kAdd, kString, kOneKey, kHeader, on_key::setnx, nullptr, "key value",
      "Sets a string if the key does not exist."},
-    {"setex", 4, kAdd, kString, kOneKey, kNothing, on_key::setex, nullptr, "key seconds value",
+    {"setex", 4, kAdd, kString, kOneKey, kBlindWrite, on_key::setex, nullptr, "key seconds value",
      "Sets a string with a TTL in seconds."},
-    {"psetex", 4, kAdd, kString, kOneKey, kNothing, on_key::setex, nullptr,
+    {"psetex", 4, kAdd, kString, kOneKey, kBlindWrite, on_key::setex, nullptr,
      "key milliseconds value", "Sets a string with a TTL in milliseconds."},
     {"getset", 3, kRead | kAdd, kString, kOneKey, kHeader, on_key::getset, nullptr, "key value",
      "Sets a string and returns its previous value."},
@@ -649,7 +649,7 @@ std::string reference_row(const Command& command) {
 
 }  // namespace
 
-const char* to_string(Group group) {
+const char* to_string(CommandGroup group) {
   constexpr const char* kNames[] = {"string",     "generic",      "set",   "hash",
                                     "connection", "transactions", "server"};
   return kNames[size_t(group)];
@@ -661,7 +661,7 @@ const Command* find_command(std::string_view name) {
   using namespace table;
   if (name.size() > kMaxQuotedBytes) return nullptr;
   for (size_t slot = first_slot(name); kIndex[slot] != kFreeSlot; slot = (slot + 1) % kSlots) {
-    if (is_word(name, kCommands[kIndex[slot]].name)) return &kCommands[kIndex[slot]];
+    if (matches_keyword(name, kCommands[kIndex[slot]].name)) return &kCommands[kIndex[slot]];
   }
   return nullptr;
 }
@@ -726,7 +726,7 @@ std::string command_reference() {
     page += concat({"\n## ", kHeadings[group],
                     "\n\n| Command | Permissions | Description |\n|---|---|---|\n"});
     for (const Command& command : all_commands()) {
-      if (command.group == Group(group) && (command.on_key || command.procedure))
+      if (command.group == CommandGroup(group) && (command.on_key || command.procedure))
         page += reference_row(command);
     }
   }

@@ -24,14 +24,22 @@ using KeyFunction = void(KeyCall&);
 using Procedure = Task(Job&, Arguments);
 
 // The category of a command in the Redis documentation.
-enum class Group : uint8_t { kString, kGeneric, kSet, kHash, kConnection, kTransactions, kServer };
-const char* to_string(Group group);
+enum class CommandGroup : uint8_t {
+  kString,
+  kGeneric,
+  kSet,
+  kHash,
+  kConnection,
+  kTransactions,
+  kServer
+};
+const char* to_string(CommandGroup group);
 
 // The entries that must be loaded for a KeyFunction, in addition to the key's header
 // (core/redis/data/key_layout.h). Argument 0 is the command name, and argument 1 is the key.
 enum class Needs : uint8_t {
   kHeader,      // only the header
-  kNothing,     // a blind write: the old string is loaded only for options such as NX and GET
+  kBlindWrite,  // a blind write: the old string is loaded only for options such as NX and GET
   kOneMember,   // the member named by argument 2
   kEachMember,  // the members named by all arguments from 2 on
   kEachField,   // the members named by arguments 2, 4 and so on
@@ -61,7 +69,7 @@ struct Command {
   std::string_view name;  // lowercase; a subcommand is named "container|subcommand"
   int8_t arity = 0;       // the number of arguments, including the name; negative: the minimum
   uint8_t flags = 0;
-  Group group = Group::kGeneric;
+  CommandGroup group = CommandGroup::kGeneric;
   KeyPositions keys;
   Needs needs = Needs::kHeader;
   KeyFunction* on_key = nullptr;
@@ -72,7 +80,7 @@ struct Command {
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
   // The type whose members the command reads.
-  Type member_type() const { return group == Group::kSet ? Type::kSet : Type::kHash; }
+  Type member_type() const { return group == CommandGroup::kSet ? Type::kSet : Type::kHash; }
   bool accepts(size_t arguments) const {
     return arity < 0 ? arguments >= size_t(-arity) : arguments == size_t(arity);
   }

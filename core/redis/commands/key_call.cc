@@ -43,16 +43,16 @@ ScanOptions parse_scan_options(Arguments options, bool allows_type) {
   ScanOptions parsed;
   for (size_t i = 0; i < options.size() && parsed.error.empty(); i += 2) {
     const bool has_value = i + 1 < options.size();
-    if (has_value && is_word(options[i], "count")) {
+    if (has_value && matches_keyword(options[i], "count")) {
       const std::optional<int64_t> count = parse_integer(options[i + 1]);
       if (count && *count >= 1) {
         parsed.count = uint64_t(*count);
       } else {
         parsed.error = count ? kSyntaxError : kIntegerError;
       }
-    } else if (has_value && is_word(options[i], "match")) {
+    } else if (has_value && matches_keyword(options[i], "match")) {
       parsed.pattern = options[i + 1];
-    } else if (has_value && allows_type && is_word(options[i], "type")) {
+    } else if (has_value && allows_type && matches_keyword(options[i], "type")) {
       parsed.type = options[i + 1];
     } else {
       parsed.error = kSyntaxError;

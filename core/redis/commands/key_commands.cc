@@ -22,11 +22,11 @@ std::optional<ExpireConditions> parse_conditions(KeyCall& call) {
   ExpireConditions conditions;
   auto& [nx, xx, gt, lt] = conditions;
   for (const std::string_view option : call.args.subspan(3)) {
-    bool* const flag = is_word(option, "nx")   ? &nx
-                       : is_word(option, "xx") ? &xx
-                       : is_word(option, "gt") ? &gt
-                       : is_word(option, "lt") ? &lt
-                                               : nullptr;
+    bool* const flag = matches_keyword(option, "nx")   ? &nx
+                       : matches_keyword(option, "xx") ? &xx
+                       : matches_keyword(option, "gt") ? &gt
+                       : matches_keyword(option, "lt") ? &lt
+                                                       : nullptr;
     if (!flag) {
       call.out.error(concat({"ERR Unsupported option ", option.substr(0, 128)}));
       return std::nullopt;
@@ -86,7 +86,7 @@ void persist(KeyCall& call) {
 // The summary does not record the sizes of members, so each counts as one typical record.
 void memory_usage(KeyCall& call) {
   constexpr uint64_t kRecordBytes = 64;
-  if (call.args.size() != 3 && (call.args.size() != 5 || !is_word(call.args[3], "samples")))
+  if (call.args.size() != 3 && (call.args.size() != 5 || !matches_keyword(call.args[3], "samples")))
     return call.out.error(kSyntaxError);
   if (call.args.size() == 5 && !call.integer(4)) return;
   if (!call.key.exists()) return call.out.null();

@@ -38,7 +38,7 @@ std::vector<std::string_view> pick_members(KeyCall& call, uint64_t count) {
 
 // Returns the count of SRANDMEMBER or HRANDFIELD.
 std::optional<int64_t> parse_sample_size(KeyCall& call) {
-  const bool is_set = call.command.group == Group::kSet;
+  const bool is_set = call.command.group == CommandGroup::kSet;
   if (is_set && call.args.size() > 3) {
     call.out.error(kSyntaxError);
     return std::nullopt;
@@ -50,7 +50,7 @@ std::optional<int64_t> parse_sample_size(KeyCall& call) {
         "ERR value is out of range, value must between -9223372036854775807 and "
         "9223372036854775807");
   } else if (call.args.size() > 4 ||
-             (call.args.size() == 4 && !is_word(call.args[3], "withvalues"))) {
+             (call.args.size() == 4 && !matches_keyword(call.args[3], "withvalues"))) {
     call.out.error(kSyntaxError);
   } else if (call.args.size() == 4 && std::abs(*count) > INT64_MAX / 2) {
     call.out.error("ERR value is out of range");

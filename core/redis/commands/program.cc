@@ -27,7 +27,7 @@ bool has_set_option(const Command& command, Arguments arguments,
                     std::initializer_list<std::string_view> words) {
   if (arguments.size() <= 3 || command.name != "set") return false;
   return std::find_first_of(arguments.begin() + 3, arguments.end(), words.begin(), words.end(),
-                            is_word) != arguments.end();
+                            matches_keyword) != arguments.end();
 }
 
 // Returns the scan for a command that runs alone.
@@ -173,8 +173,9 @@ Selection Program::select(std::string_view page_begin, uint64_t seed) const {
     Selection scan = scan_for(command, step.arguments, page_begin, seed);
     if (steps_.size() == 1) {
       selection = std::move(scan);
-      selection.is_blind = command.needs == Needs::kNothing &&
-                           !has_set_option(command, step.arguments, {"nx", "xx", "get", "keepttl"});
+      selection.is_blind_write =
+          command.needs == Needs::kBlindWrite &&
+          !has_set_option(command, step.arguments, {"nx", "xx", "get", "keepttl"});
     } else {
       add_scan(selection, scan);
     }

@@ -19,7 +19,7 @@ struct StringOptions {
 
 std::string_view find_word(std::string_view argument, std::initializer_list<const char*> words) {
   for (const char* word : words) {
-    if (is_word(argument, word)) return word;
+    if (matches_keyword(argument, word)) return word;
   }
   return {};
 }
@@ -31,7 +31,7 @@ std::optional<StringOptions> parse_options(KeyCall& call, bool is_set) {
     const std::string_view argument = call.args[i];
     std::string_view* option = &options.expiry;
     std::string_view word = find_word(argument, {is_set ? "keepttl" : "persist"});
-    if (is_set && is_word(argument, "get")) {
+    if (is_set && matches_keyword(argument, "get")) {
       options.returns_old_value = true;
       continue;
     }

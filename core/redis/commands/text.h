@@ -23,7 +23,7 @@ inline std::string to_upper(std::string_view text) {
 }
 
 // Compares an argument with a lowercase keyword, ignoring case.
-constexpr bool is_word(std::string_view argument, std::string_view keyword) {
+constexpr bool matches_keyword(std::string_view argument, std::string_view keyword) {
   return std::equal(argument.begin(), argument.end(), keyword.begin(), keyword.end(),
                     [](char a, char b) { return to_lower(a) == b; });
 }

@@ -199,7 +199,7 @@ void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable, bool has_l
   const Type type = type_of(e.subkey);
   if (has_lost) return remove(e);
   if (e.subkey == crdt::kStringSubkey) {
-    if (!stable.has_string_value() && stable.is_string_under_deadline()) remove(e);
+    if (!stable.has_string_value() && stable.deadline_applies_to_string()) remove(e);
     return;
   }
   Entry kept = without_dots(e.subkey);
@@ -220,7 +220,8 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
   };
   std::optional<std::string> winner;
   for (const KeyEntry& e : state().entries) {
-    if (now.has_losers() && type_of(e.subkey) == now.type() && instance_of(e) == now.instance() &&
+    if (now.has_type_conflict() && type_of(e.subkey) == now.type() &&
+        instance_of(e) == now.instance() &&
         (!is_share(e.subkey) || crdt::is_counter_present(*e.entry)))
       winner = e.subkey;
   }

@@ -131,13 +131,13 @@ std::vector<std::string_view> KeyView::members(std::string_view begin) const {
 
 // ---- garbage collection
 
-bool KeyView::has_losers() const {
+bool KeyView::has_type_conflict() const {
   return std::any_of(instances_.begin(), instances_.end(), [&](const Instance& each) {
     return each.type != type_ && !is_obsolete(each.type, each.created);
   });
 }
 
-bool KeyView::is_string_under_deadline() const {
+bool KeyView::deadline_applies_to_string() const {
   return string_.hlc < std::max(deadline_.hlc, deadline_.cutoff);
 }
 
@@ -156,7 +156,7 @@ bool KeyView::is_string_needed() const {
 
 bool KeyView::can_drop_string() const {
   if (!string_.exists || is_string_needed()) return false;
-  return !string_.has_value || (has_passed(string_.expires_at_ms) && !is_string_under_deadline());
+  return !string_.has_value || (has_passed(string_.expires_at_ms) && !deadline_applies_to_string());
 }
 
 bool KeyView::can_drop_deadline() const {

@@ -80,9 +80,9 @@ class KeyView {
 
   // ---- garbage collection
   // Whether the key has entries that are not obsolete, but hidden because another type won (R3).
-  bool has_losers() const;
+  bool has_type_conflict() const;
   // Whether the deadline entry or its cutoff applies to the string entry, because it is newer.
-  bool is_string_under_deadline() const;
+  bool deadline_applies_to_string() const;
   // Whether the string entry, the deadline entry or the cutoff is no longer needed (R6). Call these
   // on a view from at_stable_time(). The caller must check that no older entry can still arrive.
   bool can_drop_string() const;

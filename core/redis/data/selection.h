@@ -14,9 +14,9 @@ namespace vordb::redis {
 struct Selection {
   std::vector<std::string> members;  // member subkeys, sorted and unique
   MemberScan scan = MemberScan::kNone;
-  std::string begin;      // the subkey at which the scan starts
-  uint32_t limit = 0;     // the number of members that the scan should return
-  bool is_blind = false;  // a blind write, such as a plain SET: the old string is not needed
+  std::string begin;            // the subkey at which the scan starts
+  uint32_t limit = 0;           // the number of members that the scan should return
+  bool is_blind_write = false;  // a blind write, such as a plain SET: the old string is not needed
 
   static Selection of(const KeyRead& read) {
     return {read.subkeys, read.scan, read.after.value_or(""), read.limit};
@@ -29,7 +29,7 @@ struct Selection {
   }
   bool is_header_only() const { return members.empty() && scan == MemberScan::kNone; }
   bool operator==(const Selection&) const = default;
-  VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind)
+  VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind_write)
 };
 
 // Whether the read is a recount: it loads all members of a key, so that the coordinator can count

@@ -28,14 +28,14 @@ std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string
 }
 
 uint64_t member_digest(const Summary& summary, const KeyState& state,
-                       std::span<const std::string> members, bool is_recounted) {
+                       std::span<const std::string> members, bool digest_covers_all_members) {
   Fingerprint fingerprint;
   for (const Summary::Row& row : summary.rows) {
     fingerprint.add(uint8_t(row.type));
     fingerprint.add(row.instance.word);
-    if (is_recounted) fingerprint.add(row.dots);
+    if (digest_covers_all_members) fingerprint.add(row.dots);
   }
-  if (is_recounted) return fingerprint.digest().first;
+  if (digest_covers_all_members) return fingerprint.digest().first;
   for (const std::string& member : members) {
     for (const KeyEntry& e : entries_with_prefix(state, member)) {
       for (const crdt::LiveDot& live : e.entry->live) {

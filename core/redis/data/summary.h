@@ -51,10 +51,11 @@ struct Summary {
 std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix);
 
 // Returns a hash of the members that a mutation's result depends on, for comparing an owner with a
-// read quorum. It always covers the types and instances in `summary`. If `is_recounted`, it also
-// covers their Row::dots counts. Otherwise it covers the live dots of `members` in `state`.
+// read quorum. It always covers the types and instances in `summary`. If
+// `digest_covers_all_members`, it also covers their Row::dots counts. Otherwise it covers the live
+// dots of `members` in `state`.
 uint64_t member_digest(const Summary& summary, const KeyState& state,
-                       std::span<const std::string> members, bool is_recounted);
+                       std::span<const std::string> members, bool digest_covers_all_members);
 
 // Whether the subkey identifies a share of a string or hash field.
 bool is_share(std::string_view subkey);

@@ -93,10 +93,10 @@ Task hello(Job& job, Arguments args) {
     co_return job.out().error("NOPROTO unsupported protocol version");
   std::string name = client.name;
   for (size_t i = 2; i < args.size(); i += 2) {
-    if (is_word(args[i], "auth") && i + 2 < args.size()) {
+    if (matches_keyword(args[i], "auth") && i + 2 < args.size()) {
       if (!try_log_in(job, args[i + 1], args[i + 2])) co_return;
       ++i;
-    } else if (is_word(args[i], "setname") && i + 1 < args.size()) {
+    } else if (matches_keyword(args[i], "setname") && i + 1 < args.size()) {
       if (!is_valid_name(args[i + 1])) co_return job.out().error(kClientNameError);
       name = args[i + 1];
     } else {
@@ -148,8 +148,8 @@ Task client_getname(Job& job, Arguments) {
 
 Task client_setinfo(Job& job, Arguments args) {
   ClientInfo& client = job.session.client;
-  const bool is_name = is_word(args[2], "lib-name");
-  if (!is_name && !is_word(args[2], "lib-ver"))
+  const bool is_name = matches_keyword(args[2], "lib-name");
+  if (!is_name && !matches_keyword(args[2], "lib-ver"))
     co_return job.out().error(concat({"ERR Unrecognized option '", args[2].substr(0, 128), "'"}));
   if (!is_valid_name(args[3])) {
     co_return job.out().error(
@@ -163,15 +163,15 @@ Task client_setinfo(Job& job, Arguments args) {
 Task client_list(Job& job, Arguments args) {
   Session& session = job.session;
   session.publish_client();
-  if (is_word(args[1], "info"))
+  if (matches_keyword(args[1], "info"))
     co_return job.out().verbatim(describe_client(session.client, session.host));
-  const bool by_type = args.size() == 4 && is_word(args[2], "type");
-  const bool by_id = args.size() > 3 && is_word(args[2], "id");
+  const bool by_type = args.size() == 4 && matches_keyword(args[2], "type");
+  const bool by_id = args.size() > 3 && matches_keyword(args[2], "id");
   if (args.size() > 2 && !by_type && !by_id) co_return job.out().error(kSyntaxError);
   std::string text;
   for (const ClientInfo& client : session.host.clients()) {
     const bool matches =
-        by_type ? is_word(args[3], "normal")
+        by_type ? matches_keyword(args[3], "normal")
                 : !by_id || std::count(args.begin() + 3, args.end(), std::to_string(client.id)) > 0;
     if (matches && client.user == session.client.user)
       text += describe_client(client, session.host);

@@ -92,9 +92,9 @@ Task combine(Job& job, std::string_view name, Arguments keys, Members* result, s
     for (std::string_view rest = pages.items(); !rest.empty();) next.emplace_back(take_bulk(rest));
     sort_unique(next);
     const auto to = std::back_inserter(combined);
-    if (i == 0 || is_word(name, "sunion")) {
+    if (i == 0 || matches_keyword(name, "sunion")) {
       std::set_union(result->begin(), result->end(), next.begin(), next.end(), to);
-    } else if (is_word(name, "sdiff")) {
+    } else if (matches_keyword(name, "sdiff")) {
       std::set_difference(result->begin(), result->end(), next.begin(), next.end(), to);
     } else {
       std::set_intersection(result->begin(), result->end(), next.begin(), next.end(), to);
@@ -227,7 +227,8 @@ Task sintercard(Job& job, Arguments args) {
     co_return job.out().error("ERR Number of keys can't be greater than number of args");
   int64_t limit = 0;
   for (size_t i = 2 + size_t(keys); i < args.size(); i += 2) {
-    if (!is_word(args[i], "limit") || i + 1 == args.size()) co_return job.out().error(kSyntaxError);
+    if (!matches_keyword(args[i], "limit") || i + 1 == args.size())
+      co_return job.out().error(kSyntaxError);
     limit = parse_integer(args[i + 1]).value_or(-1);
     if (limit < 0) co_return job.out().error("ERR LIMIT can't be negative");
   }

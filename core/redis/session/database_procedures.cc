@@ -150,11 +150,11 @@ Task randomkey(Job& job, Arguments) {
 
 Task flush(Job& job, Arguments args) {
   if (args.size() > 2 ||
-      (args.size() == 2 && !is_word(args[1], "sync") && !is_word(args[1], "async")))
+      (args.size() == 2 && !matches_keyword(args[1], "sync") && !matches_keyword(args[1], "async")))
     co_return job.out().error(kSyntaxError);
   std::vector<std::string> names;
-  if (is_word(args[0], "flushdb")) names.push_back(job.session.client.database);
-  for (int number = 0; number < kDatabases && is_word(args[0], "flushall"); ++number) {
+  if (matches_keyword(args[0], "flushdb")) names.push_back(job.session.client.database);
+  for (int number = 0; number < kDatabases && matches_keyword(args[0], "flushall"); ++number) {
     // This node may not know yet that a database exists. Flushing one that does not has no effect.
     const Configuration& configuration = job.session.host.configuration();
     const std::string name = database_name(number);

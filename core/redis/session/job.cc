@@ -39,7 +39,7 @@ void Job::Round::await_suspend(std::coroutine_handle<> procedure) {
   job.buckets_.clear();
   for (const ClientRequest& request : job.requests_) job.buckets_.push_back(request.bucket);
   for (size_t i = 0; i < job.requests_.size(); ++i)
-    job.session.submit_for(job, i, std::move(job.requests_[i]));
+    job.session.submit_job_request(job, i, std::move(job.requests_[i]));
   job.requests_.clear();
 }
 
@@ -74,7 +74,7 @@ Task Job::send(ClientRequest request, ClientReply* reply) {
 
 Task Job::send_all(size_t count, MakeRequest make, TakeReply take) {
   std::optional<ClientReply> failure;
-  if (count > 0 && session.needs_database() && command_.procedure != procedure::flush) {
+  if (count > 0 && session.must_create_database() && command_.procedure != procedure::flush) {
     requests_.push_back(session.database_request(Operation::kRedisOpen));
     co_await Round(*this);
     if (is_error(replies_[0].value) && replies_[0].error.code != ErrorCode::kBucketExists)

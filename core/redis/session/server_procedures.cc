@@ -141,8 +141,8 @@ Task info(Job& job, Arguments args) {
   for (const auto& [title, lines] : info_sections(job.session.host)) {
     const std::string name = to_lower(title);
     const bool is_wanted = std::any_of(args.begin() + 1, args.end(), [&](std::string_view word) {
-      return is_word(word, name) || is_word(word, "all") || is_word(word, "default") ||
-             is_word(word, "everything");
+      return matches_keyword(word, name) || matches_keyword(word, "all") ||
+             matches_keyword(word, "default") || matches_keyword(word, "everything");
     });
     if (is_wanted || args.size() == 1)
       text += concat({text.empty() ? "# " : "\r\n# ", title, "\r\n", lines});
@@ -227,8 +227,8 @@ Task command_docs(Job& job, Arguments args) {
 }
 
 Task command_list(Job& job, Arguments args) {
-  const bool is_filtered =
-      args.size() == 5 && is_word(args[2], "filterby") && is_word(args[3], "pattern");
+  const bool is_filtered = args.size() == 5 && matches_keyword(args[2], "filterby") &&
+                           matches_keyword(args[3], "pattern");
   if (args.size() != 2 && !is_filtered) co_return job.out().error(kSyntaxError);
   std::vector<std::string_view> names;
   const std::string pattern = is_filtered ? to_lower(args[4]) : "*";

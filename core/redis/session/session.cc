@@ -39,7 +39,7 @@ const char* error_code(const ClientError& error, Operation operation) {
 bool looks_like_lock(const Command& command, Arguments arguments) {
   if (arguments.size() < 6 || command.on_key != on_key::set) return false;
   return std::any_of(arguments.begin() + 3, arguments.end(),
-                     [](std::string_view option) { return is_word(option, "nx"); });
+                     [](std::string_view option) { return matches_keyword(option, "nx"); });
 }
 
 }  // namespace
@@ -102,7 +102,7 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
   const Command* const command = resolve_command(arguments, &error);
   if (command) error = admission_error(*command, arguments, encoded.size());
   if (!command || !error.empty()) {
-    if (is_word(arguments[0], "exec")) {
+    if (matches_keyword(arguments[0], "exec")) {
       transaction.reset();
       error = "EXECABORT Transaction discarded because of: " +
               (error.starts_with("ERR ") ? error.substr(4) : error);
@@ -115,7 +115,7 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
     ++transaction->count;
     return host.respond(command_id, "+QUEUED\r\n");
   }
-  if (is_single_request(*command, arguments) && !needs_database()) {
+  if (is_single_request(*command, arguments) && !must_create_database()) {
     ++single_requests_;
     return host.submit(command_id << 1, key_request(*command, arguments, std::string(encoded)));
   }
@@ -148,7 +148,7 @@ void Session::finish_reply(const std::string& bucket, ClientReply* reply) {
   reply->value = encode_error(error_text(reply->error, reply->operation));
 }
 
-void Session::submit_for(Job& job, size_t index, ClientRequest&& request) {
+void Session::submit_job_request(Job& job, size_t index, ClientRequest&& request) {
   const uint32_t tag = std::exchange(next_job_tag_, next_job_tag_ + 2);
   job_requests_[tag] = {&job, index};
   host.submit(tag, std::move(request));
@@ -188,7 +188,7 @@ uint64_t Session::held_bytes() const {
   return bytes;
 }
 
-bool Session::needs_database() const {
+bool Session::must_create_database() const {
   return !host.configuration().bucket(std::string_view(client.database)) &&
          database_number(client.database) >= 0;
 }
@@ -204,7 +204,7 @@ ClientRequest Session::database_request(Operation operation) const {
 ClientRequest Session::key_request(const Command& command, Arguments arguments,
                                    std::string encoded) {
   if (looks_like_lock(command, arguments) && host.configuration().members.size() > 1)
-    host.warn_about_lock();
+    host.warn_about_unsafe_lock();
   ClientRequest request = database_request(command.has(Command::kWrites) ? Operation::kRedisWrite
                                                                          : Operation::kRedisRead);
   request.key = stored_key(arguments[size_t(command.keys.first)]);

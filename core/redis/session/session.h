@@ -64,10 +64,10 @@ class Session {
   ClientRequest database_request(Operation operation) const;
   ClientRequest key_request(const Command& command, Arguments arguments, std::string encoded);
   // Whether the selected database is a numbered one that does not exist yet.
-  bool needs_database() const;
+  bool must_create_database() const;
   // Passes a reply to the audit log. If it is an error, stores the RESP-encoded error in `value`.
   void finish_reply(const std::string& bucket, ClientReply* reply);
-  void submit_for(Job& job, size_t index, ClientRequest&& request);
+  void submit_job_request(Job& job, size_t index, ClientRequest&& request);
   void publish_client();
 
  private:

@@ -69,7 +69,7 @@ class SessionHost {
   virtual void audit_reply(const std::string& bucket, ClientReply* reply) = 0;
   // Called for each SET with NX and an expiration time in a multi-node cluster. Clients use this
   // command as a lock, but two of them can acquire it at once on different nodes.
-  virtual void warn_about_lock() = 0;
+  virtual void warn_about_unsafe_lock() = 0;
 
   virtual ServerInfo server_info() const = 0;
   // Adds or updates the connection's entry in the node-wide list that clients() returns.

@@ -34,7 +34,7 @@ std::string LocalKey::execute(std::string_view encoded, uint64_t now_ms) {
   return replies.value_or("");
 }
 
-std::string why_summary_is_wrong(const KeyState& state) {
+std::string describe_summary_mismatch(const KeyState& state) {
   KeyState recounted = state;
   redis::Summary::recount(state).store_in(recounted);
   const auto text = [](const KeyState& of) {

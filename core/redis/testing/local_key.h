@@ -27,6 +27,6 @@ class LocalKey {
 
 // Describes how the key's stored summary differs from its entries; empty if they are consistent.
 // `state` must hold all stored entries of the key.
-std::string why_summary_is_wrong(const KeyState& state);
+std::string describe_summary_mismatch(const KeyState& state);
 
 }  // namespace vordb::sim

@@ -113,7 +113,7 @@ TEST_CASE("access: a queued request is authorized when it runs") {
   ShardHarness harness(with_features());
   const UserId user = create_user(harness, {"read,write:*"});
   const auto serve = [&](ServiceLevel service) {
-    harness.shard().on_message({{ActorKind::kCoordinator, 0, {}}, ServiceChanged{service}},
+    harness.shard().on_message({{ActorKind::kCoordinator, 0, {}}, ServiceLevelChanged{service}},
                                harness.env());
   };
   harness.change_user(user_change(Kind::kRevoke, "shop", {"read:*"}));
@@ -122,7 +122,7 @@ TEST_CASE("access: a queued request is authorized when it runs") {
   const ClientId read = harness.submit(request_as(user, Operation::kGet, ""));
   REQUIRE_FALSE(harness.has_reply(read));
   harness.run_until_idle();
-  serve(ServiceLevel::kFull);
+  serve(ServiceLevel::kNormal);
   CHECK(is_forbidden(harness.reply(read)));
 }
 

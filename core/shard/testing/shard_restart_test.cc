@@ -215,7 +215,8 @@ TEST_CASE("idempotency keys: a retry has no effect and returns the same result")
   CHECK(again.kind == Kind::kOk);
   CHECK(again.timestamp_ms == first.timestamp_ms);
   CHECK(harness.counter_value("c").counter == 1);
-  CHECK(is_rejected(harness.execute(increment_request("token", 2)), ErrorCode::kTokenReused));
+  CHECK(is_rejected(harness.execute(increment_request("token", 2)),
+                    ErrorCode::kIdempotencyKeyReused));
   harness.execute(increment_request("other"));
   CHECK(harness.counter_value("c").counter == 2);
 }
@@ -234,7 +235,8 @@ TEST_CASE(
   harness.restart();
   CHECK(harness.execute(increment_request("token")).kind == Kind::kOk);
   CHECK(harness.counter_value("c").counter == 1);
-  CHECK(is_rejected(harness.execute(increment_request("token", 2)), ErrorCode::kTokenReused));
+  CHECK(is_rejected(harness.execute(increment_request("token", 2)),
+                    ErrorCode::kIdempotencyKeyReused));
 }
 
 TEST_CASE("idempotency keys: a request lost in a crash is executed on retry") {

@@ -2,7 +2,7 @@
 
 namespace vordb::vnode {
 
-std::optional<crdt::Dot> PeerProgress::take_skip_position(NodeNumber to) {
+std::optional<crdt::Dot> GossipProgress::take_skip_position(NodeNumber to) {
   const auto found = skip_positions_.find(to);
   if (found == skip_positions_.end()) return std::nullopt;
   const crdt::Dot last = found->second;
@@ -10,7 +10,7 @@ std::optional<crdt::Dot> PeerProgress::take_skip_position(NodeNumber to) {
   return last;
 }
 
-void PeerProgress::retain_peers(const std::vector<NodeNumber>& nodes) {
+void GossipProgress::retain_peers(const std::vector<NodeNumber>& nodes) {
   std::erase_if(skip_positions_,
                 [&](const auto& skipped) { return !contains(nodes, skipped.first); });
 }

@@ -17,7 +17,7 @@
 
 namespace vordb::vnode {
 
-class PeerProgress {
+class GossipProgress {
  public:
   // Each peer has at most one requested and one unsolicited round in progress.
   void begin_round(NodeNumber to, bool is_requested) { rounds_.insert({to, is_requested}); }
@@ -40,7 +40,7 @@ class PeerProgress {
   std::set<std::pair<NodeNumber, bool>> rounds_;
   std::map<NodeNumber, crdt::Dot> skip_positions_;
   ConvergenceProbe probe_;
-  VORDB_FIELDS(PeerProgress, rounds_, skip_positions_, probe_)
+  VORDB_FIELDS(GossipProgress, rounds_, skip_positions_, probe_)
 };
 
 }  // namespace vordb::vnode

@@ -9,7 +9,7 @@ crdt::Dot dot(uint64_t counter) { return {{1, 1, 1}, counter}; }
 
 }  // namespace
 TEST_CASE("peer progress: tracks rounds per peer and skips unlogged dots once") {
-  PeerProgress progress;
+  GossipProgress progress;
   CHECK_FALSE(progress.in_any_round());
   progress.begin_round(2, true);
   CHECK(progress.in_round(2, true));

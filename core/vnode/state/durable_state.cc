@@ -52,7 +52,7 @@ void DurableState::advance(const CommitGroup& group) {
   if (group.status) status = *group.status;
   unstripped_contexts = group.unstripped_contexts;
   hlc = std::max(hlc, group.highest_hlc);
-  ++read_state_.applied_groups;
+  ++read_state_.durable_commit_count;
   read_state_.token.reset();
 }
 

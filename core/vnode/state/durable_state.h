@@ -72,17 +72,17 @@ struct DurableState {
   crdt::VnodeClock clock_without_voids() const { return status.seals.without_voids(clock); }
 
   // The number of batches that have become durable since the vnode started.
-  uint64_t applied_groups() const { return read_state_.applied_groups; }
+  uint64_t durable_commit_count() const { return read_state_.durable_commit_count; }
   // Returns the causal token for a read of the current durable state.
   const std::shared_ptr<const ReadToken>& token(PlacementId placement);
 
  private:
   // Used only by reads, and excluded from the simulator's state hashes.
   struct ReadState {
-    uint64_t applied_groups = 0;
+    uint64_t durable_commit_count = 0;
     std::shared_ptr<const ReadToken> token;  // built lazily
     void add_to(Fingerprint&) const {}
-    VORDB_FIELDS(ReadState, applied_groups, token)
+    VORDB_FIELDS(ReadState, durable_commit_count, token)
   };
   ReadState read_state_;
   VORDB_FIELDS(DurableState, has_batch, clock, status, unstripped_contexts, hlc, read_state_)

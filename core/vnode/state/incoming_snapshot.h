@@ -171,7 +171,7 @@ class IncomingSnapshot {
   };
 
   bool is_from_snapshot(const MergeTask& merge) const {
-    return session_ && merge.fetch_session == session_->receiver_session;
+    return session_ && merge.snapshot_session_id == session_->receiver_session;
   }
 
   NodeNumber queued_source_ = 0;

@@ -63,7 +63,7 @@ pb::SnapshotPull build_pull(IncomingSnapshot& snapshot, uint64_t now_us) {
 KeyTask merge_of(const std::string& key, uint64_t fetch) {
   KeyTask task = KeyTask::of(20, key);
   MergeTask merge;
-  merge.fetch_session = fetch;
+  merge.snapshot_session_id = fetch;
   merge.entries.push_back({"e", nullptr});
   task.action = std::move(merge);
   return task;
@@ -158,7 +158,7 @@ TEST_CASE("incoming snapshot: contexts omit the snapshot's base but keep their e
   snapshot.shorten_context(merge, {}, &context);
   CHECK_MESSAGE(context == up_to(20), "the entry arrived with a dot, which is never sent again");
   merge.dots.clear();
-  merge.fetch_session = 0;
+  merge.snapshot_session_id = 0;
   snapshot.shorten_context(merge, {}, &context);
   CHECK(context == up_to(20));
 }

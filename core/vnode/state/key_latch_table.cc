@@ -27,14 +27,14 @@ std::optional<KeyTask> KeyLatchTable::next(const std::string& key) {
   return task;
 }
 
-bool KeyLatchTable::queue_if_held(KeyTask& task) {
-  if (is_holding_) held_tasks_.push_back(std::move(task));
-  return is_holding_;
+bool KeyLatchTable::queue_if_paused(KeyTask& task) {
+  if (is_paused_) paused_tasks_.push_back(std::move(task));
+  return is_paused_;
 }
 
-std::deque<KeyTask> KeyLatchTable::release() {
-  is_holding_ = false;
-  return std::exchange(held_tasks_, {});
+std::deque<KeyTask> KeyLatchTable::resume_key_tasks() {
+  is_paused_ = false;
+  return std::exchange(paused_tasks_, {});
 }
 
 }  // namespace vordb::vnode

@@ -25,20 +25,20 @@ class KeyLatchTable {
   // releases the latch and returns nullopt.
   std::optional<KeyTask> next(const std::string& key);
 
-  // Pauses new tasks on all keys until release(). This does not affect the latches.
-  void hold() { is_holding_ = true; }
+  // Pauses new tasks on all keys until resume_key_tasks(). This does not affect the latches.
+  void pause_key_tasks() { is_paused_ = true; }
   // If tasks are paused, moves the task into the queue of paused tasks and returns true.
-  bool queue_if_held(KeyTask& task);
+  bool queue_if_paused(KeyTask& task);
   // Ends the pause and returns the paused tasks in order.
-  std::deque<KeyTask> release();
+  std::deque<KeyTask> resume_key_tasks();
 
   bool empty() const { return queues_by_key_.empty(); }
 
  private:
   absl::btree_map<std::string, std::deque<KeyTask>> queues_by_key_;
-  bool is_holding_ = false;
-  std::deque<KeyTask> held_tasks_;
-  VORDB_FIELDS(KeyLatchTable, queues_by_key_, is_holding_, held_tasks_)
+  bool is_paused_ = false;
+  std::deque<KeyTask> paused_tasks_;
+  VORDB_FIELDS(KeyLatchTable, queues_by_key_, is_paused_, paused_tasks_)
 };
 
 }  // namespace vordb::vnode

@@ -36,19 +36,21 @@ TEST_CASE("key latches: tasks on a latched key are returned in FIFO order") {
   CHECK(latches.empty());
 }
 
-TEST_CASE("key latches: hold() queues all tasks and release() returns them in order") {
+TEST_CASE(
+    "key latches: pause_key_tasks() queues all tasks and resume_key_tasks() returns them in "
+    "order") {
   KeyLatchTable latches;
-  latches.hold();
+  latches.pause_key_tasks();
   KeyTask first = named_task("a", "1");
   KeyTask second = named_task("b", "2");
-  CHECK(latches.queue_if_held(first));
-  CHECK(latches.queue_if_held(second));
-  auto held = latches.release();
+  CHECK(latches.queue_if_paused(first));
+  CHECK(latches.queue_if_paused(second));
+  auto held = latches.resume_key_tasks();
   REQUIRE(held.size() == 2);
   CHECK(name_of(held[0]) == "1");
   CHECK(name_of(held[1]) == "2");
   KeyTask third = named_task("a", "3");
-  CHECK(!latches.queue_if_held(third));
+  CHECK(!latches.queue_if_paused(third));
 }
 
 }  // namespace key_latches_test

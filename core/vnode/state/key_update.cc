@@ -43,7 +43,7 @@ bool decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots) {
   return true;
 }
 
-void add_origin(const Origin& origin, pb::KeyUpdate* update) {
+void add_ack_recipient(const Origin& origin, pb::KeyUpdate* update) {
   pb::Origin* to = update->add_origins();
   to->set_node(origin.node);
   to->set_shard(origin.shard);

@@ -20,6 +20,6 @@ void add_dot(const LoggedDot& logged_dot, pb::KeyUpdate* update);
 // Decodes the dots and their stored results. Returns false if a dot is malformed.
 bool decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots);
 // Adds a coordinator to which the receiver must acknowledge the update.
-void add_origin(const Origin& origin, pb::KeyUpdate* update);
+void add_ack_recipient(const Origin& origin, pb::KeyUpdate* update);
 
 }  // namespace vordb::vnode

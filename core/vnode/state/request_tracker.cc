@@ -5,7 +5,7 @@
 namespace vordb::vnode {
 
 bool RequestTracker::try_record(NodeNumber from, uint16_t shard, OpId op) {
-  const MutationId mutation{from, shard, op};
+  const WriteRequestId mutation{from, shard, op};
   if (!recent_ids_.insert(mutation).second) return false;
   recent_id_queue_.push_back(mutation);
   if (recent_id_queue_.size() > kHistorySize) {

@@ -36,10 +36,10 @@ class RequestTracker {
   void check_invariants() const;
 
  private:
-  using MutationId = std::tuple<NodeNumber, uint16_t, OpId>;
+  using WriteRequestId = std::tuple<NodeNumber, uint16_t, OpId>;
 
-  absl::btree_set<MutationId> recent_ids_;
-  std::deque<MutationId> recent_id_queue_;
+  absl::btree_set<WriteRequestId> recent_ids_;
+  std::deque<WriteRequestId> recent_id_queue_;
   std::vector<AckWaiter> delayed_acks_;
   VORDB_FIELDS(RequestTracker, recent_ids_, recent_id_queue_, delayed_acks_)
 };

@@ -20,7 +20,7 @@ size_t closure_entry_count(const Task& task) {
 }  // namespace
 
 void TaskTable::start(KeyTask&& task) {
-  if (!latches_.queue_if_held(task)) key_tasks_.push(std::move(task));
+  if (!latches_.queue_if_paused(task)) key_tasks_.push(std::move(task));
 }
 
 Box<KeyTask> TaskTable::next_key_task() {
@@ -66,8 +66,8 @@ std::optional<KeyTask> TaskTable::end(const KeyTask& task) {
   return latches_.next(key_begin(task.bucket, task.key));
 }
 
-void TaskTable::release() {
-  for (KeyTask& task : latches_.release()) start(std::move(task));
+void TaskTable::resume_key_tasks() {
+  for (KeyTask& task : latches_.resume_key_tasks()) start(std::move(task));
 }
 
 void TaskTable::add_to(Fingerprint& fingerprint) const {

@@ -53,9 +53,9 @@ class TaskTable {
   // Ends a task and returns the next one queued for its key, if any.
   std::optional<KeyTask> end(const KeyTask& task);
 
-  // Pauses all key tasks that are started from now on, until release().
-  void hold() { latches_.hold(); }
-  void release();
+  // Pauses all key tasks that are started from now on, until resume_key_tasks().
+  void pause_key_tasks() { latches_.pause_key_tasks(); }
+  void resume_key_tasks();
 
   // Whether no key task is in progress or ready to run. Paused tasks do not count.
   bool are_key_tasks_idle() const { return latches_.empty() && key_tasks_.empty(); }

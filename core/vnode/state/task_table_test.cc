@@ -47,16 +47,16 @@ TEST_CASE("task table: a task on a latched key runs after the previous task ends
   CHECK(tasks.is_idle());
 }
 
-TEST_CASE("task table: hold() affects only tasks that are started later") {
+TEST_CASE("task table: pause_key_tasks() affects only tasks that are started later") {
   TaskTable tasks(1);
   tasks.start(named_task("a", "before"));
-  tasks.hold();
+  tasks.pause_key_tasks();
   tasks.start(named_task("a", "after"));
   CHECK(!tasks.are_key_tasks_idle());
   CHECK(name_of(tasks.next_key_task()) == "before");
   CHECK(name_of(tasks.next_key_task()) == "none");
   CHECK(tasks.are_key_tasks_idle());
-  tasks.release();
+  tasks.resume_key_tasks();
   CHECK(name_of(tasks.next_key_task()) == "after");
 }
 

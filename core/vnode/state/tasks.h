@@ -41,7 +41,7 @@ inline constexpr size_t kMaxDotBytes = 4 << 20;
 
 // The data that a KeyTask must load before it can be applied. The task lists the reads, and
 // KeyLoader performs them and stores the results, which include uncommitted writes.
-struct KeyLoad {
+struct KeyLoadState {
   // ---- reads to perform
   std::optional<std::string> request_token;  // idempotency key whose stored result is read first
   bool reads_range = false;                  // read all entries with a subkey after `range_after`
@@ -63,10 +63,10 @@ struct KeyLoad {
   bool is_complete = false;  // `state` contains all entries of the key
   // Whether `probe_matched` is the result of checking the dot log (replication log) for a purge of
   // this key. For a Redis key, the check is for any mutation of the key.
-  bool purges_probed = false;
-  VORDB_FIELDS(KeyLoad, request_token, reads_range, range_after, limit, point_subkeys, probes,
+  bool is_log_checked = false;
+  VORDB_FIELDS(KeyLoadState, request_token, reads_range, range_after, limit, point_subkeys, probes,
                redis, state, stored_result, probe_matched, has_more, last_subkey,
-               uncommitted_entries, status, is_complete, purges_probed)
+               uncommitted_entries, status, is_complete, is_log_checked)
 };
 
 // A client's mutation.
@@ -102,12 +102,12 @@ struct MergeTask {
   Hlc hlc;
   std::vector<KeyEntry> entries;
   std::vector<LoggedDot> dots;
-  std::vector<Origin> origins;     // coordinators to notify once the merge is durable
-  uint64_t partition_version = 0;  // the sender's partition version
-  uint64_t fetch_session = 0;      // the receiver's snapshot session ID; 0: not snapshot data
-  bool is_background = false;      // anti-entropy or snapshot data; no client waits for it
-  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, partition_version, fetch_session,
-               is_background)
+  std::vector<Origin> origins;       // coordinators to notify once the merge is durable
+  uint64_t partition_version = 0;    // the sender's partition version
+  uint64_t snapshot_session_id = 0;  // the receiver's snapshot session ID; 0: not snapshot data
+  bool is_background = false;        // anti-entropy or snapshot data; no client waits for it
+  VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, partition_version,
+               snapshot_session_id, is_background)
 };
 
 // Garbage-collects one entry from Table::kGcQueue: deletes the entry, or purges its expired key. If
@@ -135,7 +135,7 @@ struct KeyTask {
   uint64_t hash = 0;
   std::string key;
   std::variant<MutateTask, MergeTask, SweepTask, StripTask> action;
-  KeyLoad load;
+  KeyLoadState load;
   VORDB_FIELDS(KeyTask, bucket, hash, key, action, load)
 };
 
@@ -143,17 +143,18 @@ struct KeyTask {
 struct ReadTask {
   KeyRead read;
   std::shared_ptr<const ReadToken> token;  // causal token, taken before the first disk read
-  // DurableState::applied_groups() when the read began. If that count has changed by the end of the
-  // read, the result may be older or newer than the durable state and must not be cached.
-  uint64_t groups_at_start = 0;
-  crdt::VersionVector base;      // the gap-free prefix of the durable vnode clock
-  bool is_reading_meta = false;  // the current read fetches the key's expiration time
-  size_t next_subkey = 0;        // index in `read.subkeys`
+  // DurableState::durable_commit_count() when the read began. If that count has changed by the end
+  // of the read, the result may be older or newer than the durable state and must not be cached.
+  uint64_t commit_count_at_start = 0;
+  crdt::VersionVector base;        // the gap-free prefix of the durable vnode clock
+  bool is_reading_expiry = false;  // the current read fetches the key's expiration time
+  size_t next_subkey = 0;          // index in `read.subkeys`
   KeyState state;
-  std::vector<KeyRead> followers;  // concurrent reads of the whole key that wait for this result
-  Box<RedisLoad> redis;            // for a Redis key
-  VORDB_FIELDS(ReadTask, read, token, groups_at_start, base, is_reading_meta, next_subkey, state,
-               followers, redis)
+  std::vector<KeyRead>
+      coalesced_reads;   // concurrent reads of the whole key that wait for this result
+  Box<RedisLoad> redis;  // for a Redis key
+  VORDB_FIELDS(ReadTask, read, token, commit_count_at_start, base, is_reading_expiry, next_subkey,
+               state, coalesced_reads, redis)
 };
 
 // A client's request to list keys.
@@ -163,10 +164,10 @@ struct ListTask {
   std::vector<std::string> keys;
   // Whether a key was omitted as expired although a restart could move the HLC back before its
   // expiration time. The reply must then wait for a commit (see HeldReply).
-  bool exposes_expiry = false;
+  bool needs_durable_hlc = false;
   std::string redis_key;  // the Redis key whose header is being read
   KeyState redis_header;  // the header entries of `redis_key` read so far
-  VORDB_FIELDS(ListTask, list, from, keys, exposes_expiry, redis_key, redis_header)
+  VORDB_FIELDS(ListTask, list, from, keys, needs_durable_hlc, redis_key, redis_header)
 };
 
 // Reads one page of a table for the garbage collector.
@@ -195,15 +196,15 @@ struct GossipRound {
 // The recipient of a delta (changed entries) that must be sent together with its causal closure,
 // the mutations that it depends on. For example, a write after a purge must not arrive before the
 // purge.
-struct ClosedDelta {
+struct DeltaWithDependencies {
   NodeNumber to = 0;
   std::vector<Origin> origins;  // coordinators waiting for acknowledgements
-  VORDB_FIELDS(ClosedDelta, to, origins)
+  VORDB_FIELDS(DeltaWithDependencies, to, origins)
 };
 
 // Reads mutations and their dependencies from disk, to send them to other owners.
 struct CollectTask {
-  std::variant<GossipRound, ClosedDelta, KeyPush> purpose;
+  std::variant<GossipRound, DeltaWithDependencies, KeyPush> purpose;
   CausalDelta causal_delta;
   VORDB_FIELDS(CollectTask, purpose, causal_delta)
 };
@@ -222,10 +223,10 @@ struct SnapshotScanTask {
   // The header records of the Redis key being scanned. Changing any entry of the key requires them.
   std::vector<Record> redis_header = {};
   // The records of the member being scanned. Changing one of them requires the others too.
-  std::vector<Record> redis_member = {};
+  std::vector<Record> redis_member_records = {};
   // Whether the snapshot lacks an entry of the member, or of the header, that is being scanned.
   bool has_local_only_entry = false;
-  VORDB_FIELDS(SnapshotScanTask, from, redis_header, redis_member, has_local_only_entry)
+  VORDB_FIELDS(SnapshotScanTask, from, redis_header, redis_member_records, has_local_only_entry)
 };
 
 using Task = std::variant<KeyTask, ReadTask, ListTask, ScanTask, CollectTask, SnapshotSendTask,

@@ -33,7 +33,7 @@ void UnstrippedEntries::update(const std::string& name, const VersionVector& con
     if (context.empty()) return;
     if (bytes_ + memory_bytes(name, context) > max_bytes) {
       spilled_.join(context);
-      is_scan_complete_ = false;
+      scan_covers_spilled_ = false;
       return;
     }
     contexts_.emplace(name, context);
@@ -62,9 +62,9 @@ void UnstrippedEntries::clear() {
 }
 
 bool UnstrippedEntries::should_scan_spilled(const VersionVector& durable_base) {
-  if (is_scan_complete_) spilled_ = {};
-  is_scan_complete_ = !spilled_.empty() && durable_base.covers(spilled_);
-  return is_scan_complete_;
+  if (scan_covers_spilled_) spilled_ = {};
+  scan_covers_spilled_ = !spilled_.empty() && durable_base.covers(spilled_);
+  return scan_covers_spilled_;
 }
 
 std::vector<std::string> UnstrippedEntries::find_strippable(const VersionVector& base,

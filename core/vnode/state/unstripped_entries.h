@@ -56,7 +56,7 @@ class UnstrippedEntries {
   // stripped them all. Returns true if the caller must start a scan.
   bool should_scan_spilled(const crdt::VersionVector& durable_base);
   // Records that a scan or strip has failed, so that the scan is repeated.
-  void record_failure() { is_scan_complete_ = false; }
+  void record_failure() { scan_covers_spilled_ = false; }
 
   // The highest counter of each replica in any context.
   crdt::VersionVector highest_counters() const;
@@ -72,9 +72,9 @@ class UnstrippedEntries {
   uint64_t bytes_ = 0;
   crdt::VersionVector spilled_;  // the join of the spilled entries' contexts
   // Set when a scan starts. Cleared if that scan may miss an entry, after a failure or a new spill.
-  bool is_scan_complete_ = false;
+  bool scan_covers_spilled_ = false;
   VORDB_FIELDS(UnstrippedEntries, contexts_, by_dot_, active_strips_, bytes_, spilled_,
-               is_scan_complete_)
+               scan_covers_spilled_)
 };
 
 }  // namespace vordb::vnode

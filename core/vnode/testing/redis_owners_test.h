@@ -81,7 +81,7 @@ struct RedisOwners {
     CHECK(harness.divergence() == "");
     const KeyState state = harness.redis_entries(1, bucket);
     const redis::KeyView key(state, harness.now_ms(1));
-    CHECK(why_summary_is_wrong(state) == "");
+    CHECK(describe_summary_mismatch(state) == "");
     CHECK(key.due_time().value_or(Hlc{Hlc::kMaxWord}).ms() > harness.now_ms(1));
     CHECK((key.exists() || state.entries.empty()));
     return shown(1);

@@ -176,7 +176,7 @@ class RedisHistory {
 
   void check_node(NodeNumber node) {
     const KeyState state = harness().redis_entries(node, owners_.bucket);
-    REQUIRE(why_summary_is_wrong(state) == "");
+    REQUIRE(describe_summary_mismatch(state) == "");
     // An owner serves reads only once it has a full copy.
     if (!harness().vnode(node).is_synced()) return;
     for (const Effect& effect : visible(node)) {
