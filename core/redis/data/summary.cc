@@ -40,6 +40,8 @@ uint64_t member_digest(const Summary& summary, const KeyState& state,
     for (const KeyEntry& e : entries_with_prefix(state, member)) {
       for (const crdt::LiveDot& live : e.entry->live) {
         fingerprint.add(live.dot.replica.node);
+        fingerprint.add(live.dot.replica.incarnation);
+        fingerprint.add(live.dot.replica.generation);
         fingerprint.add(live.dot.counter);
       }
     }
