@@ -1,6 +1,8 @@
-// A causal past: the dots (mutation IDs) that a client has observed in one partition. For each
-// node, it contains all dots of the generations (vnode lifetimes) below some bound, and lists the
-// dots of later generations in a VnodeClock. The bound keeps it small however often nodes restart.
+// The set of dots (mutation IDs) that a client has observed in one partition.
+//
+// A vnode starts a new generation, with a new replica ID, at every restart. To stay small however
+// often that happens, the set stores one bound per node, and implicitly contains all dots of the
+// generations below it. Only the dots of later generations are listed, in a VnodeClock.
 #pragma once
 
 #include <utility>
@@ -17,7 +19,7 @@ class CausalPast {
   explicit CausalPast(VnodeClock clock) : clock_(std::move(clock)) {}
 
   const VnodeClock& clock() const { return clock_; }
-  // At most one per node, sorted.
+  // The bounds in ascending order, at most one per node.
   const std::vector<ReplicaId>& generation_bounds() const { return generation_bounds_; }
 
   bool contains(const Dot& dot) const;
@@ -25,7 +27,7 @@ class CausalPast {
 
   void add(const Dot& dot);
   void join(const CausalPast& other);
-  // Adds all dots of the same node's generations below `replica`.
+  // Adds all dots of all earlier generations of `replica`'s node.
   void add_generations_below(const ReplicaId& replica);
 
   bool operator==(const CausalPast&) const = default;

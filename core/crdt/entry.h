@@ -1,8 +1,10 @@
-// An entry is the unit of storage, replication, merge and repair: a register's value, one set
-// element, one replica's share of a counter, or the expiration time of a set or counter (its "meta"
-// entry). It holds the dots (mutation IDs) that are live, that is, still in effect, with their
-// payloads, and a causal context of the other dots that it has merged. Storage omits the part of
-// the context that follows from the vnode clock, the set of all dots that the vnode has merged.
+// An entry is the unit of storage, replication, merge and repair. It is a register's value, one set
+// element, one replica's share of a counter, or the "meta" entry with the expiration time of a set
+// or counter.
+//
+// Each mutation is identified by a *dot*. An entry holds the dots that are *live* (still in effect)
+// with their payloads, and a *causal context* that records the other dots that it has seen. Storage
+// omits the part of the context that follows from the vnode clock, the set of all merged dots.
 // Rule numbers refer to docs/internals/replication.md and redis.md.
 #pragma once
 
@@ -31,13 +33,15 @@ enum class EntryKind : uint8_t {
   kMember,    // a set element or the value of a hash field; merges like kElement
 };
 
-// The payload of a live dot. Set elements have none.
+// The data that a mutation wrote. Each field applies only to the kinds of entries that its comment
+// names. Elements of non-Redis sets use none.
 struct Payload {
   Hlc hlc;                   // registers; Redis strings, deadlines and hash fields
   Number expires_at_ms = 0;  // registers, meta entries, Redis strings and deadlines; 0 = never
   Number counter_epoch = 0;  // counters: identifies this series of totals (D13)
-  // For kMember and kShare: the creation time of the Redis key that the write applied to (R1).
-  // For kDeadline: the cutoff. Data of a key that was created before it is obsolete (R2).
+  // A Redis key that is replaced or created again is a new instance, named by its creation time.
+  // For kMember and kShare, this is the instance that the write applied to (R1). For kDeadline, the
+  // data of all instances created before this time is obsolete (R2).
   Hlc instance;
   CounterTotal p = 0;         // counters: cumulative increments in this counter epoch
   CounterTotal n = 0;         // counters: cumulative decrements in this counter epoch
@@ -54,8 +58,8 @@ struct LiveDot {
   VORDB_FIELDS(LiveDot, dot, payload)
 };
 
-// The totals that resets of a counter entry have observed. Baselines of the same counter epoch
-// merge by maximum; otherwise the later epoch wins.
+// The totals that resets of a counter entry have observed, which reads subtract (counter.h).
+// Baselines of the same counter epoch merge by maximum. Otherwise the later epoch wins.
 struct Baseline {
   Number counter_epoch = 0;
   CounterTotal p = 0;

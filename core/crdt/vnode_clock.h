@@ -54,12 +54,12 @@ class VnodeClock {
   bool covers(const VnodeClock& other) const;
   bool covers(const Replica& remote) const;
 
-  // Returns whether the base of the dot's replica grew.
+  // Both overloads add dots, and return whether the replica's base grew.
   bool add(const Dot& dot);
   bool add(const ReplicaId& id, const Range& range);
   // Adds all dots of `id` up to `counter`. Returns whether the base grew.
   bool raise_base(const ReplicaId& id, Number counter);
-  // Returns whether any base grew.
+  // Both overloads add all dots of the argument, and return whether any base grew.
   bool join(const VnodeClock& other);
   bool join(const Replica& remote);
 

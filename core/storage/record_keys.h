@@ -33,7 +33,7 @@ std::string node_record_key();
 std::string configuration_record_key();
 std::string acceptor_record_key();
 std::string corruption_record_key();
-std::string start_history_key();  // the history of the node's processes
+std::string start_history_key();  // the node's earlier starts, to detect cloned disks
 std::string vnode_state_key(PlacementId id);
 // The key of the record ("row") that holds one replica's part of a vnode clock. These records
 // directly follow the vnode's state record.
@@ -73,6 +73,7 @@ struct EntryName {
 // Returns false if `name` is malformed. `parsed` points into `name`.
 bool parse_entry_name(std::string_view name, EntryName* parsed);
 
+// Encodes a dot as its name in Table::kDots.
 std::string dot_name(const crdt::Dot& dot);
 bool parse_dot_name(std::string_view name, crdt::Dot* dot);
 inline constexpr size_t kDotNameBytes = 4 + 8 + 8 + 8;
@@ -82,7 +83,7 @@ std::string entry_dots_prefix(BucketId bucket, std::string_view key, std::string
 
 // Returns the name in Table::kGcQueue that schedules `entry`, an entry_name(), for `due_time`.
 std::string gc_queue_name(Hlc due_time, std::string_view entry);
-inline constexpr size_t kDueTimeBytes = 8;
-inline constexpr size_t kTablePrefixBytes = 1 + 2 + 1;
+inline constexpr size_t kDueTimeBytes = 8;              // size of the time in a gc_queue_name()
+inline constexpr size_t kTablePrefixBytes = 1 + 2 + 1;  // size of the placement and table
 
 }  // namespace vordb::vnode

@@ -24,8 +24,8 @@ struct KeyMutation;
 struct StoredResult {
   crdt::Dot dot;
   Hlc hlc;
-  std::string fingerprint;  // see fingerprint_of()
-  bool is_noop = false;     // the mutation was a no-op: the dot only replicates this result
+  std::string fingerprint;  // hash of the request; see fingerprint_of()
+  bool is_noop = false;     // nothing changed, and `dot` exists only to replicate this result
   // Returns the mutation's dot, or a dot with counter 0 if it was a no-op.
   crdt::Dot effective_dot() const { return is_noop ? crdt::Dot{} : dot; }
   bool operator==(const StoredResult&) const = default;

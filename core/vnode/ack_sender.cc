@@ -26,7 +26,7 @@ void AckSender::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc) {
 void AckSender::add_waiter(const KeyTask& task, const Dot& dot, Hlc hlc) {
   const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
   open_group().waiters.push_back(Waiter{m.op, m.from, m.shard, m.partition_version, hlc.ms(), dot,
-                                        m.wants_acks, causal_token_after(task, hlc)});
+                                        m.wants_acks, make_reply_token(task, hlc)});
 }
 
 // The state that made the mutation a no-op may not be durable yet, nor may the reply's timestamp,
@@ -48,7 +48,7 @@ void AckSender::acknowledge_noop(KeyTask& task, Hlc hlc) {
 
 // The client's new causal token covers the token it sent and its own mutation. The reply reveals
 // nothing else of the vnode's state.
-std::string AckSender::causal_token_after(const KeyTask& task, Hlc hlc) const {
+std::string AckSender::make_reply_token(const KeyTask& task, Hlc hlc) const {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
   if (is_redis(mutate.mutation.operation)) return {};
   if (mutate.dots.size() == 1 && !mutate.mutation.causal_context && !task.load.stored_result)

@@ -24,21 +24,22 @@ class AckSender : Component {
   void acknowledge_noop(KeyTask& task, Hlc hlc);
   // Stores the result of a request under its idempotency key, for retries (D17).
   void store_result(const KeyedResult& result);
+  // Sends an error reply immediately.
   void reject(const KeyMutation& mutation, ClientError error);
   // Sends the reply to a mutation that has become durable.
   void send_reply(Waiter&& waiter);
-  // Acknowledges merged data once the newest pending commit group (write batch) is durable. The
-  // data may be in that group or in an earlier one.
+  // Acknowledges data from another owner once all pending write batches are durable. If
+  // `is_rejected` is set, sends a rejection immediately instead.
   void acknowledge_merge(const AckWaiter& waiter, bool is_rejected);
-  // Acknowledges durable data, or rejects it if the partition version has changed (C12). If the
-  // sender has a later partition version, the acknowledgement is delayed until this node has that
-  // configuration.
+  // Acknowledges data that is already durable, or rejects it if the partition's owners have changed
+  // since it was sent (C12). If the sender has a newer configuration, the acknowledgement is
+  // delayed until this node has it too.
   void acknowledge_durable(const AckWaiter& waiter);
   void send_ack(const AckWaiter& waiter, bool is_rejected);
 
  private:
   void add_waiter(const KeyTask& task, const crdt::Dot& dot, Hlc hlc);
-  std::string causal_token_after(const KeyTask& task, Hlc hlc) const;
+  std::string make_reply_token(const KeyTask& task, Hlc hlc) const;
 };
 
 }  // namespace vordb::vnode

@@ -1,7 +1,8 @@
-// Sends and receives announcements, the messages that drive anti-entropy. An announcement contains
-// an owner's vnode clock (the set of merged mutation IDs), timestamps and fence (latest replica ID
-// per node), all as of one durable batch (D2). If only the timestamps have changed, the shard sends
-// one digest (combined heartbeat) for all its vnodes instead (core/shard/digest_sender.h).
+// Sends and receives announcements, the status messages that drive anti-entropy between the owners
+// of a partition. An announcement lists the mutations that the sender has merged, its timestamps,
+// and the latest replica ID that it knows for each node, all as of one durable write batch (D2). If
+// only the timestamps have changed, the shard sends a hash of the announcement (IdleDigest) in one
+// heartbeat for all its vnodes instead (core/shard/digest_sender.h).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -25,20 +26,22 @@ class AnnouncementHandler : Component {
   // `request_catch_up` asks for the next batch of mutations that this vnode has missed
   // (catch_up.h).
   void announce(std::span<const NodeNumber> to, bool request_reply, bool request_catch_up = false);
-  // Requests the next batch of a catch-up, if the vnode is ready for it.
+  // Requests the next batch of missed mutations, if the vnode is ready for it.
   void continue_catch_up();
   // Called every sync interval. Announces if anything but the timestamps has changed.
   void tick();
-  // Announces immediately after the vnode starts or the owners change.
+  // Announces if the vnode has just started or the owners have changed.
   void announce_if_urgent();
   // Announces to all peers and requests their announcements.
   void announce_to_all();
   void receive(const pb::PeerMessage& message, const crdt::ReplicaId& from);
-  // Refreshes the timestamps of the last announcement of `from`, or requests a new announcement if
-  // the digest's hash does not match it.
+  // Handles a heartbeat from the peer `from`. Updates the peer's timestamps, or requests a full
+  // announcement if the hash differs from that of the last one received.
   void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch);
 
  private:
+  // Runs the work that depends on a peer's state, such as anti-entropy and handoff. For the
+  // arguments, see CatchUp::maybe_queue() and Gossip::maybe_begin_round().
   void on_peer_update(NodeNumber from, bool is_first,
                       const std::vector<crdt::ReplicaId>& active_replicas);
 };

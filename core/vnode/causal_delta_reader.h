@@ -17,9 +17,10 @@ class CausalDeltaReader : Component {
 
   // Opens a disk snapshot and returns it with the size limits of a causal delta for the nodes `to`.
   CausalDelta::Bounds begin(std::span<const NodeNumber> to) const;
-  // Continues the collection, starting with `read_result` if it is non-null. Returns nullopt if the
-  // task was suspended to wait for the disk. Otherwise closes the disk snapshot and returns the
-  // final status: OK, or an error of CausalDelta::consume().
+  // Continues reading, starting with `read_result` if it is non-null. Returns nullopt if the task
+  // was suspended to wait for the disk. Otherwise closes the disk snapshot and returns OK, an error
+  // of CausalDelta::consume(), or ResourceExhausted if the data is so large that it is left to
+  // anti-entropy.
   std::optional<absl::Status> read(CollectTask& task, ReadResult* read_result);
 
  private:

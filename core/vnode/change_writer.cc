@@ -20,12 +20,12 @@ using crdt::Entry;
 SharedEntry ChangeWriter::write_entry(const KeyTask& task, std::string_view subkey,
                                       const Entry* old_entry, Entry new_entry) {
   SharedEntry entry = std::make_shared<const Entry>(std::move(new_entry));
-  write_shared(task, subkey, old_entry, entry);
+  write_entry_and_indexes(task, subkey, old_entry, entry);
   return entry;
 }
 
-void ChangeWriter::write_shared(const KeyTask& task, std::string_view subkey,
-                                const Entry* old_entry, const SharedEntry& new_entry) {
+void ChangeWriter::write_entry_and_indexes(const KeyTask& task, std::string_view subkey,
+                                           const Entry* old_entry, const SharedEntry& new_entry) {
   CommitGroup& group = open_group();
   const std::string name = entry_name(task.bucket, task.key, subkey);
   const std::string key = record_key(vnode.id, Table::kEntries, name);
@@ -76,7 +76,7 @@ std::vector<std::string> ChangeWriter::write_redis_changes(const KeyTask& task,
     const SharedEntry& after = stored ? stored : kAbsent;
     const bool is_replicated = !vnode.is_sole_owner() && change.subkey != crdt::kSummarySubkey;
     if (stored != change.before) {
-      write_shared(task, change.subkey, change.before.get(), after);
+      write_entry_and_indexes(task, change.subkey, change.before.get(), after);
       open_group().changes.back().is_whole_key =
           change.subkey == crdt::kStringSubkey && !state.find(crdt::kSummarySubkey);
     } else if (is_replicated) {

@@ -30,16 +30,18 @@ struct Component {
   State& vnode;
   Turn& turn;
 
+  // The column family that stores this vnode's data.
   Family column_family() const;
+  // These functions build a request for a whole table, one record or a range, but do not issue it.
   ReadRequest table_read(Table table) const;
   ReadRequest point_read(Table table, std::string_view name) const;
   ReadRequest range_read(Table table, std::string_view begin, std::string_view end) const;
 
-  // Returns the result if it is available immediately. Otherwise the caller must park (suspend) its
-  // task.
+  // Issues a disk read. Returns the result if it is available immediately. Otherwise the caller
+  // must suspend its task with TaskTable::park().
   std::optional<ReadResult> read(const ReadRequest& request);
   // Consumes and returns `read_result` if it is non-null. Otherwise issues `request()` and returns
-  // its result, or parks the task and returns nullopt if the read has to wait for the disk.
+  // its result, or suspends the task and returns nullopt if the read has to wait for the disk.
   template <typename AnyTask, typename MakeRequest>
   std::optional<ReadResult> next_result(AnyTask& task, ReadResult*& read_result,
                                         MakeRequest&& request) {
@@ -58,14 +60,12 @@ struct Component {
   // If `status` is DataLoss, marks the vnode as corrupt and logs that once.
   void check_corruption(const absl::Status& status);
 
-  // Returns the open commit group (the write batch being built) and schedules its commit for the
-  // end of the turn.
+  // Returns the write batch being built, and schedules its commit for the end of the turn.
   CommitGroup& open_group();
   // Returns the ReplicaStatus for modification, and schedules a write of the vnode's state record.
   ReplicaStatus& mutable_status();
 
-  // Fills `updates` with a causal delta (mutations with their dependencies) and the timestamp of
-  // the durable state.
+  // Copies `causal_delta` and the timestamp of the durable state into a replication message.
   void add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const;
   // Returns the HLC timestamp to report to the other owners. Later mutations get higher timestamps.
   Hlc announced_time();

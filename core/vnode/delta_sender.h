@@ -1,5 +1,5 @@
-// Pushes deltas (changed entries) to the other owners: immediately after each mutation becomes
-// durable, and on a coordinator's request. Gossip (anti-entropy) repairs lost deltas.
+// Sends deltas (changed entries) to the other owners: immediately after each mutation becomes
+// durable, and on a coordinator's request. Lost deltas are repaired by anti-entropy (gossip.h).
 #pragma once
 
 #include <optional>
@@ -15,10 +15,10 @@ class DeltaSender : Component {
  public:
   explicit DeltaSender(const Component& component) : Component(component) {}
 
-  // Sends the deltas of a commit group (write batch) that has become durable.
+  // Sends the deltas of a write batch that has become durable.
   void send_group(const CommitGroup& group);
-  // Sends a delta once `causal_delta`, the delta with the mutations that it depends on, is
-  // collected.
+  // Sends `causal_delta`, which holds new mutations together with those that they depend on, once
+  // it has been read from disk.
   void finish_delta_with_dependencies(const DeltaWithDependencies& delta,
                                       const CausalDelta& causal_delta);
 
@@ -29,6 +29,7 @@ class DeltaSender : Component {
   void finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok);
 
  private:
+  // Returns the coordinator that waits for the other owners to acknowledge `delta`, if any.
   std::optional<Origin> ack_recipient_of(const Delta& delta) const;
   // Begins collecting the mutations that `deltas` depend on, to send them in the same message.
   void begin_delta_with_dependencies(std::span<const Delta* const> deltas);

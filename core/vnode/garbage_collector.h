@@ -1,10 +1,14 @@
-// A vnode's garbage collector (D6, D10 to D13, D15). It removes:
+// Deletes the data that a vnode no longer needs (D6, D10 to D13, D15):
 // - register tombstones and expired registers, once all earlier mutations are merged;
-// - expired sets and counters, through an ordinary replicated mutation (a purge);
+// - expired sets and counters, through an ordinary replicated mutation called a *purge*;
 // - counter entries that were reset, once every owner has the reset;
 // - old stored results of idempotent requests;
-// - dot log (replication log) records that every owner has;
-// - the parts of entries' causal contexts that the vnode clock makes redundant.
+// - replication log records that every owner has;
+// - per-entry causality metadata that is implied by the vnode clock, the set of merged mutations.
+//
+// The collector scans tables page by page. Entries that expire or were deleted are queued in
+// Table::kGcQueue by their *due time*, the earliest time at which they may be collected. The scan
+// of that queue starts a SweepTask for each entry whose due time has passed.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -17,9 +21,9 @@ class GarbageCollector : Component {
  public:
   explicit GarbageCollector(const Component& component) : Component(component) {}
 
-  // Does nothing if a scan of this kind is in progress.
+  // Begins scanning a table, unless a scan of this kind is in progress.
   void begin_scan(ScanTask::Kind kind);
-  // Begins trimming the dot log records that all receivers have acknowledged.
+  // Begins deleting the replication log records that all other owners have acknowledged.
   void begin_log_trim();
   // Reads the next page of each scan.
   void continue_scans();
@@ -28,23 +32,24 @@ class GarbageCollector : Component {
   void process_page(const ScanTask& task, const ReadResult& result);
   // Lists the reads that a SweepTask needs.
   void plan(KeyTask& task);
-  // Deletes the loaded entry or purges its key. Returns false if another page must be loaded.
+  // Runs a SweepTask: deletes the loaded entry or purges its key, if that is safe by now. Returns
+  // false if another page must be loaded.
   bool sweep(KeyTask& task);
-  // Deletes the row of the garbage collection queue (Table::kGcQueue) that started this SweepTask.
+  // Deletes the row of Table::kGcQueue that started this SweepTask.
   void erase_due_row(const KeyTask& task);
   // Whether this owner may purge data that became collectable at `due_time`. Each owner waits for a
   // different delay, so that usually only the first one purges a key.
   bool may_purge(Hlc due_time, Hlc now) const;
-  // Whether the vnode clock lacks a mutation of a replica ID that is no longer in use, and the
-  // owners have not yet sealed that gap, that is, agreed that the mutation is lost (D9).
+  // Whether the vnode lacks a mutation from a replica ID that is no longer in use, and the owners
+  // have not yet agreed that this mutation is lost (D9). Tombstones must be kept until they have.
   bool has_unsealed_gaps() const;
 
-  // Starts a limited number of tasks that strip entries, that is, remove the parts of their causal
-  // contexts that lie within the base (gap-free prefix) of the vnode clock (D6). Called whenever
-  // the base grows, and periodically to pick up entries left over by the limit or by a failed read.
+  // Starts a limited number of StripTasks, which remove redundant causality metadata from entries
+  // (D6). Called when the gap-free prefix of the vnode clock grows, and periodically for the
+  // entries that were left over because of the limit or a failed read.
   void begin_strips();
-  // Strips a loaded entry. This removes only redundant data, so it need not be atomic with the
-  // batch that raised the base.
+  // Runs a StripTask. This removes only redundant data, so it need not be atomic with the update of
+  // the vnode clock.
   void strip(KeyTask& task);
 
  private:

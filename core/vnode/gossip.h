@@ -1,6 +1,6 @@
-// Gossip, the anti-entropy protocol: sends a peer the mutations that are missing from its reported
-// vnode clock, with their dependencies (a causal delta, D3). The peer's next clock report serves as
-// the acknowledgement.
+// Gossip is the anti-entropy protocol. Owners regularly report which mutations they have. In one
+// round of gossip, this vnode sends a peer the mutations that the peer's report lacks, together
+// with their dependencies (D3). The peer's next report serves as the acknowledgement.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 

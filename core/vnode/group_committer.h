@@ -1,5 +1,5 @@
-// Group commit: writes a vnode's accumulated changes (the open commit group) as one batch, and
-// sends the replies and replication messages that depend on it once the batch is durable (D1).
+// Implements group commit. A vnode's accumulated changes, a CommitGroup, are written as one batch.
+// The replies and replication messages that depend on them are sent once the batch is durable (D1).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -14,9 +14,10 @@ class GroupCommitter : Component {
  public:
   explicit GroupCommitter(const Component& component) : Component(component) {}
 
-  // Commits the open commit group, if it is in use, together with the vnode's changed metadata.
+  // Commits the current group, if it is in use, together with the vnode's changed metadata.
   void flush();
-  // Raises the durable upper bound on the HLC if an owner is waiting for a timestamp beyond it.
+  // Schedules a commit that raises the persisted bound on the hybrid logical clock, if the bound
+  // would soon block an owner's garbage collection (state/hlc_upper_bound.h).
   void renew_upper_bound();
   // After a configuration change that gives the vnode its first peer, replaces the preallocated
   // mutation counter on disk with the exact one (state/own_clock_row.h).

@@ -1,6 +1,7 @@
-// Handoff: the steps by which a vnode joins or leaves the owners of its partition (C17 to C23). A
-// new vnode is activated once it has the fence (latest replica ID per node), and then fetches the
-// existing data. A former owner erases its data once the current owners have all of it.
+// Takes a vnode through joining or leaving the owners of its partition (C17 to C23). A new vnode is
+// inactive until it has learned each node's latest replica ID from a peer. It then fetches the
+// existing data. A former owner erases its data once the current owners have all of it. Both learn
+// of their progress from announcements, in which each owner lists the mutations that it has.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -12,9 +13,10 @@ class Handoff : Component {
  public:
   explicit Handoff(const Component& component) : Component(component) {}
 
-  // Activates an inactive vnode if the peer's announcement (periodic clock report) allows it.
+  // Activates an inactive vnode if `view` comes from an active peer that knows this vnode's replica
+  // ID, or if all peers have turned out to be new and empty too.
   void try_activate(const PeerView& view);
-  // Re-evaluates the progress of the handoff after an announcement, a commit or a tick.
+  // Re-evaluates the progress of the handoff. Called after each announcement, commit and tick.
   void advance();
 
  private:
@@ -28,6 +30,7 @@ class Handoff : Component {
   // retries, has received all request results that the other owners stored.
   void update_results_since();
   void fetch_snapshot();
+  // Whether all current and future owners have confirmed that they have this vnode's data.
   bool is_handed_off() const;
   void maybe_drop();
   void erase_all(Batch& batch) const;

@@ -30,7 +30,7 @@ LoadProgress KeyLoader::load(KeyTask& task, ReadResult* read_result) {
     if (load_points(task, read_result) == LoadProgress::kWaiting) return LoadProgress::kWaiting;
     read_result = nullptr;
   }
-  return load_probes(task, read_result);
+  return check_log_indexes(task, read_result);
 }
 
 // A range read takes a round trip to the disk's threads while the key is latched. Without this, a
@@ -169,7 +169,7 @@ LoadProgress KeyLoader::load_points(KeyTask& task, ReadResult* read_result) {
   return LoadProgress::kReady;
 }
 
-LoadProgress KeyLoader::load_probes(KeyTask& task, ReadResult* read_result) {
+LoadProgress KeyLoader::check_log_indexes(KeyTask& task, ReadResult* read_result) {
   KeyLoadState& load = task.load;
   while (!load.probes.empty()) {
     const auto request = [&] {

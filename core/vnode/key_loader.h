@@ -26,7 +26,7 @@ class KeyLoader : Component {
   bool load_cached(KeyTask& task);
   void consume_range(KeyTask& task, const ReadResult& result);
   LoadProgress load_points(KeyTask& task, ReadResult* read_result);
-  LoadProgress load_probes(KeyTask& task, ReadResult* read_result);
+  LoadProgress check_log_indexes(KeyTask& task, ReadResult* read_result);
 };
 
 }  // namespace vordb::vnode

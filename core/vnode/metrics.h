@@ -9,35 +9,40 @@
 
 namespace vordb::vnode {
 
+// Replication traffic between the owners of a partition.
 struct ReplicationStats {
-  uint64_t received_bytes = 0;      // snapshots only
-  uint64_t sent_bytes = 0;          // snapshots only
-  uint64_t received_entries = 0;    // snapshots only
-  uint64_t received_snapshots = 0;  // completed transfers
-  uint64_t delta_messages = 0;      // sent
+  // Snapshots: full copies of a vnode.
+  uint64_t received_bytes = 0;
+  uint64_t sent_bytes = 0;
+  uint64_t received_entries = 0;
+  uint64_t received_snapshots = 0;  // counts only completed transfers
+  // Deltas: new mutations sent to the other owners. Each recipient counts separately.
+  uint64_t delta_messages = 0;
   uint64_t delta_keys = 0;
   uint64_t delta_bytes = 0;
-  uint64_t gossip_keys = 0;  // sent by anti-entropy
+  // Gossip: mutations sent by anti-entropy to owners that have missed them.
+  uint64_t gossip_keys = 0;
   uint64_t gossip_bytes = 0;
   VORDB_FIELDS(ReplicationStats, received_bytes, sent_bytes, received_entries, received_snapshots,
                delta_messages, delta_keys, delta_bytes, gossip_keys, gossip_bytes)
 };
 
-// Results of comparing entry hashes with other owners.
+// Results of scrubs, which compare the data of two owners range by range, using hashes.
 struct ScrubStats {
   uint64_t matched_ranges = 0;
-  uint64_t matched_entries = 0;
-  uint64_t differences = 0;    // confirmed mismatches
-  uint64_t skipped_peers = 0;  // after too many timeouts or vnode clock mismatches
+  uint64_t matched_entries = 0;  // entries in the matching ranges
+  uint64_t differences = 0;      // ranges with a confirmed mismatch
+  uint64_t skipped_peers = 0;    // peers given up on, usually after too many retries
   VORDB_FIELDS(ScrubStats, matched_ranges, matched_entries, differences, skipped_peers)
 };
 
 struct VnodeMetrics {
   ReplicationStats replication;
   ScrubStats scrub;
+  // Expired or deleted keys, and reset counter entries, that were garbage-collected.
   uint64_t keys_purged = 0;
-  LagHistogram convergence;  // time until all owners had a mutation
-  void add_to(Fingerprint&) const {}
+  LagHistogram convergence;  // sampled time from a local commit until all owners confirm it
+  void add_to(Fingerprint&) const {}  // excludes the metrics from state hashes
   VORDB_FIELDS(VnodeMetrics, replication, scrub, keys_purged, convergence)
 };
 

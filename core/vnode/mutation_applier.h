@@ -18,11 +18,12 @@ class MutationApplier : Component {
 
   // Applies one step of the mutation. Returns false if another page must be loaded first.
   bool apply(KeyTask& task, const Bucket& bucket, Hlc hlc);
-  // Removes the loaded set elements, or resets the loaded counter entries, under one new dot. If
-  // `causal_token` is set, only data that the client has seen is removed. If `is_final_step` is
-  // set, the reply is scheduled too. The entries in `link_subkeys` are replicated with the dot,
-  // which makes each step of a large deletion depend on the previous one. Returns the dot, or
-  // nullopt if none was needed.
+  // Removes the loaded set elements, or resets the loaded counter entries, as one mutation. Returns
+  // the mutation's dot, or nullopt if there was nothing to do.
+  // - If `causal_token` is set, only data that the client has seen is removed.
+  // - If `is_final_step` is set, the reply is scheduled too.
+  // - The entries in `link_subkeys` are replicated with the mutation even if they are unchanged.
+  //   The steps of a large deletion share such entries, so that each depends on the previous one.
   std::optional<crdt::Dot> clear_entries(KeyTask& task, Hlc hlc, const CausalToken* causal_token,
                                          bool is_final_step,
                                          std::vector<std::string> link_subkeys = {});
@@ -36,6 +37,7 @@ class MutationApplier : Component {
   bool apply_delete(KeyTask& task, Hlc hlc);
   void extend_expiry(KeyTask& task, const Bucket& bucket, Hlc hlc, const crdt::Dot& dot,
                      std::vector<std::string>& affected_subkeys);
+  // Makes the mutation replicate an entry that it does not change.
   void attach_unchanged_entry(const KeyTask& task, std::string subkey,
                               std::vector<std::string>& affected_subkeys);
   void merge_delta(KeyTask& task, std::string subkey, const crdt::Entry& delta,

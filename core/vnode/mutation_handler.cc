@@ -178,7 +178,7 @@ bool MutationHandler::apply(KeyTask& task) {
   const Entry* meta = task.load.state.find(crdt::meta_subkey());
   const bool expired = meta && !mutate.is_purged && crdt::is_expired_at(*meta, hlc.ms());
   if (mutate.is_purging || (expired && adds(m.operation))) {
-    return purge_step(task, hlc);
+    return clear_expired_key_step(task, hlc);
   }
   return MutationApplier(*this).apply(task, *bucket, hlc);
 }
@@ -202,7 +202,7 @@ bool MutationHandler::handle_retry(KeyTask& task) {
 // Performs one step of clearing an expired key before it is written again. Returns false if more
 // must be loaded. The expiry is kept until the write renews it; otherwise an element that arrives
 // late would never expire.
-bool MutationHandler::purge_step(KeyTask& task, Hlc hlc) {
+bool MutationHandler::clear_expired_key_step(KeyTask& task, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& m = mutate.mutation;
   if (!mutate.is_purging) {

@@ -24,7 +24,7 @@ class MutationHandler : Component {
   std::optional<ClientError> admission_error(const KeyMutation& mutation) const;
   bool has_timed_out(const MutateTask& mutate) const;
   bool handle_retry(KeyTask& task);
-  bool purge_step(KeyTask& task, Hlc hlc);
+  bool clear_expired_key_step(KeyTask& task, Hlc hlc);
 };
 
 }  // namespace vordb::vnode

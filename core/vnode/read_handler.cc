@@ -75,7 +75,8 @@ void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current,
   if (read.is_whole_key()) {
     if (!current) current = turn.cache.find(read.key_hash, read.bucket, read.key);
     if (current && !turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) {
-      send_reply(read, std::move(current), false, *vnode.durable.token(vnode.id), durable_base());
+      send_reply(read, std::move(current), false, *vnode.durable.token(vnode.id),
+                 durable_version_vector());
       return;
     }
     if (ReadTask* leader = may_wait ? vnode.tasks.find_whole_key_read(read) : nullptr) {
@@ -88,7 +89,7 @@ void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current,
   task.commit_count_at_start = vnode.durable.durable_commit_count();
   // The base is captured before the read. If it covered dots that the read did not see, they would
   // be treated as removed.
-  task.base = durable_base();
+  task.base = durable_version_vector();
   task.token = vnode.durable.token(vnode.id);
   task.read = std::move(read);
   if (is_redis_bucket(task.read.bucket)) begin_redis_load(task);
@@ -106,7 +107,7 @@ std::optional<CachedKey> ReadHandler::find_cached(const CachedRead& read) {
   const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
   if (needs_durable_hlc(*state, now_ms)) return std::nullopt;
   if (!read.wants_context) return CachedKey{state, {}, now_ms};
-  std::string context = causal_token_of(*state, now_ms, *vnode.durable.token(vnode.id));
+  std::string context = make_causal_token(*state, now_ms, *vnode.durable.token(vnode.id));
   return CachedKey{state, std::move(context), now_ms};
 }
 
@@ -126,11 +127,11 @@ void ReadHandler::begin_redis_load(ReadTask& task) {
   limit = std::min(limit, std::max(read.max_bytes, kMinPageBytes));
 }
 
-void ReadHandler::finish_redis(ReadTask& task) {
+void ReadHandler::reply_to_redis_read(ReadTask& task) {
   const RedisLoad& load = *task.redis;
   const uint64_t limit = max_redis_bytes(task.read, turn);
   if (load.is_too_large && load.max_bytes < limit)
-    return send_size(task.read, std::min(4 * load.bytes, limit));
+    return send_required_size(task.read, std::min(4 * load.bytes, limit));
   auto state = std::make_shared<KeyState>(std::move(task.state));
   if (!load.status.ok() || load.is_too_large) {
     send_error(task.read,
@@ -171,7 +172,7 @@ void ReadHandler::send_held_reply(HeldReply held_reply) {
 }
 
 // Whether the read of a set ends early at max_bytes. If so, its size is not determined.
-bool ReadHandler::is_size_probe(const KeyRead& read) const {
+bool ReadHandler::stops_at_max_bytes(const KeyRead& read) const {
   return read.limit == 0 && read.max_bytes != 0 && read.max_bytes < max_scan_bytes(turn);
 }
 
@@ -197,7 +198,7 @@ ReadRequest ReadHandler::next_read(const ReadTask& task) const {
   page.limit_records = all ? UINT32_MAX : read.limit + 1;
   // A page must fit in a response even after it is merged with those of other replicas.
   page.limit_bytes = read.limit == 0 ? max_scan_bytes(turn) : turn.options.max_reply_bytes / 4;
-  if (is_size_probe(read)) page.limit_bytes = read.max_bytes;
+  if (stops_at_max_bytes(read)) page.limit_bytes = read.max_bytes;
   if (read.limit != 0 && read.max_bytes != 0)
     page.limit_bytes =
         std::min<uint64_t>(page.limit_bytes, std::max(read.max_bytes, kMinPageBytes));
@@ -206,7 +207,7 @@ ReadRequest ReadHandler::next_read(const ReadTask& task) const {
 
 void ReadHandler::resume(ReadTask task, ReadResult* read_result) {
   if (task.redis) {
-    if (RedisLoader(*this).load(task, read_result)) finish_redis(task);
+    if (RedisLoader(*this).load(task, read_result)) reply_to_redis_read(task);
     return;
   }
   for (;;) {
@@ -245,8 +246,8 @@ void ReadHandler::finish(ReadTask& task, const ReadResult& result) {
   const bool points = !read.subkeys.empty();
   const bool too_large = status.ok() && result.more && read.limit == 0;
   bool is_current = false;
-  if (too_large && is_size_probe(read)) {
-    send_size(read, max_scan_bytes(turn));
+  if (too_large && stops_at_max_bytes(read)) {
+    send_required_size(read, max_scan_bytes(turn));
   } else if (!status.ok() || too_large) {
     send_error(read, too_large
                          ? rejected(ErrorCode::kTooLarge, "the set is too large for one response",
@@ -275,28 +276,28 @@ void ReadHandler::serve_coalesced_reads(ReadTask& task, const std::shared_ptr<Ke
   const uint64_t bytes = state->bytes();
   for (KeyRead& follower : task.coalesced_reads) {
     if (follower.max_bytes != 0 && bytes > follower.max_bytes) {
-      send_size(follower, bytes);
+      send_required_size(follower, bytes);
     } else {
       begin(std::move(follower), is_current ? state : nullptr, false);
     }
   }
 }
 
-void ReadHandler::send_size(const KeyRead& read, uint64_t bytes) {
+void ReadHandler::send_required_size(const KeyRead& read, uint64_t bytes) {
   KeyReadReply reply;
   reply.op = read.op;
   reply.required_bytes = bytes;
   turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
 }
 
-crdt::VersionVector ReadHandler::durable_base() const {
+crdt::VersionVector ReadHandler::durable_version_vector() const {
   return vnode.roles.receivers.empty() ? crdt::VersionVector{} : vnode.durable.clock.base();
 }
 
 // An entry from another owner or from a newer batch may contain a dot that `token` lacks. The
 // result must cover that dot too.
-std::string ReadHandler::causal_token_of(const KeyState& state, uint64_t now_ms,
-                                         const ReadToken& token, bool may_be_newer) {
+std::string ReadHandler::make_causal_token(const KeyState& state, uint64_t now_ms,
+                                           const ReadToken& token, bool may_be_newer) {
   if (vnode.is_sole_owner() && now_ms == 0 && !may_be_newer) return token.encoded;
   std::optional<CausalToken> extended;
   for (const KeyEntry& e : state.entries) {
@@ -323,7 +324,7 @@ void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState
   // A page is shortened to fit instead, which is impossible if it has a single large element.
   const bool is_shortened = read.limit != 0 && state->entries.size() > 2;
   if (read.max_bytes != 0 && !is_shortened && state->bytes() > read.max_bytes)
-    return send_size(read, state->bytes());
+    return send_required_size(read, state->bytes());
   if (!state->entries.empty()) prefetch(state->entries[0].entry.get());
   KeyReadReply reply;
   reply.op = read.op;
@@ -332,7 +333,7 @@ void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState
   reply.now_ms = vnode.time.last().ms();
   const uint64_t expiry_now_ms = read.now_ms == 0 ? 0 : reply.now_ms;
   if (!is_redis_bucket(read.bucket)) {
-    reply.context = causal_token_of(*reply.state, expiry_now_ms, token, may_be_newer);
+    reply.context = make_causal_token(*reply.state, expiry_now_ms, token, may_be_newer);
   } else if (!read.single_replica) {
     reply.context = token.encoded;
   }
@@ -378,14 +379,14 @@ void ReadHandler::list_entry(ListTask& task, const EntryName& name, const Entry&
 // The header alone determines whether a Redis key exists.
 void ReadHandler::list_redis_entry(ListTask& task, const EntryName& name, SharedEntry entry) const {
   if (name.key != task.redis_key) {
-    end_redis_key(task);
+    list_redis_key_if_exists(task);
     task.redis_key = name.key;
   }
   if (redis::is_header(name.subkey)) return task.redis_header.set(name.subkey, std::move(entry));
   task.from = key_end(task.list.bucket, name.key);
 }
 
-void ReadHandler::end_redis_key(ListTask& task) const {
+void ReadHandler::list_redis_key_if_exists(ListTask& task) const {
   const KeyState header = std::exchange(task.redis_header, {});
   task.needs_durable_hlc |=
       expires_between(header, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
@@ -430,7 +431,7 @@ void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
       reply.error = read_error(vnode.is_corrupt());
       break;
     }
-    if (!result->more && task.keys.size() < task.list.limit) end_redis_key(task);
+    if (!result->more && task.keys.size() < task.list.limit) list_redis_key_if_exists(task);
     reply.more = task.keys.size() >= task.list.limit;
     if (reply.more || !result->more) break;
   }

@@ -25,7 +25,7 @@ absl::Status Recovery::recover(const StoredVnode& stored_vnode) {
   vnode.status.fence.raise(vnode.self);
   if (vnode.is_sole_owner())
     vnode.status.seals.mark_all_sealed(vnode.status.fence, turn.configuration);
-  absl::Status indexes = recover_unstripped();
+  absl::Status indexes = recover_unstripped_index();
   if (indexes.ok()) indexes = recover_log();
   check_corruption(indexes);
   return absl::IsDataLoss(indexes) ? absl::OkStatus() : indexes;
@@ -43,7 +43,7 @@ absl::Status Recovery::recover_log() {
   return rows.status;
 }
 
-absl::Status Recovery::recover_unstripped() {
+absl::Status Recovery::recover_unstripped_index() {
   ReadRequest page = table_read(Table::kUnstripped);
   page.limit_records = UINT32_MAX;
   page.limit_bytes = turn.env.knobs.vnode.max_unstripped_bytes();

@@ -18,7 +18,7 @@ class Recovery : Component {
   absl::Status recover(const StoredVnode& stored_vnode);
 
  private:
-  absl::Status recover_unstripped();
+  absl::Status recover_unstripped_index();
   absl::Status recover_log();
   ReadResult read_table(Table table) const;
 };

@@ -116,7 +116,8 @@ bool RedisHandler::mutate(KeyTask& task) {
         program.run(task.load.state, &writer, {hlc.ms(), mutate.mutation.is_resp3, mutate.seed});
     if (!result) return reject(task, redis::too_large_error());
     mutate.result = *std::move(result);
-    if (program.may_expand()) charge_expansion(task.load.state.bytes() + mutate.result.size());
+    if (program.may_expand())
+      charge_expansion_budget(task.load.state.bytes() + mutate.result.size());
   }
   vnode.time.observe(writer.hlc(), turn.env.clock.now());
   task.load.has_more = is_truncated && writer.has_removed_key();
@@ -129,7 +130,7 @@ bool RedisHandler::mutate(KeyTask& task) {
   return !task.load.has_more;
 }
 
-void RedisHandler::charge_expansion(uint64_t bytes) {
+void RedisHandler::charge_expansion_budget(uint64_t bytes) {
   open_group().expanded_bytes += bytes;
   turn.background_limits.expansions.charge(bytes, turn.env.clock.monotonic_us());
 }

@@ -15,24 +15,25 @@ class RedisHandler : Component {
 
   // Selects the entries that the task must load. Handles every kind of KeyTask.
   void plan(KeyTask& task);
-  // Runs the commands of a mutation. Returns false if the task must continue after the next commit:
-  // a deletion needs another step, or the ExpansionBudget is exhausted.
+  // Runs the commands of a mutation. Returns false if the task must continue after the next commit,
+  // because a deletion needs another step or too much data is uncommitted (ExpansionBudget).
   bool mutate(KeyTask& task);
 
   // Whether the task garbage-collects a whole Redis key rather than a single entry.
   static bool is_key_sweep(const KeyTask& task);
-  // Removes one page of obsolete entries with a replicated mutation. If there are none, locally
-  // deletes the key's obsolete tombstone, expired string or expiration time (R6). Always returns
-  // true.
+  // Garbage-collects a key. Removes one page of obsolete entries with a replicated mutation. If
+  // there are none, deletes the key's obsolete tombstone, expired string or expiration time on this
+  // owner only (R6). Always returns true, which tells TaskRunner that the task has ended.
   bool sweep(KeyTask& task);
 
  private:
   void plan_mutation(KeyTask& task);
   void plan_sweep(KeyTask& task);
   bool reject(KeyTask& task, ClientError error);
-  void charge_expansion(uint64_t bytes);
+  void charge_expansion_budget(uint64_t bytes);
   void commit(KeyTask& task, redis::KeyEditor& editor, Hlc hlc);
   void purge(KeyTask& task, redis::KeyEditor& editor);
+  // Whether drop_garbage() is safe, because no write that the deleted entries hide can arrive.
   bool may_drop(const KeyTask& task) const;
   void drop_garbage(const KeyTask& task, redis::KeyEditor& editor);
 };

@@ -89,7 +89,7 @@ bool RedisLoader::run(AnyTask& task, const Target& target, ReadResult* read_resu
   while (!load.is_done()) {
     if (load.fetches.empty()) {
       advance(target);
-    } else if (read_result || !take_uncommitted(target)) {
+    } else if (read_result || !try_fetch_from_uncommitted(target)) {
       const std::optional<ReadResult> result =
           next_result(task, read_result, [&] { return next_read(target); });
       if (!result) return false;
@@ -225,7 +225,7 @@ void RedisLoader::plan_purge(RedisLoad& load, const KeyState& header,
 }
 
 // Completes the fetch of one entry without the disk, if the entry has an uncommitted write.
-bool RedisLoader::take_uncommitted(const Target& target) {
+bool RedisLoader::try_fetch_from_uncommitted(const Target& target) {
   const Fetch& fetch = target.load.fetches.back();
   if (target.reader || !fetch.end.empty()) return false;
   const SharedEntry* newest =

@@ -34,20 +34,23 @@ class RedisLoader : Component {
     std::string_view key;
     RedisLoad& load;
     KeyState& state;
-    const ReadTask* reader;  // null for a KeyTask
+    const ReadTask* reader;  // the task if it is a client read; null for a KeyTask
   };
 
   template <typename AnyTask>
   bool run(AnyTask& task, const Target& target, ReadResult* read_result);
+  // Moves to the next RedisLoad::Stage and plans its reads.
   void advance(const Target& target);
   void begin_header(const Target& target);
   void end_header(const Target& target);
   void plan_scan(RedisLoad& load, const redis::KeyView& key) const;
   void plan_purge(RedisLoad& load, const KeyState& header, const redis::KeyView& key) const;
-  bool take_uncommitted(const Target& target);
+  bool try_fetch_from_uncommitted(const Target& target);
   ReadRequest next_read(const Target& target);
   std::vector<KeyEntry> decode_entries(RedisLoad& load, const ReadResult& result);
   void consume(const Target& target, const ReadResult& result);
+  // Plans the rest of a range after a read that found `members` members. `last_subkey` is empty if
+  // the read reached the end of the range.
   static void continue_range(RedisLoad& load, uint64_t members, const std::string& last_subkey);
 };
 

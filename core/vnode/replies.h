@@ -25,7 +25,7 @@ ClientError rejected(ErrorCode code, std::string message, std::string hint);
 ClientError not_owner();
 ClientError corrupt_partition();
 ClientError read_failed();            // a disk read failed without evidence of corruption
-ClientError not_synced();             // the vnode is not active or has not caught up yet
+ClientError not_synced();             // the vnode is new and has too little data to serve
 ClientError replica_behind();         // the client's causal token is ahead of this replica
 ClientError idempotency_not_ready();  // a previous owner may have handled the idempotency key
 ClientError clock_ahead();

@@ -24,9 +24,12 @@ class Scrubber : Component {
   void begin(bool is_urgent);
   void receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch);
   void receive(const pb::ScrubResponse& response, NodeNumber from);
+  // Continues hashing a range. `read_result` is the disk read that the task waited for, or null.
   void resume(ScrubTask task, ReadResult* read_result);
 
  private:
+  // The result for one range. It is kIncomparable if, for example, the owners have merged different
+  // mutations or have different configurations.
   enum Verdict : uint32_t { kSame, kDifferent, kIncomparable };
 
   bool can_scrub() const;

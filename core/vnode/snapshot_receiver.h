@@ -31,11 +31,17 @@ class SnapshotReceiver : Component {
 
  private:
   void request_part();
+  // Buffers a scanned record of a Redis key, because changing one entry requires the key's related
+  // entries. Returns false if the record is never replicated and so must not be compared.
   bool track_redis_record(SnapshotScanTask& task, const Record& record, bool is_local_only,
                           absl::Status* status);
+  // Saves the buffered records for finish() if the snapshot lacks one of them.
   void end_redis_member(SnapshotScanTask& task, absl::Status* status);
+  // Builds the final write batch, which applies the snapshot's removals and its vnode clock.
   void finish();
   void merge_local_only_entries(SnapshotTail& tail, const crdt::VersionVector& base_before);
+  // These two functions add dots (mutation IDs) to the vnode clock and the replication log. The
+  // first adds those whose entries are already merged, and the second adds the rest at the end.
   void add_merged_dots(const pb::KeyUpdate& update);
   void add_logged_dots(const SnapshotTail& tail);
   void abort_session();

@@ -1,9 +1,11 @@
-// Determines which mutations can still arrive, from the vnode clocks (sets of merged mutation IDs)
-// that a partition's owners report. It maintains:
+// Determines which mutations can still arrive, so that garbage collection knows what is safe to
+// delete. The input is each owner's vnode clock, the set of mutation IDs that it has merged. A
+// mutation ID consists of a replica ID and a counter, and a vnode takes a new replica ID whenever
+// it starts. The tracker maintains:
 // - The fence, a table of each node's latest replica ID. Earlier IDs and those of removed nodes are
-//   retired: their messages are rejected (D8).
-// - The seals. Once a retired ID is sealed, all its mutations up to an agreed counter count as
-//   merged, so that lost ones leave no gap in the clock (D9).
+//   *retired*, and their messages are rejected (D8).
+// - The seals. Once a retired ID is *sealed*, all its mutations up to an agreed counter count as
+//   merged, so that lost ones leave no gap in the vnode clock (D9).
 // - The stable time, the timestamp up to which all mutations are merged (D10).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once

@@ -1,5 +1,6 @@
-// The complete state of a vnode (one replica of a partition): its data structures, each defined in
-// its own header, and its work in progress. The components (component.h) read and modify it.
+// The complete state of a vnode (one replica of a partition), which the components (component.h)
+// read and modify. See vnode.h for owners and announcements. The vnode clock is the set of IDs of
+// all mutations that the vnode has merged.
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -37,7 +38,8 @@ class VnodeState;
 
 namespace vordb::vnode {
 
-// The identity and initial HLC of a new vnode. A vnode gets a new generation whenever it starts.
+// The identity and initial hybrid logical clock (HLC) value of a new vnode. The first three fields
+// form its replica ID (crdt::ReplicaId), which changes whenever the vnode starts.
 struct VnodeInit {
   NodeNumber node = 0;
   uint64_t incarnation = 0;
@@ -62,7 +64,7 @@ struct State {
   UnstrippedEntries unstripped_entries;
   DotLog log;
   Lifecycle lifecycle;
-  // The durable part of that state. Clients and other nodes see only this (D1).
+  // The state as of the last durable write batch. Clients and other nodes see only this (D1).
   DurableState durable;
 
   // Replication with the other owners.
@@ -96,8 +98,8 @@ struct State {
            status.results_since_epoch == roles.idempotency_owner_since;
   }
   // Whether this node has stopped deduplicating idempotency keys but has stored results that are
-  // not durable yet. Until they are, it must not announce (report) its vnode clock, because the
-  // owner that takes over would assume that this clock covers all results (D17).
+  // not durable yet. Until they are, it must not announce its vnode clock, because the owner that
+  // takes over would assume that this clock covers all results (D17).
   bool has_pending_results() const;
   // Whether no other node has or will receive data of this partition.
   bool is_sole_owner() const { return roles.peers.empty() && roles.is_owner; }
@@ -112,16 +114,15 @@ struct State {
   // Whether a mutation may overwrite an entry without reading it, which requires a vnode clock
   // without gaps and no entries with a stored causal context.
   bool allows_blind_writes() const { return unstripped_entries.empty() && clock.is_contiguous(); }
-  // Whether this owner may lack many writes: it is catching up, or has received no announcement
-  // since it started (D18).
+  // Whether this owner may lack many writes, because it is still fetching missed mutations or has
+  // received no announcement since it started (D18).
   bool is_stale() const { return catch_up.is_active() || (peers.empty() && !roles.peers.empty()); }
   // Whether a newer generation of this vnode exists, which means that this one runs from a cloned
   // disk or a restored backup.
   bool is_superseded() const { return status.fence.is_retired(self); }
   size_t pending_count() const { return tasks.size() + uncommitted.group_count(); }
   bool is_idle() const { return tasks.is_idle() && uncommitted.empty(); }
-  // The highest timestamp that may be announced. It is unlimited for a sole owner, because no peer
-  // relies on it.
+  // The highest timestamp that may be announced. A sole owner has no peers, and therefore no limit.
   Hlc hlc_upper_bound(const HlcUpperBound& shard_bound) const {
     return is_sole_owner() ? Hlc{UINT64_MAX} : shard_bound.durable_bound();
   }
@@ -130,12 +131,12 @@ struct State {
   }
   // The content of this vnode's announcement, without its HLC timestamp.
   PeerView own_view(const Configuration& configuration) const;
-  // Whether all owners have announced the same data and none is waiting for a later timestamp.
+  // Whether all owners have announced the same mutations, and neither garbage collection nor a
+  // scrub on this vnode is waiting for the stable time to advance.
   bool is_converged(const Configuration& configuration) const;
   // For each node in Roles::receivers, the number of durable mutations that it has not confirmed.
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const;
-  // Builds the on-disk state record. If `is_dropped`, it contains only the replica ID and that
-  // flag.
+  // Builds the on-disk state record. A dropped vnode's record has only the replica ID and a flag.
   pb::VnodeState to_record(bool is_dropped) const;
 
   void update_roles(const Configuration& configuration);

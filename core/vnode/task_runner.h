@@ -1,6 +1,6 @@
-// Runs a vnode's tasks. A task plans its reads, loads them, and is then applied. It is parked
-// (suspended) whenever a read has to wait for the disk. A task that changes a key writes to the
-// open commit group (write batch).
+// Runs a vnode's tasks (state/tasks.h). A task lists the reads that it needs, performs them, and
+// then adds its changes to the current write batch. It is suspended whenever a read has to wait for
+// the disk.
 #pragma once
 
 #include "core/vnode/component.h"
@@ -14,17 +14,16 @@ class TaskRunner : Component {
 
   // Runs all queued tasks, including those that they start in turn.
   void run_queued_tasks();
-  // Resumes a parked task with the result of its read.
+  // Resumes a suspended task with the result of its read.
   void resume(Task task, ReadResult result);
   // Resumes a multi-step task once the write batch of its previous step is durable.
   void continue_steps(KeyTask task) { run(task, nullptr); }
 
  private:
-  // `read_result` is the read result that the task was parked for, or null.
+  // `read_result` is the disk read that the task waited for, or null.
   void run(KeyTask& task, ReadResult* read_result);
   void run(CollectTask& task, ReadResult* read_result);
-  // Returns true if the task has ended, or false if it is suspended and still holds its key's
-  // latch.
+  // Returns true if the task has ended, or false if it is suspended and its key stays latched.
   bool run_steps(KeyTask& task, ReadResult* read_result);
   void plan(KeyTask& task);
   // Applies one step. Returns false if more must be loaded first.

@@ -1,5 +1,6 @@
-// The context of a vnode during one turn (event loop iteration) of its shard: the environment, the
-// configuration, and the state that the shard's vnodes share. A Turn lives on the stack.
+// Everything outside a vnode that it may use: the environment, the configuration, and the state
+// that the vnodes of one shard (thread) share. A Turn lives on the stack for at most one iteration
+// of the shard's event loop, and is passed to the vnode's methods.
 #pragma once
 
 #include <cstdint>
@@ -26,13 +27,13 @@ struct Turn {
   KeyCache& cache;
   uint16_t shard = 0;
   std::vector<Envelope>& outbox;              // messages to other actors
-  std::vector<PlacementId>& vnodes_to_flush;  // flushed at the end of the turn
+  std::vector<PlacementId>& vnodes_to_flush;  // vnodes with a write batch to commit
   HlcUpperBound& hlc_upper_bound;
   uint32_t& incoming_snapshots;  // number in progress on this shard
   VnodeMetrics& metrics;
   BackgroundLimits& background_limits;
-  bool is_clock_ahead = false;   // the local clock is too far ahead; mutations are rejected
-  bool is_disk_stalled = false;  // requests are rejected
+  bool is_clock_ahead = false;   // the node's clock is too far ahead, so mutations are rejected
+  bool is_disk_stalled = false;  // the disk is unresponsive, so requests are rejected
   std::span<const NodeNumber> blocked_peers = {};    // peers that are up but cannot store data
   std::span<const NodeNumber> suspected_peers = {};  // peers not expected to respond
 };

@@ -1,5 +1,5 @@
-// Merges entries received from other owners into the local state, key by key. A dot (mutation ID)
-// is added to the vnode clock only if the message contains all entries that it touched (D4 to D6).
+// Merges entries received from other owners into the local state, key by key. A mutation is
+// recorded as merged only if the message contains all entries that it touched (D4 to D6).
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 

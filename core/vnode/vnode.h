@@ -1,19 +1,23 @@
-// A vnode (virtual node) is one node's replica of a placement (a partition combined with a
-// replication factor). It applies mutations, serves reads, replicates and collects garbage
-// according to rules D1 to D18 of docs/internals/replication.md.
+// A vnode (virtual node) stores one node's replica of a partition. It applies mutations, serves
+// reads, replicates and collects garbage according to rules D1 to D18 of
+// docs/internals/replication.md. Buckets with different replication factors use separate vnodes, so
+// a vnode is identified by a *placement*: a partition and a replication factor. The nodes that
+// store a placement are its *owners*. Each owner regularly sends the others an *announcement*,
+// which lists the mutations that it has.
 //
-// A vnode is a deterministic state machine with value semantics: it can be copied and hashed, and
-// changes only in its step functions. It exposes only durable data (D1). Until a mutation is
-// durable, it is in a commit group (write batch), where only later mutations see it.
+// A vnode is a deterministic state machine that can be copied and hashed. It runs on one shard
+// (thread) and keeps no references to it. Instead, most methods take a Turn, which provides the
+// disk, network, clock and configuration for one iteration of the shard's event loop. Changes are
+// collected in a write batch, and clients and other nodes see them only once they are durable (D1).
 //
 // The state is defined in state.h. The behavior is divided among stateless components:
 //
 //   tasks        task_runner           plans, loads and applies tasks
 //                key_loader            reads the state that a key task needs
 //                redis_loader          reads the selected entries of a Redis key
-//                change_writer         adds changes to the open commit group
+//                change_writer         adds changes to the current write batch
 //   clients      mutation_handler      admits a mutation and plans its reads
-//                mutation_applier      applies it to its key
+//                mutation_applier      applies a mutation to its key
 //                redis_handler         executes Redis commands, and collects Redis keys' garbage
 //                read_handler          serves reads and key listings
 //                ack_sender            replies to coordinators once data is durable
@@ -22,7 +26,7 @@
 //                causal_delta_reader   reads mutations with their dependencies
 //                catch_up              requests a large backlog from one peer
 //                update_merger         merges entries from other owners
-//                announcement_handler  exchanges announcements (clock reports) with other owners
+//                announcement_handler  exchanges announcements with other owners
 //                stability_tracker     determines which mutations can still arrive
 //                scrubber              compares entry hashes with other owners
 //   cleanup      garbage_collector     deletes data that no owner needs any more
@@ -67,47 +71,51 @@ class Vnode {
   // startup. Returns Unavailable on an I/O error; a corrupt index only marks the vnode as corrupt.
   absl::Status recover(const StoredVnode& stored, Turn& turn);
 
+  // Each step() overload handles one event: a request from a coordinator, a message from another
+  // owner, or the completion of a disk operation. Replies are added to `turn.outbox`.
   void step(KeyMutation&& mutation, Turn& turn);
   void step(KeyRead&& read, Turn& turn);
-  std::optional<CachedKey> find_cached(const CachedRead& read, Turn& turn);
   void step(KeyList list, Turn& turn);
   void step(KeyPush push, Turn& turn);
   void step(const pb::PeerMessage& message, Turn& turn);
+  void step(DiskEvent event, Turn& turn);
+  // Serves a read from the cache. Returns nullopt if the caller must send a KeyRead instead.
+  std::optional<CachedKey> find_cached(const CachedRead& read, Turn& turn);
   // Classifies the state in which this vnode would receive `message`, such as dropped or corrupt.
   ReceiverState state_for(const pb::PeerMessage& message, const Configuration& configuration) const;
-  void step(DiskEvent event, Turn& turn);
-  // Adopts the roles in the new configuration and erases the data of dropped buckets.
+  // Updates the owners from the new configuration and erases the data of dropped buckets.
   void on_configuration_change(Turn& turn);
-  // Called every sync interval to announce changes, collect garbage and scrub.
+  // Called every sync interval to announce changes, collect garbage and check replica consistency.
   void tick(Turn& turn);
-  // Announces to all peers and requests their announcements.
+  // Sends an announcement to all peers and requests theirs.
   void announce_to_all(Turn& turn);
-  // Returns this vnode's item in the shard's digest (combined heartbeat), or nullopt if a full
-  // announcement is needed because more than the timestamps changed.
+  // Returns a hash of the last announcement with the current timestamps, which the shard includes
+  // in its heartbeat. Returns nullopt if the vnode has changed and must send a full announcement.
   std::optional<IdleDigest> idle_digest(Turn& turn) const;
-  // Begins a scrub (hash comparison) with every other owner now.
+  // Begins a scrub now: compares the data with that of every other owner, using hashes.
   void scrub(Turn& turn);
   // Records that `hlc` was announced, so that later mutations get a higher timestamp.
   void record_announced(Hlc hlc, const Instant& now) { state_.time.record_announced(hlc, now); }
-  // Refreshes the timestamps of the last announcement of `from`, or requests a new announcement if
-  // the digest's hash does not match it.
+  // Handles the idle_digest() of the peer `from`. Updates the peer's timestamps, or requests a full
+  // announcement if the hash differs from that of the last one received.
   void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch, Turn& turn);
-  // Called every sweep interval to begin garbage-collecting expired and deleted entries, and old
+  // Called every sweep interval. Begins garbage-collecting expired and deleted entries, and old
   // results of idempotent requests.
   void sweep(Turn& turn);
-  // Called every shard tick while needs_poll(), for work that cannot wait for the sync interval.
+  // Does work that cannot wait for tick(). Called every kPollIntervalUs while needs_poll() is true.
   void poll(Turn& turn);
   bool needs_poll() const;
-  // Continues a catch-up (fetch of missed mutations) or a garbage collection scan that may be
-  // waiting for the shard's BackgroundLimits.
+  // Continues background work that the shard's BackgroundLimits may have throttled: fetching missed
+  // mutations, or a garbage collection scan that has fallen behind.
   void resume_backlog(Turn& turn);
   bool has_backlog() const { return is_catching_up() || state_.scan_cursors.has_backlog(); }
+  // Submits the current write batch to the disk. Called at the end of the event loop iteration.
   void flush(Turn& turn);
 
   PlacementId id() const { return state_.id; }
   const crdt::ReplicaId& self() const { return state_.self; }
   const Roles& roles() const { return state_.roles; }
-  // Whether the vnode has enough data for the placement's move to complete (C19).
+  // Whether this future owner has copied enough data for the change of owners to complete (C19).
   bool is_caught_up() const { return state_.lifecycle.is_caught_up(roles().move_epoch); }
   // Whether all data was handed off and durably erased. The vnode may then be replaced.
   bool is_dropped() const { return state_.lifecycle.is_dropped(); }
@@ -119,15 +127,21 @@ class Vnode {
   bool has_data() const { return !state_.durable.clock.empty(); }
   const crdt::VnodeClock& durable_clock() const { return state_.durable.clock; }
   Hlc highest_hlc() const { return state_.time.last(); }
-  Hlc stable_time() const { return state_.stable_time.local; }  // all mutations up to it are merged
+  // The timestamp up to which this vnode has merged all mutations of all owners (D10).
+  Hlc stable_time() const { return state_.stable_time.local; }
   bool is_corrupt() const { return state_.is_corrupt(); }
-  // Whether the vnode has learned each node's latest replica ID, and so may accept data (D8).
+  // Whether the vnode has learned each node's latest replica ID. It needs them to reject messages
+  // from earlier processes, so it accepts no data until then (D8).
   bool has_fence() const { return state_.status.has_fence; }
-  bool is_synced() const { return state_.status.is_synced; }  // may serve reads alone
-  // The number of entries that still store a causal context (D6).
+  // Whether the vnode has received enough data from the other owners to serve single-replica reads.
+  bool is_synced() const { return state_.status.is_synced; }
+  // The number of entries with causality metadata that garbage collection has yet to remove (D6).
+  // Entries beyond the memory limit of the index count as one.
   size_t unstripped_entries() const { return state_.unstripped_entries.size(); }
+  // The number of queued and suspended tasks, plus the write batches that are not durable yet.
   size_t pending_count() const { return state_.pending_count(); }
-  // Whether all owners have announced the same data and none is waiting for a later timestamp.
+  // Whether all owners have announced the same mutations, and neither garbage collection nor a
+  // scrub on this vnode is waiting for the stable time to advance.
   bool is_converged(const Configuration& configuration) const {
     return state_.is_converged(configuration);
   }
@@ -136,10 +150,11 @@ class Vnode {
   // An upper bound on the number of replication log records. It is too high after a restart.
   uint64_t dot_log_records() const;
   bool is_scrubbing() const { return state_.scrub.in_progress(); }
+  // For each node that this vnode replicates to, the number of mutations that it has not confirmed.
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const {
     return state_.unacknowledged_dots();
   }
-  // The number of entries that were due for garbage collection in the last complete scan.
+  // The number of garbage collection candidates that the last complete scan found.
   uint64_t due_entries() const { return state_.scan_cursors.due_entries(); }
   bool is_idle() const { return state_.is_idle(); }
   const State& state() const { return state_; }

@@ -24,8 +24,8 @@ class AnnouncementSchedule {
   bool is_last_broadcast(uint32_t content_hash) const { return content_hash_ == content_hash; }
   bool is_first_broadcast_pending() const { return content_hash_ == 0; }
 
-  // Schedules an announcement to `peer` for when the peer's gossip (anti-entropy data) is durably
-  // merged. The announcement acknowledges the gossip, so that the peer can send more.
+  // Schedules an announcement to `peer`, to be sent once the mutations that it has resent are
+  // durable here. The announcement acknowledges them, so that the peer can send more.
   void schedule_ack(NodeNumber peer) { ack_peer_ = peer; }
   void cancel_ack(NodeNumber peer) {
     if (ack_peer_ == peer) ack_peer_ = 0;
@@ -33,7 +33,8 @@ class AnnouncementSchedule {
   // Returns and clears the scheduled peer; 0 if there is none.
   NodeNumber take_ack_peer() { return std::exchange(ack_peer_, 0); }
 
-  // Returns true if the peer's announcement may be requested: at most once per sync interval.
+  // Rate-limits requests for a peer's announcement. Returns true at most once per peer between
+  // calls of begin_interval().
   bool try_request(NodeNumber peer) { return requested_peers_.insert(peer).second; }
   void begin_interval() { requested_peers_.clear(); }
 

@@ -21,16 +21,17 @@ struct CatchUpState {
   };
   struct Session {
     Phase phase = Phase::kIdle;
-    NodeNumber source = 0;
-    uint64_t deadline_us = 0;
-    crdt::VnodeClock batch;  // in kMerging: the mutations being merged
+    NodeNumber source = 0;     // the peer that sends the mutations
+    uint64_t deadline_us = 0;  // monotonic time at which the current phase times out
+    crdt::VnodeClock batch;    // in kMerging: the mutations being merged
     VORDB_FIELDS(Session, phase, source, deadline_us, batch)
   };
 
   bool is_active() const { return session.phase != Phase::kIdle; }
 
   Session session;
-  // For each peer, the first mutation in its last reported vnode clock that was missing locally.
+  // For each peer, the first mutation that it had at its last report and that this vnode lacked. If
+  // the mutation is still missing at the next report, a catch-up begins.
   std::map<NodeNumber, crdt::Dot> first_missing;
   VORDB_FIELDS(CatchUpState, session, first_missing)
 };

@@ -1,6 +1,6 @@
-// The fence (D8): a table of the latest known replica ID of each node. A vnode gets a new, higher
-// replica ID (a new generation) whenever it starts, which retires its earlier IDs. Messages from
-// retired replicas are rejected, however late they arrive. Rows are only added or raised.
+// The fence is a table of the latest known replica ID of each node, which works like a set of
+// fencing tokens (D8). A vnode gets a higher replica ID, a new *generation*, whenever it starts.
+// Its earlier IDs are then *retired*, and their messages are rejected, however late they arrive.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -18,7 +18,8 @@ class Fence {
   const crdt::ReplicaId* latest(NodeNumber node) const;
   // Whether a newer generation of the same node is known.
   bool is_retired(const crdt::ReplicaId& id) const;
-  // raise() and join() return true if the table changed.
+  // raise() records `id` unless a later ID of its node is known. join() does so for every ID in
+  // `other`. Both return true if the table changed.
   bool raise(const crdt::ReplicaId& id);
   bool join(const Fence& other);
 

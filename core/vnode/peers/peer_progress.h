@@ -32,12 +32,13 @@ class GossipProgress {
   // Returns and clears the position set by skip_through().
   std::optional<crdt::Dot> take_skip_position(NodeNumber to);
 
+  // Forgets the positions of all peers that are not in `nodes`.
   void retain_peers(const std::vector<NodeNumber>& nodes);
 
   ConvergenceProbe& probe() { return probe_; }
 
  private:
-  std::set<std::pair<NodeNumber, bool>> rounds_;
+  std::set<std::pair<NodeNumber, bool>> rounds_;  // (peer, is_requested)
   std::map<NodeNumber, crdt::Dot> skip_positions_;
   ConvergenceProbe probe_;
   VORDB_FIELDS(GossipProgress, rounds_, skip_positions_, probe_)

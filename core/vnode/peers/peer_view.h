@@ -1,6 +1,6 @@
-// The replication state that an owner periodically announces to a partition's other owners (D2):
-// its vnode clock (the set of merged dots, or mutation IDs), its timestamps and its fence (latest
-// replica ID per node).
+// The replication state that an owner periodically announces to a partition's other owners (D2).
+// Its main part is the vnode clock, the set of all dots (mutation IDs) that the owner has merged. A
+// dot consists of a replica ID and a counter.
 //
 // A replica ID is retired once its node has a later ID or has left the cluster. The owners then
 // seal it: all its dots up to an agreed counter count as merged, even those that were lost with a
@@ -27,12 +27,13 @@ struct PeerView {
   crdt::VersionVector sealed_counters;
   Hlc hlc;          // all mutations of the owner up to this time are in `clock`
   Hlc stable_time;  // the owner has all owners' mutations up to this time
-  Fence fence;
-  // For each retired replica, the highest counter in any entry's stored causal context.
+  Fence fence;      // the latest replica ID of each node that the owner knows
+  // For each retired replica, the highest counter that the owner's entries still refer to in their
+  // causal contexts. The counter of a seal must not be lower.
   crdt::VersionVector retired_contexts;
   uint64_t epoch = 0;              // configuration epoch at the sender
   uint64_t partition_version = 0;  // partition version at the sender
-  bool has_fence = false;          // the owner has learned the fence and is active
+  bool has_fence = false;          // the owner has learned `fence` from its peers and is active
   bool is_complete = false;        // the owner has a full copy of the partition (D16)
   uint32_t content_hash = 0;       // announcement_hash()
   bool operator==(const PeerView&) const = default;
@@ -50,13 +51,14 @@ struct PeerView {
                epoch, partition_version, has_fence, is_complete, content_hash)
 };
 
-// One vnode's item in a shard's digest (heartbeat), which replaces an announcement when only the
-// timestamps have changed.
+// The short form of an announcement, used when only the timestamps have changed. A shard sends
+// those of all its vnodes in one heartbeat message.
 struct IdleDigest {
   uint32_t content_hash = 0;  // announcement_hash() of the last announcement
   Hlc hlc;
   Hlc stable_time;
-  Hlc requested_stable_time;  // time that the owner needs all peers to announce; 0: none
+  // The stable time that the owner's garbage collection or scrub is waiting for; 0 if none.
+  Hlc requested_stable_time;
 };
 
 // Hashes an announcement, excluding its timestamps and epoch. Never returns 0.

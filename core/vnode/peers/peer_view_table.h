@@ -45,7 +45,8 @@ class PeerViewTable {
   const PeerView* find_current(NodeNumber node, const PeerContext& context) const;
   // Whether every node in Roles::receivers has announced the dot.
   bool all_have_dot(const crdt::Dot& dot, const PeerContext& context) const;
-  // Returns the part of `base` that all `nodes` have announced without gaps (D15).
+  // Returns `base` with each replica's counter lowered to the point up to which all `nodes` have
+  // announced every dot (D15).
   crdt::VersionVector acknowledged_base(const crdt::VersionVector& base,
                                         std::span<const NodeNumber> nodes,
                                         const PeerContext& context) const;

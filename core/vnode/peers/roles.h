@@ -1,6 +1,6 @@
-// The roles of the nodes in one placement (a partition combined with a replication factor) under
-// one configuration: current owners, pending owners while the placement moves, and former owners
-// that are still handing off their data (C17 to C22).
+// Describes which nodes store one partition, at one replication factor, under one configuration.
+// While the partition is moving to other nodes, there are current owners and pending (future)
+// owners. After the move, former owners drain, that is, hand off their remaining data (C17 to C22).
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -14,7 +14,7 @@
 namespace vordb::vnode {
 
 struct Roles {
-  uint64_t epoch = 0;
+  uint64_t epoch = 0;              // sequence number of the configuration
   uint64_t partition_version = 0;  // epoch of the last change to the partition's owners
   uint64_t move_epoch = 0;         // epoch at which the current move began; 0: not moving
   // The owners before and after the move. Nodes that were removed from the cluster stay in both
@@ -39,6 +39,7 @@ struct Roles {
                is_draining)
 };
 
+// Computes the roles as seen by the node `self`.
 Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNumber self);
 
 }  // namespace vordb::vnode

@@ -19,10 +19,10 @@ struct StableTime {
   // Whether `local` is limited by this vnode's own timestamp rather than by a peer's.
   bool is_limited_locally = true;
 
-  // Advances both times. All mutations of this vnode up to `own_hlc`, including future ones, must
-  // be in `durable_clock`. `views` are the latest reports of all peers, which must agree on which
-  // replica IDs are still in use. Has no effect while a peer has mutations that `durable_clock`
-  // lacks.
+  // Advances both times, unless a peer has mutations that `durable_clock` lacks.
+  // - `durable_clock` is the set of durably merged mutations. Every local mutation outside it,
+  //   including future ones, must have a timestamp above `own_hlc`.
+  // - `views` are the latest reports of all peers, which must agree on the replica IDs in use.
   void advance(Hlc own_hlc, const crdt::VnodeClock& durable_clock,
                const std::vector<const PeerView*>& views);
 
@@ -31,7 +31,7 @@ struct StableTime {
   void request(Hlc time) { requested_time = std::max(requested_time, time); }
   // The requested time if `global` has not reached it yet, otherwise 0.
   Hlc pending_request() const { return global < requested_time ? requested_time : Hlc{}; }
-  Hlc requested_time;
+  Hlc requested_time;  // the highest argument of request()
 
   bool operator==(const StableTime&) const = default;
   VORDB_FIELDS(StableTime, local, global, is_limited_locally, requested_time)

@@ -13,7 +13,7 @@
 
 namespace vordb::vnode {
 
-// A semaphore whose slots expire, so that a vnode that is dropped or stuck cannot leak one.
+// A semaphore whose slots are leases, so that a vnode that is dropped or stuck cannot leak one.
 class SlotLeases {
  public:
   // Acquires or renews the vnode's slot until `expiry_us`. Returns false if other vnodes hold all
@@ -40,7 +40,8 @@ class SlotLeases {
   VORDB_FIELDS(SlotLeases, expiry_us_, is_contended_, is_wakeup_pending_)
 };
 
-// Rate-limits transfers whose size is known only afterwards. Allows a burst of one tick.
+// Rate-limits transfers whose size is known only afterwards: check allows(), transfer the data, and
+// then call charge(). Permits a burst of kTickMs.
 class ByteRateLimit {
  public:
   bool allows(uint64_t now_us) const { return busy_until_us_ <= now_us + kTickMs * 1000; }

@@ -13,15 +13,17 @@ struct VnodeKnobs;
 
 namespace vordb::vnode {
 
-// A body ends after the key that reaches a limit. The update of one key is never split, because its
-// entries reflect all of its dots (mutation IDs; D3).
+// A message ends after the key that reaches a limit. The update of one key is never split, because
+// its entries reflect all of its mutations (D3). Mutations are counted by their IDs, called dots.
 struct BodyLimits {
   static BodyLimits of(const VnodeKnobs& knobs);
 
   size_t max_bytes = SIZE_MAX;
   size_t max_dots = SIZE_MAX;
-  size_t max_requested = SIZE_MAX;       // dots explicitly requested, excluding dependencies
-  uint32_t max_entry_dots = UINT32_MAX;  // older dots sent per entry and replica
+  // The maximum number of dots that the message is built for, not counting their dependencies.
+  size_t max_requested = SIZE_MAX;
+  // The maximum number of older dots that are sent per entry and replica, besides the newest.
+  uint32_t max_entry_dots = UINT32_MAX;
   // The maximum number of entries that the requested dots touch. Each entry costs several reads,
   // and the peer's request must be served before it times out.
   size_t max_entries = SIZE_MAX;

@@ -4,9 +4,9 @@
 // - An entry requires the logged dots that modified it and that the receiver lacks.
 // - A dot also requires the entry with its key's expiration time, if the bucket has such entries.
 //
-// The caller alternates next_read() and consume(). All reads, including that of the vnode clock,
-// use one disk snapshot, so that the clock's base (gap-free prefix) matches the entries: the base
-// sent with an entry is exactly the part that its stored causal context omits.
+// The caller alternates next_read() and consume(). Stored entries omit the causality metadata that
+// follows from the vnode clock, the set of all merged dots. The message therefore includes the
+// gap-free prefix of that clock, and the clock and the entries are read from one disk snapshot.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -54,7 +54,7 @@ class CausalDelta {
   struct Bounds {
     PlacementId id;
     SnapshotId disk_snapshot = 0;
-    size_t max_key_bytes = 0;  // per key
+    size_t max_key_bytes = 0;  // a key with more data than this is left out
     BodyLimits body;
     crdt::VnodeClock receiver_dots = {};  // dots that all receivers already have
     VORDB_FIELDS(Bounds, id, disk_snapshot, max_key_bytes, body, receiver_dots)
@@ -64,6 +64,7 @@ class CausalDelta {
   // Starts from `dots`, which must be ascending. Collection stops early once a message body is
   // full.
   static CausalDelta of_dots(const Bounds& bounds, std::vector<crdt::Dot> dots);
+  // Starts from the given entries of one key.
   static CausalDelta of_entries(const Bounds& bounds, BucketId bucket, std::string key,
                                 const std::vector<std::string>& subkeys);
 
@@ -91,31 +92,35 @@ class CausalDelta {
   void add_to(pb::Updates* updates) const;
 
  private:
-  // A search for the dots of one replica that touched one entry. It reads one page of the oldest
-  // dots and then, if there are more, finds the newest dot.
+  // A search of the log's index for the dots of one replica that touched one entry. It reads one
+  // page of the oldest dots. If there are more, it finds the newest by probing back from `last`.
   struct DotSearch {
     std::string subkey;
     crdt::ReplicaId replica;
     uint64_t from = 0;    // first counter of the next read
     uint64_t last = 0;    // upper bound on the counters that touched the entry
     uint64_t newest = 0;  // highest counter found; 0 before the first page
-    uint64_t stride = 1;  // distance of `from` from the end; grows with each read
+    uint64_t stride = 1;  // size of the next probed range, which ends at `last`
     VORDB_FIELDS(DotSearch, subkey, replica, from, last, newest, stride)
   };
-  // A key whose closure is being computed.
+  // A key whose required dots and entries are still being determined.
   struct PendingKey {
     Key key;
-    absl::btree_set<std::string> subkeys;  // the closure so far
+    absl::btree_set<std::string> subkeys;  // the required entries found so far
     absl::btree_set<crdt::Dot> found_dots;
     std::vector<std::string> unsearched_subkeys;  // `subkeys` whose dots have not been looked up
     std::vector<DotSearch> searches;
     std::vector<crdt::Dot> unread_dots;  // `found_dots` whose log record has not been read
     size_t bytes = 0;                    // approximate size in a message
-    bool omits_dots = false;  // some logged dots are left out, so the purges must be added
+    // Set if a DotSearch skipped dots. The key's purges (removals of expired data) must never be
+    // skipped, so they are then read from their own index.
+    bool omits_dots = false;
     bool has_read_purges = false;
     VORDB_FIELDS(PendingKey, key, subkeys, found_dots, unsearched_subkeys, searches, unread_dots,
                  bytes, omits_dots, has_read_purges)
   };
+  // The subject of the read in progress: the vnode clock, the log records of requested dots, a
+  // DotSearch, the key's purges, the log record of a dependency, or an entry.
   enum class Step : uint8_t { kBase, kRequested, kEntryDots, kPurges, kRecord, kEntry };
 
   explicit CausalDelta(const Bounds& bounds) : bounds_(bounds) {}
@@ -143,8 +148,8 @@ class CausalDelta {
   crdt::Dot dot_;                          // kRecord: the dot being read
   std::string subkey_;                     // kEntry: the subkey being read
   std::vector<PendingKey> pending_keys_;   // the keys of the requested dots
-  absl::btree_map<std::pair<BucketId, std::string>, size_t> index_of_key_;
-  size_t next_pending_ = 0;
+  absl::btree_map<std::pair<BucketId, std::string>, size_t> index_of_key_;  // into `pending_keys_`
+  size_t next_pending_ = 0;  // index of the key being collected
   std::vector<Key> finished_keys_;
   BodySize size_;                             // size of `finished_keys_`
   absl::btree_set<crdt::Dot> included_dots_;  // dots of `finished_keys_`, and `void_dots_`

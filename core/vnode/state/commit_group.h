@@ -23,7 +23,8 @@
 
 namespace vordb::vnode {
 
-// A coordinator waiting for its mutation to become durable.
+// A coordinator waiting for its mutation to become durable. `op`, `from` and `shard` identify the
+// coordinator's operation, node and shard.
 struct Waiter {
   OpId op = 0;
   NodeNumber from = 0;
@@ -62,19 +63,20 @@ struct Delta {
   std::string key;
   LoggedDot logged_dot;
   std::optional<Waiter> waiter;  // the coordinator that awaits the receivers' acks
-  bool needs_closure = false;    // must be sent with the mutations that it depends on
+  bool needs_closure = false;    // must be sent together with its dependencies
   VORDB_FIELDS(Delta, bucket, key, logged_dot, waiter, needs_closure)
 };
-// Summary of a replication log record that the group writes for a key that can expire.
+// Notes that the group writes a replication log record for a key that can expire. Tasks check these
+// notes because they cannot find an uncommitted record on disk.
 struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
-  bool affects_data = false;  // affects more than the key's expiration time
+  bool affects_data = false;  // the mutation touches more than the key's expiration time
   bool is_purge = false;      // see LoggedDot::is_purge
   VORDB_FIELDS(LoggedKey, bucket, key, affects_data, is_purge)
 };
-// A reply that reports a key as expired. It is held until its timestamp is durable; otherwise the
-// key could reappear after a restart (D14).
+// A reply that reports a key as expired. It is delayed until the persisted bound on the clock has
+// passed the expiration time. Otherwise the key could reappear after a restart (D14).
 struct HeldReply {
   Envelope envelope;
   uint64_t partition_version = 0;  // partition version of the request
@@ -97,19 +99,19 @@ struct CommitGroup {
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
   std::vector<HeldReply> held_replies;
-  std::vector<KeyRead> deferred_reads;   // reads whose causal tokens cover uncommitted dots
+  std::vector<KeyRead> deferred_reads;   // reads that must see writes that are not durable yet
   std::vector<KeyTask> suspended_tasks;  // multi-step tasks that resume once this batch is durable
   std::vector<KeyTask> next_tasks;       // new tasks that start once this batch is durable
   std::vector<Delta> deltas;
-  std::vector<KeyedResult> stored_results;
+  std::vector<KeyedResult> stored_results;  // results of requests with idempotency keys
   std::vector<LoggedKey> logged_keys;
   std::optional<ReplicaStatus> status;  // the status as of this batch, if it changed
   // Per replica, the highest counter in any entry's stored causal context, as of this batch.
   crdt::VersionVector unstripped_contexts;
   Hlc lowest_hlc = Hlc{UINT64_MAX};    // lowest timestamp of the group's local mutations
   Hlc highest_hlc;                     // the vnode's HLC when the batch was closed
-  std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's bound
-  uint64_t expanded_bytes = 0;         // charged to the ExpansionBudget
+  std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's HlcUpperBound
+  uint64_t expanded_bytes = 0;         // bytes charged to the shard's ExpansionBudget
   bool resumes_scans = false;          // garbage collection resumes once the batch is durable
   bool erases_vnode = false;           // the batch erases the whole vnode
   bool record_changed = false;         // the batch must include the vnode's state record

@@ -39,15 +39,15 @@ struct ReplicaStatus {
   // and snapshots (D16). It becomes complete in one of three ways:
   // - It existed before any data was written.
   // - It has merged a snapshot from a complete owner.
-  // - A complete owner that already knew this vnode's current replica ID reported its clock, and
-  //   this vnode has durably merged every mutation in that clock.
+  // - It has durably merged all mutations that a complete owner reported after learning this
+  //   vnode's current replica ID.
   bool is_complete = false;
-  bool is_synced = false;         // has enough data to serve reads alone
+  // Whether the vnode has received enough data from the other owners to serve single-replica reads.
+  bool is_synced = false;
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
-  // The value of Roles::idempotency_owner_since, the configuration epoch at which this vnode became
-  // the owner that deduplicates retries. It is recorded only once the vnode has all request results
-  // that other owners stored before that epoch. An older value means that results may be missing
-  // (D17).
+  // Equals Roles::idempotency_owner_since once this vnode, having taken over the deduplication of
+  // retries, has all request results that earlier owners stored. While it is lower, results may be
+  // missing (D17).
   uint64_t results_since_epoch = 0;
   bool operator==(const ReplicaStatus&) const = default;
   VORDB_FIELDS(ReplicaStatus, fence, seals, has_fence, is_complete, is_synced, buckets,
@@ -67,8 +67,8 @@ struct DurableState {
   // Applies a commit group that became durable. Groups must be passed in commit order.
   void advance(const CommitGroup& group);
 
-  // The vnode clock without its void IDs: sealed mutation IDs that no owner has. Peers must not
-  // wait for void IDs.
+  // The vnode clock without the IDs of lost mutations ("voids"), which only a seal has added. No
+  // owner has those mutations, so peers must not wait for them.
   crdt::VnodeClock clock_without_voids() const { return status.seals.without_voids(clock); }
 
   // The number of batches that have become durable since the vnode started.

@@ -1,8 +1,10 @@
-// A durable upper bound on the hybrid logical clocks (HLCs) of a shard's vnodes. After a restart,
-// all HLCs resume above the bound. The bound is kept ahead of the HLCs, so that sending a timestamp
-// to the other owners or reporting a key as expired rarely needs a disk write. Updates of the bound
-// are piggybacked on ordinary write batches. An extra batch is written only while an owner waits
-// for a later time, so an idle node writes nothing.
+// A persisted upper bound on the hybrid logical clocks (HLCs) of a shard's vnodes. After a restart,
+// all HLCs resume above the bound, so they never fall behind a timestamp that was already exposed.
+//
+// A vnode may report its time to other owners, or report a key as expired, only up to the bound.
+// The bound is therefore kept some way ahead of the HLCs, and its updates are piggybacked on
+// ordinary write batches. An extra batch is written only while an owner needs time to advance, for
+// example to collect garbage, so an idle node writes nothing.
 #pragma once
 
 #include <algorithm>
@@ -25,9 +27,9 @@ class HlcUpperBound {
 
   // Records that an owner, local or remote, needs all owners' HLCs to reach `time`.
   void request(Hlc time) { requested_time_ = std::max(requested_time_, time); }
-  // Returns true if the calling vnode must commit a batch to raise the bound: an owner waits for a
-  // later time, half of the bound's lead over the HLC is used up, and no other vnode is already
-  // renewing it.
+  // Returns true if the calling vnode must commit a batch to raise the bound. That is the case if
+  // the requested time has reached the bound, the HLC is close to it, and no other vnode is already
+  // raising it.
   bool begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
   // Returns the bound to write with a batch whose highest timestamp is `batch_hlc`, or nullopt if
   // the current bound suffices. `clock_time` is the vnode's current HLC reading.
@@ -36,6 +38,7 @@ class HlcUpperBound {
   void mark_durable(Hlc hlc_upper_bound);
 
   Hlc start() const { return start_; }
+  // The latest result of raise(), which may not be durable yet.
   Hlc written_bound() const { return written_bound_; }
   // The bound above which the HLCs would resume after a crash.
   Hlc durable_bound() const { return durable_bound_; }
@@ -43,6 +46,7 @@ class HlcUpperBound {
   bool operator==(const HlcUpperBound&) const = default;
 
  private:
+  // Returns the current time plus 1/`divisor` of the configured lead.
   static Hlc target(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs, uint64_t divisor);
   // Whether less than half of the bound's lead over the HLC remains.
   bool is_lead_low(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) const;

@@ -1,13 +1,14 @@
-// The receiver's state of a snapshot transfer (D16): the session, the timing of requests, the
-// entries merged so far, and the data that is applied after the last part.
+// The receiver's state while it copies a snapshot of another owner's vnode (D16).
 //
-// Entries are merged as they arrive. For the duration of the transfer, a merged entry is treated as
-// having seen every dot (mutation ID) in the base (gap-free prefix) of the snapshot's vnode clock,
-// so its stored causal context omits those dots. This avoids writing a context with every entry and
-// removing it afterwards. If the transfer is aborted, these entries have merely seen fewer dots,
-// and the next snapshot merges them again. Dots that are already in the local clock are never sent
-// again, however, so their removals must stay in effect. This requires two exceptions:
-// - An entry that arrives with dots keeps its full context.
+// Entries are merged as they arrive. Normally, each would have to store a causal context, the dots
+// (mutation IDs) that it has seen, until the snapshot's vnode clock is applied at the end. To avoid
+// writing and then removing all those contexts, an entry from the snapshot is assumed to have seen
+// the snapshot's *base*, the gap-free prefix of its vnode clock, while the transfer lasts.
+//
+// If the transfer is aborted, the assumption is dropped, and the next snapshot merges the entries
+// again. Dots that are already in the local vnode clock are never sent again, however, so the
+// removals that they made must stay in effect. This requires two exceptions:
+// - An entry that arrives together with dots keeps its full context.
 // - A context that is already stored is never reduced.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
@@ -100,7 +101,7 @@ class IncomingSnapshot {
   // Completes the current part. The next part is not requested before `due_us`.
   void end_part(bool last, uint64_t due_us);
 
-  // ---- merges of entries from any owner
+  // ---- merging entries, from the snapshot or from other messages, during the transfer
   //
   // Provides the dots that a local entry has implicitly seen in addition to its stored context:
   // `base`, plus the snapshot's base if the entry was merged from the snapshot. Both constructor
@@ -123,6 +124,7 @@ class IncomingSnapshot {
   // added to the vnode clock before the transfer ends (D5), which avoids buffering a hot key's log
   // records.
   bool can_add_to_clock(const KeyTask& key, const LoggedDot& logged_dot) const;
+  // Remembers the entries that `task` has merged, if they came from the snapshot.
   void record_merge(const KeyTask& task);
   // A failed merge of snapshot data invalidates the snapshot. Anti-entropy resends other data.
   void record_merge_failure(const MergeTask& merge);
@@ -136,16 +138,19 @@ class IncomingSnapshot {
   bool begin_comparison();
   bool has_merged(std::string_view name) const { return session_->merged_names.contains(name); }
   void add_local_only_entry(std::string_view name, SharedEntry entry);
-  // Returns an item of SnapshotTail::redis_keys, which is created if necessary.
+  // Returns SnapshotTail::redis_keys[key], creating it if necessary.
   KeyState& redis_key(const std::string& key) { return session_->tail.redis_keys[key]; }
   const crdt::ReplicaId& sender() const { return session_->sender; }
   bool is_intact() const { return !session_->merge_failed; }
   const SnapshotTail& tail() const { return session_->tail; }
+  // Ends the session, whether complete or aborted, and returns the data for the final batch.
   SnapshotTail end();
 
   void check_invariants() const;
 
  private:
+  // The phases are: receiving parts, waiting for their merges to become durable, and scanning for
+  // local entries that the snapshot lacks.
   enum class Phase : uint8_t { kParts, kMerging, kComparison };
 
   // A new session restarts the transfer from the beginning.

@@ -111,6 +111,7 @@ class KeyCache {
 
   const Slot& slot(size_t index) const { return (*pages_[index / kPageSlots])[index % kPageSlots]; }
   Slot& mutable_slot(size_t index) { return pages_[index / kPageSlots].edit()[index % kPageSlots]; }
+  // locate() returns the key's slot index or kNoSlot. lookup() also counts the hit or miss.
   uint32_t locate(uint64_t hash, BucketId bucket, std::string_view key) const;
   const Slot* lookup(uint64_t hash, BucketId bucket, std::string_view key);
   void put(uint64_t hash, BucketId bucket, std::string_view key, const crdt::Entry* packed,

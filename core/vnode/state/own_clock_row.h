@@ -1,8 +1,10 @@
-// Decides when to write the on-disk counter of a vnode's own dots (mutation IDs). While the vnode
-// is the sole owner, it preallocates counters: the stored counter runs ahead of the real one, so
-// most write batches need not update it. After a restart the vnode uses a new replica ID, so the
-// skipped counters stay unused. A peer would request the skipped dots and trigger a needless
-// snapshot, so the counter is made exact with the first batch after another owner is added.
+// Decides when to persist the counter with which a vnode numbers its own mutations. The counter is
+// stored in the vnode's own row of the on-disk vnode clock.
+//
+// A vnode without peers preallocates counter values, like a database sequence, so that most write
+// batches need not update the row. Values that a restart skips are never used, because the vnode
+// then takes a new replica ID. A peer, however, would request the skipped mutations and trigger a
+// needless snapshot. The exact value is therefore written as soon as another owner is added.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +16,8 @@ namespace vordb::vnode {
 
 class OwnClockRow {
  public:
-  // Returns the counter to write with a batch whose highest own dot is `newest`, or nullopt if no
-  // write is needed. The result includes `preallocation` unused counters.
+  // Returns the value to write with a batch whose highest local counter is `newest`, or nullopt if
+  // no write is needed. The result includes `preallocation` unused values.
   std::optional<uint64_t> counter_to_write(uint64_t newest, uint64_t preallocation) {
     if (preallocation == 0 ? is_exact(newest) : newest <= stored_counter_) return std::nullopt;
     stored_counter_ = newest + preallocation;

@@ -22,13 +22,13 @@ struct RedisLoad {
     std::string end = {};  // empty for one entry
     uint64_t limit = 0;    // the number of members still wanted; 0: all
     Hlc since = {};        // entries of instances created before this time are skipped
-    // Whether the fetch samples existing members, as for SPOP, rather than reading a page of a
-    // scan. A sample skips entries without a value or a count, and does not set `page_end`.
+    // Whether the fetch picks existing members, as for SPOP, rather than reading a page of a scan.
+    // It then skips removed entries and reset increments, and does not set `page_end`.
     bool is_sample = false;
-    bool is_skipping = false;  // the last read found no member, so the next read is larger
+    bool is_skipping = false;  // the last read found no member, so the next uses a full page
     VORDB_FIELDS(Fetch, begin, end, limit, since, is_sample, is_skipping)
   };
-  // The part of the key that `fetches` belong to.
+  // The part of the key that is being read. The summary is the header entry with the member counts.
   enum class Stage : uint8_t { kStart, kSummary, kHeader, kMembers, kDone };
 
   redis::Selection selection;
@@ -42,9 +42,9 @@ struct RedisLoad {
   std::vector<KeyEntry> uncommitted_entries;
 
   absl::Status status;
-  uint64_t bytes = 0;
+  uint64_t bytes = 0;  // total size of the member records loaded
   bool is_too_large = false;
-  bool is_deferred = false;        // nothing was loaded: the ExpansionBudget is exhausted
+  bool is_deferred = false;        // postponed because the ExpansionBudget is exhausted
   bool has_header = false;         // the whole header is loaded
   bool is_header_current = false;  // the header equals the durable state, so it may be cached
   std::string page_end;            // subkey at which the next page starts; empty: no next page

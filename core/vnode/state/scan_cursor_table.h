@@ -17,8 +17,8 @@
 
 namespace vordb::vnode {
 
-// Returns an entry's due time: the time at which the garbage collector should examine it, and by
-// which it is sorted in Table::kGcQueue. Returns nullopt if only a mutation can remove the entry.
+// Returns the time at which an entry is due for garbage collection, which is its sort key in
+// Table::kGcQueue. Returns nullopt if only a mutation can remove the entry.
 std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry);
 
 class ScanCursorTable {
@@ -47,7 +47,8 @@ class ScanCursorTable {
   bool has_backlog() const;
   // The number of due entries in the last complete scan. Used only as a metric.
   uint64_t due_entries() const { return due_.last_total; }
-  // Returns true once per period, to limit how often stored results are scanned.
+  // Rate-limits scans of the stored request results. `period` numbers the current time interval,
+  // and only the first call in each interval returns true.
   bool try_begin_results_scan(uint64_t period) {
     return std::exchange(results_period_, period) != period;
   }

@@ -28,7 +28,8 @@ struct RangeDigest {
   VORDB_FIELDS(RangeDigest, entries, hash)
 };
 
-// Hashes one range and the vnode clock, both read from the same disk snapshot.
+// Hashes one range of entries and the vnode clock, both read from the same disk snapshot. The
+// initiator sends its hashes to `peer`, which hashes the same range and compares.
 struct ScrubTask {
   NodeNumber peer = 0;
   bool is_responder = false;  // the peer began the scrub and sent `peer_digest`
@@ -36,15 +37,15 @@ struct ScrubTask {
   uint64_t epoch = 0;  // configuration epoch, which determines the buckets
   SnapshotId disk_snapshot = 0;
   std::string range_begin;
-  std::string range_end;  // empty: the end of the table
-  std::string cursor;     // start of the next read
-  bool is_done = false;
-  Hlc hlc;  // entries that may be garbage-collected by this time are excluded
-  bool has_clock = false;
+  std::string range_end;   // empty: the end of the table
+  std::string cursor;      // start of the next read
+  bool is_done = false;    // the whole range has been hashed
+  Hlc hlc;                 // entries that may be garbage-collected by this time are excluded
+  bool has_clock = false;  // `clock_hash` and `base` have been read
   Digest128 clock_hash{0, 0};
   crdt::VersionVector base;  // the gap-free prefix of the vnode clock
   RangeDigest digest;
-  Digest128 peer_clock_hash{0, 0};
+  Digest128 peer_clock_hash{0, 0};  // set only if `is_responder`
   RangeDigest peer_digest;
   VORDB_FIELDS(ScrubTask, peer, is_responder, session, epoch, disk_snapshot, range_begin, range_end,
                cursor, is_done, hlc, has_clock, clock_hash, base, digest, peer_clock_hash,

@@ -1,6 +1,7 @@
-// Builds one part of a snapshot transfer: a page of entries with their causal deltas (D3), that is,
-// the logged dots (mutation IDs) that touched them and the other entries that those dots touched.
-// The caller alternates next_read() and consume(). All reads use the session's disk snapshot.
+// Builds one part of a snapshot transfer from a page of entries. An entry whose mutations are still
+// in the replication log is sent as a causal delta, that is, together with the IDs (dots) of those
+// mutations and the other entries that they touched (D3). The caller alternates next_read() and
+// consume(). All reads use the session's disk snapshot.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
@@ -40,7 +41,7 @@ struct PartLimits {
 // therefore bounded by the size of one causal delta.
 struct SnapshotPosition {
   Table table = Table::kEntries;
-  std::string name;
+  std::string name;  // the first record of the part, without the table prefix
   absl::btree_set<std::string> sent_entries;  // entries after `name` that were already sent
   std::string oversized_key;                  // a key whose causal delta is too large, or empty
   VORDB_FIELDS(SnapshotPosition, table, name, sent_entries, oversized_key)
@@ -75,6 +76,8 @@ class SnapshotPage {
     size_t bytes = 0;
     VORDB_FIELDS(Row, name, entry, bytes)
   };
+  // The subject of the read in progress: the page of entries, the next key that appears in the
+  // log's index, the index rows of that key, or the key's causal delta.
   enum class Step : uint8_t { kRows, kNextEntryDot, kEntryDots, kCausalDelta };
 
   ReadRequest request(Family data_family, Table table, std::string_view begin,

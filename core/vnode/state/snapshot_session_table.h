@@ -26,20 +26,20 @@ namespace vordb::vnode {
 
 struct SnapshotSession {
   uint64_t id = 0;
-  uint64_t receiver_session = 0;
+  uint64_t receiver_session = 0;  // the receiver's ID for this session
   SnapshotId disk_snapshot = 0;
-  bool has_clock = false;
+  bool has_clock = false;  // `clock` and `base` have been read
   crdt::VnodeClock clock;  // the IDs of the mutations in the snapshot
   // Per replica, the counter up to which every entry has implicitly seen all mutation IDs.
   crdt::VersionVector base;
-  uint64_t part = 0;
+  uint64_t part = 0;       // index of the current part
   SnapshotPosition begin;  // start position of the current part
   // The serialized current part; empty while it is being read. A repeated request is served from
   // this copy, because a second read could end at a different position and leave a gap before the
   // next part.
   std::string encoded_part;
   std::optional<SnapshotPosition> next;  // start of the following part; nullopt after the last
-  uint64_t requested_us = 0;
+  uint64_t requested_us = 0;             // monotonic time of the last request
   VORDB_FIELDS(SnapshotSession, id, receiver_session, disk_snapshot, has_clock, clock, base, part,
                begin, encoded_part, next, requested_us)
 };
@@ -58,7 +58,7 @@ class SnapshotSessionTable {
   std::vector<NodeNumber> receivers() const;
   // Whether the receiver has a session with no read in progress. Only such a session may be ended.
   bool is_idle(NodeNumber receiver) const;
-  // Whether the receiver's idle session is outdated, because `pull` belongs to a different session.
+  // Whether the receiver has an idle session but `pull` belongs to a different one.
   bool is_outdated(NodeNumber receiver, const pb::SnapshotPull& pull) const;
 
   // Returns the action that the request requires. Advances the session if it is kNextPart.

@@ -43,7 +43,8 @@ class TaskTable {
   // Returns a parked task that reads all entries of the key of `read`, or null.
   ReadTask* find_whole_key_read(const KeyRead& read);
 
-  // The total CausalDelta::entry_count() of all parked CollectTasks except gossip rounds.
+  // The number of entries that parked CollectTasks, other than those for anti-entropy, have found
+  // that they must send. CausalDeltaReader uses it to limit the total work.
   size_t parked_closure_entries() const { return parked_closure_entries_; }
 
   // Whether the task would have to wait for another task on its key.

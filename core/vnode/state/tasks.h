@@ -43,12 +43,13 @@ inline constexpr size_t kMaxDotBytes = 4 << 20;
 // KeyLoader performs them and stores the results, which include uncommitted writes.
 struct KeyLoadState {
   // ---- reads to perform
-  std::optional<std::string> request_token;  // idempotency key whose stored result is read first
-  bool reads_range = false;                  // read all entries with a subkey after `range_after`
+  // The idempotency key whose stored result is read first.
+  std::optional<std::string> request_token;
+  bool reads_range = false;  // read all entries with a subkey after `range_after`
   std::optional<std::string> range_after;
   uint32_t limit = 0;                      // maximum entries in the range; 0: unlimited
   std::vector<std::string> point_subkeys;  // subkeys to read, taken from the back
-  std::vector<KeyRange> probes;            // existence checks on the replication log's indexes
+  std::vector<KeyRange> probes;            // replication log index ranges to test for any record
   Box<RedisLoad> redis;                    // for a Redis key; replaces range and point reads
 
   // ---- results
@@ -61,8 +62,8 @@ struct KeyLoadState {
   std::vector<KeyEntry> uncommitted_entries;
   absl::Status status;
   bool is_complete = false;  // `state` contains all entries of the key
-  // Whether `probe_matched` is the result of checking the dot log (replication log) for a purge of
-  // this key. For a Redis key, the check is for any mutation of the key.
+  // Whether `probe_matched` tells if the replication log has a purge of this key. For a Redis key,
+  // it tells if the log has any mutation of the key.
   bool is_log_checked = false;
   VORDB_FIELDS(KeyLoadState, request_token, reads_range, range_after, limit, point_subkeys, probes,
                redis, state, stored_result, probe_matched, has_more, last_subkey,
@@ -79,7 +80,7 @@ struct MutateTask {
   std::optional<std::string> purge_after;
   uint32_t purge_steps = 0;
   uint64_t deadline_us = UINT64_MAX;  // monotonic time; ignored once a dot is assigned
-  bool is_duplicate = false;          // a repeated message, which only resends a stored result
+  bool is_duplicate = false;          // the message was received before; only resend its result
   uint64_t seed = 0;                  // random seed for Redis commands such as SPOP
   std::string result;                 // the replies to the Redis commands
   VORDB_FIELDS(MutateTask, mutation, dots, is_purging, is_purged, purge_after, purge_steps,
@@ -119,8 +120,8 @@ struct SweepTask {
   VORDB_FIELDS(SweepTask, subkey, due_time, purge_after)
 };
 
-// Strips an entry: removes from its stored causal context the dots that are now within the gap-free
-// prefix of the vnode clock, and therefore redundant.
+// Removes redundant dots from an entry's stored causal context: those that the gap-free prefix of
+// the vnode clock now covers.
 struct StripTask {
   std::string subkey;
   VORDB_FIELDS(StripTask, subkey)
@@ -150,8 +151,8 @@ struct ReadTask {
   bool is_reading_expiry = false;  // the current read fetches the key's expiration time
   size_t next_subkey = 0;          // index in `read.subkeys`
   KeyState state;
-  std::vector<KeyRead>
-      coalesced_reads;   // concurrent reads of the whole key that wait for this result
+  // Concurrent reads of the whole key that wait for this result.
+  std::vector<KeyRead> coalesced_reads;
   Box<RedisLoad> redis;  // for a Redis key
   VORDB_FIELDS(ReadTask, read, token, commit_count_at_start, base, is_reading_expiry, next_subkey,
                state, coalesced_reads, redis)
@@ -189,13 +190,12 @@ struct GossipRound {
   // in the dot log, because the peer needs a snapshot anyway.
   bool is_peer_incomplete = false;
   std::optional<crdt::Dot> last;  // the round's last dot, if the round reached its dot limit
-  bool is_requested = false;      // the peer requested this round as part of a catch-up
+  bool is_requested = false;      // the peer requested this round to fetch its backlog
   VORDB_FIELDS(GossipRound, to, is_peer_incomplete, last, is_requested)
 };
 
-// The recipient of a delta (changed entries) that must be sent together with its causal closure,
-// the mutations that it depends on. For example, a write after a purge must not arrive before the
-// purge.
+// Describes where to send new mutations that must arrive together with the mutations that they
+// depend on. For example, a write that follows a purge must not arrive before the purge.
 struct DeltaWithDependencies {
   NodeNumber to = 0;
   std::vector<Origin> origins;  // coordinators waiting for acknowledgements

@@ -29,7 +29,7 @@ class UncommittedWrites {
   // The number of groups that are not durable yet, including the open one if it is in use.
   size_t group_count() const { return in_flight_.size() + (open_group_->in_use ? 1 : 0); }
   bool empty() const { return group_count() == 0; }
-  // The stored counter of this vnode's own mutations, as of the last closed group.
+  // Tracks the on-disk counter of this vnode's own mutations, including writes in flight.
   OwnClockRow& own_clock_row() { return own_clock_row_; }
   const OwnClockRow& own_clock_row() const { return own_clock_row_; }
   // Returns the newest group that is not durable yet, or null.

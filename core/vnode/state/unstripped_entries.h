@@ -3,10 +3,10 @@
 // gap-free prefix of the vnode clock. Stripping an entry removes such dots from its context. The
 // index is derived from the entries alone, so a strip that failed is found again by the next query.
 //
-// While a vnode catches up on missed mutations, every set element and counter that it receives
-// keeps a context. Once the index is full, further entries are therefore *spilled*: only the join
-// of their contexts stays in memory. When the base covers that join, a scan of Table::kUnstripped
-// finds the entries.
+// The index can grow large while a vnode fetches missed mutations, because every set element and
+// counter that it receives keeps a context. Once the index is full, further entries are *spilled*:
+// they are listed only on disk, in Table::kUnstripped, and memory holds just the union of their
+// contexts. That table is scanned once the base covers the union.
 // Rule numbers refer to docs/internals/replication.md.
 #pragma once
 
