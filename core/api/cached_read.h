@@ -1,5 +1,6 @@
 // The fast path for reads of a whole key that need neither the disk nor another replica. The
-// coordinator calls the local vnode directly, without a message. Most reads take this path.
+// coordinator calls this node's replica (vnode) directly, without a message. Most reads take this
+// path.
 #pragma once
 
 #include <cstdint>

@@ -71,13 +71,14 @@ struct KeyMutation {
                member_digest)
 };
 
+// Vnode -> coordinator: the result of a KeyMutation.
 struct KeyMutationReply {
   OpId op = 0;
   std::optional<ClientError> error;  // if set, the mutation was rejected and not applied
   uint64_t timestamp_ms = 0;
-  std::string context;
+  std::string context;  // the encoded causal context for the client
   NodeNumber node = 0;  // the vnode's node; 0: this node
-  crdt::Dot dot;        // its counter is 0 if the mutation was a no-op
+  crdt::Dot dot;        // the mutation's ID; its counter is 0 if the mutation was a no-op
   // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool has_version_changed = false;
@@ -124,19 +125,22 @@ struct KeyRead {
                subkeys, after, limit, now_ms, single_replica, scan, causal_context, max_bytes)
 };
 
+// Vnode -> coordinator: the result of a KeyRead.
 struct KeyReadReply {
   OpId op = 0;
   std::optional<ClientError> error;
   std::shared_ptr<const KeyState> state;  // the requested entries; null: none
   bool more = false;                      // the set continues after this page
-  std::string context;
+  std::string context;                    // the encoded causal context for the client
   // The time at which the vnode evaluated expiry. A key that had expired by then stays expired for
   // every later read (D14).
   uint64_t now_ms = 0;
-  NodeNumber node = 0;               // the vnode's node; 0: this node
-  crdt::VersionVector base;          // gap-free prefix of the merged dots (D6); only for R > 1
+  NodeNumber node = 0;  // the vnode's node; 0: this node
+  // For each writer, the sequence number up to which the vnode has merged all mutations (D6). The
+  // coordinator needs it to merge the replies of several vnodes.
+  crdt::VersionVector base;
   bool has_version_changed = false;  // the partition version differs: ignore this reply (C14)
-  bool is_stale = false;             // the replica is catching up (D18)
+  bool is_stale = false;             // the replica is still fetching missed writes (D18)
   uint64_t required_bytes = 0;       // the size of a result that exceeded max_bytes; otherwise 0
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base,
                has_version_changed, is_stale, required_bytes)
@@ -188,7 +192,7 @@ struct KeyPush {
 struct KeyAck {
   OpId op = 0;
   NodeNumber node = 0;       // 0: this node
-  NodeNumber source = 0;     // the sender of the acknowledged delta or push
+  NodeNumber source = 0;     // the node that sent the data
   bool is_rejected = false;  // partition version mismatch, or `node` could not store the entries
   VORDB_FIELDS(KeyAck, op, node, source, is_rejected)
 };
@@ -216,8 +220,7 @@ struct ClusterChange {
     kDown,  // mark a member as down
     kRemove,
     kReplace,
-    kForceSingleNode,  // make this node a single-node cluster, after the permanent loss of a
-                       // majority
+    kForceSingleNode,  // continue as a single-node cluster after a majority is lost
     kUser,             // create, modify or delete a user
   };
   Kind kind = Kind::kJoin;
@@ -295,7 +298,7 @@ struct ShardReport {
   std::vector<CaughtUpVnode> caught_up_vnodes;
   // Partitions that this node has handed off: it is listed as a former owner and has no data left.
   std::vector<uint16_t> drained_partitions;
-  bool has_data = false;        // some vnode holds a live entry
+  bool has_data = false;        // some vnode stores data that has not been deleted
   bool has_corruption = false;  // a vnode or the disk has detected corruption
   VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,
                has_data, has_corruption)

@@ -1,6 +1,8 @@
-// Classifies the state of an actor that receives a message, as far as it affects the handling (see
-// core/wire/message_table.h). Computing the state has no side effects. A placement is a partition
-// with a replication factor, and a generation lasts until the vnode restarts.
+// Classifies the state of an actor that receives a message, as far as the state affects how the
+// message is handled (core/wire/message_table.h). Computing the state has no side effects.
+//
+// A vnode is one node's replica of a placement, which is a partition at one replication factor.
+// Each time a vnode restarts or is recreated, it begins a new generation.
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -20,8 +22,8 @@ enum class ReceiverState : uint8_t {
   kWrongMember,       // for another member, which previously had this node's address
   kNonMember,         // the sender is not a member in this node's configuration
   kUnknownSender,     // membership: the sender is neither a current nor a removed member
-  kUnacceptedSender,  // from a process of the sender that this node has not accepted
-  kUnrelatedSender,   // vnode: the sender has no role in the placement
+  kUnacceptedSender,  // from a process that may run on a clone of the member's disk (C24)
+  kUnrelatedSender,   // vnode: the sender is not a current, future or former owner
   kRetiredSender,     // vnode: a newer generation of the sender is known
   kFutureDots,        // vnode: refers to dots (mutation IDs) that the vnode has not issued yet (D7)
 
@@ -38,8 +40,8 @@ enum class ReceiverState : uint8_t {
   kReceiving,    // a pending owner: the partition is moving to this node
   kCaughtUp,     // a pending owner that has received enough data to become an owner (C19)
   kIncomplete,   // an owner that lacks data and cannot yet be a source for others
-  kOwner,
-  kShard,  // the message is for all vnodes of the shard
+  kOwner,        // an owner with a full copy of the data
+  kShard,        // the message is for all vnodes of the shard
 
   // ---- coordinator states: the stage of the operation that the message refers to
   kNoOperation,     // the operation has ended, or belongs to an earlier process

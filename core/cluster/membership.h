@@ -2,7 +2,8 @@
 // configurations and distributes them to the shards. It also exchanges heartbeats with the other
 // members, joins and leaves clusters, and completes partition moves.
 //
-// The protocol logic is in state machines that return effects; the actor performs the I/O. Its
+// The protocol logic is in state machines that return the actions to take, as structs named
+// *Effects. The actor performs the I/O through the Turn that each method receives. Its
 // implementation is split by subject:
 //
 // - core/cluster/membership.cc: configuration changes (Paxos, ChangeQueue)
@@ -49,11 +50,13 @@ struct StartupState;
 
 namespace vordb::cluster {
 
-struct Turn {  // the context of one iteration of the shard's event loop
+// The interfaces available to the actor in one iteration of its shard's event loop.
+struct Turn {
   Env& env;
-  std::vector<Envelope>& outbox;
+  std::vector<Envelope>& outbox;  // messages that the shard delivers after the call
 };
 
+// A message from another node.
 struct IncomingMessage {
   Addressing addressing;
   const pb::PeerMessage& message;
@@ -66,12 +69,13 @@ class Membership {
 
   // Called once at startup. Sends the first heartbeats and handshakes.
   void announce_start(Turn& turn);
+  // Each overload of step() handles one message or event.
   void step(BucketChange change, Turn& turn);
   void step(ConfigurationInUse in_use, Turn& turn);
   void step(ShardReport report, Turn& turn);
   void step(ClusterChange change, Turn& turn);
   void step(const IncomingMessage& incoming, Turn& turn);
-  // Returns the state in which the actor receives this message (see core/wire/message_table.h).
+  // Returns the actor's state, as far as it affects this message (core/wire/message_table.h).
   ReceiverState state_for(const IncomingMessage& incoming) const;
   void step(const DiskEvent& event, Turn& turn);
   // Records that the node has received a message of any kind from a member that uses `epoch`.
@@ -104,28 +108,28 @@ class Membership {
   // One message of a handshake (pb::Handshake) that is yet to be sent.
   struct HandshakeStep {
     std::string address;
-    NodeNumber to = 0;  // the member expected at the address; 0: unknown
-    uint32_t step = 1;
-    uint64_t echo_nonce = 0;
+    NodeNumber to = 0;        // the member expected at the address; 0: unknown
+    uint32_t step = 1;        // the position of the message in the handshake, 1 to 4
+    uint64_t echo_nonce = 0;  // the nonce of the message that this one responds to
     VORDB_FIELDS(HandshakeStep, address, to, step, echo_nonce)
   };
   // A commit in flight, and the actions to take once it is durable.
   struct PendingWrite {
     enum class Kind : uint8_t {
       kOther,
-      kVotes,
-      kInstall,
-      kAdmission,
-      kBootstrapRecord,
-      kBootstrapEntry,
-      kProcessHistory,
-      kServing
+      kVotes,            // the Paxos acceptor state
+      kInstall,          // a chosen configuration
+      kAdmission,        // the configuration that admits this node
+      kBootstrapRecord,  // this node's progress in creating a cluster
+      kBootstrapEntry,   // the first configuration of a new cluster
+      kProcessHistory,   // the state for clone detection
+      kServing           // the fact that this process is about to serve requests
     };
     Kind kind = Kind::kOther;
-    std::vector<OutgoingMessage> responses = {};            // to be sent
+    std::vector<OutgoingMessage> responses = {};            // Paxos responses to send
     NodeNumber node = 0;                                    // this node's new member number
-    bool is_chosen_locally = false;                         // the other members must be notified
-    std::optional<HandshakeStep> handshake = std::nullopt;  // to be sent
+    bool is_chosen_locally = false;                         // whether to notify the other members
+    std::optional<HandshakeStep> handshake = std::nullopt;  // a handshake message to send
     OpId op = 0;
     VORDB_FIELDS(PendingWrite, kind, responses, node, is_chosen_locally, handshake, op)
   };
@@ -138,10 +142,12 @@ class Membership {
   void respond(const Requester& to, std::optional<ClientError> error, Turn& turn);
   void apply_effects(PaxosEffects effects, Turn& turn);
   void deliver_to_self(Turn& turn);
+  // Persists a configuration that Paxos has chosen. on_installed() then puts it into use.
   void install(std::shared_ptr<const Configuration> chosen, bool is_chosen_locally, Turn& turn);
   bool lacks_features(const Configuration& chosen, Turn& turn);
   void log_removal(Turn& turn);
   void on_installed(bool is_chosen_locally, Turn& turn);
+  // Makes this node a single-node cluster, after the permanent loss of a majority (C10).
   void force(const ClusterChange& change, Turn& turn);
   void notify_shards(const Message& message, Turn& turn);
   void reply_operator(uint64_t request, std::optional<ClientError> error, Turn& turn);
@@ -171,6 +177,8 @@ class Membership {
   void find_suspects(Turn& turn);
   void record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
   void record_clock_before_joining(const pb::PeerMessage& message, Turn& turn);
+  // Compares the local clocks with those of the peers. A node whose timestamps are too far ahead is
+  // quarantined: it rejects requests and sends no data (C35).
   void check_clock(Turn& turn);
   void report_quarantine(Turn& turn);
   bool is_quarantined() const {
@@ -181,12 +189,14 @@ class Membership {
   // ---- Handshakes
   Timeouts timeouts(const Turn& turn) const;
   const std::string& address_of(const Member& member) const;
+  // Whether the member is unreachable, or a handshake with it is still needed.
   bool is_missing(const Member& member, const Turn& turn) const;
   void probe_missing_members(Turn& turn);
   void send_handshake(const HandshakeStep& next, Turn& turn);
   void receive_handshake(const pb::PeerMessage& message, Turn& turn);
   bool consider_peer_process(NodeNumber from, const pb::Handshake& handshake,
                              const ProcessHistory& history, Turn& turn);
+  // Handles a handshake from another process that claims this node's member number.
   void handle_duplicate(const pb::Handshake& handshake, const ProcessHistory& history,
                         const HandshakeStep& next, Turn& turn);
   void check_for_pause(Turn& turn);
@@ -228,6 +238,7 @@ class Membership {
 
   // ---- Periodic maintenance
   void send_move_report(Turn& turn);
+  // Returns the member that collects the reports on partition moves and proposes their completion.
   NodeNumber pick_proposer(uint64_t since_us, const Turn& turn) const;
   void propose_progress(Turn& turn);
   void run_maintenance(Turn& turn);
@@ -257,19 +268,19 @@ class Membership {
 
   FailureDetector failure_detector_;
   ClockMonitor clock_monitor_;
-  HealthReport health_;  // of this node
-  uint64_t slow_until_us_ = 0;
+  HealthReport health_;         // the health that this node reports in its heartbeats
+  uint64_t slow_until_us_ = 0;  // this node reports itself as slow until this time
   PeerProcessTracker peer_processes_;
   CloneDetector clone_detector_;
   AddressProber prober_;
 
   std::optional<JoinAttempt> join_;
-  std::optional<Bootstrap> bootstrap_;  // until the node becomes a member
-  std::string bootstrap_leader_;        // the leader's disk ID; initial members only
+  std::optional<Bootstrap> bootstrap_;  // present until the node becomes a member
+  std::string bootstrap_leader_;        // on initial members: the bootstrap leader's disk ID
 
   MoveTracker move_tracker_;
-  uint64_t features_up_to_date_us_ = 0;  // last time that no feature was waiting to be enabled
-  uint64_t missing_features_logged_us_ = 0;
+  uint64_t features_up_to_date_us_ = 0;      // last time that no feature was waiting to be enabled
+  uint64_t missing_features_logged_us_ = 0;  // last time that missing features were logged
   bool removal_logged_ = false;
   VORDB_FIELDS(Membership, options_, self_, rebuild_, nonce_, current_, paxos_, change_queue_,
                installing_configuration_, pending_writes_, last_op_, messages_to_self_,

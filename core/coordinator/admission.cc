@@ -58,15 +58,15 @@ void TransferBackoff::record_slow(uint64_t bytes, uint64_t base_us, uint64_t now
   min_bytes_ = bytes / 4;
 }
 
-ResponseSizes::Key ResponseSizes::key_of(uint64_t id, const KeyRead& read) {
+ResponseSizes::Key ResponseSizes::make_key(uint64_t id, const KeyRead& read) {
   return {id, uint8_t(read.is_whole_key() ? 0 : 1 + std::bit_width(read.limit))};
 }
 
 uint64_t ResponseSizes::estimate(const KeyRead& read, uint64_t initial) const {
   if (!read.subkeys.empty()) return 0;
-  if (const auto key = keys_.find(key_of(read.key_hash, read)); key != keys_.end())
+  if (const auto key = keys_.find(make_key(read.key_hash, read)); key != keys_.end())
     return key->second;
-  const auto bucket = buckets_.find(key_of(read.bucket, read));
+  const auto bucket = buckets_.find(make_key(read.bucket, read));
   return bucket != buckets_.end() ? bucket->second : initial;
 }
 
@@ -75,9 +75,9 @@ void ResponseSizes::record(const KeyRead& read, uint64_t bytes, uint64_t max_sma
   if (buckets_.size() >= kMaxEntries) buckets_.clear();
   if (keys_.size() >= kMaxEntries) keys_.clear();
   if (bytes <= max_small_bytes) bytes = 0;
-  uint64_t& expected = buckets_[key_of(read.bucket, read)];
-  if (bytes == 0 && expected == 0 && !keys_.contains(key_of(read.key_hash, read))) return;
-  const auto [key, is_new] = keys_.try_emplace(key_of(read.key_hash, read), 0);
+  uint64_t& expected = buckets_[make_key(read.bucket, read)];
+  if (bytes == 0 && expected == 0 && !keys_.contains(make_key(read.key_hash, read))) return;
+  const auto [key, is_new] = keys_.try_emplace(make_key(read.key_hash, read), 0);
   const bool became_large = key->second == 0 && bytes != 0;
   key->second = bytes;
   // Repeated responses for a hot key say nothing about the other keys.

@@ -57,25 +57,28 @@ class ConcurrencyLimit {
   static constexpr size_t kMin = 32;
   static constexpr uint64_t kMinTargetUs = 100'000;
 
+  // Returns the current limit, capped at `max`.
   size_t value(size_t max) const { return std::min(limit_, max); }
-  // `is_uncontended`: at most kMin other requests were in flight when this one began and ended.
+  // Records the latency of a finished request. It is uncontended if at most kMin other requests
+  // were in flight when it began and when it ended.
   void record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
-  // Called every tick. `demand` is the number of requests in flight or waiting for admission.
-  // The target latency never exceeds `max_target_us`.
+  // Recomputes the limit, and must be called on every tick. `demand` is the number of requests in
+  // flight or waiting for admission. `max_target_us` caps the target latency.
   void adjust(size_t max, size_t demand, uint64_t max_target_us, uint64_t now_us);
 
  private:
   size_t limit_ = SIZE_MAX;
   uint64_t base_latency_us_ = 0;  // moving average of the latency of uncontended requests
   uint64_t last_decrease_us_ = 0;
-  uint64_t latency_sum_us_ = 0;  // since the last tick
-  uint64_t samples_ = 0;
+  uint64_t latency_sum_us_ = 0;  // total latency recorded since the last adjust()
+  uint64_t samples_ = 0;         // the number of latencies in that total
   VORDB_FIELDS(ConcurrencyLimit, limit_, base_latency_us_, last_decrease_us_, latency_sum_us_,
                samples_)
 };
 
-// Limits the total size of the large values in flight. Reservations are granted in order of
-// arrival. One that exceeds the whole budget is granted when no other is held.
+// Limits the total size of the large values in flight. A request reserves the size of its value
+// before it sends or reads the value. Reservations are granted in order of arrival. A reservation
+// that exceeds the whole budget is granted when no other reservation is held.
 class ByteBudget {
  public:
   struct Reservation {
@@ -84,6 +87,7 @@ class ByteBudget {
     VORDB_FIELDS(Reservation, op, bytes)
   };
 
+  // Queues a reservation of `bytes` for operation `op`, and sets the size of the budget to `limit`.
   void enqueue(uint64_t op, uint64_t bytes, uint64_t limit) {
     queue_.push_back({op, bytes});
     limit_ = limit;
@@ -104,17 +108,20 @@ class ByteBudget {
 
 inline constexpr char kOverloadedMessage[] = "the node is overloaded";
 
-// Every shard may run one transfer of any size, which can be more than the cluster completes within
-// the timeout. After a slow transfer, the shard therefore rejects transfers of a similar size for a
-// random time, whose range doubles with each slow transfer and halves with each fast one. This is
-// based on the binary exponential backoff of Ethernet (Metcalfe and Boggs, 1976).
+// Sheds requests for very large values while the cluster is too slow to transfer them. ByteBudget
+// cannot do this, because it always lets each shard run one transfer of any size.
+//
+// After a slow transfer, the shard rejects transfers of a similar or larger size for a random time.
+// The upper bound of that time doubles with each slow transfer and halves with each fast one, as in
+// the binary exponential backoff of Ethernet (Metcalfe and Boggs, 1976).
 class TransferBackoff {
  public:
   static constexpr uint64_t kMaxDelayUs = 30'000'000;
 
   void record_fast() { exponent_ -= exponent_ > 0; }
-  // Starts a backoff of between a quarter of the range and the whole range, which is 2 to 16 times
-  // `base_us` and at most kMaxDelayUs. `random` must be uniformly distributed.
+  // Starts a backoff after a slow transfer of `bytes`. Its upper bound is 2 to 16 times `base_us`,
+  // and at most kMaxDelayUs. `random`, which must be uniformly distributed, selects a duration
+  // between 25% and 100% of that bound.
   void record_slow(uint64_t bytes, uint64_t base_us, uint64_t now_us, uint64_t random);
   bool should_reject(uint64_t bytes, uint64_t now_us) const {
     return now_us < until_us_ && bytes >= min_bytes_;
@@ -124,21 +131,22 @@ class TransferBackoff {
   static constexpr uint32_t kMaxExponent = 4;
 
   uint32_t exponent_ = 0;
-  uint64_t until_us_ = 0;
-  uint64_t min_bytes_ = 0;
+  uint64_t until_us_ = 0;   // the end of the current backoff
+  uint64_t min_bytes_ = 0;  // smaller transfers are not rejected
   VORDB_FIELDS(TransferBackoff, exponent_, until_us_, min_bytes_)
 };
 
-// Predicts the response size of whole-key reads and set pages, because a replica has to read a
-// large value just to report its size. The estimate is the size of the key's previous response or,
-// for an unknown key, the size of the largest recent responses in its bucket. Pages are compared
-// only with pages of a similar length.
+// Predicts the response size of a read, so that the coordinator can reserve it in the ByteBudget in
+// advance. Asking a replica for the size is expensive, because the replica has to read the value.
+// The estimate is the size of the key's previous response or, for an unknown key, of the largest
+// recent responses in its bucket. Pages of a set are tracked separately for each range of page
+// sizes.
 class ResponseSizes {
  public:
   // Returns the expected size in bytes, or 0 if the response is expected to be small. Returns
   // `initial` before the first response in the bucket.
   uint64_t estimate(const KeyRead& read, uint64_t initial) const;
-  // A response of at most `max_small_bytes` is small.
+  // Records the size of a response. Sizes up to `max_small_bytes` count as small.
   void record(const KeyRead& read, uint64_t bytes, uint64_t max_small_bytes);
 
  private:
@@ -146,10 +154,10 @@ class ResponseSizes {
 
   // A bucket ID or key hash, and the order of magnitude of the page length.
   using Key = std::pair<uint64_t, uint8_t>;
-  static Key key_of(uint64_t id, const KeyRead& read);
+  static Key make_key(uint64_t id, const KeyRead& read);
 
-  std::map<Key, uint64_t> buckets_;
-  std::map<Key, uint64_t> keys_;
+  std::map<Key, uint64_t> buckets_;  // expected bytes for an unknown key, by bucket ID
+  std::map<Key, uint64_t> keys_;     // bytes of the previous response, by key hash
   VORDB_FIELDS(ResponseSizes, buckets_, keys_)
 };
 
@@ -171,7 +179,8 @@ class RetryBudget {
   }
 
  private:
-  uint64_t debt_ = 0;  // in requests
+  // The spent part of the budget. A retry adds kRequestsPerRetry, and a request subtracts one.
+  uint64_t debt_ = 0;
   VORDB_FIELDS(RetryBudget, debt_)
 };
 

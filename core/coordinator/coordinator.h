@@ -1,7 +1,9 @@
-// The coordinator executes client requests against the cluster. It resolves the bucket, the
-// placement (a partition combined with a replication factor) and its owners (replicas), waits for a
-// quorum, and builds the reply. Each shard has one coordinator for the requests of its own
-// connections.
+// The coordinator executes client requests against the cluster. It finds the key's owners, which
+// are the nodes that store a replica of it, sends them the request, waits for a quorum, and builds
+// the reply. Each shard (thread) has one coordinator for the requests of its own connections.
+//
+// A placement is a partition at one replication factor, and a vnode is one owner's replica of it.
+// Most methods take a Turn, which gives them the configuration and the means to send messages.
 //
 //   admission.h     the limits on requests, bytes and retries in flight
 //   lock_table.h    locks that order the requests of a connection
@@ -16,10 +18,11 @@
 //   redis.cc        the parts of reads and writes that are specific to Redis keys
 //
 // Invariants (C11 to C16):
-// - Each attempt belongs to one partition version and has its own operation ID, so late messages of
-//   an earlier attempt are ignored. The exception is a mutation, which is sent only once and keeps
-//   its ID across a version change; all acknowledgements are then ignored until its reply arrives.
-// - Quorums count distinct members of the owner sets (owner_sets.h) and are never lowered.
+// - When the owners of a partition change, so does its partition version, and each pending request
+//   starts a new attempt with a new operation ID. Late responses to the old attempt are ignored. A
+//   mutation that was already sent keeps its ID, because it must not be executed twice. Its
+//   acknowledgements are then ignored until the executing owner has replied.
+// - Quorums count distinct owners (owner_sets.h) and are never lowered.
 // - Requests of one connection on one key take effect in order.
 // - Each request gets exactly one reply. kRejected means that nothing was or will be applied. Once
 //   a mutation has been sent to an owner, a failure is reported as kUnknown unless that owner
@@ -62,14 +65,14 @@ struct Turn {
   Env& env;
   const Configuration& configuration;
   const NodeOptions& options;
-  const KeyCache& cache;  // of this shard's vnodes, for prefetching
-  std::vector<Envelope>& outbox;
-  NodeNumber node = 0;  // this node
+  const KeyCache& cache;          // the shard's key cache, used only for prefetching
+  std::vector<Envelope>& outbox;  // messages that the shard delivers after the call
+  NodeNumber node = 0;            // this node
   const PeerHealth& peers;
   ServiceLevel service = ServiceLevel::kNormal;
-  bool clock_ahead = false;  // mutations are rejected (C33)
+  bool clock_ahead = false;  // the wall clock is too far ahead to accept mutations (C33)
   LocalVnodes& vnodes;
-  bool disk_stalled = false;  // this node's vnodes reject requests
+  bool disk_stalled = false;  // the disk is stalled, so this node's vnodes reject requests
 };
 
 class Coordinator {
@@ -79,6 +82,7 @@ class Coordinator {
   // match an operation of this process.
   Coordinator(uint16_t shard, uint64_t first_op) : shard_(shard), pending_ops_(first_op) {}
 
+  // Starts or queues a client request. The reply is delivered through Network::reply().
   void submit(ClientRequest&& request, Turn& turn);
   // Whether a request that was waiting for admission, for locks (lock_table.h) or for a byte
   // reservation can proceed. Each call to run_ready() runs one such request. A request's timeout
@@ -88,6 +92,7 @@ class Coordinator {
            (!admission_.empty() && has_capacity());
   }
   void run_ready(Turn& turn);
+  // Each overload handles one response from a vnode or from the membership actor.
   void step(KeyMutationReply&& reply, Turn& turn);
   void step(KeyReadReply&& reply, Turn& turn);
   void step(KeyListReply reply, Turn& turn);
@@ -100,8 +105,9 @@ class Coordinator {
   void configuration_changed(Turn& turn);
   // Sends retries, fails over to other replicas, and fails operations that have timed out.
   void tick(Turn& turn);
-  // Reads keep their byte reservations until the end of the event loop iteration. Local reads
-  // complete at once, so a backlog of large ones would otherwise block the event loop.
+  // A completed read keeps its ByteBudget reservation until the shard calls
+  // release_completed_reads() at the end of the event loop iteration. Local reads complete at once,
+  // so a backlog of large ones would otherwise run without a break and block the event loop.
   bool has_completed_reads() const { return completed_read_bytes_ != 0; }
   void release_completed_reads() { byte_budget_.release(std::exchange(completed_read_bytes_, 0)); }
 
@@ -126,16 +132,18 @@ class Coordinator {
   uint64_t read_repairs() const { return read_repairs_; }
 
  private:
-  // Queue lengths, as multiples of the concurrency limit.
+  // The queue lengths at which backpressure and load shedding begin, as multiples of the
+  // concurrency limit.
   static constexpr size_t kSaturatedQueueFactor = 8;
   static constexpr size_t kMaxQueueFactor = 16;
 
-  // Excluded from Shard::fingerprint(), because it contains times and affects behavior only under
-  // overload.
+  // The measurements for overload control. They are excluded from Shard::fingerprint(), because
+  // they contain times and affect behavior only under overload.
   struct LoadStats {
     std::map<NodeNumber, uint64_t> last_response_us;
     ConcurrencyLimit limit;
-    uint64_t overloaded_until_us = 0;  // one write timeout after requests last waited for admission
+    // The shard counts as overloaded for one write timeout after requests last had to queue.
+    uint64_t overloaded_until_us = 0;
     uint64_t shed_requests = 0;
     uint64_t deferred_retries = 0;
     void add_to(Fingerprint&) const {}
@@ -181,6 +189,7 @@ class Coordinator {
   void retry(OpId op, Turn& turn);
   void apply_configuration(OpId op, Turn& turn);
   void fail_bucket_dropped(OpId op, Turn& turn);
+  // Gives the operation a new ID and returns it, so that responses to the old ID are ignored.
   OpId renew_id(OpId op);
 
   // ---- authorize.cc
@@ -194,6 +203,7 @@ class Coordinator {
                                        Turn& turn);
   LockRequest locks_for(const ClientRequest& request, const Turn& turn) const;
   void access_key(AdmittedRequest&& request, Turn& turn);
+  // The check_ methods and parse_context() reject the request if they return false.
   bool check_type(const AdmittedRequest& request, const Bucket& bucket, Turn& turn);
   bool check_quorum(const AdmittedRequest& request, const Bucket& bucket, PlacementId placement,
                     Turn& turn);
@@ -232,12 +242,14 @@ class Coordinator {
   void send_mutation(OpId op, Turn& turn);
   void handle_rejection(OpId op, ClientError error, Turn& turn);
   void check_write_quorum(OpId op, Turn& turn);
-  // Replicates to W owners the entries that the reply depends on but the mutation did not change.
+  // Copies to W owners the entries that the reply depends on but the mutation did not change.
   void write_back_unmodified(OpId op, Turn& turn);
   void handle_local_reply(KeyMutationReply&& reply, Turn& turn);
 
   // ---- repair.cc
+  // Asks QuorumState::senders to send their entries to the owners that are not up to date.
   void push_entries(OpId op, Turn& turn);
+  // Asks the executing owner to resend the mutation to the owners that have not acknowledged it.
   void push_dot(OpId op, Turn& turn);
   void check_push_acks(OpId op, Turn& turn);
   static OwnerMask entry_holders(const QuorumState& quorum);
@@ -252,11 +264,12 @@ class Coordinator {
   bool try_cached_redis_read(const ClientRequest& request, Turn& turn);
   // Moves the request's commands into `quorum`, and selects the entries that they need.
   static void plan_redis_read(AdmittedRequest& request, QuorumState& quorum, Turn& turn);
-  // If the result may depend on set elements or hash fields that were not read, restarts the read
-  // for all of them, so that they can be counted (redis::is_recount()). Returns true if it did.
+  // Restarts the read so that it loads the whole set or hash, if the result may depend on elements
+  // or fields that were not read. Returns true if it restarted the read.
   bool widen_redis_read(OpId op, Turn& turn);
   // Falls back to the original read after widen_redis_read(), because the key is too large.
   void abandon_recount(OpId op, Turn& turn);
+  // Stores the key's element counts (redis::Summary) in `merged`.
   static void add_redis_summary(const QuorumState& quorum, MergedResponses& merged);
   // Adds a hash of the quorum read's result to the mutation. The executing owner uses it to detect
   // that it still has set elements or hash fields that the quorum has removed (C16).
@@ -287,11 +300,11 @@ class Coordinator {
   uint64_t completed_read_bytes_ = 0;
   TransferBackoff transfer_backoff_;
   ResponseSizes response_sizes_;
-  std::map<OpId, Replication> replications_;
+  std::map<OpId, Replication> replications_;  // acknowledged writes that still hold a reservation
   LoadStats load_;
   LockTable locks_;
-  std::vector<AdmittedRequest> ready_requests_;
-  size_t next_ready_ = 0;
+  std::vector<AdmittedRequest> ready_requests_;  // a queue of requests that have their locks
+  size_t next_ready_ = 0;                        // the index of that queue's head
   uint64_t omitted_contexts_ = 0;
   uint64_t read_repairs_ = 0;
   // Placements whose local vnode recently rejected a request. Other replicas are preferred until

@@ -1,14 +1,7 @@
-// A lock table that orders the requests of one connection. A request takes up to two locks on
-// arrival. It waits for every earlier request that it conflicts with, including those that are
-// still waiting. No request waits for a later one, so there is no deadlock.
-//
-//   lock on          held by                    conflicts
-//   a key            its reads and mutations    reads with mutations; mutations with each other,
-//                                               unless all go directly to the key's only vnode
-//   a bucket         key operations, listings   key listings with key mutations; an operation on
-//                    and bucket operations      the bucket itself with everything
-//   the bucket       changes and listings       changes with listings
-//   table            of buckets
+// A lock table that makes the pipelined requests of one connection take effect in order. A request
+// takes up to two locks on arrival. It waits for every earlier request that it conflicts with,
+// including those that are still waiting. No request waits for a later one, so there is no
+// deadlock.
 //
 // A lock is identified by a hash of connection, bucket and key. A hash collision causes unnecessary
 // waiting but is otherwise harmless. A lock exists only while a request holds it or waits for it.
@@ -27,15 +20,20 @@
 
 namespace vordb::coordinator {
 
-// The lock modes: up to four for each kind of lock.
+// There are three kinds of locks. Each has up to four modes, numbered from a multiple of four.
 enum class LockMode : uint8_t {
-  kRead = 0,
-  kMutation,
-  kMutationInOrder,  // compatible with itself: a single vnode applies them in arrival order
+  // The lock on a key.
+  kRead = 0,  // shared with other reads
+  kMutation,  // exclusive
+  // Shared with mutations in the same mode. They go directly to the key's only replica, which
+  // applies them in arrival order.
+  kMutationInOrder,
+  // The lock on a bucket. The first two modes are intention locks, held with the lock on a key.
   kKeyRead = 4,
   kKeyMutation,
-  kListing,
-  kWholeBucket,
+  kListing,      // lists the bucket's keys; conflicts with kKeyMutation
+  kWholeBucket,  // exclusive: creates, deletes, flushes or describes the bucket
+  // The lock on the list of all buckets. Each of these modes conflicts only with the other.
   kBucketTableChange = 8,
   kBucketTableList,
 };
@@ -51,9 +49,9 @@ struct LockRequest {
   VORDB_FIELDS(LockRequest, items)
 };
 
-// Returns the locks for a request on `bucket`, which must not be empty. Pings and requests without
-// a connection take none. `in_order`: a mutation that can proceed now goes directly to the key's
-// only vnode.
+// Returns the locks that a request on `bucket` needs. `bucket` must not be empty. Pings and
+// requests without a connection need none. Set `in_order` if a mutation would go directly to the
+// key's only replica (see LockMode::kMutationInOrder).
 LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool in_order);
 
 // A request and the locks that it holds until its reply is sent.
@@ -68,8 +66,8 @@ struct AdmittedRequest : ClientRequest {
 class LockTable {
  public:
   // Acquires the request's locks. Returns true if the request can proceed. Otherwise the request is
-  // moved into the table until its locks are granted. A mutation that has to wait becomes
-  // exclusive, because the key may have more than one vnode by the time it proceeds.
+  // moved into the table until its locks are granted. A mutation that has to wait locks its key
+  // exclusively, because the key may have more than one replica by the time it proceeds.
   bool acquire(AdmittedRequest& request);
   // Whether acquire() would grant these locks immediately.
   bool can_acquire(const LockRequest& locks) const;
@@ -90,8 +88,8 @@ class LockTable {
     // The number of holders in each mode. A holder may still be waiting for its second lock.
     std::array<uint32_t, 4> holder_counts{};
     uint8_t waiting_modes = 0;    // bit mask of the waiters' modes
-    std::vector<Waiter> waiters;  // valid from index `first`, in arrival order
-    size_t first = 0;
+    std::vector<Waiter> waiters;  // a FIFO queue
+    size_t first = 0;             // the index of the queue's head in `waiters`
     VORDB_FIELDS(Lock, holder_counts, waiting_modes, waiters, first)
   };
   struct BlockedRequest {

@@ -101,11 +101,11 @@ struct EntryVersions {
     return true;
   }
 
-  OwnerMask holders(const Entry& result, bool exact_absence) const {
+  OwnerMask holders(const Entry& result, bool compare_clocks_if_absent) const {
     OwnerMask mask = 0;
     for (size_t i = 0; i < entries.size(); ++i) {
       const bool holds = has_same_state(*entries[i], result) && has_seen_removed(i, result) &&
-                         (!exact_absence || !result.live.empty() || has_seen_all(i));
+                         (!compare_clocks_if_absent || !result.live.empty() || has_seen_all(i));
       if (holds) mask |= responses[i].owner;
     }
     return mask;
@@ -116,7 +116,7 @@ struct EntryVersions {
 
 MergedResponses merge_responses(std::span<const OwnerResponse> responses,
                                 std::span<const std::string> requested_subkeys,
-                                bool exact_absence) {
+                                bool compare_clocks_if_absent) {
   MergedResponses merged;
   const std::optional<std::string> end = common_end(responses);
   auto state = std::make_shared<KeyState>();
@@ -126,8 +126,9 @@ MergedResponses merge_responses(std::span<const OwnerResponse> responses,
     for (const OwnerResponse& response : responses)
       versions.entries.push_back(find(response, subkey));
     SharedEntry result = versions.merged();
-    const bool exact = exact_absence && std::binary_search(requested_subkeys.begin(),
-                                                           requested_subkeys.end(), subkey);
+    const bool exact =
+        compare_clocks_if_absent &&
+        std::binary_search(requested_subkeys.begin(), requested_subkeys.end(), subkey);
     const OwnerMask holders = versions.holders(*result, exact);
     if (!result->is_empty()) state->entries.push_back(KeyEntry{subkey, std::move(result)});
     merged.entries.push_back({std::move(subkey), holders});

@@ -1,20 +1,17 @@
-// Merges the responses of several owners to a read of one key, and determines which of them already
-// hold the result.
+// Combines the responses of several replicas (owners) to a read of one key. It computes the value
+// to return to the client, and reports which replicas already have that value. The coordinator uses
+// the report to update the others: in the background (read repair), or before it replies
+// (write-back).
 //
-// A response consists of an owner's durable entries and the base of its vnode clock: per replica,
-// the counter up to which the owner has merged all dots (mutation IDs). A dot is live while its
-// value is still in effect. If a response lacks an entry, none of the dots within the base is live
-// in that entry (D6).
+// A key is stored as entries, such as one per set element, and each entry is merged separately. A
+// replica is up to date for an entry if both of these are true:
+// - Its copy of the entry has the same writes in effect as the merged entry. For a counter, the
+//   same increments must also have been cancelled by deletions.
+// - It knows of every write that another replica still returned but the merge dropped as removed or
+//   overwritten. Otherwise a later read that includes this replica could bring that write back.
 //
-// An owner holds a merged entry if it has the same live dots and baseline (the counter totals that
-// deletions have cancelled), and has seen every dot that is live in another response but not in the
-// result. Merging its entry with any other response then yields the result again. So if a read
-// completes only once W owners hold the result, or have durably merged it from an owner that does,
-// no later read returns an older state. Write-back (C15) establishes this condition.
-//
-// One case goes undetected: an element was added and removed, and one owner has seen both while
-// another has seen neither. Both then report the element as absent. `exact_absence` detects this
-// for explicitly requested entries by comparing the vnode clocks, at the cost of more write-backs.
+// A read with W + R > N replies only when W replicas are up to date for every entry. Any later read
+// quorum includes one of them, and therefore cannot return an older value (C15).
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -30,30 +27,39 @@
 
 namespace vordb::coordinator {
 
+// One replica's response to the read.
 struct OwnerResponse {
-  OwnerMask owner = 0;                    // one bit
-  std::shared_ptr<const KeyState> state;  // null: no entries
+  OwnerMask owner = 0;                    // the bit of the replica that responded
+  std::shared_ptr<const KeyState> state;  // its durable entries; null if it has none
+  // The writes that the replica has applied: for each writer, the sequence number up to which it
+  // has all of them. If an entry lacks such a write, the write was removed or overwritten (D6).
   crdt::VersionVector base;
-  bool more = false;  // the set continues after this page
+  bool more = false;  // whether `state` is one page of a set, and further pages follow
   VORDB_FIELDS(OwnerResponse, owner, state, base, more)
 };
 
 struct MergedResponses {
-  std::shared_ptr<const KeyState> state;
-  // For pages: entries beyond the shortest page were not compared and are omitted.
+  std::shared_ptr<const KeyState> state;  // the merged entries
+  // Whether further pages follow. The replicas' pages may end at different entries. The merged page
+  // then stops at the earliest of these ends, which is `last_subkey`.
   bool more = false;
-  std::string last_subkey;  // if `more`: the last subkey that was compared
-  // An entry that was requested or appears in a response, and the owners that hold its merged
-  // state.
+  std::string last_subkey;
   struct EntryHolders {
-    std::string subkey;
-    OwnerMask holders = 0;
+    std::string subkey;     // identifies the entry within the key
+    OwnerMask holders = 0;  // the replicas that are up to date for the entry
   };
+  // One item for each entry that was requested or that a replica returned, sorted by subkey.
   std::vector<EntryHolders> entries;
 };
 
-// `requested_subkeys` lists the explicitly requested entries, sorted. The result is sorted too.
+// Merges `responses`. `requested_subkeys` lists the entries that the read named, in sorted order.
+//
+// Suppose that a set element was added and then removed, and that one replica has seen both writes
+// while another has seen neither. Neither returns the element, so both normally count as up to
+// date. With `compare_clocks_if_absent`, a replica is up to date for an absent requested entry only
+// if it has seen every write that the other replicas have seen. This causes more write-backs.
 MergedResponses merge_responses(std::span<const OwnerResponse> responses,
-                                std::span<const std::string> requested_subkeys, bool exact_absence);
+                                std::span<const std::string> requested_subkeys,
+                                bool compare_clocks_if_absent);
 
 }  // namespace vordb::coordinator

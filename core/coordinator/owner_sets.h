@@ -1,10 +1,11 @@
-// Quorum counting over the owner sets of one placement (a partition combined with a replication
-// factor) under one configuration (C11, C13, C14). A quorum consists of distinct owners. While the
-// placement moves, it must be reached in both the current and the next owner set.
+// Decides whether a group of replicas forms a quorum (C11, C13, C14). OwnerSets lists the nodes
+// that own (store a replica of) one placement, which is a partition at one replication factor.
+// While the partition moves to other nodes, there are two owner sets, the current and the next, and
+// a request needs a quorum in both.
 //
-// Removed members keep their positions, so that no quorum is lowered, but never count. A node that
-// returns with another disk joins under a new node number, so acknowledgements from its old disk do
-// not count.
+// A node that was removed from the cluster stays in the sets, so that the quorum size does not
+// shrink, but its responses never count. A node that returns with another disk gets a new node
+// number, so acknowledgements from its old disk do not count either.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -21,10 +22,10 @@ namespace vordb::coordinator {
 using OwnerMask = uint32_t;
 
 struct OwnerSets {
-  uint64_t partition_version = 0;
-  // The current owners in ring order, followed by the pending owners that are not among them.
+  uint64_t partition_version = 0;  // increases whenever the partition's owners change
+  // The current owners in ring order, followed by the next owners that are not among them.
   absl::InlinedVector<NodeNumber, 6> nodes;
-  OwnerMask owners = 0;
+  OwnerMask owners = 0;       // the current owner set
   OwnerMask next_owners = 0;  // the next owner set; 0: the placement is not moving
   OwnerMask members = 0;      // the nodes that have not been removed from the cluster
 
@@ -32,9 +33,9 @@ struct OwnerSets {
 
   // Returns the node's bit, or 0 if it is in neither set.
   OwnerMask bit(NodeNumber node) const;
-  // Whether `mask` contains `needed` members of each set.
+  // Whether `mask` contains at least `needed` nodes of each owner set, not counting removed nodes.
   bool has_quorum(OwnerMask mask, unsigned needed) const;
-  // Returns the number of members in the smaller set, which is the largest reachable quorum.
+  // Returns the largest `needed` for which has_quorum() can be true.
   unsigned max_quorum() const;
 
   bool operator==(const OwnerSets&) const = default;

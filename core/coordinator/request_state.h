@@ -1,5 +1,9 @@
-// The coordinator's per-request state. Most requests take one round trip to a local vnode and need
-// only a RequestState. Requests that involve other replicas also have a QuorumState.
+// The coordinator's per-request state. Most requests take one round trip to a replica on this node
+// and need only a RequestState. Requests that involve other replicas also have a QuorumState.
+//
+// An owner is a node that stores a replica of the key. A key is stored as entries, such as one per
+// set element, each identified by a subkey. To push entries is to send them from one owner to
+// another on the coordinator's request. merge_responses.h defines when an owner is "up to date".
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -25,11 +29,11 @@ namespace vordb::coordinator {
 enum class Stage : uint8_t {
   kReadingOne,      // trying one owner at a time until one responds
   kReadingQuorum,   // waiting for the responses of a read quorum
-  kRepairingOwner,  // pushing the quorum's state to the owner that will execute the mutation
-  kWaiting,         // waiting to retry, for a byte reservation, or for a handoff to complete
+  kRepairingOwner,  // bringing the executing owner up to date before it gets the mutation
+  kWaiting,         // waiting to retry, for the ByteBudget, or for a partition move to end
   kMutating,        // the mutation was sent to one owner; waiting for its reply
-  kCollecting,      // waiting for W acknowledgements of the mutation's dot (unique ID)
-  kWritingBack,     // waiting until W owners hold the state that the reply reports
+  kCollecting,      // the mutation was applied; waiting until W owners have stored it
+  kWritingBack,     // waiting until W owners have stored the state that the reply reports
 };
 
 // The commands of a Redis read, which the coordinator runs on the entries that the owners return.
@@ -41,19 +45,20 @@ struct RedisRead {
   VORDB_FIELDS(RedisRead, commands, is_resp3, seed, page_begin)
 };
 
+// The progress of a request that may involve several owners.
 struct QuorumState {
   Stage stage = Stage::kReadingOne;
-  OwnerSets sets;                   // of the current attempt
+  OwnerSets sets;                   // the owners for the current attempt
   uint8_t responses_needed = 1;     // read responses required per owner set
-  uint8_t w = 1;                    // owners per set that must hold the result before the reply
-  bool is_strict = false;           // a read with W+R > N
-  bool is_probing_set = false;      // the page was empty: checking whether the set exists
-  bool needs_read = false;          // a mutation that needs a quorum read first (C16)
-  bool wants_all_replicas = false;  // a read that also waits for the other reachable owners
+  uint8_t w = 1;                    // the write quorum W, required in each owner set
+  bool is_strict = false;           // whether this is a read with W + R > N
+  bool is_probing_set = false;      // whether it is checking that a set exists (probe_set())
+  bool needs_read = false;          // whether a quorum read precedes the mutation (C16)
+  bool wants_all_replicas = false;  // whether the read waits for every reachable owner
   bool may_recount = true;          // false once a Redis key proved too large to read in full
 
   KeyRead read;  // the read that is sent to owners
-  // The updates that the result must include; may be null.
+  // The writes that the client has already seen, which the result must include. May be null.
   std::shared_ptr<const CausalToken> causal_context;
   Box<KeyMutation> mutation;
   Box<RedisRead> redis_read;
@@ -62,12 +67,12 @@ struct QuorumState {
   unsigned largest_quorum() const {
     return mutation && !needs_read ? w : std::max(w, responses_needed);
   }
-  // Whether the partition has too few replicas for the request until a handoff completes.
+  // Whether the partition has too few owners for the quorum until its move to other nodes ends.
   bool awaits_handoff() const { return sets.max_quorum() < largest_quorum(); }
 
   // ---- reads
-  OwnerMask tried_owners = 0;  // owners that failed; a mutation goes to another one
-  OwnerMask responders = 0;
+  OwnerMask tried_owners = 0;  // owners to skip, because they were already tried or failed
+  OwnerMask responders = 0;    // the owners that have an item in `responses`
   std::vector<OwnerResponse> responses;
   CausalToken merged_token;          // union of the responses' causal contexts
   std::optional<ClientError> error;  // the last error from an owner
@@ -77,36 +82,37 @@ struct QuorumState {
     merged_token = CausalToken{read.placement, {}, {}};
   }
 
-  // ---- read repair and write-back: `senders` push the entries in `subkeys`. An owner counts as
-  // storing their merged state if its read response already had that state, or once it has
-  // acknowledged the push of every sender.
-  std::vector<std::string> subkeys;
-  OwnerMask senders = 0;
-  // The owners that need no push, because their read response had the merged state of `subkeys`.
-  // After the mutation was sent: the owners that have acknowledged it.
+  // ---- pushes, in the stages kRepairingOwner and kWritingBack
+  std::vector<std::string> subkeys;  // the entries to push
+  OwnerMask senders = 0;             // the owners that push their copies of these entries
+  // The owners that need no push, because their read response was up to date. In the stages
+  // kMutating and kCollecting, this field instead lists the owners that have stored the mutation.
   OwnerMask holders = 0;
-  std::vector<OwnerMask> acked_senders;  // per owner: the senders whose pushes it acknowledged
+  // For each owner in `sets.nodes`, the senders whose pushes it has acknowledged. An owner is up to
+  // date once it has acknowledged all senders.
+  std::vector<OwnerMask> acked_senders;
 
   // ---- the mutation
   NodeNumber mutator = 0;    // the owner that executes the mutation
-  bool was_resent = false;   // if so, a rejection does not prove that nothing was applied
-  bool ignore_acks = false;  // the partition version changed after the mutation was sent
-  // For the deletion of a set or counter: all entries that any owner returned in the quorum read.
-  // For a Redis write: the returned entries whose merged state fewer than W owners had.
+  bool was_resent = false;   // if true, a rejection does not prove that nothing was applied
+  bool ignore_acks = false;  // true if the owners changed after the mutation was sent
+  // The entries to write back if the mutation turns out to change nothing. For the deletion of a
+  // set or counter, these are all entries that the quorum read returned. For a Redis write, they
+  // are the returned entries for which fewer than W owners were up to date.
   std::vector<std::string> reported_subkeys;
-  // The reported entries that the deletion may not touch, although some owners still have them. The
-  // coordinator copies their state to W owners before it replies. There are two cases:
-  // - The entry is present in the merged result, but `mutator` did not have that state.
-  // - The entry is already removed in the merged result, but fewer than W owners had the removal.
+  // The subset of `reported_subkeys` to write back even if the mutation changes something, because
+  // replicating the mutation might not remove these entries from the other owners. Either
+  // - the entry exists, but `mutator` was not up to date for it, or
+  // - the entry was already removed, but fewer than W owners had seen the removal.
   std::vector<std::string> uncovered_subkeys;
-  crdt::Dot dot;
+  crdt::Dot dot;  // the unique ID that `mutator` gave to the mutation
   bool is_applied() const { return dot.counter != 0; }  // false for a no-op
   bool may_be_applied() const { return stage == Stage::kMutating || is_applied(); }
 
   ClientReply reply;  // sent when the request completes
 
   uint64_t retry_us = UINT64_MAX;  // monotonic time of the next retry
-  uint8_t retry_round = 0;
+  uint8_t retry_round = 0;         // the number of retries so far, for exponential backoff
   VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_probing_set, needs_read,
                wants_all_replicas, may_recount, read, causal_context, mutation, redis_read,
                tried_owners, responders, responses, merged_token, error, subkeys, senders, holders,
@@ -118,28 +124,29 @@ struct QuorumState {
 struct ListingState {
   BucketId bucket = 0;
   uint8_t replication_n = 0;
-  std::vector<OpId> parts;  // in partition order
-  uint32_t next_partition = 0;
-  std::vector<std::string> keys;
-  // With `wants_all_replicas`, each partition is listed on all reachable owners, and on at least
-  // `min_responses`. Owners that did not respond are not waited for again.
+  std::vector<OpId> parts;        // the operations in flight, in partition order
+  uint32_t next_partition = 0;    // the first partition that has not been queried
+  std::vector<std::string> keys;  // the keys collected for the reply
+  // Whether each partition is listed on all reachable owners instead of one. The three fields that
+  // follow apply only in this case.
   bool wants_all_replicas = false;
-  uint8_t min_responses = 1;
-  std::vector<NodeNumber> missing_nodes;
+  uint8_t min_responses = 1;  // the number of owners that must respond for each partition
+  std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
   uint32_t max_parts = 1;  // the number of partitions that may be queried concurrently
   VORDB_FIELDS(ListingState, bucket, replication_n, parts, next_partition, keys, wants_all_replicas,
                min_responses, missing_nodes, max_parts)
 };
 
+// The state of the query for one partition of a key listing.
 struct ListingPart {
-  OpId listing = 0;
-  std::string after;
+  OpId listing = 0;   // the operation that holds the ListingState
+  std::string after;  // the listing resumes after this key; empty: at the first key
   uint32_t limit = 0;
   OwnerMask tried_owners = 0;
   uint64_t retry_us = 0;
   bool is_done = false;
   std::vector<std::string> keys;
-  // Only with `wants_all_replicas`.
+  // The remaining fields are used only with ListingState::wants_all_replicas.
   std::vector<NodeNumber> responders;
   std::vector<NodeNumber> failed_nodes;
   uint8_t attempts = 0;
@@ -152,19 +159,19 @@ struct RequestState {
   LockRequest locks;  // held until the reply is sent
   Operation operation = Operation::kPing;
   BucketType type = BucketType::kLww;
-  PlacementId placement;
+  PlacementId placement;        // the key's partition and replication factor
   uint32_t limit = 0;           // page size
-  bool is_uncontended = false;  // see ConcurrencyLimit
-  // The request does not count toward the concurrency limit, because it waits for a byte
-  // reservation or for unresponsive replicas.
+  bool is_uncontended = false;  // whether few requests were in flight when this one began
+  // Whether the request is left out of the concurrency limit, because it waits for the ByteBudget
+  // or for unresponsive replicas.
   bool is_exempt = false;
-  bool awaits_bytes = false;  // waits for a byte reservation (Coordinator::wait_for_bytes)
-  uint64_t reserved_bytes = 0;
-  uint64_t transfer_bytes = 0;  // the granted reservation, even if it was released early
-  uint64_t transfer_start_us = 0;
+  bool awaits_bytes = false;       // whether it is queued in the ByteBudget
+  uint64_t reserved_bytes = 0;     // currently reserved in the ByteBudget
+  uint64_t transfer_bytes = 0;     // the size of the reservation, even after its early release
+  uint64_t transfer_start_us = 0;  // when the reservation was granted
   uint64_t deadline_us = 0;
   uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated
-  uint64_t partition_version = 0;  // as sent to the vnode
+  uint64_t partition_version = 0;  // the version of the owner sets that the request was sent with
   Box<QuorumState> quorum;
   Box<ListingState> listing;
   Box<ListingPart> part;

@@ -8,15 +8,17 @@
 namespace vordb {
 
 struct VnodeKnobs {
-  // How far the stored HLC upper bound is ahead of the wall clock. A restart may wait this long.
+  // A vnode stores an upper bound of its timestamps, so that they keep increasing after a restart.
+  // The bound is set this far ahead of the wall clock. A restart may wait this long.
   uint64_t hlc_bound_lead_ms = 500;
-  // How far the bound is ahead of an HLC that is already ahead of the wall clock. A larger value
-  // would let repeated restarts push the HLC further and further ahead.
+  // If the HLC is already ahead of the wall clock, the bound is set this far ahead of the HLC. A
+  // larger value would let repeated restarts push the HLC further and further ahead.
   uint64_t hlc_bound_lead_ahead_ms = 250;
-  // Dots that the only replica of a partition reserves with each write of its vnode clock.
+  // The only replica of a partition reserves this many dots at a time, so that it need not store
+  // its dot counter with every mutation.
   uint64_t own_clock_lead = 1000;
   uint64_t max_strips = 256;  // entries whose causal context is compacted at once
-  // An update message ends with the first key that exceeds one of these three limits.
+  // A replication message ends with the first key that exceeds one of the next three limits.
   uint64_t max_body_bytes = 1 << 20;
   uint64_t max_body_dots = 1000;
   uint64_t max_body_requested = 128;        // requested dots, excluding their dependencies
@@ -30,13 +32,14 @@ struct VnodeKnobs {
   uint64_t fetch_retry_us = 2'000'000;
   uint64_t max_fetch_attempts = 5;     // requests for one part before the transfer is abandoned
   uint64_t fetch_scan_records = 2000;  // page size of the receiver's scan of its own entries
-  // The size of a snapshot part. Reading, sending or merging a part blocks the shard's event loop.
+  // Snapshots are transferred in parts, which the next two values limit. Reading, sending or
+  // merging a part blocks the event loop of the shard.
   uint64_t part_records = 100;
   uint64_t part_bytes = 128 << 10;
   // A disk snapshot occupies space, so the sender closes it if the receiver is idle for this long.
   uint64_t snapshot_idle_timeout_us = 30'000'000;
-  uint64_t list_page_records = 256;
-  uint64_t sweep_page_records = 256;
+  uint64_t list_page_records = 256;   // records per disk read of a key listing
+  uint64_t sweep_page_records = 256;  // records per disk read of the garbage collection scan
   // When garbage collection falls behind, a few vnodes per shard read larger pages without pausing.
   uint64_t fast_page_records = 512;
   uint64_t max_fast_scans = 2;

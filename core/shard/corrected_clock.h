@@ -1,5 +1,5 @@
-// An Env whose clock returns a fixed, corrected time. A shard uses it for calls during which the
-// machine's wall clock cannot be trusted (C33).
+// A Clock that returns a fixed time. When the machine's wall clock disagrees with the rest of the
+// cluster, a shard uses this class to give its actors the cluster's time instead (C33).
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -20,6 +20,7 @@ class CorrectedClock final : public Clock {
   Instant now_;
 };
 
+// An Env that equals `base` except that its wall clock reads `wall_ms`.
 struct CorrectedEnv {
   CorrectedEnv(const Env& base, uint64_t wall_ms)
       : clock({wall_ms, base.clock.monotonic_us()}),

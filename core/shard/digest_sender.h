@@ -1,10 +1,12 @@
-// Digests are the anti-entropy heartbeat between owners. A vnode that has changed sends an
-// announcement: a message with its replication state (core/vnode/announcement_handler.h). For all
-// unchanged vnodes, a shard sends only one digest of hashes per peer and replication factor, so the
-// traffic of an idle cluster does not depend on its data. If a hash does not match the last
-// announcement received, the receiver requests a new one.
+// Sends the anti-entropy heartbeats of one shard, with which replicas check that they are in sync.
 //
-// An unchanged digest is resent less often while the owners are in sync and no work is pending.
+// A vnode (one replica of a partition) that has changed sends its replication state to the other
+// replicas (core/vnode/announcement_handler.h). Doing so for unchanged vnodes would keep an idle
+// cluster busy. Instead, the shard sends each peer one digest per replication factor: a message
+// with a hash of the state of each unchanged vnode. If a hash does not match the state that the
+// peer last received, the peer requests the full state.
+//
+// An unchanged digest is resent less often while the replicas are in sync and no work is pending.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +22,8 @@ namespace vordb {
 
 class DigestSender {
  public:
-  // Sends digests to the nodes that share data with this shard. Call once per sync interval.
+  // Sends digests to the nodes that share data with this shard. Call once per sync interval. `turn`
+  // provides the configuration and the network.
   void send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vnode::Turn& turn);
 
   bool operator==(const DigestSender&) const = default;
@@ -41,7 +44,8 @@ class DigestSender {
   VORDB_FIELDS(DigestSender, last_sent_)
 };
 
-// Passes each item of a digest to its vnode, if that is on this shard. Ignores malformed digests.
+// Passes each hash in a received digest to its vnode, if the vnode is in `vnodes`. Ignores
+// malformed digests.
 void dispatch_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_t ring_size,
                      vnode::Turn& turn);
 

@@ -1,6 +1,7 @@
-// A Network that drops all messages to other nodes. Vnodes use it until the node is allowed to
-// serve. If the disk is a clone, their messages would make peers reject the original member's
-// vnodes (C24). If the node's wall clock is ahead, they would expire keys on other nodes (C35).
+// A Network that drops all messages to other nodes. A node's vnodes (partition replicas) use it
+// after startup, until two checks have passed. The first is that the disk is not a stale clone,
+// whose messages would make peers reject the original node's vnodes (C24). The second is that the
+// node's timestamps are not too far ahead, which would expire keys early on other nodes (C35).
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -30,6 +31,7 @@ class MutedNetwork final : public Network {
   Network& base_;
 };
 
+// An Env that equals `base` except that its network is a MutedNetwork.
 struct MutedEnv {
   explicit MutedEnv(const Env& base)
       : network(base.network), env{base.clock,     network,    base.disk,        base.random,

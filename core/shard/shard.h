@@ -1,7 +1,8 @@
-// A shard is the single-threaded unit of a node. It contains a coordinator, the vnodes of its
-// partitions, the membership actor (shard 0 only) and a cache of hot keys, and dispatches events to
-// these actors. A driver (io/ or sim/) owns each shard and calls it from one thread. The shards of
-// a node share only the disk, and communicate through Network::send_local.
+// A shard is the part of a node that runs on one thread. It contains a cache of hot keys, and
+// dispatches events to three kinds of actors (state machines): a coordinator, which executes client
+// requests, the vnodes, which are its partition replicas, and on shard 0 the membership actor. A
+// driver (io/ or sim/) owns each shard and calls it from one thread. The shards of a node share
+// only the disk, and communicate through Network::send_local.
 //
 // A driver calls start() once, then submit(), on_message(), on_peer_message() and on_disk() as
 // events occur, tick() every kTickMs, and end_turn() after each turn (event loop iteration). All
@@ -57,6 +58,8 @@ class Shard {
   // version, DataLoss if a record is corrupt or missing, and Unavailable after an I/O error.
   absl::Status start(Env& env);
 
+  // These three methods deliver a client request, a message from another shard of this node, and a
+  // message from another node.
   void submit(ClientRequest&& request, Env& env);
   void on_message(Envelope&& envelope, Env& env);
   void on_peer_message(const Addressing& addressing, const pb::PeerMessage& message, Env& env);
@@ -64,6 +67,7 @@ class Shard {
   void change_cluster(const ClusterChange& change, Env& env);
   void on_disk(DiskEvent event, Env& env);
   void tick(Env& env);
+  // Commits the writes that have accumulated during this event loop iteration.
   void end_turn(Env& env);
   // Starts anti-entropy in both directions, and a scrub (replica comparison), on every vnode.
   void start_scrub(Env& env);
@@ -81,11 +85,14 @@ class Shard {
 
   // Returns the shard's stats. `now_ms` is the wall time against which lag is measured.
   ShardStats stats(uint64_t now_ms) const;
-  uint64_t keys_purged() const;                  // cheaper than stats(), for the simulator
-  const vnode::ScrubStats& scrub_stats() const;  // cheaper than stats(), for the simulator
+  // Return the number of expired keys removed, and the scrub results. The simulator uses these
+  // because they are cheaper than stats().
+  uint64_t keys_purged() const;
+  const vnode::ScrubStats& scrub_stats() const;
   // The configuration in use on this shard. Its epoch is 0 until the node has joined a cluster.
   std::shared_ptr<const Configuration> configuration() const;
 
+  // Which requests the node currently accepts.
   ServiceLevel service() const;
   // This node's member number; 0 until it has joined a cluster.
   NodeNumber node() const;
@@ -111,8 +118,8 @@ class Shard {
 
   // ---- Checkpoints: the whole state between two calls, including the cache.
 
-  // Returns a copy for encode() and the diff methods. It lacks the cache's index, which would be
-  // slow to unshare, and so must not receive events.
+  // Returns a copy for encode() and the diff methods. The copy must not receive events, because it
+  // omits the cache's index, which would be slow to copy.
   Shard checkpoint() const;
   // Unlike all other methods, this one may be called on another thread, provided that this copy is
   // not used meanwhile. The original may continue to run.

@@ -26,7 +26,7 @@ struct Shard::Impl {
         cache(options->cache_bytes) {}
 
   uint16_t shard_of(PlacementId id) const { return uint16_t(id.partition % options->shards); }
-  // Whether this is a valid placement (partition and replication factor) of this shard.
+  // Whether the placement (partition and replication factor) is valid and belongs to this shard.
   bool is_local(PlacementId id) const {
     return id.n > 0 && id.partition < options->ring_size && shard_of(id) == index;
   }
@@ -39,28 +39,29 @@ struct Shard::Impl {
   Cow<NodeOptions> options;
   StartupState start_state;
   std::shared_ptr<const Configuration> configuration;
-  std::optional<Cow<cluster::Membership>> membership;
+  std::optional<Cow<cluster::Membership>> membership;  // present on shard 0 only
   Cow<coordinator::Coordinator> coordinator;
   VnodeSet vnodes;
   PeerHealth peer_health;
-  DiskBacklog backlog;  // as of the last tick
+  DiskBacklog backlog;  // the disk's write backlog at the last tick
   std::map<NodeNumber, MemberEndpoint> endpoints;
   ServiceLevel service = ServiceLevel::kNormal;
   ClockStatus clock;
   KeyCache cache;
   uint64_t ticks = 0;
-  uint64_t last_config_tick = 0;
+  uint64_t last_config_tick = 0;   // the tick at which the configuration last changed
   uint64_t last_converged_ms = 0;  // wall time at which all vnodes were last seen in sync; 0: never
   ShardReport last_report;         // the last report sent to the membership actor
-  uint64_t last_report_tick = 0;
+  uint64_t last_report_tick = 0;   // the tick at which that report was sent
 
-  std::vector<Envelope> outbox;
-  std::vector<ClientRequest> requests;
-  std::vector<ClientRequest> queued_requests;  // requests queued until the node starts serving
-  size_t next_out = 0;
-  size_t next_request = 0;
-  bool is_dispatching = false;
-  bool committed_in_turn = false;  // a non-vnode actor may have written in this loop iteration
+  std::vector<Envelope> outbox;                // messages from the actors that await delivery
+  std::vector<ClientRequest> requests;         // requests that wait for the current dispatch to end
+  std::vector<ClientRequest> queued_requests;  // requests that wait for the node to start serving
+  size_t next_out = 0;                         // the first undelivered item of `outbox`
+  size_t next_request = 0;                     // the first unprocessed item of `requests`
+  bool is_dispatching = false;  // true inside the dispatch loop, to detect reentrant calls
+  // Whether the membership actor may have written to the disk in this event loop iteration.
+  bool committed_in_turn = false;
   uint64_t commits = 0;
   std::map<ReceiverState, uint64_t> rejected_messages;  // by the result of rejection_reason()
 

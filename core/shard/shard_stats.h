@@ -1,4 +1,5 @@
-// Per-shard statistics, exported as metrics and by /status.
+// Per-shard statistics, exported as metrics and by /status. A vnode is one replica of a partition,
+// and an entry is the unit of storage within a key, such as one set element.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -29,7 +30,7 @@ struct ShardStats {
   uint64_t cache_hits = 0;
   uint64_t cache_misses = 0;
   uint64_t cache_bytes = 0;
-  uint64_t keys_purged = 0;
+  uint64_t keys_purged = 0;       // expired keys that were removed
   uint64_t omitted_contexts = 0;  // causal contexts too large to return to a client
   uint64_t commits = 0;
   DiskBacklog disk;  // for the whole node
@@ -40,38 +41,44 @@ struct ShardStats {
   uint64_t shed_requests = 0;       // rejected because of overload
   uint64_t deferred_retries = 0;    // postponed by the retry budget
   uint64_t dot_log_records = 0;     // mutations retained for repair; an upper bound
-  uint64_t catching_up_vnodes = 0;
-  uint64_t moving_vnodes = 0;     // current or pending owners of a moving partition
-  uint64_t receiving_vnodes = 0;  // subset of moving: pending owners that are not owners yet
-  uint64_t caught_up_vnodes = 0;  // subset of receiving: caught up (C19)
+  uint64_t catching_up_vnodes = 0;  // fetching a backlog of missed mutations
+
+  // ---- partition moves
+  uint64_t moving_vnodes = 0;     // current or future owners of a moving partition
+  uint64_t receiving_vnodes = 0;  // moving vnodes that are not owners yet
+  uint64_t caught_up_vnodes = 0;  // receiving vnodes with enough data to become owners (C19)
   uint64_t draining_vnodes = 0;   // former owners that are still handing off their data
-  uint64_t delta_messages = 0;    // sent
-  uint64_t delta_keys = 0;
-  uint64_t delta_bytes = 0;
-  uint64_t gossip_keys = 0;
-  uint64_t gossip_bytes = 0;
+
+  // ---- replication and repair
+  uint64_t delta_messages = 0;  // messages sent to replicate new writes
+  uint64_t delta_keys = 0;      // keys in those messages
+  uint64_t delta_bytes = 0;     // bytes in those messages
+  uint64_t gossip_keys = 0;     // keys sent by anti-entropy
+  uint64_t gossip_bytes = 0;    // bytes sent by anti-entropy
   uint64_t read_repairs = 0;
   uint64_t uncollected_entries = 0;     // expired or deleted entries that cannot be collected yet
   uint64_t fetching_vnodes = 0;         // currently receiving a snapshot
-  uint64_t handoff_received_bytes = 0;  // snapshot bytes
+  uint64_t handoff_received_bytes = 0;  // the handoff_ fields count snapshot transfers
   uint64_t handoff_sent_bytes = 0;
   uint64_t handoff_received_entries = 0;
   uint64_t scrubbing_vnodes = 0;   // comparing their entries with other replicas
-  uint64_t scrub_ranges = 0;       // ranges found equal
+  uint64_t scrub_ranges = 0;       // key ranges that were equal on both replicas
   uint64_t scrub_entries = 0;      // entries in those ranges
-  uint64_t scrub_differences = 0;  // ranges that differ although the vnode clocks are equal
+  uint64_t scrub_differences = 0;  // ranges that differed despite identical write histories
   uint64_t scrubs_abandoned = 0;   // comparisons that could not be completed
   // Replication backlog: the sum over all vnodes of the mutations that the peer furthest behind has
   // not acknowledged.
   uint64_t unacknowledged_dots = 0;
-  // Replication lag: now minus the stable time, up to which a vnode has merged all mutations. It is
-  // the maximum over the vnodes that are out of sync or have work waiting for the stable time.
+  // Replication lag: how far the slowest vnode's stable time is in the past. The stable time is the
+  // timestamp up to which a vnode has merged all mutations. Vnodes that are in sync and have no
+  // work waiting for the stable time are left out.
   uint64_t stable_lag_ms = 0;
   LagHistogram convergence;  // sampled time from local commit until all owners have acknowledged
   std::map<NodeNumber, PeerStats> peers;
   std::vector<NodeNumber> suspected_members;  // members that are not expected to respond
   bool is_isolated = false;                   // there are other members, and all are suspected
-  // The members whose confirmation this node needs before it serves requests (C24).
+  // The members that must confirm that this node's disk is not a stale clone before it serves
+  // (C24).
   std::vector<NodeNumber> awaited_members;
   std::string joining_reason;                           // why the node is not a member yet
   std::map<ReceiverState, uint64_t> rejected_messages;  // rejected peer messages, by reason

@@ -1,7 +1,8 @@
-// The vnodes of one shard. VnodeSet creates them on demand, looks them up by placement (partition
-// and replication factor), runs their periodic work, and aggregates their state for membership
-// reports and stats. Copies of the set share vnodes copy-on-write. The vnode::Turn argument is the
-// context of the current event loop iteration: the Env, the configuration and the shard's outbox.
+// The vnodes of one shard. A vnode is this node's replica of a placement, which is a partition at
+// one replication factor. VnodeSet creates vnodes on demand, looks them up, runs their periodic
+// work, and aggregates their state for the membership actor and for stats. Copies of the set share
+// vnodes copy-on-write. The vnode::Turn argument is the context of the current event loop
+// iteration: the Env, the configuration and the shard's outbox.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +36,7 @@ class VnodeSet {
   vnode::Vnode* find(PlacementId id);
   // Like find(), but read-only, so it never copies the vnode.
   const vnode::Vnode* peek(PlacementId id) const;
-  // Whether this node is an owner or a pending owner of the placement.
+  // Whether this node owns the placement, or will own it when the current partition move ends.
   bool serves(PlacementId id, const Configuration& configuration) const;
   // Like find(), but creates a missing vnode if this node serves the placement. The placement must
   // belong to this shard.
@@ -49,6 +50,7 @@ class VnodeSet {
   void flush(vnode::Turn& turn);
   void announce_all(vnode::Turn& turn);  // every vnode sends its replication state to its peers
   void scrub_all(vnode::Turn& turn);     // every vnode starts comparing its entries with its peers'
+  // Handles a peer's anti-entropy heartbeat (digest_sender.h).
   void on_digest(const pb::PeerMessage& message, vnode::Turn& turn);
 
   // Calls visit(in_other, in_this) with the VnodeTable::Slot of each vnode that both sets have.
@@ -74,30 +76,35 @@ class VnodeSet {
               uint64_t initial_lag_ms) const;
 
   // Shard-wide state that vnodes access through vnode::Turn.
-  std::vector<PlacementId> unflushed_vnodes;
-  vnode::HlcUpperBound hlc_upper_bound;
-  uint32_t active_fetches = 0;  // vnodes that are receiving a snapshot
+  std::vector<PlacementId> unflushed_vnodes;  // the vnodes that have changes for flush()
+  vnode::HlcUpperBound hlc_upper_bound;       // a durable upper bound of the timestamps issued
+  uint32_t active_fetches = 0;                // vnodes that are receiving a snapshot
   vnode::VnodeMetrics metrics;
   vnode::BackgroundLimits background_limits;
 
  private:
   vnode::Vnode& add(PlacementId id, vnode::Turn& turn);
+  // Replaces a vnode that has handed off and erased its data with a new, empty one.
   void replace_dropped(PlacementId id, vnode::Turn& turn);
+  // Creates the missing vnodes of the placements that this node shares with other owners.
   void add_owned(vnode::Turn& turn);
   absl::Status recover_vnode(PlacementId id, const vnode::StoredVnode& stored, vnode::Turn& turn);
 
   uint16_t shard_;
-  vnode::VnodeInit identity_;
-  uint64_t boot_ = 0;
+  vnode::VnodeInit identity_;  // this node's identity, passed to each new vnode
+  uint64_t boot_ = 0;          // the number of times that the node has started
   VnodeTable vnodes_;
-  std::map<PlacementId, uint64_t> last_generations_;  // of vnodes that were dropped or removed
+  // The generation number of each deleted vnode. Its replacement must use a higher one (D7).
+  std::map<PlacementId, uint64_t> last_generations_;
   uint64_t vnodes_created_ = 0;
+  // The credits spread the periodic work evenly. Each tick() adds kTickMs per vnode, and each visit
+  // to a vnode costs one sync interval or one sweep interval, respectively.
   uint64_t tick_credit_ = 0;
   uint64_t sweep_credit_ = 0;
-  uint64_t digest_wait_ms_ = 0;
+  uint64_t digest_wait_ms_ = 0;  // the time since digest_sender_ last ran
   DigestSender digest_sender_;
-  PlacementId tick_cursor_;
-  PlacementId sweep_cursor_;
+  PlacementId tick_cursor_;   // the vnode that was ticked last
+  PlacementId sweep_cursor_;  // the vnode that was garbage-collected last
   VORDB_FIELDS(VnodeSet, unflushed_vnodes, hlc_upper_bound, active_fetches, metrics,
                background_limits, shard_, identity_, boot_, vnodes_, last_generations_,
                vnodes_created_, tick_credit_, sweep_credit_, digest_wait_ms_, digest_sender_,

@@ -1,5 +1,5 @@
-// A table of a shard's vnodes, indexed by placement (partition and replication factor). Copies of
-// the table share each vnode until one of them edits it.
+// A table of a shard's vnodes (partition replicas), indexed by placement, which is a partition and
+// a replication factor. Copies of the table share each vnode until one of them edits it.
 #pragma once
 
 #include <algorithm>

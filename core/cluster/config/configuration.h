@@ -31,8 +31,8 @@ struct Bucket {
   BucketId id = 0;
   BucketConfig config;
   uint64_t ttl_ms() const { return config.ttl_seconds * 1000; }
-  // Whether each key has a separate expiry entry and expires as a whole. Registers store their
-  // expiration time with the value instead.
+  // Whether a key's expiration time is stored separately from its data and applies to the whole
+  // key. Registers store their expiration time with the value instead.
   bool has_expiry_entries() const {
     return config.type != BucketType::kLww && config.ttl_seconds > 0;
   }
@@ -53,10 +53,10 @@ struct Member {
   std::string address;  // host:port of its cluster port
   std::string zone;
   MemberStatus status = MemberStatus::kUp;
-  uint64_t admission_epoch = 0;  // epoch of its admission
-  uint64_t nonce = 0;            // random ID of its join attempt
-  std::string disk_id;           // initial members only
-  Features features;             // as last reported by its binary
+  uint64_t admission_epoch = 0;  // the epoch of the configuration that added the member
+  uint64_t nonce = 0;            // the random ID that it sent in its join request
+  std::string disk_id;           // set only for the members that created the cluster
+  Features features;             // the features that its binary last reported
   bool operator==(const Member&) const = default;
   VORDB_FIELDS(Member, node, node_id, address, zone, status, admission_epoch, nonce, disk_id,
                features)
@@ -93,17 +93,18 @@ struct Configuration {
   // 16 random bytes. Also the key that authenticates causal contexts (C32): never show it to
   // clients.
   std::string cluster_id;
-  uint64_t previous_checksum = 0;
-  uint32_t ring_size = 0;
-  std::vector<Member> members;  // ascending by node; includes removed members
-  NodeNumber last_node = 0;     // the highest member number assigned so far
-  uint64_t removed_epoch = 0;   // epoch of the last removal of a member
+  uint64_t previous_checksum = 0;  // checksum() of the preceding configuration
+  uint32_t ring_size = 0;          // the number of partitions
+  std::vector<Member> members;     // ascending by node; includes removed members
+  NodeNumber last_node = 0;        // the highest member number assigned so far
+  uint64_t removed_epoch = 0;      // epoch of the last removal of a member
   std::vector<Partition> partitions;
-  // At index n - 1: the epoch at which a bucket first used replication_n = n; 0: never.
+  // Element n - 1 is the epoch at which a bucket first used replication factor n, or 0 if none has.
   std::array<uint64_t, kMaxReplication> replication_since{};
   std::map<BucketId, Bucket> buckets;
   std::map<std::string, BucketId, std::less<>> bucket_names;
-  // IDs of the latest operations, oldest first. Proposers use them to detect success.
+  // The IDs of the latest configuration operations, oldest first. A proposer looks for its own ID
+  // here to learn that its operation was applied.
   std::vector<uint64_t> recent_operations;
   // Every member that is not leaving or removed supports these features. A feature is never
   // disabled.
@@ -142,7 +143,8 @@ struct Configuration {
                recent_operations, enabled_features, users)
 };
 
-// The epoch of a cluster's first configuration. Lower bucket and user IDs are reserved.
+// The epoch of a cluster's first configuration. The ID of a bucket or user is the epoch that
+// created it, so lower IDs are free for the built-in ones.
 inline constexpr uint64_t kFirstEpoch = 16;
 constexpr BucketId default_bucket(BucketType type) { return BucketId(1 + uint8_t(type)); }
 inline constexpr BucketId kDefaultLww = default_bucket(BucketType::kLww);

@@ -1,5 +1,7 @@
-// Functions that change partition ownership in a configuration: they begin, retarget, cancel and
-// complete moves (C17 to C20). A move is identified by the epoch at which it began.
+// Functions that change partition ownership in a configuration (C17 to C20). Ownership changes by a
+// move: the pending owners copy the data from the current owners, and then replace them in the
+// cutover. A move is identified by the epoch at which it began. The parameter `next` is the
+// configuration being built.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -22,8 +24,8 @@ size_t replication_in_use(const Configuration& configuration);
 // Returns the owners that each partition will have once its current move, if any, completes.
 OwnerLists target_owners(const Configuration& configuration);
 
-// Begins a move to `target`, retargets the current move, or cancels it if `target` already owns the
-// partition.
+// Begins to move the partition to the owners in `target`, or redirects its current move to them.
+// Cancels the current move if `target` already owns the partition.
 void move_partition(Configuration& next, uint16_t partition_index, std::vector<NodeNumber> target);
 
 // Moves every partition to the owners that assign_owners() selects among the current members. Moves

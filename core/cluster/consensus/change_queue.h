@@ -19,16 +19,18 @@
 
 namespace vordb::cluster {
 
+// The origin of a configuration change, to which the result is sent.
 struct Requester {
   enum class Kind : uint8_t { kInternal, kClient, kOperator, kJoiner };
   Kind kind = Kind::kInternal;
   uint64_t request = 0;      // client op ID, operator request ID or joiner nonce
-  uint16_t shard = 0;        // kClient only
-  std::string address = {};  // kJoiner only
+  uint16_t shard = 0;        // for kClient: the shard of the client's coordinator
+  std::string address = {};  // for kJoiner: the address of the joining node
   VORDB_FIELDS(Requester, kind, request, shard, address)
 };
 
-struct ChangeEffects {  // the actions that the caller of ChangeQueue must perform
+// The actions that the caller of ChangeQueue must perform.
+struct ChangeEffects {
   struct Response {
     Requester to;
     std::optional<ClientError> error;
@@ -37,7 +39,7 @@ struct ChangeEffects {  // the actions that the caller of ChangeQueue must perfo
   std::string rejection;            // why an internal change was rejected
   // Set when a kLeaveForRebuild operation is decided: whether it succeeded.
   std::optional<bool> rebuild_approved;
-  std::shared_ptr<const Configuration> successor;  // to be proposed
+  std::shared_ptr<const Configuration> successor;  // the next configuration to propose, or null
   bool abandon_proposal = false;                   // the current proposal has timed out
 };
 
@@ -54,8 +56,8 @@ class ChangeQueue {
 
   // Whether a change is waiting to be proposed or chosen.
   bool has_next() const { return !queue_.empty(); }
-  // Applies the first change to `current`. Either completes the change or returns a successor to
-  // propose. Requires has_next().
+  // Applies the oldest queued change to `current`. Returns the resulting configuration to propose,
+  // or completes the change if it needs no proposal. Requires has_next().
   ChangeEffects advance(const Configuration& current, uint64_t now_us);
   // Called when `current` is durable. Completes the first change if `current` includes it.
   ChangeEffects on_installed(const Configuration& current, uint64_t now_us);
@@ -94,6 +96,7 @@ class ChangeQueue {
     uint64_t proposed_epoch = 0;  // first epoch that it was proposed for; 0: none
     VORDB_FIELDS(Change, operation, requester, deadline_us, proposed_epoch)
   };
+  // A change that has been applied or rejected, and whose response has not been sent yet.
   struct DecidedChange {
     Requester requester;
     std::optional<ClientError> rejection;

@@ -16,22 +16,22 @@
 
 namespace vordb::cluster {
 
-// The number of current owners whose data a pending (future) owner must copy to be caught up. This
-// is q in C18, computed over all buckets of the placement (a partition and replication factor). It
-// is capped at the number of owners that have not been removed, which matters after an operator has
-// accepted data loss.
+// Returns the number of current owners whose data a future owner must copy before it counts as
+// caught up, so that it has every acknowledged write (q in C18). The result covers all buckets of
+// the placement (a partition at one replication factor). It is capped at the number of owners that
+// have not been removed, which matters after an operator has accepted data loss.
 size_t handoff_quorum(const Configuration& configuration, PlacementId placement);
 // Like handoff_quorum(), but without the cap.
 size_t uncapped_handoff_quorum(const Configuration& configuration, PlacementId placement);
 
 // The number of pending owners that must be caught up before they become owners (the cutover, C20).
 size_t cutover_quorum(const Configuration& configuration, PlacementId placement);
-// Whether cutover_quorum() pending owners are caught up in each placement of the partition that is
-// in use.
 using IsCaughtUp = std::function<bool(NodeNumber node, PlacementId placement)>;
+// Whether cutover_quorum() pending owners are caught up, for each replication factor in use.
 bool has_cutover_quorum(const Configuration& configuration, uint16_t partition,
                         const IsCaughtUp& is_caught_up);
 
+// A node that asks to join the cluster.
 struct Joiner {
   std::string node_id;
   std::string address;
@@ -61,33 +61,32 @@ struct CompletedHandoff {
 };
 
 struct ConfigOperation {
-  // The comment on each kind lists the fields that it uses.
   enum class Kind : uint8_t {
-    kCreateBucket,     // bucket
-    kDeleteBucket,     // bucket.name
-    kAdmit,            // joiner: adds a member without partitions or a vote
-    kConfirm,          // node, nonce: the joiner has stored its admission and takes partitions
-    kLeave,            // node: starts handing off its partitions
-    kLeaveForRebuild,  // node, is_exclusive: like kLeave, but rejected while partitions move
-    kFinishLeave,      // node: removes it after its handoff
-    kMarkDown,         // node: marks it as down
-    kMarkUp,           // node: marks it as up again
-    kRemove,           // node, accept_loss: removes it without a handoff
-    kReplace,          // like kRemove, but requires a member that can take its place
-    kProgress,         // completed_moves, completed_handoffs
-    kSetLocation,      // node, address, zone
-    kSetFeatures,      // node, features: records the features of its binary
-    kEnableFeatures,   // features: all remaining members must support them
-    kChangeUser,       // user
-    kFlushBucket,      // bucket
+    kCreateBucket,     // creates `bucket`
+    kDeleteBucket,     // deletes the bucket named `bucket.name`
+    kAdmit,            // adds `joiner` as a member that has no partitions and no vote yet
+    kConfirm,          // gives partitions to `node`, which has stored its admission with `nonce`
+    kLeave,            // makes `node` start handing off its partitions
+    kLeaveForRebuild,  // like kLeave, but rejected while partitions move; see `is_exclusive`
+    kFinishLeave,      // removes `node` after its handoff
+    kMarkDown,         // marks `node` as down
+    kMarkUp,           // marks `node` as up again
+    kRemove,           // removes `node` without a handoff; see `accept_loss`
+    kReplace,          // like kRemove, but requires a member that can take the place of `node`
+    kProgress,         // applies `completed_moves` and `completed_handoffs`
+    kSetLocation,      // sets the `address` and `zone` of `node`
+    kSetFeatures,      // records the `features` that the binary of `node` supports
+    kEnableFeatures,   // enables `features`, which all remaining members must support
+    kChangeUser,       // applies the change in `user`
+    kFlushBucket,      // empties the Redis database `bucket`
   };
   Kind kind = Kind::kProgress;
-  uint64_t id = 0;  // random; the same for all attempts
+  uint64_t id = 0;  // a random ID that stays the same when the operation is retried
   BucketConfig bucket;
   Joiner joiner;
   NodeNumber node = 0;
   uint64_t nonce = 0;
-  bool accept_loss = false;
+  bool accept_loss = false;   // proceed even if acknowledged writes may be lost
   bool is_exclusive = false;  // fail if another member is joining or leaving
   std::string address;
   std::string zone;
@@ -120,8 +119,6 @@ Configuration force_single_member(const Configuration& current, NodeNumber node,
 // Returns the member with this node ID, ignoring removed members; null if there is none.
 const Member* member_by_id(const Configuration& configuration, std::string_view node_id);
 
-// plan() is a dry run: it returns the moves that a membership change would cause, or the error of
-// apply(). `zone` applies to kJoin only.
 struct PlannedMove {
   uint16_t partition = 0;
   std::vector<NodeNumber> from;
@@ -129,6 +126,8 @@ struct PlannedMove {
   VORDB_FIELDS(PlannedMove, partition, from, to)
 };
 enum class PlannedChange : uint8_t { kJoin, kLeave, kRemove };
+// Performs a dry run of a membership change. Returns the moves that it would cause, or the error of
+// apply(). `zone` applies to kJoin only.
 absl::StatusOr<std::vector<PlannedMove>> plan(const Configuration& configuration,
                                               PlannedChange change, std::string_view node_id,
                                               std::string_view zone);

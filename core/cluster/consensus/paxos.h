@@ -71,6 +71,7 @@ class Paxos {
   void advance_to(std::shared_ptr<const Configuration> current);
 
   uint64_t epoch() const { return current_->epoch + 1; }  // the epoch being decided
+  // The promised ballot and the accepted value of this node.
   const AcceptorState& votes() const { return votes_; }
 
  private:
@@ -78,9 +79,9 @@ class Paxos {
   struct Proposal {
     Phase phase = Phase::kNone;
     std::shared_ptr<const Configuration> own_value;  // this node's proposal
-    std::shared_ptr<const Configuration> value;      // own_value, or an adopted accepted value
+    std::shared_ptr<const Configuration> value;  // own_value, or a value that was accepted earlier
     Ballot ballot;
-    Ballot accepted_ballot;  // highest accepted ballot in any promise
+    Ballot accepted_ballot;  // the highest accepted ballot that a promise reported
     std::set<NodeNumber> responders;
     uint64_t started_us = 0;  // start of the ballot
     uint64_t retry_us = 0;    // time of the next resend or ballot

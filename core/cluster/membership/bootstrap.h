@@ -1,13 +1,13 @@
-// Bootstraps a new cluster from several empty nodes (C28), which are either listed in
-// initial_members or discovered through seed_nodes. Class Bootstrap is one node's part of the
-// protocol, up to the point at which it stores the first configuration (the bootstrap entry). It is
-// a pure state machine that returns the messages to send and the state to persist.
+// Creates a new cluster from several empty nodes (C28), which are either listed in initial_members
+// or discovered through seed_nodes. Class Bootstrap is one node's part of the protocol, as a pure
+// state machine that returns the messages to send and the state to persist. The protocol ends when
+// the node stores the "entry": the first entry of the configuration log.
 //
-// The initial member with the lowest node ID is the leader and creates the entry. Every other
-// member binds itself to the leader: it persists the random ID of the leader's disk and never
-// changes it. A member accepts only an entry that carries this ID and lists the member's own disk
-// ID. The leader creates the entry only after all members are bound, so a leader that loses its
-// disk cannot bootstrap a second cluster.
+// The initial member with the lowest node ID is the leader. The members introduce themselves with
+// hello messages. Every other member then binds itself to the leader: it persists the random ID of
+// the leader's disk and never changes it. Once all members are bound, the leader creates the entry.
+// A member accepts only an entry that carries the leader's disk ID and lists its own. A leader that
+// loses its disk therefore cannot create a second cluster.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -46,15 +46,16 @@ std::string members_text(const std::vector<Seed>& members);
 Configuration make_bootstrap_entry(const NodeOptions& options, std::vector<Member> members,
                                    Random& random);
 
-// A disk ID is 128 random bits. The disk's Member::nonce is derived from it.
+// Returns a new disk ID of 128 random bits.
 std::string random_disk_id(Random& random);
+// Derives the Member::nonce of an initial member from its disk ID.
 uint64_t nonce_of(std::string_view disk_id);
 
 // The persistent bootstrap state of a node.
 struct BootstrapRecord {
   std::string disk_id;
-  std::string leader_disk_id;                  // as persisted by this node; never replaced
-  std::shared_ptr<const Configuration> entry;  // on the leader only
+  std::string leader_disk_id;                  // the leader that this node is bound to
+  std::shared_ptr<const Configuration> entry;  // the first configuration; set only on the leader
   VORDB_FIELDS(BootstrapRecord, disk_id, leader_disk_id, entry)
 };
 
@@ -108,12 +109,12 @@ class Bootstrap {
   void warn_once(const std::string& text, BootstrapEffects& effects);
 
   NodeOptions options_;
-  std::string settings_;                // must be equal on all initial members
-  std::optional<Discovery> discovery_;  // only without initial_members
-  std::vector<Seed> members_;           // by node ID; empty until discovery completes
+  std::string settings_;                // the result of bootstrap_settings()
+  std::optional<Discovery> discovery_;  // used if initial_members is not set
+  std::vector<Seed> members_;           // sorted by node ID; empty until discovery completes
   BootstrapRecord record_;
   bool is_writing_ = false;                           // record_ is not durable yet
-  std::map<std::string, BoundMember> bound_members_;  // by node ID: members bound to this disk
+  std::map<std::string, BoundMember> bound_members_;  // on the leader; keyed by node ID
   std::set<std::string> confirmed_disks_;  // disks of other members that stored the entry
   std::set<std::string> rejected_nodes_;   // node IDs rejected in this round of hellos
   std::set<std::string> logged_warnings_;

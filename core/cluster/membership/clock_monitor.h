@@ -6,9 +6,9 @@
 // the local wall clock therefore does not change the estimate. The error of a peer's offset is
 // bounded by a measured round trip (Cristian, "Probabilistic clock synchronization", 1989).
 //
-// A node without a reachable peer has to use its wall clock unchecked, and stores the resulting
-// timestamps. The monitor therefore also tracks the node's HLC. After every start, the node sends
-// no data until a peer confirms that this HLC is not too far ahead (C35).
+// A node without a reachable peer has to use its wall clock unchecked, and may store timestamps
+// that are far in the future. The monitor therefore also tracks the node's HLC. After every start,
+// the node sends no data until a peer confirms that this HLC is not too far ahead (C35).
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -35,15 +35,17 @@ class ClockMonitor {
   enum class Verdict : uint8_t {
     kUnconfirmed,  // no reachable peer confirms or contradicts the HLC
     kQuarantined,  // the HLC is too far ahead of all reachable peers
-    kConfirmed,    // final until a restart or reset_history()
+    kConfirmed,    // a peer has confirmed the HLC; holds until a restart or reset_history()
   };
 
-  // `stored_ms`: the latest wall time on this node's disk; 0: none.
+  // `stored_ms` is the latest wall time recorded on this node's disk, or 0 if there is none.
   explicit ClockMonitor(uint64_t stored_ms = 0, Verdict verdict = Verdict::kUnconfirmed)
       : stored_ms_(stored_ms), hlc_(Hlc::from_ms(stored_ms)), verdict_(verdict) {}
-  // Called when the HLCs of the vnodes start to run.
+  // Starts advancing the tracked HLC from `stored_ms`. Call when the node starts to issue
+  // timestamps.
   void start(uint64_t now_us) { observe(stored_ms_, now_us); }
-  // Called when the node has become a member with an empty store.
+  // Forgets the stored time and the verdict. Call when the node has become a member with an empty
+  // store.
   void reset_history();
   // Called when the node joins an established cluster. If the wall clocks then split into two equal
   // groups, the estimate follows the peers rather than this node.
@@ -52,12 +54,13 @@ class ClockMonitor {
   // The clock fields of a peer's message (pb::Heartbeat).
   struct Reading {
     uint64_t wall_ms = 0;
-    uint64_t sent_us = 0;  // the peer's monotonic time; 0: unknown
-    uint64_t echo_us = 0;  // see echo_us(); 0: unknown
-    uint64_t hlc_ms = 0;   // 0: unknown
-    bool hlc_confirmed = false;
+    uint64_t sent_us = 0;        // the peer's monotonic time; 0: unknown
+    uint64_t echo_us = 0;        // the result of the peer's echo_us(); 0: unknown
+    uint64_t hlc_ms = 0;         // the peer's HLC; 0: unknown
+    bool hlc_confirmed = false;  // whether the peer's own verdict is kConfirmed
   };
-  // Peers are identified by name, because a joining node has no member numbers yet.
+  // Records a peer's clocks. Peers are identified by name, because a joining node does not know
+  // their member numbers yet.
   void record(const std::string& peer, const Reading& reading, const Instant& now);
   // A lower bound of the peer's current monotonic time; 0: unknown. This node sends it to the peer,
   // which derives the round-trip time from it.
@@ -65,6 +68,7 @@ class ClockMonitor {
   // The local wall clock minus the peer's at its last reading, in milliseconds.
   std::optional<int64_t> lead_ms(std::string_view peer) const;
 
+  // The result of comparing the local wall clock with the cluster time.
   enum class State : uint8_t {
     kInSync,
     kAhead,         // the wall clock leads the cluster time by more than the allowed drift
@@ -87,10 +91,10 @@ class ClockMonitor {
 
  private:
   struct Sample {
-    int64_t offset_ms = 0;      // of the peer's wall clock; too low if the message was delayed
-    int64_t hlc_offset_ms = 0;  // of the peer's HLC; too low if the message was delayed
-    int64_t max_delay_ms = 0;
-    int64_t lead_ms = 0;  // the local wall clock minus the peer's
+    int64_t offset_ms = 0;      // the peer's wall clock minus the local monotonic time
+    int64_t hlc_offset_ms = 0;  // the peer's HLC minus the local monotonic time
+    int64_t max_delay_ms = 0;   // message delay may have lowered both offsets by this much
+    int64_t lead_ms = 0;        // the local wall clock minus the peer's
     uint64_t sent_us = 0;
     uint64_t received_us = 0;
     VORDB_FIELDS(Sample, offset_ms, hlc_offset_ms, max_delay_ms, lead_ms, sent_us, received_us)
@@ -107,7 +111,8 @@ class ClockMonitor {
 
   std::map<std::string, Sample, std::less<>> samples_;
   std::optional<int64_t> cluster_offset_ms_;
-  std::optional<int64_t> previous_offset_ms_;  // the last estimate; if alone, the local offset
+  // The last estimate that involved a peer. In a cluster of one node, the offset of its own clock.
+  std::optional<int64_t> previous_offset_ms_;
   uint64_t stored_ms_;
   bool is_joining_ = false;
   State state_ = State::kInSync;

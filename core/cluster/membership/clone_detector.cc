@@ -99,8 +99,8 @@ bool CloneDetector::must_wait_for_clock(const Inputs& inputs) const {
   return inputs.wall_ms < hlc_bound_ms_ && waited_ms < inputs.max_clock_wait_ms;
 }
 
-CloneDetector::PeerStatus CloneDetector::status_of(const Member& member, uint64_t now_us,
-                                                   const Timeouts& timeouts) const {
+CloneDetector::PeerStatus CloneDetector::peer_status(const Member& member, uint64_t now_us,
+                                                     const Timeouts& timeouts) const {
   if (is_accepted_by(member.node, now_us, timeouts)) return PeerStatus::kAccepted;
   const auto at = peers_.find(member.node);
   // A member that cannot receive handshakes, or cannot store their result, may send heartbeats
@@ -117,7 +117,8 @@ std::vector<NodeNumber> CloneDetector::find_awaited(const Configuration& configu
   std::vector<NodeNumber> nodes;
   for (const Member& m : configuration.members) {
     const bool is_peer = m.node != self && m.status != MemberStatus::kRemoved;
-    if (is_peer && status_of(m, now_us, timeouts) == PeerStatus::kAwaited) nodes.push_back(m.node);
+    if (is_peer && peer_status(m, now_us, timeouts) == PeerStatus::kAwaited)
+      nodes.push_back(m.node);
   }
   return nodes;
 }
@@ -127,8 +128,8 @@ CloneDetector::Verdict CloneDetector::verdict(const Configuration& configuration
   const std::vector<NodeNumber> voters = acceptors(configuration);
   size_t accepting = 0, conflicting = 0;
   for (const NodeNumber voter : voters) {
-    const bool accepts = voter == self || status_of(*configuration.member(voter), now_us,
-                                                    timeouts) == PeerStatus::kAccepted;
+    const bool accepts = voter == self || peer_status(*configuration.member(voter), now_us,
+                                                      timeouts) == PeerStatus::kAccepted;
     accepting += accepts;
   }
   for (const auto& [node, peer] : peers_) {

@@ -1,15 +1,15 @@
-// Clone detection: decides whether this process may serve requests, or its disk is a stale clone,
-// such as a restored backup or a copy of a running machine (C24). Every other member accepts one
-// process as this node, and reports which one in its handshakes (see PeerProcessTracker). The
-// decision is based on these reports.
+// Decides whether this process may serve requests, or runs on a stale clone of the node's disk,
+// such as a restored backup or a copy of a running machine (C24). A clone cannot tell this by
+// itself, so it asks the other members. Each of them accepts only one process as this node
+// (PeerProcessTracker), and names that process in its handshake messages.
 //
-// A restarted process serves once all other members accept it. Members that do not respond to a
-// handshake within the timeout are skipped, even if their heartbeats arrive. The process votes only
-// after a majority of the acceptors, including itself, has accepted it. Otherwise, a disk and its
-// clone could both vote.
+// A restarted process serves once all other members accept it. It does not wait for members that
+// fail to respond to a handshake within the timeout, even if their heartbeats arrive. It votes in
+// Paxos only after a majority of the voters (acceptors), including itself, has accepted it.
+// Otherwise a disk and its clone could both vote.
 //
-// Before it serves, the process also waits for its wall clock to pass the stored HLC upper bound
-// (D2).
+// Before it serves, the process also waits until its wall clock has passed every timestamp that
+// earlier processes of the node may have issued (D2).
 // Rule numbers refer to docs/internals/replication.md and membership.md.
 #pragma once
 
@@ -28,10 +28,11 @@
 
 namespace vordb::cluster {
 
+// The timeouts of failure detection and clone detection.
 struct Timeouts {
-  uint64_t heartbeat_us = 0;
+  uint64_t heartbeat_us = 0;     // the interval between heartbeats
   uint64_t unresponsive_us = 0;  // without a message for this long, a member is unresponsive
-  uint64_t wait_us = 0;          // after this longer time, a member is no longer awaited
+  uint64_t wait_us = 0;          // after this longer time, nodes stop waiting for that member
 };
 
 class CloneDetector {
@@ -62,32 +63,33 @@ class CloneDetector {
   struct Inputs {
     uint64_t now_us = 0;
     uint64_t wall_ms = 0;
-    uint64_t started_us = 0;
-    uint64_t max_clock_wait_ms = 0;
+    uint64_t started_us = 0;         // when this process started
+    uint64_t max_clock_wait_ms = 0;  // the longest wait for the wall clock to pass `hlc_bound_ms`
     Timeouts timeouts;
   };
   // Returns the next action, given the reports so far. `address` is the node's current address.
   Action evaluate(const Configuration& configuration, NodeNumber self, const std::string& address,
                   const Inputs& inputs);
 
+  // The conclusion from the other members' reports.
   enum class Verdict {
-    kWait,              // for reachable members that have not accepted this process
-    kServeWithoutVote,  // no majority accepts it, and the other members are unresponsive
-    kServe,
-    kClone,
+    kWait,              // some reachable members have not accepted this process yet
+    kServeWithoutVote,  // no majority has accepted it, but the other members are unresponsive
+    kServe,             // a majority and all reachable members have accepted it
+    kClone,             // the disk is a stale clone
   };
 
-  // Must be called frequently. Returns true if the process was paused since the last call, or on
-  // the first call. Earlier acceptances are then invalid, and the caller must drop responses in
-  // flight.
+  // Must be called frequently. Returns true on the first call, and if the process was suspended
+  // since the previous call. It may have been cloned in the meantime, so earlier acceptances are
+  // discarded, and the caller must ignore handshake responses that are in flight.
   bool detect_pause(uint64_t now_us, const Timeouts& timeouts);
   // Waits for acceptance again, as if the node had just started.
   void restart_wait(uint64_t now_us);
 
   // Records a handshake response from the member, even if the member does not accept this process.
   void record_response(NodeNumber node, uint64_t now_us) { peers_[node].responded_us = now_us; }
-  // Records a member's handshake. `nonce_sent_us`: when this node sent the nonce that it echoes;
-  // nullopt if it echoes none.
+  // Records a member's handshake message. If the message echoes a nonce, `nonce_sent_us` is the
+  // time at which this node sent that nonce.
   void record_handshake(NodeNumber from, NodeNumber self, const pb::Handshake& handshake,
                         std::optional<uint64_t> nonce_sent_us, uint64_t now_us);
   // A member's report on this node: the process that the member accepts, and the last process that
@@ -121,14 +123,14 @@ class CloneDetector {
 
  private:
   enum class PeerStatus { kAccepted, kAwaited, kUnresponsive };
-  PeerStatus status_of(const Member& member, uint64_t now_us, const Timeouts& timeouts) const;
+  PeerStatus peer_status(const Member& member, uint64_t now_us, const Timeouts& timeouts) const;
   std::vector<NodeNumber> find_awaited(const Configuration& configuration, NodeNumber self,
                                        uint64_t now_us, const Timeouts& timeouts) const;
   bool must_wait_for_clock(const Inputs& inputs) const;
 
   struct Peer {
     uint64_t responded_us = 0;
-    uint64_t accepted_us = 0;  // when the echoed nonce was sent
+    uint64_t accepted_us = 0;  // when the nonce of the last accepting response was sent
     PeerReport report;
     VORDB_FIELDS(Peer, responded_us, accepted_us, report)
   };
@@ -139,7 +141,7 @@ class CloneDetector {
   std::vector<NodeNumber> awaited_members_;
   std::map<NodeNumber, Peer> peers_;
   uint64_t wait_start_us_ = 0;
-  uint64_t last_run_us_ = 0;
+  uint64_t last_run_us_ = 0;  // the time of the last detect_pause()
   uint64_t duplicate_seen_us_ = 0;
   uint64_t restored_since_us_ = 0;  // first evidence of a restored backup; 0: none
   VORDB_FIELDS(CloneDetector, history_, service_, has_majority_, hlc_bound_ms_, awaited_members_,

@@ -14,10 +14,10 @@ void FailureDetector::start(uint64_t now_us) {
 }
 
 void FailureDetector::reset(uint64_t now_us) {
-  const uint64_t due_us = due_us_;
+  const uint64_t due_us = next_heartbeat_us_;
   *this = {};
   start(now_us);
-  due_us_ = due_us;
+  next_heartbeat_us_ = due_us;
 }
 
 bool FailureDetector::is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const {
@@ -25,8 +25,8 @@ bool FailureDetector::is_past_grace_period(uint64_t now_us, const Timeouts& time
 }
 
 bool FailureDetector::should_send_heartbeats(uint64_t now_us, const Timeouts& timeouts) {
-  if (now_us < due_us_) return false;
-  due_us_ = now_us + timeouts.heartbeat_us;
+  if (now_us < next_heartbeat_us_) return false;
+  next_heartbeat_us_ = now_us + timeouts.heartbeat_us;
   return true;
 }
 
@@ -99,7 +99,8 @@ bool FailureDetector::update_suspects(const Configuration& current, NodeNumber s
 }
 
 void FailureDetector::check() const {
-  VORDB_ASSERT(started_us_ != 0 || due_us_ == 0, "heartbeats were scheduled before the start");
+  VORDB_ASSERT(started_us_ != 0 || next_heartbeat_us_ == 0,
+               "heartbeats were scheduled before the start");
   VORDB_ASSERT(std::is_sorted(suspected_nodes().begin(), suspected_nodes().end()),
                "the suspected members are not sorted");
 }

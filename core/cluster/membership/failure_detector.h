@@ -43,7 +43,7 @@ class FailureDetector {
   // Whether heartbeats are due. If so, also schedules the next round.
   bool should_send_heartbeats(uint64_t now_us, const Timeouts& timeouts);
   // Makes the next heartbeats due immediately.
-  void schedule_heartbeats_now() { due_us_ = 0; }
+  void schedule_heartbeats_now() { next_heartbeat_us_ = 0; }
 
   // Records a message from a member that uses `epoch`. The message proves liveness only if
   // `is_verified`: it is addressed to this node, and comes from the process that PeerProcessTracker
@@ -94,8 +94,8 @@ class FailureDetector {
   std::map<NodeNumber, Peer> peers_;
   PeerHealth peer_health_;
   uint64_t started_us_ = 0;
-  uint64_t due_us_ = 0;
-  VORDB_FIELDS(FailureDetector, peers_, peer_health_, started_us_, due_us_)
+  uint64_t next_heartbeat_us_ = 0;
+  VORDB_FIELDS(FailureDetector, peers_, peer_health_, started_us_, next_heartbeat_us_)
 };
 
 }  // namespace vordb::cluster

@@ -58,14 +58,15 @@ class JoinAttempt {
   JoinAttempt(const NodeOptions& options, const Seed& seed, uint64_t nonce, uint64_t request,
               uint64_t now_us);
 
-  // Holds back join requests until every shard has reported that it is paused and empty.
+  // Holds back join requests until every shard has reported that it rejects writes and has no data,
+  // because joining discards the data of this node.
   void pause();
-  // Whether the attempt is waiting for this report. If so, and the shard is empty, the caller must
-  // call record_empty_report(). The pause ends when every shard has sent `reports_needed` such
-  // reports.
+  // Whether the report counts toward ending pause(). If it does and the shard has no data, the
+  // caller must call record_empty_report().
   bool is_waiting_for(const ShardReport& report) const {
     return phase_ == Phase::kPausing && report.is_paused;
   }
+  // Counts a report. The pause ends when every shard has sent `reports_needed` of them.
   void record_empty_report(uint16_t shard, uint64_t reports_needed);
   void reset_empty_reports(uint16_t shard) { empty_reports_[shard] = 0; }
 
@@ -112,11 +113,11 @@ class JoinAttempt {
   size_t next_seed_ = 0;
   uint64_t retry_us_ = 0;
   uint64_t nonce_ = 0;
-  std::string rejection_;  // from the last reply
+  std::string rejection_;  // the reason that the last reply gave for rejecting the node
   std::string wait_reason_;
   uint64_t next_log_us_ = 0;  // next time to log wait_reason_
   bool is_rejoin_ = false;
-  std::vector<uint8_t> empty_reports_;  // count per shard, since pause()
+  std::vector<uint8_t> empty_reports_;  // for each shard, the reports counted since pause()
   VORDB_FIELDS(JoinAttempt, options_, phase_, request_, deadline_us_, seeds_, seed_name_,
                next_seed_, retry_us_, nonce_, rejection_, wait_reason_, next_log_us_, is_rejoin_,
                empty_reports_)

@@ -20,12 +20,13 @@
 
 namespace vordb {
 
+// The persistent state of the node, as loaded by start_node().
 struct StartupState {
   // Has epoch 0 if the node is not in a cluster yet; `node` and `incarnation` are then 0 too.
   std::shared_ptr<const Configuration> configuration;
   NodeNumber node = 0;
-  uint64_t incarnation = 0;  // the epoch at which this disk was admitted
-  cluster::ProcessHistory history;
+  uint64_t incarnation = 0;                    // the epoch at which this disk was admitted
+  cluster::ProcessHistory history;             // the processes that ran on this disk
   cluster::PeerProcessTracker peer_processes;  // each peer's process that passed the clone check
   uint64_t nonce = 0;                          // identifies this disk in join requests
   uint16_t column_families = 0;

@@ -19,12 +19,13 @@
 
 namespace vordb::cluster {
 
+// The process that this node accepts as one other member.
 struct AcceptedProcess {
   uint64_t id = 0;  // random start ID
   std::string address;
-  ProcessRecord last_serving;  // last process seen serving
-  std::string serving_address;
-  bool has_ended = false;
+  ProcessRecord last_serving;   // the member's last process that was seen serving requests
+  std::string serving_address;  // the address of that process
+  bool has_ended = false;       // whether the accepted process is known to have stopped
   VORDB_FIELDS(AcceptedProcess, id, address, last_serving, serving_address, has_ended)
 };
 
@@ -42,18 +43,18 @@ class PeerProcessTracker {
   const AcceptedProcess* find(NodeNumber node) const;
   std::map<NodeNumber, MemberEndpoint> endpoints() const;
 
+  // A process that claims to be member `node`.
   struct Candidate {
     NodeNumber node = 0;
     ProcessHistory history;
     std::string address;
     bool is_serving = false;
-    bool accepted_process_is_unresponsive =
-        false;  // the accepted process has sent nothing recently
+    bool accepted_process_is_unresponsive = false;
   };
+  enum class Verdict { kUnchanged, kUpdated, kRejected };
   // Decides whether to accept a process whose address has been verified. The candidate is accepted
   // if the previously accepted process has ended and the candidate's disk has all writes that the
-  // last serving process reported. After kUpdated, the state must be persisted.
-  enum class Verdict { kUnchanged, kUpdated, kRejected };
+  // last serving process reported. After kUpdated, the caller must persist the state.
   Verdict consider(const Candidate& candidate);
   // Records a heartbeat of the accepted process. Returns true if the process is seen serving for
   // the first time.

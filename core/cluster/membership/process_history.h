@@ -18,7 +18,7 @@ namespace vordb::cluster {
 struct ProcessRecord {
   uint64_t id = 0;        // random start ID; 0: none, or a version without start IDs
   uint64_t boot = 0;      // incremented durably whenever a process starts
-  uint64_t position = 0;  // highest known Disk::position()
+  uint64_t position = 0;  // the highest known Disk::position(), which grows with each write
   bool operator==(const ProcessRecord&) const = default;
   VORDB_FIELDS(ProcessRecord, id, boot, position)
 };

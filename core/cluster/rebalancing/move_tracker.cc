@@ -23,18 +23,18 @@ void sort_by_placement(std::vector<ShardReport::CaughtUpVnode>& caught_up) {
 
 void MoveTracker::reset(NodeNumber self) {
   self_ = self;
-  reports_.assign(reports_.size(), {});
-  progress_.clear();
+  shard_reports_.assign(shard_reports_.size(), {});
+  member_reports_.clear();
   ready_moves_.clear();
 }
 
 void MoveTracker::record_shard_report(ShardReport report) {
-  VORDB_ASSERT(report.shard < reports_.size(), "shard index out of range");
-  reports_[report.shard] = std::move(report);
+  VORDB_ASSERT(report.shard < shard_reports_.size(), "shard index out of range");
+  shard_reports_[report.shard] = std::move(report);
 }
 
 bool MoveTracker::has_corruption() const {
-  return std::any_of(reports_.begin(), reports_.end(),
+  return std::any_of(shard_reports_.begin(), shard_reports_.end(),
                      [](const ShardReport& report) { return report.has_corruption; });
 }
 
@@ -51,13 +51,13 @@ void MoveTracker::receive(NodeNumber from, const pb::MoveReport& report, uint32_
   for (const uint32_t p : report.drained()) {
     if (p < ring_size) progress.drained_partitions.push_back(uint16_t(p));
   }
-  progress_[from] = std::move(progress);
+  member_reports_[from] = std::move(progress);
 }
 
 MoveTracker::MemberReport MoveTracker::own_progress() const {
   MemberReport progress;
   progress.epoch = UINT64_MAX;
-  for (const ShardReport& report : reports_) {
+  for (const ShardReport& report : shard_reports_) {
     progress.epoch = std::min(progress.epoch, report.epoch);
     progress.caught_up_vnodes.insert(progress.caught_up_vnodes.end(),
                                      report.caught_up_vnodes.begin(),
@@ -78,7 +78,7 @@ std::optional<pb::MoveReport> MoveTracker::make_report(uint64_t now_us) {
   MemberReport progress = own_progress();
   if (progress.caught_up_vnodes.empty() && progress.drained_partitions.empty()) {
     last_progress_us_ = now_us;
-    progress_.erase(self_);
+    member_reports_.erase(self_);
     return std::nullopt;
   }
   last_report_us_ = now_us;
@@ -92,15 +92,15 @@ std::optional<pb::MoveReport> MoveTracker::make_report(uint64_t now_us) {
   }
   report.mutable_drained()->Assign(progress.drained_partitions.begin(),
                                    progress.drained_partitions.end());
-  const auto [before, is_first] = progress_.try_emplace(self_);
+  const auto [before, is_first] = member_reports_.try_emplace(self_);
   if (is_first || before->second != progress) last_progress_us_ = now_us;
   before->second = std::move(progress);
   return report;
 }
 
 bool MoveTracker::is_caught_up(NodeNumber node, PlacementId placement, uint64_t move) const {
-  const auto known = progress_.find(node);
-  if (known == progress_.end()) return false;
+  const auto known = member_reports_.find(node);
+  if (known == member_reports_.end()) return false;
   const auto& caught_up = known->second.caught_up_vnodes;
   const auto at = std::lower_bound(
       caught_up.begin(), caught_up.end(), placement,
@@ -142,7 +142,7 @@ ConfigOperation MoveTracker::propose(const Configuration& current,
     if (move != 0 && may_cut_over(current, uint16_t(p), unresponsive_nodes, inputs))
       operation.completed_moves.push_back({uint16_t(p), move});
   }
-  for (const auto& [node, progress] : progress_) {
+  for (const auto& [node, progress] : member_reports_) {
     for (const uint16_t p : progress.drained_partitions) {
       const Partition& partition = current.partitions[p];
       if (partition.partition_version > progress.epoch ||
@@ -167,8 +167,8 @@ std::vector<NodeNumber> MoveTracker::blockers_to_report(
 void MoveTracker::check() const {
   VORDB_ASSERT(last_report_us_ == 0 || last_progress_us_ != 0,
                "a report was sent before any progress was recorded");
-  const auto own = progress_.find(self_);
-  VORDB_ASSERT(own == progress_.end() || !own->second.caught_up_vnodes.empty() ||
+  const auto own = member_reports_.find(self_);
+  VORDB_ASSERT(own == member_reports_.end() || !own->second.caught_up_vnodes.empty() ||
                    !own->second.drained_partitions.empty(),
                "an empty report was recorded");
 }

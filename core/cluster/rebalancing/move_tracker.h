@@ -1,6 +1,9 @@
-// Tracks the progress of partition moves from the members' reports (C19, C22), and decides which
-// cutovers (ownership switches) and completed handoffs to propose. Each report carries the sender's
-// full state and is repeated, so lost reports do no harm.
+// Decides when the steps of a partition move are complete (C19, C22). A move has two such steps. At
+// the cutover, future owners that have copied the data (are "caught up") replace the current
+// owners. Later, each former owner finishes handing off its remaining data and deletes its copy.
+//
+// Members report their progress to one member, which proposes the configuration changes. Each
+// report carries the sender's full state and is repeated, so lost reports do no harm.
 // Rule numbers refer to docs/internals/membership.md.
 #pragma once
 
@@ -27,7 +30,7 @@ class MoveTracker {
   };
 
   MoveTracker() = default;  // for decoding a checkpoint
-  MoveTracker(NodeNumber self, uint16_t shards) : self_(self), reports_(shards) {}
+  MoveTracker(NodeNumber self, uint16_t shards) : self_(self), shard_reports_(shards) {}
   // Discards all reports after the node has become a new member.
   void reset(NodeNumber self);
 
@@ -66,9 +69,10 @@ class MoveTracker {
     bool operator==(const MemberReport&) const = default;
     VORDB_FIELDS(MemberReport, epoch, caught_up_vnodes, drained_partitions)
   };
+  // A move in which enough future owners are caught up for the cutover.
   struct ReadyMove {
-    uint64_t move = 0;
-    uint64_t since_us = 0;
+    uint64_t move = 0;      // the epoch at which the move began
+    uint64_t since_us = 0;  // when the move became ready
     VORDB_FIELDS(ReadyMove, move, since_us)
   };
 
@@ -78,14 +82,14 @@ class MoveTracker {
                     const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs);
 
   NodeNumber self_;
-  std::vector<ShardReport> reports_;  // latest, by shard
-  std::map<NodeNumber, MemberReport> progress_;
-  std::map<uint16_t, ReadyMove> ready_moves_;  // by partition: moves with a cutover quorum
+  std::vector<ShardReport> shard_reports_;             // the latest report of each local shard
+  std::map<NodeNumber, MemberReport> member_reports_;  // the latest report of each member
+  std::map<uint16_t, ReadyMove> ready_moves_;          // keyed by partition
   uint64_t last_report_us_ = 0;
   uint64_t last_proposal_us_ = 0;
   uint64_t last_progress_us_ = 0;
   uint64_t next_blocked_report_us_ = 0;  // next time to report blocking members
-  VORDB_FIELDS(MoveTracker, self_, reports_, progress_, ready_moves_, last_report_us_,
+  VORDB_FIELDS(MoveTracker, self_, shard_reports_, member_reports_, ready_moves_, last_report_us_,
                last_proposal_us_, last_progress_us_, next_blocked_report_us_)
 };
 

@@ -17,7 +17,7 @@ class RebuildController {
     kNone,
     kRecordCorruption,  // persist the decision to rebuild
     kLeave,             // propose to leave; see request_leave()
-    kClearCorruption,   // an operator requested the leave, so do not rejoin
+    kClearCorruption,   // cancel the rebuild, because an operator has told the node to leave
     kRejoin,            // discard the data and join as a new member
   };
   // The member's state in the current configuration.

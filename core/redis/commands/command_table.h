@@ -17,10 +17,11 @@ struct KeyCall;
 class Job;
 class Task;
 
-// Executes a command on the loaded entries of one key (key_call.h). It is deterministic.
+// The implementation of a single-key command. It runs on the data that was loaded for the key
+// (key_call.h), and must be deterministic.
 using KeyFunction = void(KeyCall&);
-// Executes a command as a coroutine on the node that the client is connected to
-// (core/redis/session/job.h). It may send any number of single-key commands.
+// The implementation of any other command: a coroutine that runs on the client's node and may send
+// any number of single-key commands (core/redis/session/job.h).
 using Procedure = Task(Job&, Arguments);
 
 // The category of a command in the Redis documentation.
@@ -35,18 +36,18 @@ enum class CommandGroup : uint8_t {
 };
 const char* to_string(CommandGroup group);
 
-// The entries that must be loaded for a KeyFunction, in addition to the key's header
-// (core/redis/data/key_layout.h). Argument 0 is the command name, and argument 1 is the key.
+// The data that must be loaded before a KeyFunction runs. The key's header, which is everything
+// except its members, is always loaded. Argument 0 is the command name, and argument 1 is the key.
 enum class Needs : uint8_t {
   kHeader,      // only the header
   kBlindWrite,  // a blind write: the old string is loaded only for options such as NX and GET
   kOneMember,   // the member named by argument 2
   kEachMember,  // the members named by all arguments from 2 on
   kEachField,   // the members named by arguments 2, 4 and so on
-  kAllMembers,
-  kPage,      // the members that follow the cursor in argument 2
-  kSample,    // random members; argument 2 is their number
-  kDeletion,  // all entries, including those that are not visible
+  kAllMembers,  // every member, one page at a time
+  kPage,        // the members that follow the cursor in argument 2
+  kSample,      // random members; argument 2 is their number
+  kDeletion,    // all stored data, even if it has expired or been overwritten
 };
 
 struct Command {

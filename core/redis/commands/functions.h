@@ -4,6 +4,7 @@
 
 #include "core/redis/commands/command_table.h"
 
+// Commands that run on the data of one key.
 namespace vordb::redis::on_key {
 
 // string_commands.cc
@@ -18,7 +19,9 @@ KeyFunction hset, hsetnx, hget, hmget, hstrlen, hincrby, hincrbyfloat;
 
 }  // namespace vordb::redis::on_key
 
-// Defined in core/redis/session/.
+// Commands that run as coroutines, defined in core/redis/session/. sum_over_keys adds up the
+// replies for several keys. in_chunks and in_pages split a large write or read into several
+// requests.
 namespace vordb::redis::procedure {
 
 // data_procedures.cc

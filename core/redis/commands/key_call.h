@@ -36,6 +36,7 @@ struct RunContext {
   std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
 };
 
+// The argument of a KeyFunction: one invocation of a command on one key.
 struct KeyCall {
   const Command& command;
   Arguments args;
@@ -45,10 +46,10 @@ struct KeyCall {
   RunContext& context;
 
   // The next three functions write an error reply to `out` if they return false or nullopt.
-  // Whether the key is absent or has this type.
+  // check_type() succeeds if the key is absent or has this type.
   bool check_type(Type type);
   bool check_value_size(uint64_t bytes);
-  std::optional<int64_t> integer(size_t index);
+  std::optional<int64_t> integer(size_t index);  // parses argument `index`
 
   std::string expire_time_error() const;
   void reply_value(const std::optional<Value>& value) {

@@ -1,7 +1,7 @@
-// A program is the list of commands in a single-key request: one command, or a transaction on one
-// key. The commands' arguments determine which entries must be loaded. The program then runs
-// without interruption, on one of the key's owners if it writes, and on the coordinator otherwise.
-// A "member" is a set element or a hash field.
+// A program is the list of Redis commands in a single-key request: one command, or a transaction on
+// one key. The commands' arguments determine which of the key's members (set elements or hash
+// fields) must be loaded. The program then runs without interruption. It runs on one of the key's
+// replicas if it writes, and on the coordinator otherwise.
 #pragma once
 
 #include <cstddef>
@@ -49,10 +49,12 @@ class Program {
   bool returns_data() const;
   // Whether the stored data or the replies can be much larger than the commands.
   bool may_expand() const;
+  // Whether no command needs any member to be loaded.
   bool reads_only_header() const;
   // Whether the replies depend only on the members that select() loads, if the key has this type.
   bool reads_only_members_of(Type type) const;
-  // Whether the scanned members must fit into one page. Transactions cannot be paginated.
+  // Whether a scan of the members must fit into one page, because a transaction cannot be
+  // paginated.
   bool needs_complete_scan() const { return steps_.size() > 1; }
   // Returns a random seed for select() and RunContext, or 0 if no command picks random members.
   uint64_t draw_seed(Random& random) const;

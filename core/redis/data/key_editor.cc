@@ -195,9 +195,10 @@ void KeyWriter::remove_key() {
   }
 }
 
-void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable, bool has_lost) {
+void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable,
+                            bool is_hidden_by_other_type) {
   const Type type = type_of(e.subkey);
-  if (has_lost) return remove(e);
+  if (is_hidden_by_other_type) return remove(e);
   if (e.subkey == crdt::kStringSubkey) {
     if (!stable.has_string_value() && stable.deadline_applies_to_string()) remove(e);
     return;

@@ -1,6 +1,10 @@
-// Modifies the loaded entries of a Redis key. KeyEditor records the changes for the vnode to store,
-// and keeps the key's summary (summary.h) up to date. KeyWriter builds the entries of a mutation
-// (R4, R5, R8). key_layout.h defines "header", "member", "share", "deadline" and "instance".
+// Applies Redis writes to the in-memory copy of a key (R4, R5, R8). A key is stored as several
+// entries, each identified by a subkey. KeyWriter translates an operation such as "set this field"
+// into new entries. KeyEditor puts them into the key, records the changes for the replica to store,
+// and keeps the key's element counts (summary.h) up to date.
+//
+// A member is a set element or a hash field, and the header is the rest of the key. A share holds
+// one replica's increments of a value. See key_layout.h for details.
 // Rule numbers refer to docs/internals/redis.md.
 #pragma once
 
@@ -49,8 +53,8 @@ class KeyEditor {
   absl::InlinedVector<Change, 2> changes_;
 };
 
-// All entries that a KeyWriter writes have the same dot (mutation ID). A `key` argument must be a
-// view of the key as it was before the current command.
+// Writes the entries of one mutation, and tags them all with its unique ID (its dot). A `key`
+// argument must be a view of the key as it was before the current command.
 class KeyWriter {
  public:
   // `clock` is the set of dots that the vnode has merged, and must not contain `dot` yet. `hlc` is
@@ -64,7 +68,8 @@ class KeyWriter {
   // Call between the commands of a transaction, which need distinct timestamps.
   void begin_next_command();
 
-  // `expires_at_ms` is a Unix time, or 0 for none. A time in the past takes effect now.
+  // Both functions take the expiration time as a Unix time, or 0 for none. A time in the past takes
+  // effect now. set_deadline() changes only the expiration time, as EXPIRE and PERSIST do.
   void set_string(std::string_view value, uint64_t expires_at_ms);
   void set_deadline(const KeyView& key, uint64_t expires_at_ms);
   // `member` is a member_subkey(). `value` is empty for a set element.
@@ -80,19 +85,21 @@ class KeyWriter {
   void replace_with_tombstone();
 
   // Garbage-collects the header and the members in [begin, end), which must be fully loaded (R5).
-  // Removes the entries that are obsolete in `stable`, the view at the stable time, and those that
-  // are hidden in `now` because a concurrent write gave the key another type.
+  // `now` is the current view of the key, and `stable` comes from KeyView::at_stable_time().
+  // Removes the entries that are overwritten or expired in `stable`, and those that are hidden in
+  // `now` because a concurrent write gave the key another type.
   void purge(const KeyView& now, const KeyView& stable, std::string_view begin,
              std::string_view end);
 
  private:
   Hlc instance_for(const KeyView& key) const { return key.exists() ? key.instance() : hlc_; }
   uint64_t not_in_past(uint64_t time_ms) const;
+  // Returns an empty entry that supersedes all writes in the current entry at `subkey`.
   crdt::Entry without_dots(std::string_view subkey) const;
   void replace(std::string_view subkey, crdt::Payload payload);
   void remove(const KeyEntry& e);
   void reset_shares(std::string_view field);
-  void purge_entry(const KeyEntry& e, const KeyView& stable, bool has_lost);
+  void purge_entry(const KeyEntry& e, const KeyView& stable, bool is_hidden_by_other_type);
 
   KeyEditor& editor_;
   const crdt::VnodeClock& clock_;

@@ -58,8 +58,8 @@ std::string_view members_end(Type type);
 
 // Returns the subkey of a set element, or of a hash field's value.
 std::string member_subkey(Type type, std::string_view name);
-// Return the member_subkey() and the name of the member that an entry belongs to. `subkey` may also
-// be that of a hash field's share.
+// member_of() returns the member_subkey() of the member that an entry belongs to, and name_of()
+// returns its name. `subkey` may also identify a share of a hash field.
 std::string_view member_of(std::string_view subkey);
 std::string_view name_of(std::string_view subkey);
 // Returns the exclusive upper bound of the subkeys of one member, including its shares.
@@ -67,10 +67,12 @@ std::string member_end(std::string_view member);
 
 // The prefix of the subkeys of a string's shares. A field's shares start with its member_subkey().
 inline constexpr std::string_view kStringShares = "\x05";
+// Returns the subkey of a share. A replica can have several shares of a value, numbered by `index`.
 std::string share_subkey(std::string_view prefix, const crdt::ReplicaId& replica, uint8_t index);
 
 // A position is the 32-bit hash of a member's name, and serves as the cursor of SSCAN and HSCAN.
-// Members with the same position are always on the same page. Returns the position's lower bound.
+// Members with the same position are always on the same page. Returns the inclusive lower bound of
+// the subkeys at `position`.
 std::string position_begin(Type type, uint32_t position);
 // Returns the exclusive upper bound of the subkeys that have the same position as `subkey`.
 std::string position_end(std::string_view subkey);

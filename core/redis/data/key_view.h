@@ -1,12 +1,13 @@
-// Computes the type, value and expiration time of a Redis key as a pure function of its entries and
-// the time (R1 to R3), and determines which entries can be garbage-collected (R5, R6). key_layout.h
-// defines "header", "member", "share" and "deadline".
+// Computes the type, value and expiration time of a Redis key from its stored entries and the time
+// (R1 to R3), and determines which entries can be garbage-collected (R5, R6). A member is a set
+// element or a hash field, and the header is the rest of the key (key_layout.h).
 //
-// A key that is replaced or created again is a new instance, identified by its creation timestamp.
-// Every entry records its instance, so that one write to the header can hide any number of members.
-// An instance is obsolete, and its entries are invisible, once it is overwritten or has expired.
-// The deadline entry also stores a cutoff: instances before it are obsolete, so that extending the
-// deadline cannot revive them.
+// Overwriting or expiring a large set does not rewrite its members. Instead, each lifetime of a key
+// is an instance, identified by its creation timestamp, and every entry records its instance. An
+// instance that was overwritten or has expired is obsolete, and its entries are invisible.
+//
+// EXPIRE and PERSIST write the deadline entry. Besides the expiration time, it stores a cutoff
+// timestamp. Instances before the cutoff stay obsolete, so a later deadline cannot revive them.
 // Rule numbers refer to docs/internals/redis.md.
 #pragma once
 
@@ -69,19 +70,20 @@ class KeyView {
   bool is_obsolete(Type type, Hlc instance) const;
   // Instances before this timestamp are permanently obsolete, even if the deadline changes.
   Hlc replaced_before() const { return std::max(string_.hlc, deadline_.cutoff); }
-  // Sets and hashes are obsolete exactly if their instance is before this timestamp.
+  // Returns the timestamp before which all instances of sets and hashes are obsolete. Unlike
+  // replaced_before(), it also accounts for an expiration time that has passed.
   Hlc obsolete_before() const;
   // Whether the key stores members of `type` (kNone: any type) from `instance` or a later one.
   bool has_members_since(Type type, Hlc instance) const;
   // Returns the cutoff to store in a new deadline entry. It is above all obsolete instances (R4).
   Hlc next_cutoff() const;
-  // Whether the string entry holds a value that is not obsolete.
+  // Whether the string entry, which SET writes, holds a value that is not obsolete.
   bool has_string_value() const;
 
   // ---- garbage collection
   // Whether the key has entries that are not obsolete, but hidden because another type won (R3).
   bool has_type_conflict() const;
-  // Whether the deadline entry or its cutoff applies to the string entry, because it is newer.
+  // Whether the deadline entry or its cutoff is newer than the string entry, and so applies to it.
   bool deadline_applies_to_string() const;
   // Whether the string entry, the deadline entry or the cutoff is no longer needed (R6). Call these
   // on a view from at_stable_time(). The caller must check that no older entry can still arrive.
@@ -115,6 +117,7 @@ class KeyView {
   bool has_passed(uint64_t time_ms) const { return time_ms != 0 && time_ms <= now_ms_; }
   bool has_data_before(Hlc time) const;
   bool is_string_needed() const;
+  // Adds the increments of all replicas (`shares`) to the stored value `text`.
   std::optional<Value> add_shares(Type type, const std::string* text,
                                   std::span<const KeyEntry> shares) const;
 
@@ -123,12 +126,13 @@ class KeyView {
   const Summary summary_;
   StringEntry string_;
   DeadlineEntry deadline_;
-  absl::InlinedVector<Instance, 4> instances_;  // of all stored data, obsolete or not
+  absl::InlinedVector<Instance, 4> instances_;  // all stored instances, even obsolete ones
   Type type_ = Type::kNone;
   Hlc instance_;
 };
 
-// Returns the newest instance that a member or share has a value for, or 0 if it has no value.
+// Returns the newest instance for which the entry of a member or of an increment holds a value, or
+// 0 if it holds none.
 Hlc latest_instance(const crdt::Entry& entry);
 
 }  // namespace vordb::redis

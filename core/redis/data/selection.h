@@ -16,7 +16,7 @@ struct Selection {
   MemberScan scan = MemberScan::kNone;
   std::string begin;            // the subkey at which the scan starts
   uint32_t limit = 0;           // the number of members that the scan should return
-  bool is_blind_write = false;  // a blind write, such as a plain SET: the old string is not needed
+  bool is_blind_write = false;  // true if the old string is not needed, as for a plain SET
 
   static Selection of(const KeyRead& read) {
     return {read.subkeys, read.scan, read.after.value_or(""), read.limit};

@@ -1,8 +1,10 @@
-// The summary of a Redis key (R7) counts its members (set elements or hash fields) by type and
-// instance. It serves TYPE, SCARD and HLEN without a scan, and shows the garbage collector which
-// instances still have entries. Each owner derives the summary from its own entries and writes it
-// atomically with them, as an entry that is never replicated. A plain string has no summary.
-// key_layout.h defines "header", "share" and "instance".
+// The summary of a Redis key (R7) counts its members (set elements or hash fields), so that TYPE,
+// SCARD and HLEN need no scan. It has one row for each type and instance, where an instance is one
+// lifetime of the key, from its creation until it is overwritten, deleted or expires. The rows also
+// show the garbage collector which old instances still have data.
+//
+// Each replica derives the summary from its own data and writes both atomically. The summary is
+// never replicated, and a plain string has none. key_layout.h defines "header" and "share".
 // Rule numbers refer to docs/internals/redis.md.
 #pragma once
 
@@ -18,13 +20,14 @@ namespace vordb::redis {
 struct Summary {
   struct Row {
     Type type = Type::kNone;
-    Hlc instance;
+    Hlc instance;          // the creation timestamp of the instance
     uint64_t members = 0;  // each member counts once, under its latest instance
-    uint64_t dots = 0;     // writes still in effect (live dots), including shares; never 0
+    uint64_t dots = 0;     // the writes that are still in effect, including increments; never 0
     bool operator==(const Row&) const = default;
   };
   absl::InlinedVector<Row, 2> rows;  // sorted by type and instance
-  uint64_t field_shares = 0;         // stored shares of hash fields, even reset or removed ones
+  // The number of stored entries that hold increments of hash fields, even cancelled ones.
+  uint64_t field_shares = 0;
 
   // Decodes the summary that is stored in `state`, if any.
   static Summary stored_in(const KeyState& state);
@@ -50,10 +53,10 @@ struct Summary {
 // Returns the entries of `state` whose subkeys start with `prefix`.
 std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix);
 
-// Returns a hash of the members that a mutation's result depends on, for comparing an owner with a
-// read quorum. It always covers the types and instances in `summary`. If
-// `digest_covers_all_members`, it also covers their Row::dots counts. Otherwise it covers the live
-// dots of `members` in `state`.
+// Returns a hash of the data that a write's result depends on. Comparing it with the hash of a
+// quorum read's result shows whether a replica is out of date. The hash always covers the types and
+// instances in `summary`. With `digest_covers_all_members`, it also covers their Row::dots counts.
+// Otherwise it covers the IDs of the writes that are in effect for `members` in `state`.
 uint64_t member_digest(const Summary& summary, const KeyState& state,
                        std::span<const std::string> members, bool digest_covers_all_members);
 

@@ -1,5 +1,6 @@
-// A job executes a Redis command that is not just a single request to the coordinator. It runs the
-// command's procedure, a coroutine that may send requests and wait for their replies.
+// A job executes one Redis command that cannot be sent to the coordinator as a single request, such
+// as MGET or PING. It runs the coroutine that implements the command (Command::procedure). The
+// coroutine may send a batch of requests, suspend until all replies have arrived, and repeat.
 #pragma once
 
 #include <coroutine>
@@ -21,8 +22,10 @@ class Job {
   // The limit on a reply that is assembled from several requests.
   static constexpr size_t kMaxReplyBytes = 128 << 20;
 
+  // The callbacks of send_all(). MakeRequest builds the request with the given index.
   using MakeRequest = std::function<ClientRequest(size_t index)>;
-  // Returns false to stop sending. It is still called for the requests that were already sent.
+  // Consumes a reply, and returns false to stop sending. It is still called for the requests that
+  // were already sent.
   using TakeReply = std::function<bool(size_t index, ClientReply& reply)>;
 
   Job(Session& owner, const Command& command, std::string_view encoded);
@@ -30,13 +33,15 @@ class Job {
   // ---- called by the session
   void start();
   void store_reply(size_t index, ClientReply&& reply);
+  // Whether the coroutine is suspended and all its replies have arrived, so that it can resume.
   bool is_ready() const { return waiting_ && missing_replies_ == 0; }
   void resume() { std::exchange(waiting_, {}).resume(); }
   bool is_done() const { return task_.is_done(); }
   bool only_reads() const { return only_reads_; }
+  // The approximate memory usage of the job.
   uint64_t held_bytes() const { return encoded_.size() + output.size() + buffered_bytes_; }
 
-  // ---- used by procedures. Each procedure appends exactly one reply to `output`.
+  // ---- used by the coroutines, each of which appends exactly one RESP reply to `output`
   Session& session;
   std::string output;
   ReplyWriter out() { return {&output, session.client.is_resp3}; }
@@ -53,12 +58,12 @@ class Job {
   ClientRequest request(std::initializer_list<std::string_view> arguments) {
     return request(Arguments(arguments.begin(), arguments.size()));
   }
-  // Records the size of a partial result. Returns an empty string if the job may continue, and
-  // otherwise the RESP error to reply with.
+  // Records that the coroutine holds `bytes` of intermediate results. Returns a RESP error to reply
+  // with if that exceeds a memory limit, and otherwise an empty string.
   std::string check_memory(size_t bytes);
 
  private:
-  // Awaiting a Round sends `requests_` and suspends the procedure until all replies have arrived.
+  // Awaiting a Round sends `requests_` and suspends the coroutine until all replies have arrived.
   struct Round : std::suspend_always {
     explicit Round(Job& owner) : job(owner) {}
     void await_suspend(std::coroutine_handle<> procedure);
@@ -74,7 +79,7 @@ class Job {
   std::vector<ClientReply> replies_;
   size_t missing_replies_ = 0;
   size_t buffered_bytes_ = 0;
-  std::coroutine_handle<> waiting_;
+  std::coroutine_handle<> waiting_;  // the suspended coroutine, or null
   Task task_;
 };
 

@@ -2,9 +2,10 @@
 // to the coordinator, and the coordinator's replies into RESP, the Redis wire format.
 //
 // Most commands become a single request for one key. Such requests are pipelined, and the
-// coordinator keeps those on the same key in order. Any other command runs as a job (job.h), which
-// may send several rounds of requests. While a job is active, later commands wait, unless both they
-// and all active jobs are read-only.
+// coordinator keeps those on the same key in order. Any other command, such as MGET or PING, is
+// implemented by a coroutine that may send any number of requests. A running instance of such a
+// coroutine is a job (job.h). While a job is active, later commands wait, unless both they and all
+// active jobs are read-only.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +30,7 @@ struct Transaction {
 
 class Session {
  public:
-  // The significant bits of a command ID. They must be unique among the commands in flight.
+  // Only these bits of a command ID are used. They must be unique among the commands in flight.
   static constexpr uint32_t kCommandIdMask = UINT32_MAX >> 1;
 
   Session(SessionHost& host, ClientInfo client);
@@ -39,46 +40,54 @@ class Session {
 
   // Whether the command may start now. If not, check again after the next reply has arrived.
   bool can_start(Arguments arguments) const;
-  // Executes a command. `encoded` must equal encode_command(arguments). Both need to be
-  // valid only during the call.
+  // Executes a command. Its reply goes to SessionHost::respond() with `command_id`. `encoded` must
+  // equal encode_command(arguments). Neither needs to outlive the call.
   void start(uint32_t command_id, Arguments arguments, std::string_view encoded);
-  // Handles the reply to a SessionHost::submit() call. Never submits another request.
+  // Handles the coordinator's reply to the request that was submitted with `tag`. Never submits
+  // another request.
   void complete(uint32_t tag, ClientReply&& reply);
 
-  // Whether a job has received the replies that it waits for. resume_jobs() then continues it.
+  // Whether any job has received all replies that it waits for. resume_jobs() continues such jobs.
   bool has_ready_jobs() const;
   void resume_jobs();
-  // Ends the ready jobs with an empty reply instead of resuming them. For a closed connection.
+  // Ends such jobs with an empty reply instead. Call this after the connection has closed.
   void cancel_ready_jobs();
 
   // The approximate memory usage of the jobs and the queued transaction.
   uint64_t held_bytes() const;
 
-  // ---- used by jobs and their procedures
+  // ---- used by jobs
   SessionHost& host;
   ClientInfo client;
-  std::optional<Transaction> transaction;
+  std::optional<Transaction> transaction;  // set between MULTI and EXEC
 
-  // Whether a command is sent as one request, rather than run by its procedure.
+  // Whether the command can be sent to the coordinator as one request, without a coroutine.
   static bool is_single_request(const Command& command, Arguments arguments);
+  // Returns a request for `operation` on the selected database, on behalf of the session's user.
   ClientRequest database_request(Operation operation) const;
+  // Returns the request that runs a single-key command. `encoded` is the command in RESP.
   ClientRequest key_request(const Command& command, Arguments arguments, std::string encoded);
-  // Whether the selected database is a numbered one that does not exist yet.
+  // Whether the selected database has yet to be created. Numbered databases are created on first
+  // use.
   bool must_create_database() const;
   // Passes a reply to the audit log. If it is an error, stores the RESP-encoded error in `value`.
   void finish_reply(const std::string& bucket, ClientReply* reply);
+  // Sends a request for `job`. The reply is passed to Job::store_reply() with `index`.
   void submit_job_request(Job& job, size_t index, ClientRequest&& request);
+  // Updates this connection's row in the output of CLIENT LIST. Call after changing `client`.
   void publish_client();
 
  private:
+  // Returns the error if the command fails an authentication, permission or size check, and
+  // otherwise an empty string.
   std::string admission_error(const Command& command, Arguments arguments, size_t bytes);
   void respond_error(uint32_t command_id, std::string_view error);
   void finish_job(uint32_t command_id);
 
-  uint32_t single_requests_ = 0;                   // in flight
+  uint32_t single_requests_ = 0;                   // requests in flight that belong to no job
   std::map<uint32_t, std::unique_ptr<Job>> jobs_;  // by command ID
-  // Maps the tag of a job's request to the job and the request's index in the current round. Jobs
-  // use odd tags, and single requests use even ones.
+  // Maps the tag of each job's request in flight to the arguments of submit_job_request(). Jobs use
+  // odd tags, and other requests use even ones.
   std::map<uint32_t, std::pair<Job*, size_t>> job_requests_;
   uint32_t next_job_tag_ = 1;
 };

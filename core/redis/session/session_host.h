@@ -75,7 +75,8 @@ class SessionHost {
   // Adds or updates the connection's entry in the node-wide list that clients() returns.
   virtual void publish_client(const ClientInfo& client) = 0;
   virtual std::vector<ClientInfo> clients() const = 0;
-  // The parameters of CONFIG SET. set_parameter() returns false if there are too many.
+  // The values that clients have stored with CONFIG SET. set_parameter() returns false if too many
+  // are stored.
   virtual std::map<std::string, std::string> parameters() const = 0;
   virtual bool set_parameter(const std::string& name, std::string_view value) = 0;
 };
