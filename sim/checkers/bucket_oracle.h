@@ -45,6 +45,7 @@ class BucketOracle {
     Step step;
   };
 
+  // Returns the call's span, extended back to the oldest bucket state that a lagging node may have.
   Span visible_span(const Call& call) const;
   void observe(const Call& call, uint32_t bucket, bool present);
   void prune(PresenceModel& presence);

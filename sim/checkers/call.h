@@ -22,7 +22,7 @@ struct Span {
   Step end = kNever;
 };
 
-// Inclusive bounds on the HLC time of all nodes during a call, in milliseconds.
+// Inclusive bounds on the hybrid logical clocks (HLCs) of all nodes during a call, in milliseconds.
 struct ClockBounds {
   uint64_t low_ms = 0;
   uint64_t high_ms = UINT64_MAX;
@@ -44,7 +44,7 @@ struct Call {
   uint32_t bucket = 0;               // index in the WorkloadKeyspace
   uint32_t key = 0;                  // index in the bucket
   std::vector<uint32_t> elements;    // indices in the set
-  uint64_t amount = 1;               // of a counter update
+  uint64_t amount = 1;               // the amount of a counter update
   uint32_t limit = 0;                // page size
   std::optional<std::string> after;  // pagination cursor
   std::string context;               // causal context sent with the call, or empty
@@ -55,12 +55,12 @@ struct Call {
   // read a whole set.
   std::shared_ptr<const std::vector<uint32_t>> context_elements;
   std::shared_ptr<const SessionGuarantee> guarantee;  // implied by `context`; may be null
-  std::string request_token;
-  uint32_t w = 0;  // quorum overrides; 0: the bucket's default
-  uint32_t r = 0;
-  bool all_replicas = false;
-  uint64_t lifetime_ms = 0;  // if not 0, `expires_at_ms` is set to this long after the start
-  uint64_t expires_at_ms = 0;
+  std::string request_token;                          // the idempotency key, or empty
+  uint32_t w = 0;                                     // write quorum, or 0 for the bucket's default
+  uint32_t r = 0;                                     // read quorum, or 0 for the bucket's default
+  bool all_replicas = false;                          // the read waits for all reachable replicas
+  uint64_t lifetime_ms = 0;    // if not 0, `expires_at_ms` is set to this long after the start
+  uint64_t expires_at_ms = 0;  // explicit expiration time, or 0 to use the bucket's TTL
   uint32_t attempts = 0;
   bool spans_crash = false;  // a node crashed between two attempts
   bool is_drained = false;   // got no response, and is no longer queued on any node

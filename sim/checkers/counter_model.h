@@ -1,8 +1,11 @@
-// Checks the history of one counter in a strict bucket (W + R > N). A read must return the sum of a
-// base value, all increments known to be ordered between the base and the read, and any subset of
-// the optional increments. An increment is optional if it is concurrent with the base or the read,
-// or if its outcome is unknown. A base is the initial state, a reset, an expiry, or a value that
-// was read while no mutation was in flight.
+// Checks the history of one counter in a bucket with overlapping quorums (W + R > N). See call.h
+// for Step and Span; `call` is the ID of a client request.
+//
+// A *base* is a point at which the counter's value is known: the initial state, a reset (deletion),
+// an expiry, or a read while no mutation was in flight. A read must return the value of a base,
+// plus all increments known to be ordered between that base and the read, plus any subset of the
+// *optional* increments. An increment is optional if it is concurrent with the base or the read, or
+// if its outcome is unknown.
 //
 // A reset clears each replica's share separately. In a cluster, a concurrent read may therefore see
 // some shares before the reset and others after it, so any subset of the affected increments may be
@@ -29,8 +32,8 @@ class CounterModel {
 
   void on_add_begin(uint64_t call, int64_t amount, Step begin);
   void on_reset_begin(uint64_t call, Step begin);
-  // An increment may find the counter expired and purge it first. The purge ends with the
-  // increment, or is cancelled if the counter cannot have expired.
+  // Records that the increment `call` may find the counter expired and purge (clear) it first. Call
+  // cancel_purge() if it turns out that the counter cannot have expired.
   void on_purge_begin(uint64_t call, Step begin);
   void cancel_purge(uint64_t call);
   void on_acknowledged(uint64_t call, Span span);
@@ -51,7 +54,9 @@ class CounterModel {
   // Like check_read(), for a read that found no counter.
   bool check_absent(Span span);
 
+  // Returns true if a read within `span` may find the counter.
   bool may_be_present(Span span) const;
+  // Returns true if a read within `span` may find no counter.
   bool may_be_absent(Span span) const;
 
   void prune_before(Step horizon);  // discards history that no call since `horizon` needs
@@ -60,6 +65,7 @@ class CounterModel {
   bool is_known_present() const;
   // Returns true if the counter is known to have been cleared and no increment can have followed.
   bool is_known_absent() const;
+  // Returns true if some finished increment may or may not have taken effect.
   bool has_unknown_outcome() const;
 
   size_t size() const { return adds_.size() + bases_.size(); }
@@ -92,17 +98,20 @@ class CounterModel {
     std::vector<uint64_t> calls;  // the call of each optional amount
   };
 
+  // Whether a read within `span` may build on `base`, that is, no later base supersedes it.
   bool is_usable(const Base& base, Span span) const;
   IncrementSums sums_after(const Base& base, Span span) const;
   bool fits_partial_reset(int64_t value, Span span) const;
+  // Returns true if the required sum plus some subset of the optional amounts equals `target`. With
+  // `needs_increment`, at least one increment must be included.
   static bool can_reach(const IncrementSums& sums, __int128 target, bool needs_increment);
-  void confirm_increments(int64_t value, Span span);
+  void confirm_increments(int64_t value, Span span);  // marks increments that the read proves
   void record_base(int64_t value, bool exists, Span span);
   void compact();
 
   std::vector<Add> adds_;
   std::vector<Base> bases_{{0, 0, 0, 0, false, true, true}};
-  Step horizon_ = 0;
+  Step horizon_ = 0;  // see prune_before()
   size_t compaction_threshold_ = 24;
 };
 

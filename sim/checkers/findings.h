@@ -64,7 +64,7 @@ enum class Property : uint8_t {
   kProtocolConformance,
   kAssertionsHold,
   kMembersConnected,
-  kCloneRejected,
+  kCloneRejected,            // a node on a stale copy of a disk does not serve
   kNoUnauthorizedAccess,     // C31
   kDeletedUserRejected,      // C31
   kNoFalseDenials,           // C31
@@ -78,10 +78,10 @@ enum class Property : uint8_t {
   kCpuCostBounded,           // I8
   kRedisNoLostWrites,        // I1 I3
   kRedisSequential,          // I4
-  kRedisSummaries,
+  kRedisSummaries,           // a Redis key's stored metadata agrees with its contents
   kTimelineExpectations,
   kTimelineStepsRun,
-  kCanary,
+  kCanary,  // fails on purpose, to test failure reporting
 };
 inline constexpr int kPropertyCount = int(Property::kCanary) + 1;
 

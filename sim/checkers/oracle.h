@@ -41,23 +41,23 @@ struct OracleContext {
   const WorkloadKeyspace& keyspace;
   BoundRef<Findings> findings;
   const ClusterShape shape;
-  Step last_crash = 0;
+  Step last_crash = 0;  // the step at which a node last crashed
   // Whether the call being checked may have been forwarded to another owner, for example because
   // its node was starting, low on space or corrupted.
   bool may_be_forwarded = false;
   Step horizon = 0;  // no call in flight began before this step
-  // Changes to the bucket table before this step have reached every node.
+  // All bucket creations and deletions before this step have reached every node.
   Step table_propagation_step = 0;
 
-  struct BucketLossState {  // events that may have removed data from one bucket
-    uint32_t drops_in_flight = 0;
+  struct BucketLossState {         // events that may have removed data from one bucket
+    uint32_t drops_in_flight = 0;  // a drop is a deletion of the whole bucket
     Step last_drop_end = 0;
-    Step drop_propagation_step =
-        0;                       // step since which all drops have reached every node, or kNever
+    // The step by which all deletions of the bucket had reached every node, or kNever if not yet.
+    Step drop_propagation_step = 0;
     Step last_disk_loss = 0;     // step of the last loss of disks
     Step last_table_change = 0;  // step of the last creation or drop
   };
-  std::vector<BucketLossState> losses;
+  std::vector<BucketLossState> losses;  // by bucket index
 
   bool is_single_node() const { return shape.nodes == 1; }
   // Whether reads of the bucket must see every write acknowledged before they began. In a cluster
@@ -131,6 +131,7 @@ class OracleDispatcher {
   // A copy checks a copied simulation with the same keyspace. Call attach() before using it.
   OracleDispatcher(const OracleDispatcher& other);
   OracleDispatcher(OracleDispatcher&&) noexcept;
+  // Makes a copy report to the findings of the copied simulation.
   void attach(Findings& findings);
   OracleDispatcher& operator=(const OracleDispatcher&) = delete;
 

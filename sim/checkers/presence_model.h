@@ -76,6 +76,7 @@ class PresenceModel {
 
   // Returns the latest `begin` among the entries of `list` that ended before `step`.
   static Step latest_begin(const std::vector<Evidence>& list, Step step);
+  // Replaces all entries of `list` that ended before `horizon` with one equivalent entry.
   static void merge_before(std::vector<Evidence>& list, Step horizon);
   Candidate* find(uint64_t call, bool& present);
   void compact();
@@ -84,7 +85,7 @@ class PresenceModel {
   std::vector<Candidate> candidates_[2];
   std::vector<Evidence> writes_[2];
   std::vector<Evidence> observations_[2];
-  Step horizon_ = 0;
+  Step horizon_ = 0;  // see prune_before()
 };
 
 }  // namespace vordb::sim

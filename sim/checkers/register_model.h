@@ -49,7 +49,9 @@ class RegisterModel {
   // drop may or may not have taken effect.
   void on_dropped(Span span, bool is_certain);
 
+  // Checks a read that returned the value written by the call with ID `put`.
   Verdict check_read(uint64_t put, Span span, ClockBounds now);
+  // Checks a read that found no value.
   Verdict check_absent(Span span, ClockBounds now);
 
   // Returns true if a listing within `span` may include the key.
@@ -94,7 +96,7 @@ class RegisterModel {
 
   std::vector<Cluster> clusters_;
   std::vector<Absence> absences_{{0, 0, 0}};
-  Step horizon_ = 0;
+  Step horizon_ = 0;  // see prune_before()
   size_t compaction_threshold_ = 16;
 };
 

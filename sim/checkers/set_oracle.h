@@ -32,8 +32,8 @@ class SetOracle : public Oracle {
   struct Element {
     PresenceModel presence;
     bool was_ever_added = false;
-    bool was_removed_by_context =
-        false;  // the last acknowledged change was a remove with a context
+    // True if the last acknowledged change was a remove that carried a causal context.
+    bool was_removed_by_context = false;
   };
   struct Key {
     std::vector<Element> elements;

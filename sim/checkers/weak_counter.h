@@ -33,7 +33,8 @@ class WeakCounter {
 
   void on_add_begin(int64_t amount);
   void on_add_rejected(int64_t amount);
-  // See WeakSetElementModel::on_acknowledged() for `node`, `nodes` and `is_retained`.
+  // `node` is the node that executed the call, or kNodeUnknown, and `nodes` is the cluster size.
+  // `is_retained` is false if the increment may have been lost with a bucket or a disk.
   void on_add_acknowledged(int64_t amount, Span span, uint32_t node, uint32_t nodes,
                            uint64_t timestamp_ms, bool is_retained);
 
@@ -67,9 +68,9 @@ class WeakCounter {
  private:
   struct Node {
     RunningMax<Sum> acked_sums;  // running sums since the last reset
-    Sum sum;
-    Sum total;        // since the start of the run
-    Sum cleared_sum;  // the part of `total` that resets cleared
+    Sum sum;                     // increments that this node acknowledged since the last reset
+    Sum total;                   // since the start of the run
+    Sum cleared_sum;             // the part of `total` that resets cleared
   };
   struct Reset {
     uint64_t call;

@@ -29,11 +29,11 @@ struct Exploration {
   size_t ticks = 0;   // maximum number of timer ticks
   bool reorder_within_link = false;
   bool exhaustive = true;
-  size_t deviations = 0;
+  size_t deviations = 0;                    // maximum number of deviations, if not `exhaustive`
   std::vector<Step::Kind> deviation_kinds;  // allowed kinds; empty: all
   std::vector<uint64_t> isolation_groups;   // node groups that may be isolated, as bit masks
-  std::vector<size_t> writers;              // nodes through which clients write or read
-  std::vector<size_t> readers;
+  std::vector<size_t> writers;              // nodes through which clients write
+  std::vector<size_t> readers;              // nodes through which clients read
 };
 
 const std::vector<Exploration>& explorations();

@@ -24,7 +24,7 @@ struct Model {
   uint8_t n = 3;               // the bucket's replication factor and quorums
   uint8_t w = 2;
   uint8_t r = 2;
-  std::vector<ConfigEntry> entries;
+  std::vector<ConfigEntry> entries;    // the configuration changes to commit, in order
   std::vector<AdminCommand> commands;  // if not empty, the members run Paxos instead of `entries`
   size_t writes = 8;                   // maximum numbers of writes, reads and restarts
   size_t reads = 12;

@@ -75,7 +75,7 @@ class SearchState {
   bool on_default_schedule_;  // follows the default schedule, except for deviations
   size_t losses_ = 0;
   size_t ticks_ = 0;
-  size_t fault_ticks_ = 0;
+  size_t fault_ticks_ = 0;  // ticks since the active isolation or withholding began
   size_t deviations_ = 0;
 };
 

@@ -55,7 +55,7 @@ class SmallCluster {
     size_t to = 0;
     NodeNumber member = 0;  // the addressee; 0: any node at the destination address
     std::shared_ptr<const pb::PeerMessage> message;
-    std::pair<uint64_t, uint64_t> digest;  // of the message
+    std::pair<uint64_t, uint64_t> digest;  // 128-bit hash of `message`
   };
   const std::vector<Packet>& packets() const { return packets_; }
   void deliver(size_t packet);
@@ -83,7 +83,8 @@ class SmallCluster {
   // Runs `ticks` ticks and settles after each.
   void run(int ticks);
 
-  // Whether states that differ only in the order of in-flight messages are distinct.
+  // Which order of in-flight messages distinguishes two states: the global order, the order on each
+  // link, or none.
   enum class PacketOrder : uint8_t { kTotal, kPerLink, kIgnored };
   // A hash of all state that affects future behavior.
   std::pair<uint64_t, uint64_t> fingerprint(PacketOrder order) const;
@@ -100,6 +101,7 @@ class SmallCluster {
   // Returns null while the request is pending, and then its error (nullopt on success).
   const std::optional<ClientError>* change_result(uint64_t request) const;
 
+  // Returns each node's latest progress report on partition moves (external ConfigLog only).
   const std::map<size_t, pb::MoveReport>& move_reports() const { return *move_reports_; }
 
  private:

@@ -14,9 +14,9 @@ namespace vordb::sim::explore {
 class VisitedStates {
  public:
   struct Slot {
-    uint64_t key = 0;  // 0: free
-    uint32_t parent = 0;
-    uint32_t choice = 0;
+    uint64_t key = 0;     // the state's fingerprint, or 0 if the slot is free
+    uint32_t parent = 0;  // the slot of the preceding state
+    uint32_t choice = 0;  // the index of the step taken from the preceding state
   };
 
   // All slots must be free, and their number must be a power of two, at most 2^32.

@@ -1,5 +1,6 @@
-// Turns a time span of one shard's replay into timeline events. flight_timeline.cc merges those of
-// all shards.
+// Builds timeline events from the replay of one shard's flight recording (shard_replay.h). A *call*
+// is one recorded input to the shard, such as a request, a message or a timer tick.
+// flight_timeline.cc then merges the events of all shards.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +14,12 @@
 
 namespace vordb::sim {
 
-// One end of a transfer between two events: a message, a disk operation, a request or a response.
-// Both ends compute the same digest from its content, so the wire format needs no message IDs.
+// A message, disk operation, request or response, as seen by the event that sent or received it.
+// Both events compute the same `digest`, which links them without any ID in the wire format.
 struct Transfer {
   uint64_t digest = 0;
   // For peer messages only:
-  NodeNumber to = 0;  // 0: any node
+  NodeNumber to = 0;  // the addressee, or 0 if the message was sent to an address
   std::string peer;   // the node ID at the other end
   std::optional<TimelineMessage> message;
 };
@@ -29,21 +30,22 @@ struct CollectedEvent {
   std::vector<Transfer> sent;
 };
 
+// Selects the calls that become events.
 struct CallSelection {
-  uint64_t from_ms = 0;  // Unix times, inclusive
-  uint64_t to_ms = 0;
-  std::optional<std::string> key;
-  bool include_values = false;
-  uint64_t max_events = 0;  // the replay ends once there are more
+  uint64_t from_ms = 0;            // start of the time range (Unix time, inclusive)
+  uint64_t to_ms = 0;              // end of the time range (inclusive)
+  std::optional<std::string> key;  // if set, only calls that concern this key are selected
+  bool include_values = false;     // report the fields that each call changed, with their values
+  uint64_t max_events = 0;         // the replay stops once it has collected more events than this
 };
 
 class CallCollector final : public ReplayObserver {
  public:
-  // A message counts as lost unless it arrives within the span, widened by this much on both sides
-  // to allow for delays and clock skew.
+  // The collector looks for message arrivals this far outside the selected time range, to allow for
+  // delays and clock skew. A message without an arrival is shown as lost.
   static constexpr uint64_t kArrivalMarginMs = 2'000;
 
-  // `process` distinguishes the recordings' directories.
+  // `process` is a number that identifies the recorded process within the timeline.
   CallCollector(const CallSelection& selection, uint32_t process, uint16_t shard);
 
   bool before_call(const recorder::RecordedCall& call, const Shard& shard) override;
@@ -55,14 +57,17 @@ class CallCollector final : public ReplayObserver {
   void on_read(ActorId actor, OpId op, const ReadRequest& request,
                const ReadResult* result) override;
   void on_log(std::string_view text) override;
-  // Ends a call that failed or was cut short. It is included even if it does not match the key.
+  // Call after the replay. Emits the event of a last call that failed or was interrupted, even if
+  // that call does not concern the selected key.
   void finish();
 
   std::vector<CollectedEvent> events;
-  std::vector<uint64_t> hidden_arrivals;  // digests of peer messages that arrived but are not shown
+  // The digests of peer messages that arrived in unselected calls and must not be shown as lost.
+  std::vector<uint64_t> hidden_arrivals;
 
  private:
   void update_time(const Instant& time);
+  // Selects the current call if one of its outputs `matches` the key. Returns `matches`.
   bool select(bool matches);
   CollectedEvent make_event(Lane::Kind lane, EventKind kind) const;
   void describe_input(const recorder::RecordedCall& call);
@@ -72,15 +77,15 @@ class CallCollector final : public ReplayObserver {
   const uint32_t process_;
   const uint16_t shard_index_;
   std::optional<KeyFilter> filter_;
-  int64_t clock_offset_us_ = 0;  // from monotonic to wall time
+  int64_t clock_offset_us_ = 0;  // wall time minus monotonic time
   uint64_t now_us_ = 0;
 
-  // The current call, if it is within the span.
+  // The state of the current call. Set only for calls within the selected time range.
   const Shard* shard_ = nullptr;
   std::optional<CollectedEvent> current_;
-  std::optional<CollectedEvent> request_;
+  std::optional<CollectedEvent> request_;  // the client's event, if the call is a request
   std::vector<CollectedEvent> responses_;
-  std::optional<Shard> before_;
+  std::optional<Shard> before_;  // a copy of the shard before the call, for `include_values`
   bool is_selected_ = false;
 };
 

@@ -1,7 +1,9 @@
-// Checks the recorded reads of a shard against the batches that it commits during a replay. A read
-// must show the last version that was reported durable when it began, or one that was queued before
-// it ended (core/env/disk.h). This finds faults of the storage engine, which a replay would
-// otherwise accept as inputs. Only keys with a durable write within the replay can be checked.
+// Detects stale reads by the storage engine while a flight recording is replayed (shard_replay.h).
+// The replay alone cannot detect them, because it takes recorded read results as given.
+//
+// A read must return either the newest version that was durable when the read began, or a later
+// version that was submitted before the read ended (core/env/disk.h). Only keys that were durably
+// written during the replay can be checked.
 #pragma once
 
 #include <cstdint>
@@ -16,12 +18,13 @@ namespace vordb::sim {
 
 struct DiskContractResult {
   uint64_t reads = 0;
-  uint64_t checked_reads = 0;
+  uint64_t checked_reads = 0;  // reads that covered at least one key that can be checked
   uint64_t wrong_reads = 0;
   std::vector<std::string> examples;  // the first few wrong reads, each with the write it missed
 };
 
-// `call` is always the number of the call during which the operation occurs.
+// Checks the disk operations of one shard. `actor` and `op` together identify an operation. `call`
+// is the sequence number of the recorded input that the shard is handling, for error messages.
 class DiskContract {
  public:
   explicit DiskContract(DiskContractResult& result) : result_(result) {}
@@ -32,16 +35,17 @@ class DiskContract {
   void close_snapshot(SnapshotId id) { snapshots_.erase(id); }
   void begin_read(ActorId actor, OpId op, const ReadRequest& request);
   void end_read(ActorId actor, OpId op, const ReadResult& result, uint64_t call);
-  // For changes that another shard made, such as erasing the store.
+  // Discards all known versions. Call when another shard has changed the data, as by erasing it.
   void forget_writes() { families_.clear(); }
 
  private:
   struct Version {
-    uint64_t batch = 0;
-    uint64_t digest = 0;  // of the value; 0: deleted
+    uint64_t batch = 0;   // the number of the batch that wrote this version
+    uint64_t digest = 0;  // the hash of the value, or 0 for a deletion
     uint64_t call = 0;
   };
-  // Batches are numbered in commit order. A read sees all up to `durable`, and none after `queued`.
+  // Batches are numbered in commit order. A read must see all batches up to number `durable`, and
+  // must not see any after number `queued`.
   struct Visibility {
     uint64_t durable = 0;
     uint64_t queued = 0;
@@ -52,15 +56,16 @@ class DiskContract {
   };
   using Operation = std::pair<ActorId, OpId>;
 
-  // Returns the durable version that a read with this digest has missed, or null.
+  // If a read that returned the value with hash `digest` is stale, returns the durable version that
+  // it should have seen. Otherwise returns null.
   static const Version* find_missed(const std::vector<Version>& versions, uint64_t digest,
                                     const Visibility& visibility);
 
   DiskContractResult& result_;
-  uint64_t queued_ = 0;
-  uint64_t durable_ = 0;
+  uint64_t queued_ = 0;   // the number of the last submitted batch
+  uint64_t durable_ = 0;  // the number of the last durable batch
   std::map<Family, std::map<std::string, std::vector<Version>>> families_;
-  std::map<Operation, uint64_t> pending_commits_;
+  std::map<Operation, uint64_t> pending_commits_;  // the batch number of each commit
   std::map<Operation, PendingRead> pending_reads_;
   std::map<SnapshotId, Visibility> snapshots_;
 };

@@ -64,7 +64,7 @@ bool KeyFilter::matches_envelope(const Envelope& envelope) {
       envelope.message);
 }
 
-bool KeyFilter::names_key(std::string_view record_key) const {
+bool KeyFilter::is_record_of_key(std::string_view record_key) const {
   vnode::EntryName name;
   return record_key.size() > vnode::kTablePrefixBytes &&
          vnode::Table(record_key[vnode::kTablePrefixBytes - 1]) == vnode::Table::kEntries &&
@@ -75,14 +75,14 @@ bool KeyFilter::names_key(std::string_view record_key) const {
 bool KeyFilter::matches_commit(ActorId actor, OpId op, const Batch& batch) {
   bool matches = false;
   batch.for_each([&](const Batch::Write& write) {
-    matches |= write.family != kMetaFamily && names_key(write.key);
+    matches |= write.family != kMetaFamily && is_record_of_key(write.key);
   });
   if (matches) disk_operations_.insert({actor, op});
   return matches;
 }
 
 bool KeyFilter::matches_read(ActorId actor, OpId op, const ReadRequest& request, bool is_pending) {
-  const bool matches = request.family != kMetaFamily && names_key(request.begin);
+  const bool matches = request.family != kMetaFamily && is_record_of_key(request.begin);
   if (matches && is_pending) disk_operations_.insert({actor, op});
   return matches;
 }

@@ -1,5 +1,6 @@
-// Replays the flight recording of one shard: it loads a checkpoint, repeats the recorded calls, and
-// compares the outputs and later checkpoints with the recording.
+// Reproduces the execution of a production shard from its flight recording (shard_recording.h). The
+// replay loads a checkpoint, repeats the recorded calls (inputs such as requests, messages and
+// timer ticks), and compares the outputs and later checkpoints with the recording.
 #pragma once
 
 #include <cstdint>
@@ -34,31 +35,33 @@ class ReplayObserver {
 };
 
 struct ShardReplayOptions {
-  // The replay begins at the last checkpoint that precedes both. 0: at the first checkpoint.
+  // The replay begins at the last checkpoint that precedes call number `from_call` or the time
+  // `from_wall_ms`. If both are 0, it begins at the first checkpoint.
   uint64_t from_call = 0;
   uint64_t from_wall_ms = 0;
   ReplayObserver* observer = nullptr;
   // If false, a failed assertion aborts the process, so that a debugger stops there.
   bool catches_assertions = true;
-  // The last call of a recording may be the one that killed the node. If set, this function runs it
-  // in isolation first, and returns how it crashed or hung, or an empty string.
+  // The last call of a recording may be the one that killed the node. If this function is set, the
+  // replay first passes that call to it. The function must run the call in isolation, and return a
+  // description of the crash or hang, or an empty string if the call returned.
   std::function<std::string(const std::function<void()>& call)> probe_last_call;
 };
 
 struct ShardReplayResult {
-  uint64_t calls = 0;  // that were begun
-  recorder::CallPosition first;
-  recorder::CallPosition last;
-  std::string last_call;  // its description, if it failed or was cut short
+  uint64_t calls = 0;            // the number of calls started, including one that failed
+  recorder::CallPosition first;  // the position of the first replayed call
+  recorder::CallPosition last;   // the position of the last replayed call
+  std::string last_call;         // describes the last call; valid if it failed or was interrupted
   uint32_t matched_checkpoints = 0;
-  std::string failure;            // how the last call failed, such as the text of an assertion
-  std::string divergence;         // the first difference from the recording
-  bool ends_within_call = false;  // the node was stopped during the last call
-  std::vector<std::string> damage;
+  std::string failure;              // how the last call failed, such as the text of an assertion
+  std::string divergence;           // the first difference from the recording
+  bool ends_within_call = false;    // the node was stopped during the last call
+  std::vector<std::string> damage;  // one message per corrupt, truncated or missing file
   DiskContractResult disk;
 };
 
-// After damage, the replay continues at the next intact checkpoint.
+// Replays the recording. If part of it is corrupt, resumes at the next intact checkpoint.
 ShardReplayResult replay_shard(const ShardRecording& recording, const ShardReplayOptions& options);
 
 // Returns a short description, such as `put "k"` or `gossip from node2`. `shard` supplies the names

@@ -19,12 +19,13 @@
 
 namespace vordb::sim {
 
+// One step of a history.
 enum class HistoryAction : uint8_t {
   kMutate,
   kSettle,             // completes one owner's disk operations
   kFlush,              // submits a batch; may make one durable
   kNetworkStep,        // delivers, duplicates or drops a message
-  kDropEntry,          // removes one entry from an in-flight message
+  kDropEntry,          // removes one CRDT entry, such as a set element, from an in-flight message
   kAdvance,            // advances time briefly and ticks one owner
   kAdvancePastTtl,     // advances time past the TTL
   kStepClock,          // steps one owner's clock by seconds
@@ -33,15 +34,15 @@ enum class HistoryAction : uint8_t {
   kRepair,             // sends one key from one owner to another
   kSync,               // all owners synchronize and collect garbage
   kSyncWithSlowOwner,  // like kSync, but one owner misses messages or has a slow disk
-  kSweep,              // one owner collects garbage
+  kSweep,              // one owner collects garbage (tombstones and expired data)
   kPurge,              // one owner removes expired keys once its writes are durable
   kPurgeAlone,         // like kPurge, repeatedly, while the other owners do not purge
-  kSlowReads,
-  kFailReads,
-  kWipe,     // erases one disk, if both other owners are healthy
-  kWipeTwo,  // erases two disks, if the third owner is healthy
-  kCloneDisk,
-  kRestoreDisk,
+  kSlowReads,          // makes one owner's disk reads asynchronous, or synchronous again
+  kFailReads,          // makes one owner's next few disk reads fail
+  kWipe,               // erases one disk, if both other owners are healthy
+  kWipeTwo,            // erases two disks, if the third owner is healthy
+  kCloneDisk,          // saves a copy of one owner's disk
+  kRestoreDisk,        // replaces a disk with a saved copy
   kCreateBucket,
   kDropBucket,
   kApplyConfig,    // an owner receives the newest configuration
@@ -50,6 +51,7 @@ enum class HistoryAction : uint8_t {
   kDeliverFuzzed,  // delivers a fuzzed saved message from an obsolete replica ID
 };
 
+// The kind of key that a kMutate step changes.
 enum class HistoryTarget : uint8_t {
   kRegister,         // never deleted
   kDeletedRegister,  // written and deleted
@@ -64,6 +66,7 @@ enum class HistoryTarget : uint8_t {
   kTransientBucket,  // sets in buckets that are created and dropped
 };
 
+// The relative frequencies of the actions and targets in a history.
 struct HistoryProfile {
   template <typename Item>
   using Weights = std::vector<std::pair<Item, uint32_t>>;
@@ -118,6 +121,8 @@ class VnodeHistory {
   static constexpr size_t kMaxDeliveries = 500;  // per all-to-all round
   static constexpr int64_t kHourMs = 3'600'000;
 
+  // What the slow owner receives. Announcements report which mutations a peer has, but carry no
+  // data.
   enum class ReceivedMessages : uint8_t { kNothing, kAnnouncements, kAll };
   struct SyncRound {
     NodeNumber slow_owner;
@@ -130,6 +135,7 @@ class VnodeHistory {
   bool is_healthy(NodeNumber node);
   bool are_others_healthy(NodeNumber node);
 
+  // In the following methods, `at` is the owner on which the action runs.
   void step(bool allow_mutations);
   void perform(HistoryAction action, NodeNumber at);
   void advance_and_tick(NodeNumber at);

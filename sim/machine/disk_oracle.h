@@ -1,10 +1,11 @@
 // Checks invariants of durable state by reading the simulated disks directly, bypassing the nodes.
 //
-// Every inspection checks that records have valid checksums, that each dot (mutation ID) belongs to
-// one key across all nodes, and that a vnode's clock (its set of merged dots) never shrinks and
-// contains all dots that the vnode issued. For every acknowledged put, a write quorum of disks must
-// hold that value or a newer value. Deliberately corrupted records and the sums of counters are not
-// checked.
+// A vnode is one node's replica of a placement (a partition at one replication factor). A dot is
+// the ID of a mutation, and a vnode's clock is the set of dots that it has merged. Every inspection
+// checks that records have valid checksums, that each dot belongs to one key across all nodes, and
+// that a vnode's clock never shrinks and contains all dots that the vnode issued. For every
+// acknowledged put, a write quorum of disks must hold that value or a newer value. Deliberately
+// corrupted records and the sums of counters are not checked.
 #pragma once
 
 #include <cstdint>
@@ -44,9 +45,9 @@ class DiskOracle {
   struct VnodeSummary {  // as of the last inspection
     crdt::VnodeClock clock;
     NodeNumber member = 0;
-    uint64_t generation = 0;
-    bool is_synced = false;
-    bool is_dropped = false;
+    uint64_t generation = 0;      // changes when the vnode restarts or is recreated
+    bool is_synced = false;       // the vnode has enough data to serve reads alone
+    bool is_dropped = false;      // the vnode was erased after handing off its data
     bool is_clock_stale = false;  // the stored clock is corrupt; `clock` is the last valid clock
   };
 
@@ -63,8 +64,8 @@ class DiskOracle {
 
   BoundRef<Findings> findings_;
   std::map<std::pair<uint32_t, PlacementId>, VnodeSummary> vnodes_;
-  // The hash of each dot's bucket and key, without the subkey, because a mutation may change
-  // several entries. Dots are unique only per placement (partition and replication factor).
+  // Maps each dot to a hash of the bucket and key that its mutation changed. Dots are unique only
+  // within a placement.
   std::map<std::pair<PlacementId, crdt::Dot>, uint64_t> dot_keys_;
 };
 

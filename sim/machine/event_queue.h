@@ -15,9 +15,9 @@ namespace vordb::sim {
 enum class EventKind : uint8_t {
   kBoot,          // a node starts
   kTick,          // a shard's timer
-  kEndTurn,       // a shard commits its turn (a batch of events)
-  kLocalMessage,  // between shards of a node
-  kPeerMessage,   // between nodes
+  kEndTurn,       // a shard ends an event loop iteration and commits its writes
+  kLocalMessage,  // a message from another shard of the same node arrives
+  kPeerMessage,   // a message from another node arrives
   kDisk,          // a disk operation is due
   kCompletion,    // a disk completion reaches its shard
   kRequest,       // a client request reaches a node
@@ -43,11 +43,11 @@ constexpr bool is_client_event(EventKind kind) {
 
 struct Event {
   uint64_t time_us = 0;
-  uint64_t sequence = 0;
-  uint64_t digest = 0;    // of the payload; part of the trace hash
+  uint64_t sequence = 0;  // the scheduling order, which breaks ties in `time_us`
+  uint64_t digest = 0;    // hash of the payload, which is mixed into the trace hash
   uint64_t payload = 0;   // a pool slot or a plain number, depending on the kind
   uint64_t cause = 0;     // the event that scheduled this event; 0: the start of the run
-  uint32_t actor = 0;     // a node or a client, by kind
+  uint32_t actor = 0;     // a node or client number; see is_client_event()
   uint32_t start_id = 0;  // identifies the node's process; events for earlier processes are dropped
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;

@@ -1,5 +1,6 @@
-// Test coverage of peer messages: how often each message type (a row of core/wire/message_table.h)
-// was received in each receiver state. Counting does not affect the run.
+// Measures the test coverage of peer messages: how often each message type was received in each
+// state of the receiver, such as starting or in the wrong cluster. A `row` is the index of a
+// message type in core/wire/message_table.h. Counting does not affect the run.
 #pragma once
 
 #include <array>
@@ -22,7 +23,7 @@ class MessageCoverage {
   uint64_t deliveries(size_t row, ReceiverState state) const { return counts_[row][size_t(state)]; }
   uint64_t deliveries(size_t row) const;  // in any state
 
-  // The number of possible states in a row, and how many of them were covered.
+  // How many receiver states are possible for a message type, and how many of them occurred.
   struct RowCoverage {
     uint64_t possible_states = 0;
     uint64_t covered_states = 0;

@@ -52,6 +52,7 @@ class NodeHost {
   virtual Trace& trace() = 0;
   virtual Findings& findings() = 0;
   virtual void schedule(Event event) = 0;
+  // Sends a serialized response over the client's connection.
   virtual void send_to_client(uint32_t node, uint32_t client, std::string bytes) = 0;
   // Reports that a shard has switched from epoch `previous_epoch` to `configuration`.
   virtual void on_configuration_change(uint32_t node, uint64_t previous_epoch,
@@ -128,7 +129,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   const std::vector<Shard>& shards() const { return shards_; }
   // Replaces each shard with the result of encoding and decoding its checkpoint.
   void reload_shards();
-  bool is_idle() const;
+  bool is_idle() const;  // true if every shard is idle
   uint64_t paused_until_us() const { return paused_until_us_; }
   void set_cpu_cost(const CpuCost& cost) { cpu_cost_ = cost; }
   // The CPU time of all processes that have run on this machine.
@@ -143,14 +144,14 @@ class SimNode : public SimNetworkHost, private Buggify {
     uint32_t client = 0;
     UserId user = kAdminUser;
     std::string bytes;
-    Box<ClientRequest> redis = {};  // instead of `bytes`
+    Box<ClientRequest> redis = {};  // if set, a Redis request that is used instead of `bytes`
   };
   struct OpenRequest {
     uint32_t client = 0;
     uint32_t request_id = 0;
     std::string key;
     uint16_t shard = 0;
-    std::optional<AccessOracle> access = {};  // not set for the admin user
+    std::optional<AccessOracle> access = {};  // checks authorization; not set for the admin user
     bool is_redis = false;
   };
   struct ShardInterfaces {
@@ -212,8 +213,8 @@ class SimNode : public SimNetworkHost, private Buggify {
   void trace_input(const std::string& description) const;
 
   Event make_event(EventKind kind, uint16_t shard, uint64_t delay_us) const;
-  // Returns the delay, extended so that the event does not precede `last_us`, and updates
-  // `last_us`.
+  // Keeps events in FIFO order. Returns `delay_us`, extended if necessary so that the event does
+  // not precede the previous event at `last_us`. Sets `last_us` to the time of the new event.
   uint64_t ordered_delay(uint64_t& last_us, uint64_t delay_us);
   void schedule_disk();
   void schedule_tick(uint16_t shard);
@@ -234,7 +235,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   NodeOptions options_;
   BoundRef<NodeHost> host_;
   NodeTime time_;
-  std::shared_ptr<const Knobs> knobs_;  // of the current process
+  std::shared_ptr<const Knobs> knobs_;  // the tuning constants of the current process
   SimDiskImage disk_;
   TelemetryStats telemetry_stats_;
   MessageCoverage message_coverage_;
@@ -253,14 +254,14 @@ class SimNode : public SimNetworkHost, private Buggify {
   std::map<uint32_t, uint64_t> last_request_us_;  // by client; keeps each connection in order
   std::vector<bool> turn_end_scheduled_;          // by shard
   std::vector<SimDiskEvent> device_events_;
-  uint64_t disk_scheduled_us_ = SimDiskImage::kNever;
+  uint64_t disk_scheduled_us_ = SimDiskImage::kNever;  // time of the next kDisk event
   uint64_t paused_until_us_ = 0;
   CpuCost cpu_cost_;
   std::deque<Event> run_queue_;  // a kCpuFree is scheduled while it is not empty
   uint64_t busy_until_ns_ = 0;
   uint64_t cpu_ns_ = 0;
   uint64_t booted_at_us_ = 0;
-  uint64_t keys_purged_ = 0;
+  uint64_t keys_purged_ = 0;  // expired keys removed so far, to detect the next removal
   uint64_t boot_count_ = 0;
   uint32_t start_id_ = 0;
   bool is_up_ = false;

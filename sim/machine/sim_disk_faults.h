@@ -55,9 +55,9 @@ struct DiskFaultCounts {
 // Latencies and fault rates, which may be changed at any time during a run. Times are in virtual
 // microseconds and ranges are inclusive. Rates are per million.
 struct SimDiskKnobs {
-  uint64_t min_write_us = 200;  // from the start of a group to its durability
+  uint64_t min_write_us = 200;  // latency of writing one group
   uint64_t max_write_us = 600;
-  uint64_t min_read_us = 50;  // of an asynchronous read
+  uint64_t min_read_us = 50;  // latency of an asynchronous read
   uint64_t max_read_us = 500;
 
   uint32_t async_reads = 100'000;        // reads that complete asynchronously

@@ -2,8 +2,8 @@
 // io/rocks/rocks_store.h. There is one image per node, and it outlives the node's processes. It is
 // a value type, so that the model checker can copy it with the node.
 //
-// Group commit: a node has one commit thread. The turns (one shard's batches of commits) that end
-// while a group is being written form the next group, which is one atomic write for all shards
+// Group commit: each shard submits its batches at the end of a turn (an event loop iteration). All
+// batches submitted while a write is in flight form the next *group*, which is one atomic write
 // (io/rocks/group_commit.h). Groups are therefore totally ordered, as in the write-ahead log.
 //
 // The fault model, with the real behavior that each fault represents:
@@ -47,9 +47,9 @@
 namespace vordb::sim {
 
 struct SimDiskOptions {
-  uint16_t column_families = 16;  // for data; the meta family is additional
-  bool is_buffered = false;
-  uint64_t sync_interval_us = 1'000'000;  // `buffered` only
+  uint16_t column_families = 16;          // for data; the meta family is additional
+  bool is_buffered = false;               // `buffered` mode: writes are acknowledged before fsync
+  uint64_t sync_interval_us = 1'000'000;  // time between syncs in `buffered` mode
   uint32_t machine = 0;                   // selects the random stream
 };
 
@@ -99,7 +99,7 @@ class SimDiskImage {
   // Like crash(), but exactly the first `surviving_groups` of the groups at risk survive, in log
   // order. If `is_torn`, the following group is partly written.
   void crash_with_outcome(CrashKind kind, size_t surviving_groups, bool is_torn);
-  uint64_t start_id() const { return start_id_; }
+  uint64_t start_id() const { return start_id_; }  // changes with each crash
 
   // ---- Faults.
   SimDiskKnobs& knobs() { return knobs_; }
@@ -181,6 +181,8 @@ class SimDiskImage {
   bool sync();
   bool should_fail_read();
   ReadResult read_records(const ReadRequest& request);
+  // These maintain `unobserved_faults_`. mark() adds a record that a fault has changed, and
+  // unmark() removes the records that a write replaces. mark_kept() also applies its group.
   void mark(Family family, std::string_view key, DiskFault fault);
   void mark_lost(const Group& group, DiskFault fault);
   void mark_kept(const Group& group);
@@ -195,11 +197,11 @@ class SimDiskImage {
   DiskFaultCounts fault_counts_;
 
   SimRecordStore records_;
-  Group queue_;      // ended turns that wait for the write in flight
+  Group queue_;      // batches that wait for the write in flight
   Group in_flight_;  // the group that is being written
   uint64_t write_due_us_ = kNever;
-  std::vector<std::vector<SimRecordStore::Undo>>
-      unsynced_groups_;  // `buffered`: one undo log per group since the last sync
+  // In `buffered` mode, one undo log for each group written since the last sync.
+  std::vector<std::vector<SimRecordStore::Undo>> unsynced_groups_;
   uint64_t sync_due_us_ = kNever;
   std::deque<AsyncRead> async_reads_;
   std::map<SnapshotId, SimRecordStore> snapshots_;

@@ -50,7 +50,7 @@ class SimRecordStore {
     RecordPtr before;  // null: the key was absent
   };
 
-  // `families` includes the meta family.
+  // `family_count` includes the meta family.
   explicit SimRecordStore(uint16_t family_count);
 
   // If `undo` is not null, appends the entries that undo() needs to roll the write back.
@@ -77,6 +77,7 @@ class SimRecordStore {
 
  private:
   RecordSet& mutable_family(vordb::Family family);
+  // `times` is 1 to add the record to the digest, or uint64_t(-1) to subtract it.
   void update_digest(vordb::Family family, const SimRecord& record, uint64_t times);
   void put(vordb::Family family, RecordPtr record, std::vector<Undo>* undo);
   void erase(vordb::Family family, RecordSet::iterator at, std::vector<Undo>* undo);

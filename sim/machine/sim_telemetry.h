@@ -12,7 +12,7 @@
 namespace vordb::sim {
 
 struct TelemetryStats {
-  static constexpr size_t kTags = 64;
+  static constexpr size_t kTags = 64;  // a tag identifies a message type
   std::array<std::array<uint64_t, kTags>, kActorKinds> received{};
   std::array<std::array<uint64_t, kTags>, kActorKinds> sent{};
   uint64_t transitions = 0;

@@ -1,6 +1,7 @@
-// The trace of a run. Every event is mixed into a rolling 128-bit hash and, if there is a sink,
-// written as one line of text. Equal hashes identify identical runs, and the first line that
-// differs shows where two runs diverge.
+// The trace is the event log of a simulation run, used to verify determinism and to debug. Every
+// event is mixed into a rolling 128-bit hash, so two runs with equal hashes are identical. Two
+// optional observers also receive the events: a sink gets lines of text, and a TraceListener gets
+// structured data.
 #pragma once
 
 #include <cstdint>
@@ -24,13 +25,17 @@ struct TraceHash {
 
 // The component that a trace line is about.
 struct EventSource {
+  // kProperty reports a violated correctness property, kOperator is the simulated administrator,
+  // and kRun is the simulator itself.
   enum class Kind : uint8_t { kNode, kClient, kFault, kProperty, kOperator, kRun };
   Kind kind = Kind::kRun;
-  uint32_t index = 0;     // the node or client number
-  const char* name = "";  // of the fault, property or topic; for nodes see kNodeStart
+  uint32_t index = 0;  // the node or client number; 0 for other kinds
+  // The name of a fault or property, or a label such as "phase" or kNodeStart. May be empty.
+  const char* name = "";
 
   static EventSource node(uint32_t index) { return {Kind::kNode, index, ""}; }
   static EventSource client(uint32_t index) { return {Kind::kClient, index, ""}; }
+  // Returns "n3" for a node, "client 3" for a client, and otherwise `name`.
   std::string text() const;
 };
 
@@ -50,6 +55,7 @@ enum class DeliveryResult : uint8_t {
 };
 const char* to_string(DeliveryResult result);
 
+// The arrival or loss of one serialized message between two nodes.
 struct PeerDelivery {
   uint32_t from = 0;
   uint32_t to = 0;
@@ -57,22 +63,23 @@ struct PeerDelivery {
   std::string_view bytes;
 };
 
-// Observes a run in progress. Each callback belongs to the most recent event, or to the start of
-// the run if there has been none.
+// Observes a run in progress. on_event() announces each event. The other callbacks describe the
+// most recently announced event, or the start of the run if there has been none.
 class TraceListener {
  public:
   virtual ~TraceListener() = default;
+  // `draws` is the number of random decisions that the run made before this event.
   virtual void on_event(const Event& event, uint64_t draws) = 0;
-  // Describes the input of a node: a message from another shard, a request or a disk completion.
+  // Describes the request, disk completion or message from another shard that a node is handling.
   virtual void on_input(std::string_view text) = 0;
   // Called when a peer message arrives or is lost.
   virtual void on_delivery(const PeerDelivery& delivery) = 0;
-  // `duration_us` is the duration of a fault, or 0.
+  // Receives the arguments of Trace::note() and Trace::comment().
   virtual void on_note(const EventSource& source, std::string_view text, uint64_t duration_us) = 0;
-  // Reports the fields of one actor that the event changed. The old and new values are included
-  // only if wants_values().
+  // Reports the fields that the event changed in one actor (a state machine, such as a vnode).
   virtual void on_state_change(const EventSource& source, std::string_view actor,
                                std::vector<StateChange> changes) = 0;
+  // Returns true if on_state_change() needs the old and new values, and not only the field names.
   virtual bool wants_values() const { return false; }
 };
 
@@ -84,20 +91,21 @@ class Trace {
   explicit Trace(Sink sink = nullptr) : sink_(std::move(sink)) {}
 
   void set_sink(Sink sink) { sink_ = std::move(sink); }
-  // Null removes the listener.
+  // Pass null to remove the listener. The trace does not take ownership.
   void set_listener(TraceListener* listener) { listener_ = listener; }
 
   // Records an event from the queue. `draws` is the number of random decisions made before it.
   void record_event(const Event& event, uint64_t draws);
 
-  // Records something other than a queue event, such as a fault, a log line or a violation. `text`
-  // is part of the hash. For `duration_us` see TraceListener.
+  // Records a fault, log line, violation or other occurrence that is not a queued event, and adds
+  // `text` to the hash. `duration_us` is the duration of a fault, or 0.
   void note(uint64_t time_us, const EventSource& source, std::string_view text,
             uint64_t duration_us = 0);
 
-  // ---- Output for observers (the sink and the listener). It is not hashed, so observing does not
-  // change a run. Check has_observers() before building expensive arguments.
+  // comment() and the report_*() methods only notify the observers and do not change the hash.
+  // Check has_observers() before building expensive arguments for them.
   bool has_observers() const { return sink_ != nullptr || listener_ != nullptr; }
+  // Like note(), but does not add `text` to the hash.
   void comment(uint64_t time_us, const EventSource& source, std::string_view text,
                uint64_t duration_us = 0);
   void report_input(uint64_t time_us, uint32_t node, std::string_view text);

@@ -112,7 +112,8 @@ class Chooser {
   StreamState& state_of(Stream stream);
   void init_stream(Stream stream, StreamState& state) const;
   void grow(Stream stream);
-  // Replaces the generated value with the scripted one.
+  // Both replace the generated value in `drawn` with the value from the script. look_ahead()
+  // implements Script::is_approximate.
   void look_up(StreamState& state, Draw& drawn);
   static void look_ahead(StreamState& state, Draw& drawn);
   uint64_t finish_draw(StreamState& state, Draw drawn);
@@ -149,6 +150,7 @@ class ChoiceStream {
   bool chance(Decision decision, uint32_t per_million) const {
     return chooser_->draw_chance(stream_, decision, per_million);
   }
+  // See Chooser::draw_yes().
   bool yes(Decision decision) const { return chooser_->draw_yes(stream_, decision); }
   // 64 uniform bits.
   uint64_t bits(Decision decision) const { return chooser_->draw(stream_, decision, 0); }

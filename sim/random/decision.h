@@ -1,7 +1,10 @@
-// Identifies the random decisions of a simulation. Each decision has a name (its purpose) and
-// belongs to a stream (the component that draws it). Every stream has its own generator, so an
-// extra or missing draw in one stream does not shift the others. A fault or a client request can
-// therefore be removed from a run without changing the remaining decisions.
+// Labels the random choices of a simulation, so that a run can be recorded, replayed and minimized.
+//
+// A *draw* is one random number. It is labeled with a Decision, which says what the number decides,
+// and is taken from a Stream, the random sequence of one component such as a disk or a client.
+// Every stream has its own generator, so an extra or missing draw in one stream does not shift the
+// others. A fault or a client request can therefore be removed from a run without changing the
+// rest.
 #pragma once
 
 #include <compare>
@@ -13,66 +16,77 @@
 
 namespace vordb::sim {
 
-// The string name of a kind (decision.cc) seeds its streams, so renaming a kind changes every run.
-// The order of this list does not matter.
+// The kind of component that owns a stream. Streams are seeded from the result of to_string(), so
+// changing that string (decision.cc) changes every run, whereas reordering the kinds does not.
 enum class StreamKind : uint8_t {
   kUnnamed,     // tests and harnesses only
   kWorld,       // run-wide settings and start times
-  kMachine,     // by machine: restart delays
-  kShard,       // by machine and shard: timers, event batching and local message delays
-  kRandom,      // by machine and shard: the node's own Random
-  kDisk,        // by machine
-  kLink,        // by sender and receiver
-  kArrival,     // by sender and receiver: whether an arriving message is delivered
-  kConnection,  // by client: request and response delays
-  kClient,      // by client: timing, target node and timeouts
-  kRequests,    // by client: the contents of requests
-  kPipeline,    // by client: pipelined requests
-  kFault,       // by FaultKind: whether it is enabled, and when it is due
-  kInjection,   // by FaultKind: its target and parameters
-  kCrashPoint,  // by machine and CrashPoint: whether to crash there
-  kOperator,    // by FaultKind: administrative actions
-  kKnobs,       // tuning constants; 0: whether to randomize them; from 1, by machine: their values
-  kFaultPointSetup,  // from 1, by fault point (rare-behavior hook): whether it is enabled, and its
-                     // rate
-  kFaultPoint,       // by fault point: whether it fires
-  kUsers,            // changes to users
-  kPermanentFaults,  // the permanent faults, and the restarts during them
-  kOpenLoop,         // the open-loop load
-  kRedis,            // by Redis client
+  kMachine,     // each machine's delays of restarts and of admin responses
+  kShard,       // each shard's timers, event batching and delays of local messages
+  kRandom,      // the random numbers that each shard's production code requests
+  kDisk,        // each disk's latencies and failures
+  kLink,        // each network link's delays, losses, duplicates and reorderings
+  kArrival,     // whether each link delivers a message that has reached its end
+  kConnection,  // the network delays of each client's requests and responses
+  kClient,      // each client's timing, timeouts and choice of node
+  kRequests,    // the contents of each client's requests
+  kPipeline,    // the contents of each client's pipelined requests
+  kFault,       // whether each FaultKind is enabled, and when it occurs
+  kInjection,   // the targets and parameters of each FaultKind
+  kCrashPoint,  // whether each machine crashes at each CrashPoint
+  kOperator,    // the simulated administrator's choices for each FaultKind
+  // Knobs are internal tuning constants. Stream 0 decides whether the run randomizes them, and
+  // stream i + 1 chooses their values for machine i.
+  kKnobs,
+  // Fault points are hooks that trigger rare but legal behavior. Stream 0 decides whether the run
+  // uses them, and stream i + 1 decides whether fault point i is enabled and how often it fires.
+  kFaultPointSetup,
+  kFaultPoint,       // whether each fault point fires when it is reached
+  kUsers,            // changes to user accounts
+  kPermanentFaults,  // the choices of PermanentFaultInjector
+  kOpenLoop,         // the choices of OpenLoopLoad, the fixed-rate write load
+  kRedis,            // the requests of each Redis client
 };
 inline constexpr size_t kStreamKinds = size_t(StreamKind::kRedis) + 1;
 const char* to_string(StreamKind kind);
 
 struct Stream {
   StreamKind kind = StreamKind::kUnnamed;
-  uint32_t index = 0;
+  uint32_t index = 0;  // selects the machine, link, client or other component of that kind
   auto operator<=>(const Stream&) const = default;
 };
 // Formats a stream, such as "client 3" or "fault one_way".
 std::string text_of(Stream stream);
 
-// The purpose of a draw. Verbs and kIs/kHas names are yes/no decisions; nouns are numbers.
+// What a draw decides. A name that starts with a verb, kIs or kHas is a yes/no choice. Any other
+// name is a quantity, such as a delay, or a selection from a list. Recordings identify a decision
+// by the result of to_string(). A few decisions are also used outside the section that lists them.
 enum class Decision : uint8_t {
   kUnnamed,
-  kUseBuffered,
-  kFirstStartTime,
-  kBootstrapFaultsEnd,
-  kFirstActionDelay,
+
+  // Setup of the run, and restarts of nodes.
+  kUseBuffered,         // nodes acknowledge writes before fsync
+  kFirstStartTime,      // when a machine first boots
+  kBootstrapFaultsEnd,  // how long faults continue while the cluster forms
+  kFirstActionDelay,    // a client's wait at the start of a phase
   kIsRestartLate,
   kRestartWait,
-  kTickDelay,
+
+  // A shard's event loop. A turn is one iteration, whose writes are committed together.
+  kTickDelay,  // jitter of the periodic timer
   kEndTurnImmediately,
   kTurnLength,
-  kLocalDelay,
-  kCompletionDelay,
-  kNodeRandom,
+  kLocalDelay,       // delay of a message between two shards of one node
+  kCompletionDelay,  // delay until a shard learns that a disk operation has completed
+  kNodeRandom,       // a random number that the production code requested
+
+  // Disks. A commit group is one atomic write to the log.
   kWriteTime,
   kReadTime,
   kStallDisk,
   kStallTime,
   kIsReadAsync,
-  kReadViewTime,
+  kReadViewTime,  // whether an asynchronous read sees the data as of its start or its end
   kFailWrite,
   kFailRead,
   kCorruptRecord,
@@ -80,40 +94,46 @@ enum class Decision : uint8_t {
   kCorruptionPosition,
   kCorruptionBit,
   kCorruptionLength,
-  kDetectCorruption,
-  kKeepStartCommit,
-  kSurvivingGroups,
-  kIsGroupTorn,
+  kDetectCorruption,  // the store notices the corruption before any read does
+  kKeepStartCommit,   // whether a commit that fails during startup still reaches the disk
+  kSurvivingGroups,   // how many of the unsynced commit groups survive a crash
+  kIsGroupTorn,       // the first lost commit group was partly written
+
+  // Messages between nodes.
   kDelay,
   kIsDelayLong,
-  kLongDelay,
-  kSlowDelay,
+  kLongDelay,  // extra delay if kIsDelayLong
+  kSlowDelay,  // extra delay on a link that a fault has slowed down
   kReorderDelay,
   kLose,
   kResetConnection,
   kDuplicate,
-  kDeliver,
+  kDeliver,  // always yes, unless an edited recording drops the message
   kReorder,
+
+  // Clients and their connections.
   kRequestDelay,
   kReplyDelay,
   kDisconnectDelay,
-  kSendRequest,
-  kIsIdleLong,
+  kSendRequest,  // always yes, unless an edited recording skips the request
+  kIsIdleLong,   // after a skipped request, the client sleeps until kIdleTime
   kIdleTime,
   kThinkTime,
   kRetryWait,
-  kPageWait,
+  kPageWait,  // wait before the request for the next page of a listing
   kDisconnect,
   kHasTimeout,
   kPipelineRequest,
-  kResend,
+  kResend,  // repeat a request that was already acknowledged
   kSwitchNode,
   kNode,
-  kDiscardContext,
+  kDiscardContext,  // forget a saved causal context
+
+  // The contents of a request.
   kBucket,
   kIsKeyHot,
   kKey,
-  kReuseKey,
+  kReuseKey,  // a pipelined request uses the key of the preceding request
   kOperation,
   kElementCount,
   kHasManyElements,
@@ -126,36 +146,42 @@ enum class Decision : uint8_t {
   kRaiseQuorum,
   kHasIdempotencyKey,
   kIdempotencyKey,
-  kSendContext,
+  kSendContext,  // attach a saved causal context
+
+  // Fault injection.
   kEnableFault,
   kFaultDelay,
-  kInjectFault,
+  kInjectFault,  // always yes, unless an edited recording skips the fault
   kTarget,
   kDuration,
   kIsDurationLong,
-  kIsKill,
+  kIsKill,  // the crash is a kill -9 rather than a power loss
   kIsClockStepLarge,
   kClockStep,
   kClockDrift,
   kIsDiskFull,
-  kIsBelowHalfReserve,
+  kIsBelowHalfReserve,  // free space falls below half of the node's disk reserve
   kIsCorruptionDetectable,
-  kMachineOrder,
-  kHoldMessages,
-  kRate,
+  kMachineOrder,  // one step of shuffling the machines before a network fault
+  kHoldMessages,  // a cut link buffers messages until it heals, instead of dropping them
+  kRate,          // the severity of a network fault, such as its loss rate
   kAffectAllLinks,
-  kCutPosition,
-  kClogOutbound,
+  kCutPosition,   // where a network partition divides the shuffled machines
+  kClogOutbound,  // stall the machine's outbound links
   kClogInbound,
-  kInjectTargetedCrash,
+  kInjectTargetedCrash,  // crash at a CrashPoint
   kCrashImmediately,
   kTargetedCrashDelay,
+
+  // The simulated administrator.
   kMachine,
   kJoinViaSeeds,
-  kStartWait,
-  kOperatorWait,
+  kStartWait,     // wait before a new machine boots
+  kOperatorWait,  // wait before the administrator reacts to a failure
   kTakeBackup,
-  kOperatorDelay,
+  kOperatorDelay,  // network delay of the response to an admin request
+
+  // Knobs and fault points (see StreamKind).
   kRandomizeKnobs,
   kRandomizeKnob,
   kKnob,
@@ -164,24 +190,28 @@ enum class Decision : uint8_t {
   kEnableFaultPoint,
   kFaultPointRate,
   kFireFaultPoint,
-  kChangeTwoAddresses,
+
+  // Address changes, user accounts and malicious clients.
+  kChangeTwoAddresses,  // two machines change their addresses instead of one
   kAddress,
   kSendAsUser,
   kAllowDeletedUser,
   kUser,
   kUserChangeCount,
   kPermissions,
-  kIsPrefix,
-  kPrefix,
+  kIsPrefix,  // a grant applies to all buckets with a name prefix
+  kPrefix,    // the length of that prefix
   kGrant,
   kTamperWithContext,
   kTamperingKind,
-  kFaultyNodes,
+
+  // Other decisions.
+  kFaultyNodes,  // how many nodes get a permanent fault
   kPermanentFault,
-  kModelCheckerStep,
+  kModelCheckerStep,  // which enabled step a replayed counterexample takes
   kReadAllReplicas,
   kHasExpiry,
-  kExpiry,
+  kExpiry,  // the time until a written value expires
   kSendRedisRequest,
 };
 inline constexpr size_t kDecisions = size_t(Decision::kSendRedisRequest) + 1;
@@ -191,14 +221,15 @@ const char* to_string(Decision decision);
 std::optional<StreamKind> stream_kind_of(std::string_view name);
 std::optional<Decision> decision_of(std::string_view name);
 
+// One random number of a run, with its labels.
 struct Draw {
   uint64_t number = 0;  // the index among all draws of the run, from 0
   uint64_t event = 0;   // the number of the event during which the draw was made
   Stream stream;
   Decision decision = Decision::kUnnamed;
-  uint64_t bound = 0;  // exclusive upper bound of `value`; 0: any 64 bits
+  uint64_t bound = 0;  // exclusive upper bound of `value`, or 0 for an unbounded 64-bit value
   uint64_t value = 0;
-  uint64_t time_us = 0;  // of the event; not stored in recording files
+  uint64_t time_us = 0;  // the virtual time of that event; not stored in recording files
   bool operator==(const Draw&) const = default;
 };
 // Formats a draw, such as "client 3: key 4 of 6".

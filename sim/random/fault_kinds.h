@@ -14,7 +14,7 @@ namespace vordb::sim {
 enum class FaultKind : uint8_t {
   kCrash,          // kill -9: data in the kernel's page cache survives
   kPowerLoss,      // unsynced data is kept, lost or torn
-  kTargetedCrash,  // a crash or power loss at a CrashPoint
+  kTargetedCrash,  // a crash or power loss at a CrashPoint (see below)
   kClockStep,      // the wall clock jumps, as when set by an administrator or ntpd
   kClockDrift,     // the clock runs fast or slow by up to 500 parts per million
   kPause,          // the process is suspended (SIGSTOP, VM migration)
@@ -73,11 +73,11 @@ constexpr bool is_address_fault(FaultKind kind) {
 
 // The points in a node's execution at which a crash is most likely to expose a bug.
 enum class CrashPoint : uint8_t {
-  kCommitQueued,  // a batch is being written
-  kBatchDurable,  // a batch is durable, but its shard has not been notified
-  kResponseSent,  // a success response has just been sent
-  kStartup,       // between two steps of startup
-  kExpiredDataPurge,
+  kCommitQueued,         // a batch is being written
+  kBatchDurable,         // a batch is durable, but its shard has not been notified
+  kResponseSent,         // a success response has just been sent
+  kStartup,              // between two steps of startup
+  kExpiredDataPurge,     // expired keys have just been removed
   kConfigurationChange,  // a configuration was just sent to the shards
   // A peer message has just been sent:
   kGossipSent,        // anti-entropy updates that another replica lacked

@@ -17,9 +17,9 @@
 namespace vordb::sim {
 
 struct FaultRate {
-  uint64_t occurrences = 0;  // times the fault was due, even if it could not be injected
-  uint64_t expected_millionths = 0;
-  uint64_t waited_us = 0;   // the time for which the fault was armed
+  uint64_t occurrences = 0;          // times the fault was due, even if it could not be injected
+  uint64_t expected_millionths = 0;  // the expected number of occurrences, times 1,000,000
+  uint64_t waited_us = 0;            // the time for which the fault was armed
   uint64_t overdue_us = 0;  // time beyond the longest wait; nonzero if scheduling has stopped
 };
 

@@ -1,6 +1,6 @@
 // Golden scripts: simulation runs stored as reviewable text and replayed as regression tests. A
 // script contains the scenario, the relevant random decisions, and the expected timeline summary.
-// Replay skips decisions that no longer apply (loose matching, sim/random/chooser.h), so the file
+// Replay skips decisions that no longer apply (see Script::is_approximate), so the file
 // changes only if a code change affects the timeline.
 #pragma once
 
@@ -21,7 +21,7 @@ struct GoldenScript {
   std::string description;  // optional; without comment markers
   Scenario scenario;
   uint64_t seed = 0;
-  std::shared_ptr<Script> script = std::make_shared<Script>();  // matched loosely
+  std::shared_ptr<Script> script = std::make_shared<Script>();  // `is_approximate` is set
   std::string expected_output;  // timeline summary and outcome; the "timeline" section of the file
 };
 
@@ -40,8 +40,8 @@ std::string run_golden(const GoldenScript& golden);
 // stays the same or, if there is no violation, the timeline summary stays the same apart from its
 // numbers. Stops removing when `has_time` returns false.
 //
-// Returns FailedPrecondition if the recording is incomplete or does not reproduce (also with loose
-// matching), or if more than kMaxGoldenDecisions decisions remain.
+// Returns FailedPrecondition if the recording is incomplete or does not reproduce (also with
+// approximate matching), or if more than kMaxGoldenDecisions decisions remain.
 absl::StatusOr<GoldenScript> promote(const Recording& recording, const Scenario& scenario,
                                      const std::function<bool()>& has_time);
 

@@ -1,5 +1,5 @@
-// The build and the command that produce this process's recordings, reports and exports. They do
-// not affect any run.
+// Identifies the vordb-sim build and command line that produced a recording, report or export, so
+// that a reader can reproduce it. This information never influences a simulation.
 #pragma once
 
 #include <string>
@@ -7,16 +7,17 @@
 namespace vordb::sim {
 
 struct Provenance {
-  std::string version;  // with the commit
-  std::string command;  // quoted for a shell
+  std::string version;  // the program version, including the Git commit
+  std::string command;  // the command line, with its arguments quoted for a shell
 
-  // Both in one line, or an empty string if they are not set.
+  // Returns the version and the command as one line, or an empty string if the version is not set.
   std::string text() const {
     return version.empty() ? "" : "vordb-sim " + version + "; reproduce with: " + command;
   }
 };
 
-// Set once at startup. Empty in programs other than vordb-sim.
+// Returns the process-wide instance. vordb-sim fills it in at startup; other programs leave it
+// empty.
 inline Provenance& provenance() {
   static Provenance current;
   return current;

@@ -23,13 +23,14 @@
 
 namespace vordb::sim {
 
-// The interval, in events, between marks: samples of the trace hash that locate a divergence.
+// The number of events between two marks. A mark is a sample of the trace hash, which lets a replay
+// locate the point at which it diverged.
 inline constexpr uint64_t kMarkInterval = 1000;
 
 struct RecordedRun {
   std::string scenario;  // the complete JSON text
   uint64_t seed = 0;
-  std::string version = {};  // of the build that wrote the file; the writer ignores it
+  std::string version = {};  // the build that wrote the file; set only by read_recording()
 };
 
 struct RecordedMark {

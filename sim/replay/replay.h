@@ -34,7 +34,7 @@ class Replay {
   RunResult result();
 
   struct Verdict {
-    bool is_match = false;  // with the recording, so far
+    bool is_match = false;  // no difference from the recording has been found
     std::string text;       // describes the match or the divergence
   };
   // Compares the events handled so far with the recording. After result(), compares the whole run.

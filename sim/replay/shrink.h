@@ -32,8 +32,8 @@ struct ShrinkOptions {
 };
 
 struct ShrinkResult {
-  CandidateRun attempt;
-  uint64_t runs = 0;
+  CandidateRun attempt;  // the smallest failing run that was found
+  uint64_t runs = 0;     // the number of candidates that were run
   // True if shrinking finished. In that case, removing any single fault or call either makes the
   // failure disappear or makes the run more than an eighth longer.
   bool is_minimal = false;
@@ -42,6 +42,7 @@ struct ShrinkResult {
 // `original` must satisfy `options.has_failure`.
 ShrinkResult shrink(CandidateRun original, const ShrinkOptions& options);
 
+// The implementation of shrink(). It is public so that stages can be run individually.
 class Shrinker {
  public:
   Shrinker(CandidateRun original, const ShrinkOptions& options);
@@ -102,12 +103,13 @@ class Shrinker {
   // Divides the values of `decisions` by `divisor` (0 sets them to zero), in chunks no smaller than
   // 1/`parts` of the list.
   bool reduce_values(std::span<const Decision> decisions, uint64_t divisor, size_t parts);
+  // Candidates are stopped once they are somewhat longer than the shortest failing run.
   uint64_t max_events() const { return min_events_ + min_events_ / 8 + 200; }
 
   const ShrinkOptions options_;
   CandidateRun best_;
   ShrinkSize size_;
-  uint64_t min_events_;
+  uint64_t min_events_;  // the length of the shortest failing run so far
   uint64_t runs_ = 0;
   bool made_progress_ = false;
   const char* stage_ = "";

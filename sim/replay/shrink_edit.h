@@ -1,6 +1,6 @@
 // Edits that the shrinker applies to the script (the recorded random decisions) of a failing run.
 // Each removes one aspect of the run and preserves the timing of the rest as far as possible. The
-// returned scripts are matched loosely: replay tolerates added and missing decisions.
+// returned scripts set Script::is_approximate, so replay tolerates added and missing decisions.
 #pragma once
 
 #include <cstdint>
@@ -38,6 +38,7 @@ uint64_t sum_decision_values(const Script& script, std::span<const Decision> dec
 // kCallDecisions.
 uint64_t key_id_of(const Script& script, const DecisionRef& call);
 
+// Returns a copy of `script` that is approximate and incomplete (see Script).
 std::shared_ptr<Script> loose_copy(const Script& script);
 // Replaces each referenced value with `transform(value)`.
 std::shared_ptr<Script> with_values(const Script& script, std::span<const DecisionRef> refs,

@@ -77,11 +77,12 @@ void TimelineWriter::on_delivery(const PeerDelivery& delivery) {
   if (is_arrival) event.input = event.received_messages[0].name;
 }
 
-void TimelineWriter::on_note(const EventSource& source, std::string_view text, uint64_t lasts_us) {
+void TimelineWriter::on_note(const EventSource& source, std::string_view text,
+                             uint64_t duration_us) {
   // The end time of a lasting fault is already known from its first note.
   if (source.kind == EventSource::Kind::kFault && text != "ended")
     timeline_.faults.push_back(
-        {source.name, std::string(text), number_, now_us_, now_us_ + lasts_us});
+        {source.name, std::string(text), number_, now_us_, now_us_ + duration_us});
   if (source.kind == EventSource::Kind::kRun && std::string_view(source.name) == "phase")
     enter_phase(text);
   if (source.kind == EventSource::Kind::kNode && source.name == std::string_view(kNodeStart))

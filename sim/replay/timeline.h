@@ -1,6 +1,7 @@
-// The timeline of a simulation run or of flight recordings: each event with its location, input,
-// effects and cause, plus lost messages, faults and node downtime. Reports and exports are
-// generated from it. Building a timeline does not affect the run.
+// The timeline is a readable history of a simulation run, or of flight recordings (the logged
+// inputs of production nodes). It has each event with its location, input, effects and cause, plus
+// lost messages, faults and node downtime. Reports and exports are generated from it. Building a
+// timeline does not affect the run.
 #pragma once
 
 #include <array>
@@ -20,15 +21,12 @@ struct Scenario;
 
 // One row of a space-time diagram: a node, a client, or the simulator itself.
 struct Lane {
-  enum class Kind : uint8_t {
-    kNode,
-    kClient,
-    kRun
-  };  // kRun: faults, operators and the simulator itself
+  // kRun holds faults, admin actions and the events of the simulator itself.
+  enum class Kind : uint8_t { kNode, kClient, kRun };
   Kind kind = Kind::kRun;
   uint32_t index = 0;
   bool operator==(const Lane&) const = default;
-  std::string id() const;  // n0, c3, run
+  std::string id() const;  // such as "n0", "c3" or "run"
 };
 // Returns the lane in which `event` occurs.
 Lane lane_of(const Event& event);
@@ -65,7 +63,7 @@ struct TimelineEvent {
   std::string phase;                               // such as "load"
   std::string input;                               // description of the node's input; may be empty
   std::vector<TimelineMessage> received_messages;  // at most one, and only for kPeerMessage
-  std::vector<TimelineMessage> lost_messages;      // sent by this event
+  std::vector<TimelineMessage> lost_messages;  // messages that this event sent and that were lost
   std::vector<TimelineNote> notes;
 };
 
@@ -131,7 +129,7 @@ class TimelineWriter : public TraceListener {
   void on_event(const Event& event, uint64_t draws) override;
   void on_input(std::string_view text) override;
   void on_delivery(const PeerDelivery& delivery) override;
-  void on_note(const EventSource& source, std::string_view text, uint64_t lasts_us) override;
+  void on_note(const EventSource& source, std::string_view text, uint64_t duration_us) override;
   void on_state_change(const EventSource& source, std::string_view actor,
                        std::vector<StateChange> changes) override;
   bool wants_values() const override { return bounds_.include_values && in_bounds_; }

@@ -22,17 +22,18 @@ namespace vordb::sim {
 
 // The settings of the fixed-rate write load (sim/world/open_loop_load.h).
 struct OpenLoopPlan {
+  // The disturbance from which the cluster must recover.
   enum class Trigger : uint8_t { kPause, kSpike, kOutage };
   static constexpr const char* kTriggerNames[] = {"pause", "spike", "outage"};
   static constexpr uint64_t kWarmUpMs = 3'000;  // before the trigger
 
   uint64_t rate = 0;  // writes per second; 0: no open-loop load
   uint32_t connections = 64;
-  uint32_t hot_key_per_million = 0;  // writes that go to the first key
+  uint32_t hot_key_per_million = 0;  // share of the writes that go to the first key
   std::vector<Trigger> triggers;
-  uint64_t trigger_ms = 3'000;  // of a spike or an outage
-  uint64_t spike_factor = 5;
-  uint64_t recovery_ms = 3'000;
+  uint64_t trigger_ms = 3'000;   // duration of a spike or an outage
+  uint64_t spike_factor = 5;     // the rate during a spike, as a multiple of `rate`
+  uint64_t recovery_ms = 3'000;  // time allowed for recovery after the trigger ends
   VORDB_FIELDS(OpenLoopPlan, rate, connections, hot_key_per_million, triggers, trigger_ms,
                spike_factor, recovery_ms)
 };
@@ -45,6 +46,7 @@ struct RedisPlan {
 };
 
 struct Scenario {
+  // Whether nodes acknowledge writes after fsync or before it. With kEither, each run chooses.
   enum class Durability : uint8_t { kFsync, kBuffered, kEither };
   // kJoin: node 0 bootstraps the cluster and the others join. kMembers, kSeeds: all nodes bootstrap
   // it together, under faults, from a shared list of initial members or of seed nodes.
@@ -53,8 +55,8 @@ struct Scenario {
   std::string text;  // the source JSON, with overrides applied
   std::string name;
   uint64_t seed = 1;                 // default seed of a run
-  uint64_t duration_ms = 10'000;     // of the phase with faults and load
-  uint64_t permanent_faults_ms = 0;  // of the phase with permanent faults; 0: none
+  uint64_t duration_ms = 10'000;     // length of the phase with faults and load
+  uint64_t permanent_faults_ms = 0;  // length of the phase with permanent faults, or 0 to skip it
   uint64_t settle_ms = 2'000;        // fault-free time before the final read of all keys
   uint64_t converge_ms = 60'000;     // time limit for all replicas to converge
   NodeOptions node;
@@ -62,7 +64,7 @@ struct Scenario {
     uint32_t count = 1;        // nodes that form the cluster before the load begins
     uint32_t spare_count = 0;  // additional nodes that may join during the load
     uint32_t min_serving = 1;  // membership changes keep at least this many nodes serving
-    uint32_t zones = 0;        // assigned round-robin; 0: none
+    uint32_t zones = 0;        // number of zones, assigned to nodes round-robin; may be 0
     Bootstrap bootstrap = Bootstrap::kJoin;
     VORDB_FIELDS(ClusterPlan, count, spare_count, min_serving, zones, bootstrap)
   } nodes;

@@ -14,25 +14,26 @@ namespace vordb::sim {
 
 struct ScriptedStep {
   enum class Action : uint8_t { kPartition, kHeal, kCrash, kLoseDisk, kRestart, kPause, kRequest };
-  // A request is named after its operation.
+  // The names of the actions other than kRequest, indexed by Action.
   static constexpr const char* kFaultNames[] = {"partition", "heal",    "crash",
                                                 "lose_disk", "restart", "pause"};
 
   uint64_t at_ms = 0;      // since the start of the load
-  uint64_t within_ms = 0;  // for retries
+  uint64_t within_ms = 0;  // how long the step may be retried until it succeeds
   Action action = Action::kRequest;
-  std::string node;  // such as "n1"
-  std::vector<std::string> from;
-  uint64_t duration_ms = 0;
+  std::string node;               // the node that gets the fault or request, such as "n1"
+  std::vector<std::string> from;  // kPartition: the nodes to cut `node` off from; empty means all
+  uint64_t duration_ms = 0;       // kPause: how long the node is suspended
 
+  // The request and its expected result, for kRequest.
   Operation operation = Operation::kGet;
   std::string bucket;
   std::string key;
   std::string value;
   std::string element;
   uint64_t amount = 1;
-  uint32_t w = 0;
-  uint32_t r = 0;
+  uint32_t w = 0;  // write quorum, or 0 for the bucket's default
+  uint32_t r = 0;  // read quorum, or 0 for the bucket's default
   std::string expect_outcome = "ok";
   std::optional<bool> expect_found;
   std::optional<std::string> expect_value;
@@ -40,7 +41,7 @@ struct ScriptedStep {
   std::vector<std::string> expect_contains;
   std::vector<std::string> expect_excludes;
 
-  std::vector<std::string> given_settings;  // the names that the scenario file sets
+  std::vector<std::string> given_settings;  // the JSON keys that are present in this step
 
   const char* name() const {
     return action == Action::kRequest ? to_string(operation) : kFaultNames[size_t(action)];

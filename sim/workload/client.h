@@ -41,7 +41,7 @@ class ClientHost {
   virtual uint64_t next_call_id() = 0;
   virtual Step step() const = 0;
   virtual const uint64_t& now_us() const = 0;
-  // Returns the current clock bounds. Use `low_ms` when a call begins and `high_ms` when it ends.
+  // Returns bounds on the current time of all nodes' clocks (see ClockBounds).
   virtual ClockBounds clock_bounds() const = 0;
   // Returns the total number of wall-clock steps on all nodes.
   virtual uint32_t clock_steps() const = 0;
@@ -68,14 +68,14 @@ struct ClientStats {
   uint64_t acknowledged_mutations = 0;
   uint64_t reads = 0;
   uint64_t rejected = 0;
-  uint64_t unknown = 0;
+  uint64_t unknown = 0;  // calls that ended with an unknown outcome
   uint64_t retries = 0;
-  uint64_t abandoned = 0;
-  uint64_t resends = 0;
+  uint64_t abandoned = 0;       // calls whose client disconnected on purpose
+  uint64_t resends = 0;         // acknowledged calls that were sent again
   uint64_t pipelined = 0;       // calls sent before the previous response
   uint64_t pipeline_waits = 0;  // pipelined calls that had to wait for the previous one
-  uint64_t contexts_sent = 0;
-  uint64_t timeouts = 0;  // calls abandoned after a client timeout
+  uint64_t contexts_sent = 0;   // calls with a causal context
+  uint64_t timeouts = 0;        // calls abandoned after a client timeout
   uint64_t node_switches = 0;
   std::array<uint64_t, kOperations> by_operation{};
 };
@@ -85,6 +85,7 @@ inline constexpr uint64_t kMaxIdleUs = uint64_t{1} << 37;
 
 class SimClient {
  public:
+  // An idle client makes no calls. kLoad generates random calls, and kScript follows set_script().
   enum class Mode : uint8_t { kIdle, kLoad, kScript };
 
   SimClient(uint32_t index, const WorkloadPlan& plan, const WorkloadKeyspace& keyspace,
@@ -159,8 +160,8 @@ class SimClient {
     Call call;
     uint32_t request_id = 0;
     bool has_begun = false;  // reported to the oracles
-    std::optional<std::string>
-        early_response;  // set if it arrived before the response to `current_call_`
+                             // Set if the response arrived before the response to `current_call_`.
+    std::optional<std::string> early_response;
   };
 
   void schedule_next_call();
@@ -179,7 +180,7 @@ class SimClient {
   void finish_page(const ClientReply& reply);
   void on_error(const ClientError& error);
   void abandon(bool response_possible);
-  void keep_unresolved(Call call);
+  void keep_unresolved(Call call);  // keeps the call open until on_settled()
   void on_late_response(uint32_t request_id, const ClientReply& reply);
   void save_context(const Call& call, const ClientReply& reply);
   void end_call();
@@ -212,15 +213,15 @@ class SimClient {
   uint32_t connect_failures_ = 0;         // consecutive refused connections
   bool has_node_ = false;                 // `node_` is initialized
   bool has_timeout_ = false;              // the current call has a client timeout
-  std::vector<std::string> listed_keys_;  // the pages of a listing so far
+  std::vector<std::string> listed_keys_;  // the keys received so far for the current listing
   uint32_t request_id_ = 0;
   uint64_t sent_at_us_ = 0;
-  uint32_t clock_steps_at_begin_ = 0;
-  Step crash_step_ = 0;
-  Step settle_step_ = 0;
-  bool is_waiting_ = false;       // a response is expected
-  bool is_disconnected_ = false;  // the node has crashed, but the client has not detected it yet
-  bool should_disconnect_ = false;
+  uint32_t clock_steps_at_begin_ = 0;  // ClientHost::clock_steps() when the current call began
+  Step crash_step_ = 0;             // when a node last crashed while this client was waiting for it
+  Step settle_step_ = 0;            // when on_settled() was last called
+  bool is_waiting_ = false;         // a response is expected
+  bool is_disconnected_ = false;    // the node has crashed, but the client has not detected it yet
+  bool should_disconnect_ = false;  // disconnect right after sending the current call
 };
 
 }  // namespace vordb::sim

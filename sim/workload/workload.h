@@ -13,6 +13,7 @@
 
 namespace vordb::sim {
 
+// The client settings of a scenario. Each `*_per_million` field is a probability.
 struct WorkloadPlan {
   std::vector<WorkloadBucket> buckets;
   std::array<uint32_t, kOperations> weights{};  // by Operation; relative within a bucket's type
@@ -23,8 +24,8 @@ struct WorkloadPlan {
   uint32_t idempotency_key_per_million = 300'000;  // mutations with an idempotency key
   uint32_t causal_context_per_million = 200'000;   // calls that send a saved causal context
   uint32_t quorum_per_million = 10'000;            // calls that raise W and R to at least 2
-  uint32_t all_replicas_per_million = 0;
-  uint32_t expires_at_per_million = 0;
+  uint32_t all_replicas_per_million = 0;           // reads and listings that wait for all replicas
+  uint32_t expires_at_per_million = 0;             // writes with an explicit expiration time
   uint32_t disconnect_per_million = 5'000;  // calls whose client disconnects before the response
   uint32_t pipeline_per_million = 100'000;  // calls followed by a pipelined call
   // Acknowledged calls with an idempotency key that are resent.
@@ -48,7 +49,7 @@ class Workload {
  public:
   Workload(const WorkloadPlan& plan, const WorkloadKeyspace& keyspace);
 
-  // If not, next() must not be called.
+  // Returns true if the random clients have a bucket to use, which next() requires.
   bool has_buckets() const { return !buckets_.empty(); }
   // Returns a random call. The client fills in its ID, client number, timing and causal context.
   Call next(const ChoiceStream& choices) const;
@@ -66,7 +67,7 @@ class Workload {
   const WorkloadPlan& plan_;
   const WorkloadKeyspace& keyspace_;
   std::vector<std::vector<Operation>> operations_;  // by BucketType
-  std::vector<uint32_t> buckets_;                   // those with random clients
+  std::vector<uint32_t> buckets_;                   // indices of the buckets to use
 };
 
 }  // namespace vordb::sim

@@ -14,10 +14,10 @@
 namespace vordb::sim {
 
 // Settled: all shards of all `nodes` use the same configuration, its members are exactly these
-// nodes, all are up at their configured addresses, and no partition is moving or draining.
+// nodes, all are up at their configured addresses, and no partition is being moved or handed off.
 std::string why_not_settled(const std::vector<const SimNode*>& nodes);
 
-// Connected: no node suspects another one. Requires a settled cluster.
+// Connected: no node suspects a peer of having failed. Requires a settled cluster.
 std::string why_not_connected(const std::vector<const SimNode*>& nodes);
 
 // Converged: the owners of each placement (partition and replication factor) have durably merged
@@ -26,7 +26,8 @@ std::string why_not_connected(const std::vector<const SimNode*>& nodes);
 std::string why_not_converged(const std::vector<const SimNode*>& nodes,
                               const Configuration& configuration);
 
-// Returns the highest HLC upper bound stored on the disk. A restarted node resumes its HLC there.
+// Returns the highest timestamp stored on the disk as an upper bound of the node's hybrid logical
+// clock. After a restart, the clock resumes from that bound.
 uint64_t highest_upper_bound_ms(const SimDiskImage& disk);
 
 }  // namespace vordb::sim

@@ -63,7 +63,7 @@ class FaultHost {
 class FaultInjector {
  public:
   struct Limits {
-    bool is_buffered = false;
+    bool is_buffered = false;  // nodes acknowledge writes before fsync
     uint64_t duration_ms = 0;
     uint32_t machines = 1;
     int64_t clock_offset_ms = 0;  // the maximum offset of a wall clock, in either direction
@@ -87,7 +87,7 @@ class FaultInjector {
   void on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us);
   void on_crash_point(uint32_t machine, CrashPoint point);
 
-  // ---- Faults that the scenario's timeline requests too.
+  // ---- Faults that a scenario's scripted steps can also inject.
   void pause(uint32_t machine, uint64_t now_us, uint64_t duration_us);
   // Cuts `machine` off from `others`, or from all machines if that is empty, until
   // heal_partitions() or stop(). `text` and `duration_us` are for the trace.
@@ -142,7 +142,7 @@ class FaultInjector {
   };
 
   void schedule_next(FaultKind kind);
-  // Counts an occurrence and arms the fault again from `rearm_us`.
+  // Counts an occurrence in `rates_`, and starts measuring the next wait at `rearm_us`.
   void record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t rearm_us);
   ChoiceStream timing_choices(FaultKind kind) {
     return chooser_->stream(StreamKind::kFault, uint32_t(kind));

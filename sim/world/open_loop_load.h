@@ -35,7 +35,7 @@ class OpenLoopLoad {
   void start(const ChoiceStream& choices, uint64_t now_us);
   // Sends the requests that are due, runs the trigger, and checks the properties once per second.
   void step(FaultHost& host, const ChoiceStream& choices, Findings& findings, uint64_t now_us);
-  // Reads the hot key if it is a counter. Called once the cluster has converged.
+  // Reads the hot key, if it is a counter, to check its total. Call once the cluster has converged.
   void audit(FaultHost& host, Findings& findings);
   // Handles a response. The load's client numbers follow those of the closed-loop clients.
   void record_response(uint32_t client, std::string_view bytes, Findings& findings);
@@ -49,9 +49,9 @@ class OpenLoopLoad {
  private:
   using Trigger = OpenLoopPlan::Trigger;
   struct WriteCounts {
-    uint64_t offered = 0;
+    uint64_t offered = 0;  // writes that were due to be sent
     uint64_t acknowledged = 0;
-    uint64_t unknown = 0;
+    uint64_t unknown = 0;  // writes with an unknown outcome
   };
 
   void fire_trigger(FaultHost& host, uint64_t now_us);
@@ -69,19 +69,19 @@ class OpenLoopLoad {
   uint32_t entry_nodes_ = 1;  // requests go to the machines below this number
   bool uses_idempotency_keys_ = false;
   Trigger trigger_ = Trigger::kPause;
-  uint64_t trigger_us_ = 0;  // 0: the load has not started
+  uint64_t trigger_us_ = 0;  // when the trigger fires; 0 until start() is called
   bool has_triggered_ = false;
 
-  uint64_t credit_ = 0;  // requests that are due, in millionths
+  uint64_t credit_ = 0;  // the number of requests due but not yet sent, in millionths
   uint32_t last_request_ = 0;
   std::map<uint32_t, uint32_t> in_flight_;  // request ID -> key
   std::vector<uint32_t> pipeline_depth_;    // requests in flight, by connection
-  WriteCounts window_;
-  WriteCounts hot_key_counts_;     // of the whole run
-  uint64_t unknown_outcomes_ = 0;  // since the spike began
+  WriteCounts window_;                      // writes in the current one-second measurement window
+  WriteCounts hot_key_counts_;              // writes to the hot key during the whole run
+  uint64_t unknown_outcomes_ = 0;           // since the spike began
   uint64_t window_end_us_ = 0;
-  uint64_t cpu_us_ = 0;            // of all nodes, at the start of the window
-  uint64_t baseline_cost_us_ = 0;  // per acknowledged write, in the last window of the warm-up
+  uint64_t cpu_us_ = 0;            // total CPU time of all nodes at the start of the window
+  uint64_t baseline_cost_us_ = 0;  // CPU time per acknowledged write at the end of the warm-up
 };
 
 }  // namespace vordb::sim

@@ -1,7 +1,7 @@
-// The liveness phase of a run (I10). A majority of the nodes stays healthy and connected, and each
-// other node may get a fault that lasts for the whole phase. Healthy nodes restart, one at a time.
-// Faults that heal would hide an unbounded wait or a growing queue; the approach is that of
-// TigerBeetle's "Simulation Testing For Liveness" (2023).
+// The phase of a run that tests availability under faults that never heal (I10). A majority of the
+// nodes stays healthy and connected, and each other node may get a fault that lasts for the whole
+// phase. Healthy nodes restart, one at a time. Faults that heal would hide an unbounded wait or a
+// growing queue. See TigerBeetle's "Simulation Testing For Liveness" (2023).
 //
 // docs/testing/fault-model.md lists the requests that may fail although their quorum is healthy.
 // Rule numbers refer to docs/internals/replication.md.
@@ -53,13 +53,13 @@ class PermanentFaultInjector {
     Fault fault = Fault::kNone;
     // Requests that involve the node are not checked if they were sent before this time.
     uint64_t exempt_until_us = 0;
-    std::optional<size_t> operations_at_stall;
+    std::optional<size_t> operations_at_stall;  // disk queue length when the stall was noticed
   };
 
   void inject(uint32_t machine, FaultHost& host, const ChoiceStream& choices);
   void restart_one(FaultHost& host, const ChoiceStream& choices);
   void check_queues(const SimNode& machine, Findings& findings);
-  uint64_t detection_us() const;
+  uint64_t detection_us() const;  // the time within which peers must route around a fault
   const Node* find(NodeNumber number) const;
   bool has_healthy_quorum(std::span<const NodeNumber> members, size_t quorum,
                           uint64_t sent_at_us) const;

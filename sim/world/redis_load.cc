@@ -174,10 +174,11 @@ ClientRequest RedisLoad::to_client_request(const Request& request, uint32_t clie
   out.bucket = std::exchange(out.config, {}).name;
   out.operation = Operation::kRedisFlush;
   if (flushes) return out;
-  const std::string key = request.action == Action::kShared ? absl::StrCat("shared", request.amount)
-                          : request.action == Action::kPrivate
-                              ? absl::StrCat("private", client, ".", clients_[client].private_keys)
-                              : absl::StrCat("tally", request.tally);
+  const std::string key =
+      request.action == Action::kShared ? absl::StrCat("shared", request.amount)
+      : request.action == Action::kPrivate
+          ? absl::StrCat("private", client, ".", clients_[client].private_key_number)
+          : absl::StrCat("tally", request.tally);
   out.key = redis::stored_key(key);
   out.value = encode_words(absl::StrReplaceAll(request.commands, {{" k", " " + key}}));
   out.operation = redis::Program(out.value).has(redis::Command::kWrites) ? Operation::kRedisWrite
@@ -202,7 +203,7 @@ void RedisLoad::end_request(Client& client, const ClientReply& reply, Findings& 
   } else if (request.action == Action::kTally) {
     record_tally(request, !has_failed && !request.may_be_lost);
   } else if (request.action == Action::kPrivate && (has_failed || request.may_be_lost)) {
-    ++client.private_keys;
+    ++client.private_key_number;
     client.model = {};
   } else if (request.action == Action::kPrivate) {
     const std::string expected = client.model.execute(encode_words(request.commands), kModelTimeMs);
@@ -211,7 +212,7 @@ void RedisLoad::end_request(Client& client, const ClientReply& reply, Findings& 
     findings.record_violation(
         Property::kRedisSequential,
         absl::StrCat(request.commands, " on private", &client - clients_.data(), ".",
-                     client.private_keys, " returned \"", absl::CEscape(reply.value),
+                     client.private_key_number, " returned \"", absl::CEscape(reply.value),
                      "\" instead of \"", absl::CEscape(expected), "\""));
   }
 }
@@ -223,7 +224,8 @@ void RedisLoad::record_tally(const Request& request, bool is_certain) {
   if (request.amount < 0) {
     (is_certain ? tally.certain_decrements : tally.possible_decrements) -= request.amount;
   } else {
-    (is_certain ? tally.certain : tally.possible) += is_set ? 1 : request.amount;
+    (is_certain ? tally.certain_increments : tally.possible_increments) +=
+        is_set ? 1 : request.amount;
   }
 }
 
@@ -231,7 +233,7 @@ void RedisLoad::record_disk_loss() {
   for (size_t index = 0; index < tallies_.size(); ++index) {
     if (config_of(index / kTallyKinds).write_quorum > 1) continue;
     Tally& tally = tallies_[index];
-    tally.possible += std::exchange(tally.certain, 0);
+    tally.possible_increments += std::exchange(tally.certain_increments, 0);
     tally.possible_decrements += std::exchange(tally.certain_decrements, 0);
     tally.members.clear();
   }
@@ -247,16 +249,16 @@ void RedisLoad::check_tally(const Request& request, std::string_view reply,
   const int64_t total = reply.starts_with(':')
                             ? redis::take_number(reply)
                             : redis::parse_integer(redis::take_bulk(reply)).value_or(0);
-  const int64_t certain = tally.certain - tally.certain_decrements;
-  findings.record_check(Property::kRedisNoLostWrites, tally.certain != 0);
+  const int64_t certain = tally.certain_increments - tally.certain_decrements;
+  findings.record_check(Property::kRedisNoLostWrites, tally.certain_increments != 0);
   const bool lacks_member = reply.find(":0") != std::string_view::npos;
   if (!lacks_member && total >= certain - tally.possible_decrements &&
-      total <= certain + tally.possible)
+      total <= certain + tally.possible_increments)
     return;
   findings.record_violation(
       Property::kRedisNoLostWrites,
       absl::StrCat("key tally", request.tally, " has the total ", total, " instead of ",
-                   certain - tally.possible_decrements, " to ", certain + tally.possible,
+                   certain - tally.possible_decrements, " to ", certain + tally.possible_increments,
                    lacks_member ? ", and lacks an acknowledged member" : ""));
 }
 

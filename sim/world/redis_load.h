@@ -1,12 +1,12 @@
-// Clients that send Redis commands, and the checks of their replies. Each client has one request in
-// flight, which it sends to a random node. There is a database per consistency level, with three
-// kinds of keys:
-// - Tally keys receive only INCR and DECR, only SADD, or only HINCRBY. Once the cluster has
-//   converged, they must reflect every acknowledged command.
-// - A private key belongs to one client. If quorums overlap, every reply must equal that of a
-//   sequential model.
-// - Shared keys receive commands of all types, with short TTLs. They cause conflicts for the checks
-//   of convergence and of the stored summaries. One more database with such keys is also flushed.
+// Simulates Redis clients and checks their replies. Each client has one request in flight, which it
+// sends to a random node. There is one database per consistency level, with three kinds of keys:
+// - A *tally* key only accumulates: it receives only INCRBY, only HINCRBY or only SADD. Once the
+//   cluster has converged, the key must reflect every acknowledged command.
+// - A *private* key is used by one client, and only if read and write quorums overlap. Every reply
+//   must equal the reply of a sequential model.
+// - A *shared* key receives commands of all types from all clients, with short TTLs. Replies are
+//   not checked; the conflicts exercise the checks of convergence and of stored data.
+// An additional database has only shared keys and is occasionally flushed.
 #pragma once
 
 #include <array>
@@ -31,44 +31,47 @@ class RedisLoad {
   // `scenario` must outlive the object.
   explicit RedisLoad(const Scenario& scenario);
 
-  // Ends the requests whose node has crashed. If `is_loading`, idle clients send further ones.
+  // Fails the requests whose node has crashed. If `is_loading`, idle clients may send new requests.
   void step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings);
   void record_reply(uint32_t connection, const ClientReply& reply, Findings& findings);
-  // Called when a disk is lost, and with it possibly the writes that only one replica had.
+  // Records that a disk was lost, so that writes acknowledged with W = 1 may be lost too.
   void record_disk_loss();
   // Starts to read the tally keys. Called once the cluster has converged.
   void begin_audit();
   bool is_idle() const;
 
  private:
+  // A request creates a database, uses one of the three kinds of keys, or makes the final read of a
+  // tally key.
   enum class Action : uint8_t { kCreate, kShared, kPrivate, kTally, kAudit };
   enum class TallyKind : uint8_t { kCounter, kField, kSet };
   static constexpr size_t kTallyKinds = 3;
   static constexpr size_t kCheckedDatabases = 3;
 
+  // The expected value of a tally key. "Certain" commands were acknowledged, and "possible"
+  // commands may or may not have taken effect. Each added set element counts as an increment of 1.
   struct Tally {
-    // The acknowledged total, and the commands that may or may not have taken effect.
-    int64_t certain = 0;
+    int64_t certain_increments = 0;
     int64_t certain_decrements = 0;
-    int64_t possible = 0;
+    int64_t possible_increments = 0;
     int64_t possible_decrements = 0;
-    std::set<uint64_t> members;  // that are certainly present
-    uint64_t sent = 0;
+    std::set<uint64_t> members;  // the set elements that must be present
+    uint64_t sent = 0;           // the number of commands sent
   };
   struct Request {
     Action action = Action::kCreate;
     uint32_t node = 0;
-    uint32_t start_id = 0;  // of the node's process
+    uint32_t start_id = 0;  // identifies the node's process, to detect a restart
     size_t database = 0;
-    size_t tally = 0;
-    int64_t amount = 0;  // or the member
-    bool may_be_lost = false;
-    std::string commands = {};
+    size_t tally = 0;           // index into `tallies_`
+    int64_t amount = 0;         // the increment, the set element, or the number of the shared key
+    bool may_be_lost = false;   // a disk was lost while this W = 1 request was in flight
+    std::string commands = {};  // separated by semicolons
   };
   struct Client {
     std::optional<Request> request;
-    uint64_t private_keys = 0;  // it takes a new one after an unknown outcome
-    LocalKey model;
+    uint64_t private_key_number = 0;  // changes after an unknown outcome, to start with a fresh key
+    LocalKey model;                   // the expected state of the private key
   };
 
   BucketConfig config_of(size_t database) const;
@@ -81,9 +84,9 @@ class RedisLoad {
   void check_tally(const Request& request, std::string_view reply, Findings& findings) const;
 
   const Scenario& scenario_;
-  uint32_t first_connection_;  // after those of the other clients
+  uint32_t first_connection_;  // Redis clients are numbered after all other clients
   std::vector<Client> clients_;
-  std::array<bool, kCheckedDatabases + 1> is_created_{};
+  std::array<bool, kCheckedDatabases + 1> is_created_{};  // by database
   std::array<Tally, kCheckedDatabases * kTallyKinds> tallies_;
   std::vector<size_t> unaudited_tallies_;
 };

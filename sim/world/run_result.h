@@ -17,6 +17,7 @@ namespace vordb::sim {
 
 struct Scenario;
 
+// kUnderTested means that no property was violated, but the run missed a coverage threshold.
 enum class RunOutcome : uint8_t { kPass, kViolation, kUnderTested };
 const char* to_string(RunOutcome outcome);
 
@@ -29,8 +30,8 @@ struct RunResult {
   uint64_t simulated_us = 0;
   uint32_t nodes = 1;  // machines, including spares
   uint64_t boots = 0;
-  uint64_t uptime_us = 0;  // the longest uptime of any machine during the load
-  bool is_buffered = false;
+  uint64_t uptime_us = 0;       // the longest uptime of any machine during the load
+  bool is_buffered = false;     // nodes acknowledged writes before fsync
   bool is_node_lost = false;    // unrecoverable disk corruption ended the run early
   bool is_interrupted = false;  // the caller ended the run early, and `outcome` means nothing
   ClientStats clients;

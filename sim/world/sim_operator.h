@@ -41,6 +41,7 @@ class OperatorHost {
   virtual ~OperatorHost() = default;
   virtual SimNode& machine(uint32_t index) = 0;
   virtual const uint64_t& now_us() const = 0;
+  // True if all members are up and agree on the configuration, and no partition is moving.
   virtual bool is_settled() const = 0;
   // True while a network fault, pause or disk stall is active.
   virtual bool has_active_fault() const = 0;
@@ -95,19 +96,19 @@ class SimOperator {
   struct Machine {
     MachineRole role = MachineRole::kSpare;
     std::optional<SimRecordStore> backup;
-    bool is_restored = false;  // restored from its backup, and has not served since
-    uint64_t clone_until_us = 0;
-    uint64_t boots_at_clone = 0;  // the boot count of all machines in service, at cloning
+    bool is_restored = false;     // restored from `backup`, and not yet serving again
+    uint64_t clone_until_us = 0;  // kClone only: when the clone is shut down
+    uint64_t boots_at_clone = 0;  // boots_in_service() when the clone was made
   };
   // One change in progress. Each step is requested from some node until it succeeds.
   struct Job {
     FaultKind kind;
     uint32_t target_machine;
     uint32_t step = 0;
-    uint32_t contact_machine = 0;
-    uint64_t request_id = 0;  // the ID of the request in flight; 0: none
+    uint32_t contact_machine = 0;  // the machine that receives the request
+    uint64_t request_id = 0;       // the ID of the request in flight; 0: none
     uint64_t not_before_us = 0;
-    bool accept_loss = false;
+    bool accept_loss = false;  // force a removal even if writes may be lost
   };
 
   bool begin_join();

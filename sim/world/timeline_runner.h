@@ -1,8 +1,8 @@
 // Executes the `timeline` of a scenario: faults and requests at fixed times of the load phase. Each
 // step begins at its own time, whether or not earlier requests have completed.
 //
-// The random clients leave the timeline's buckets alone, because their oracles must see every
-// write. The steps' own expectations check those buckets instead.
+// The random clients do not use the timeline's buckets, because the consistency checkers would not
+// know about the scripted writes. Only the expectations of the steps check those buckets.
 #pragma once
 
 #include <cstdint>

@@ -67,7 +67,7 @@ class World : public ClientHost,
     chooser_.reseed(seed, std::move(prefix));
   }
 
-  // Passes all shards through their checkpoint encoding, which must not affect the run.
+  // Serializes and deserializes every shard, to test that doing so does not affect the run.
   void reload_shards() {
     for (Machine& machine : machines_) machine.node->reload_shards();
   }
@@ -190,9 +190,10 @@ class World : public ClientHost,
   void advance_phase();
   void enter_phase(Phase phase);
   void assign_scripts(std::vector<Call> calls);
+  // Each why_*() method returns the reason why its condition does not hold yet, or an empty string.
   std::string why_membership_unsettled() const;
-  std::string why_not_quiescent() const;
-  std::string why_not_done() const;
+  std::string why_not_quiescent() const;  // no membership change may be pending
+  std::string why_not_done() const;       // additionally, clients and nodes must be idle
   std::string why_not_converged_now();
   void track_quiescence();
   void check_single_cluster();

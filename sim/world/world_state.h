@@ -35,13 +35,13 @@ namespace vordb::sim {
 
 struct WorldState {
   enum class Phase : uint8_t {
-    kBootstrap,
-    kSetup,
-    kLoad,
-    kRecover,
-    kPermanentFaults,
-    kSettle,
-    kAudit,
+    kBootstrap,        // the nodes form a cluster
+    kSetup,            // clients create the buckets
+    kLoad,             // clients send requests while faults are injected
+    kRecover,          // faults stop and membership changes finish; only before kPermanentFaults
+    kPermanentFaults,  // the load continues while a minority of the nodes stays faulty
+    kSettle,           // faults stop, and the replicas must converge
+    kAudit,            // clients read every key through every node
     kDone
   };
 
@@ -49,14 +49,14 @@ struct WorldState {
     Box<SimNode> node;
     uint64_t last_boot_us = 0;
     uint64_t last_crash_us = 0;
-    uint64_t uptime_us = 0;  // during the load phase
-    uint32_t failed_boots = 0;
+    uint64_t uptime_us = 0;                                // during the load phase
+    uint32_t failed_boots = 0;                             // consecutive failures to start
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
   };
   struct InFlightMessage {
     uint32_t sender = 0;
-    uint32_t start_id = 0;  // of the sending process
-    uint32_t connection = 0;
+    uint32_t start_id = 0;    // identifies the sending process
+    uint32_t connection = 0;  // the link's connection number, to detect a reset in flight
     PeerBytes message;
   };
 
@@ -73,7 +73,7 @@ struct WorldState {
   UserOracle user_oracle_;
   DiskOracle disk_oracle_;
   ConfigurationOracle configuration_oracle_;
-  const bool should_fail_canary_;
+  const bool should_fail_canary_;  // this run fails on purpose; see Scenario::enable_canary
   ClientStats client_stats_;
   uint64_t now_us_ = 0;
   EventQueue queue_;
@@ -95,11 +95,13 @@ struct WorldState {
   Pool<InFlightMessage> in_flight_;
   Pool<ClusterChangeReply> operator_replies_;
   Phase phase_ = Phase::kBootstrap;
-  std::string wait_reason_;        // why the next phase has not started
-  std::string divergence_reason_;  // cached for `convergence_digests_`
+  std::string wait_reason_;  // why the next phase has not started
+  // The result of the last convergence check, and the hashes of the disks at that time. A failed
+  // check is repeated only after a disk has changed.
+  std::string divergence_reason_;
   std::vector<std::pair<uint64_t, uint64_t>> convergence_digests_;
-  uint64_t max_settle_us_ = 0;
-  uint64_t phase_since_us_ = 0;
+  uint64_t max_settle_us_ = 0;              // the time limit of kRecover and kSettle
+  uint64_t phase_since_us_ = 0;             // when the current phase began
   uint64_t bootstrap_faults_until_us_ = 0;  // the end of faults in the kBootstrap phase
   uint64_t last_call_id_ = 0;
   int64_t highest_lead_ms_ = INT64_MIN;  // the furthest a clock was ahead at a boot or crash
@@ -107,11 +109,12 @@ struct WorldState {
   uint64_t last_unhealthy_us_ = 0;       // when some node was last seen down, stalled or cut off
   uint64_t false_suspicion_us_ = 0;      // when a node may last have been falsely suspected
   uint64_t preferred_remote_us_ = 0;     // when a node may last have preferred a remote replica
+  // True once a fault point has made a read reserve memory for the largest possible response.
   bool has_forced_reservation_ = false;
-  uint64_t disk_changed_us_ = 0;
-  uint64_t quiet_from_us_ = 0;  // when the delays caused by faults have all ended
-  bool is_buffered_ = false;
-  bool is_node_lost_ = false;
+  uint64_t disk_changed_us_ = 0;  // when a disk was last wiped or restored
+  uint64_t quiet_from_us_ = 0;    // when the last message or operation delayed by a fault completes
+  bool is_buffered_ = false;      // nodes acknowledge writes before fsync
+  bool is_node_lost_ = false;     // unrecoverable disk corruption has ended the run
 };
 
 }  // namespace vordb::sim
