@@ -35,8 +35,8 @@ class AuditLog {
   explicit AuditLog(spdlog::logger& logger);
 
   void record(const AuditEntry& entry) const;
-  // Like record(), but limited to one entry per second and address, because any client can cause
-  // rejections. Excess entries are dropped.
+  // Like record(), but writes at most one entry per second for each client address, because any
+  // client can cause rejections. Excess entries are dropped.
   void record_rejection(const AuditEntry& entry);
 
  private:

@@ -1,6 +1,6 @@
 // Client authentication: maps credentials to users and tracks the login state of each connection.
-// Authorization rules are in core/cluster/access/authorization.h. Used only by the owning shard's
-// thread.
+// Authorization rules are in core/cluster/access/authorization.h. Each shard (event loop thread)
+// has its own objects, which only that thread uses.
 #pragma once
 
 #include <cstdint>
@@ -53,8 +53,8 @@ class Login {
   UserId user() const { return user_ ? *user_ : authenticator_.anonymous_user(); }
   const std::string& address() const { return address_; }
   // Whether the connection is subject to the memory limits and eviction of UnauthenticatedPool. One
-  // successful login lifts them permanently, since a proxy may mix requests with and without
-  // credentials on one connection.
+  // successful login exempts the connection permanently, since a proxy may mix requests with and
+  // without credentials on one connection.
   bool is_restricted() const {
     return !has_logged_in_ && !authenticator_.anonymous_has_data_access();
   }
@@ -76,8 +76,8 @@ class Login {
   // Returns the error for an unauthenticated client that attempts `action`, and audits the
   // rejection.
   ClientError reject_unauthenticated(const std::string& action);
-  // Returns an error if the user lacks `permission`. Only for admin requests; the request
-  // coordinator authorizes all others.
+  // Returns an error if the user lacks `permission`. Use it only for admin requests. All other
+  // requests are authorized by the coordinator, which executes them.
   std::optional<ClientError> authorize(Permission permission, const std::string& action);
   // Call for each coordinator reply to a request by `user`. Audits permission errors and bucket
   // changes. For the anonymous user, replaces kForbidden with kUnauthenticated.

@@ -3,9 +3,9 @@
 //
 // A handshake in progress uses several times the memory of an idle connection, so their number is
 // limited. Additional clients are queued rather than rejected, because all clients reconnect at
-// once after a restart. Stalled clients cannot lock others out: a slow handshake is aborted in
-// favor of a queued client, and the newest client from the address with the fewest connections goes
-// first. Used only by the event loop's thread.
+// once after a restart. To keep stalled clients from locking others out, a slow handshake is
+// aborted when another client is queued. A free slot goes to the address with the fewest
+// connections, and among its clients to the newest. Used only by the event loop's thread.
 #pragma once
 
 #include <chrono>
@@ -26,7 +26,8 @@ struct TlsAcceptorOptions {
   size_t max_handshakes = 64;
   std::chrono::milliseconds first_byte_timeout{10000};  // from accept to the first byte
   std::chrono::milliseconds handshake_timeout{10000};   // from the first byte to completion
-  std::chrono::milliseconds slow_threshold{2000};       // older handshakes yield to queued clients
+  // A handshake that has taken longer than this may be aborted to admit a queued client.
+  std::chrono::milliseconds slow_threshold{2000};
 };
 
 class TlsAcceptor {
@@ -40,8 +41,8 @@ class TlsAcceptor {
   bool is_enabled() const { return context_ != nullptr; }
 
   // Calls `done` once, possibly before returning, with the socket or with nullopt if the connection
-  // was dropped. Plaintext connections are passed on too; see should_reject(). Until then the
-  // connection is tracked in `pool`, which must live as long as `done`.
+  // was dropped. Plaintext connections are passed on too; see should_reject(). Until `done` is
+  // called, the connection is tracked in `pool`, which must live as long as `done`.
   using DoneCallback = std::function<void(std::optional<Socket>)>;
   void accept(Socket socket, UnauthenticatedPool& pool, DoneCallback done);
   // Whether `socket` is a plaintext connection although TLS is required.

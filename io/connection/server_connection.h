@@ -25,15 +25,16 @@ using ConnectionSlotId = ConnectionTable<ServerConnection>::SlotId;
 
 struct ConnectionLimits {
   uint32_t max_connections = 0;
-  uint32_t max_frame_bytes = 16u << 20;  // passed to ClientCodec
+  uint32_t max_frame_bytes = 16u << 20;  // the maximum size of an encoded request
   uint64_t idle_timeout_ms = 0;          // 0 disables the timeout
-  uint64_t request_timeout_ms = 0;       // see check_request_timeout(); 0 disables it
+  // The time limit for receiving a whole request; 0 disables the timeout.
+  uint64_t request_timeout_ms = 0;
   size_t max_retained_buffer_bytes = 0;  // larger output buffers are freed after use
   // A connection stops reading at any of these limits.
   uint32_t max_in_flight = 0;       // requests in flight
-  uint64_t max_request_bytes = 0;   // their total size
-  uint64_t max_response_bytes = 0;  // the estimated total size of their responses
-  uint64_t max_unsent_bytes = 0;    // responses that are not yet written
+  uint64_t max_request_bytes = 0;   // total size of the requests in flight
+  uint64_t max_response_bytes = 0;  // estimated total size of the responses to those requests
+  uint64_t max_unsent_bytes = 0;    // size of the responses that are not yet written
 };
 
 // State shared by a server and its connections, which can outlive the server.
@@ -65,7 +66,8 @@ struct SharedServerState {
   bool is_stopped = false;  // the server is destroyed: pending handlers do nothing
 };
 
-// Lives until it is closed, its socket operations have completed, and its requests have responses.
+// A client connection. It stays alive until it is closed, its socket operations have completed, and
+// its requests have responses.
 class ServerConnection : public Resumable, public std::enable_shared_from_this<ServerConnection> {
  public:
   virtual ~ServerConnection() = default;
@@ -103,7 +105,8 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
 
   // Handles buffered input, writes pending output, then reads more or closes.
   void make_progress();
-  // `request_bytes` is the size of the incomplete request, or 0 if unknown.
+  // Makes room in in_ for the next read. `request_bytes` is the size of the incomplete request, or
+  // 0 if unknown.
   void reserve_input(size_t request_bytes);
   // Sets the ids by which the reply to request `number` is routed back, and submits the request.
   void submit(uint32_t number, ClientRequest&& request) {
@@ -128,10 +131,13 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   Login login_{shared_->access.authenticator, shared_->access.audit, socket_.remote_address()};
   FrameBuffer in_;
   std::string out_;               // responses to write
-  uint64_t in_flight_bytes_ = 0;  // of requests in flight
+  uint64_t in_flight_bytes_ = 0;  // total size of the requests in flight
   uint64_t last_active_us_;
-  bool no_more_input_ = false;    // the receiving side has ended; buffered input is still handled
-  bool close_when_done_ = false;  // no more requests; lingering close unless no_more_input_
+  // Nothing more will be read from the socket. Input that is already buffered is still handled.
+  bool no_more_input_ = false;
+  // No further requests are handled, and the connection closes after the pending responses. If the
+  // client may still be sending, it uses a lingering close (io/net/lingering_closer.h).
+  bool close_when_done_ = false;
   bool is_closed_ = false;
 
  private:
@@ -143,12 +149,12 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
 
   const ConnectionSlotId slot_id_;
   const bool is_plaintext_ = !socket_.is_encrypted();
-  UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the pool
+  UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the UnauthenticatedPool
   std::string write_buffer_;             // responses being written
   bool is_reading_ = false;
   bool is_writing_ = false;
   bool is_handling_input_ = false;  // inside handle_input(); responses are written when it returns
-  bool is_released_ = false;
+  bool is_released_ = false;        // the slot in the ConnectionTable has been freed
 };
 
 // Adds the requests in flight and the backpressure policy. Request is the protocol's state for one

@@ -1,5 +1,6 @@
 // The health rules behind GET /admin/health, which `vordb-cli check` and the web console display.
-// Performs no I/O.
+// They turn the status reports of the members (cluster nodes) into a list of problems. Performs no
+// I/O.
 #pragma once
 
 #include <cstdint>
@@ -17,13 +18,15 @@ namespace vordb::io {
 // The observed state of a member, including the local node.
 struct MemberObservation {
   bool is_reachable = false;
-  std::optional<pb::NodeReport> report;    // absent if unreachable, or too old to send one
+  // The status that the member reported. Absent if the member is unreachable, or runs a version
+  // that does not send reports.
+  std::optional<pb::NodeReport> report;
   std::optional<int64_t> clock_offset_ms;  // its wall clock minus this node's
 };
 
 struct HealthInput {
   const Configuration& configuration;
-  pb::NodeReport local;  // this node's own report, also if it is not a member
+  pb::NodeReport local;  // this node's own status, even if it is not a member
   std::map<NodeNumber, MemberObservation> members;  // a missing member is unreachable
   uint64_t max_clock_drift_ms = 0;
 };
@@ -41,7 +44,7 @@ struct HealthProblem {
   std::string node_id;  // empty if the problem concerns the whole cluster
   std::string message;
   std::string remedy;
-  bool blocks_restart = false;  // stopping another member now would add to the damage
+  bool blocks_restart = false;  // it is unsafe to restart another member until this is resolved
 };
 
 inline constexpr const char* kHealthChecks[] = {"members", "replicas", "clocks",       "disk",
@@ -55,16 +58,16 @@ struct MemberHealth {
 
 struct PartitionHealth {
   uint32_t replicas = 0;
-  uint32_t available = 0;  // on members that are reachable and serving
+  uint32_t available = 0;  // replicas on members that are reachable and serving
 };
 
 struct ClusterHealth {
-  std::string node_id;    // the observer
-  bool has_left = false;  // the observer, which therefore knows nothing about the cluster
+  std::string node_id;                  // the node that evaluated the rules
+  bool has_left = false;                // that node has left the cluster, and so cannot assess it
   Severity severity = Severity::kOk;    // of the worst problem
   std::string summary;                  // one sentence
   std::vector<HealthProblem> problems;  // worst first
-  // No member is missing or behind, and no partition is moving.
+  // Whether one member can be restarted now, which is the case if no problem has `blocks_restart`.
   bool is_safe_to_restart = false;
   // Buckets with a quorum that needs every replica, so that any restart makes requests fail.
   std::vector<std::string> buckets_without_spare;

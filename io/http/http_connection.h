@@ -38,7 +38,7 @@ void append_response(const HttpResponse& response, bool head_only, bool keep_ali
 struct PendingHttpRequest : PendingRequest {
   HttpEcho echo;
   UserId user = kNoUser;
-  bool count_in_metrics = false;
+  bool count_in_metrics = false;  // include the request in the request metrics
   bool head_only = false;
   bool keep_alive = true;
   uint32_t bytes = 0;     // body size
@@ -85,7 +85,7 @@ class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
   std::function<void(T)> response_callback(std::function<HttpResponse(const T&)> make_response);
   AdminCallback<AdminOutcome> audited_callback(const char* action);
 
-  const SharedHttpState& http_;     // *shared_, as its derived type
+  const SharedHttpState& http_;     // *shared_, downcast
   std::string authorization_;       // the last Authorization header that login_ accepted
   const bool is_loopback_;          // the client connected to a loopback address
   std::unique_ptr<Parser> parser_;  // null between requests
@@ -99,7 +99,7 @@ class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
   std::string idempotency_key_;
   std::optional<ClientError> login_error_;
 
-  std::optional<HttpRoute> admin_route_;  // the newest request, if it is an admin request
+  std::optional<HttpRoute> admin_route_;  // set if the newest request is an admin request
   bool admin_call_started_ = false;
 };
 

@@ -20,7 +20,9 @@ struct HttpResponse {
   int status = 200;
   std::string body;
   std::string content_type = "application/json";
-  std::string context;                  // causal context, encoded into the X-Vordb-Context header
+  // The causal context, an opaque version of the key that the client can pass to later requests. It
+  // is encoded into the X-Vordb-Context header.
+  std::string context;
   uint64_t expires_at_ms = 0;           // the X-Vordb-Expires-At header; 0: none
   std::string allow;                    // the Allow header, for 405 and OPTIONS responses
   std::string_view extra_headers = {};  // constant header lines, each preceded by CRLF

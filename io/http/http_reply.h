@@ -14,7 +14,9 @@ namespace vordb::io {
 // The parts of a request that are echoed in its response.
 struct HttpEcho {
   Operation operation = Operation::kPing;
-  bool by_bucket_type = false;  // the bucket's data type selects the read operation
+  // The request is a generic read: the bucket's data type decides whether it reads a register, a
+  // set or a counter.
+  bool by_bucket_type = false;
   std::string key;
   std::string bucket;
 };

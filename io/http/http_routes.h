@@ -24,9 +24,9 @@ enum class AdminCall : uint8_t {
   kHandoffStatus,
   kRepairStatus,
   kListUsers,
-  kStartScrub,
-  kKeepRecording,
-  kPlanChange,
+  kStartScrub,     // compares this node's data with the other replicas
+  kKeepRecording,  // saves the current flight recording
+  kPlanChange,     // previews a membership change
   kChangeCluster
 };
 
@@ -39,11 +39,13 @@ struct HttpRoute {
   std::optional<ClientRequest> data;  // the caller sets the client and user
   std::optional<AdminCall> admin;
 
-  std::string action;             // for admin calls: the path without its leading slash
-  ClusterChange change;           // for kChangeCluster
-  PlanRequest plan;               // for kPlanChange
-  HttpEcho echo;                  // for data requests
-  bool count_in_metrics = false;  // under echo.operation, even if the request was rejected
+  std::string action;    // for admin calls: the path without its leading slash
+  ClusterChange change;  // for kChangeCluster
+  PlanRequest plan;      // for kPlanChange
+  HttpEcho echo;         // for data requests
+  // Whether the request metrics count this request, under echo.operation. This can be true even if
+  // the request was rejected.
+  bool count_in_metrics = false;
 };
 
 // Selects the route for `request` and validates its arguments; never throws. OPTIONS returns the

@@ -11,8 +11,10 @@ namespace vordb::io {
 // The operation, bucket and key that a request's method and path select.
 struct DataTarget {
   Operation operation = Operation::kPing;
-  bool by_bucket_type = false;  // the bucket's data type selects the read operation
-  std::string bucket;           // empty: the default bucket of the operation's type
+  // The request is a generic read: the bucket's data type decides whether it reads a register, a
+  // set or a counter.
+  bool by_bucket_type = false;
+  std::string bucket;  // empty: the default bucket of the operation's type
   std::string key;
 };
 

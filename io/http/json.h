@@ -33,7 +33,7 @@ class JsonFieldParser {
   // values.
   std::optional<std::string> parse(std::string_view text);
 
-  // Like parse(), but a field with any other name is an error that names it.
+  // Like parse(), but also rejects fields that were not requested. The error names the field.
   std::optional<std::string> parse_strict(std::string_view text);
 
   // Returns null if the object has no such field.

@@ -1,8 +1,8 @@
 // The production implementation of Telemetry. It counts events in plain arrays and forwards log
 // messages to the process log.
 //
-// Each shard has its own instance, used only on the shard's thread. A metrics scrape copies the
-// counts on that thread.
+// Each shard (event loop thread) has its own instance, used only on the shard's thread. A metrics
+// scrape copies the counts on that thread.
 #pragma once
 
 #include <array>
@@ -17,7 +17,8 @@ class logger;
 
 namespace vordb::io {
 
-// Event counts, indexed by the kind of actor and the message type's tag.
+// Event counts, indexed by the kind of actor (one of the node's state machines) and by the number
+// (tag) of the message type.
 struct TelemetryCounts {
   static constexpr int kTags = 32;
 

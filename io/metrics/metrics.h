@@ -1,6 +1,6 @@
-// Collects and renders the Prometheus metrics served at /metrics. Each shard keeps its own counters
-// (ShardMetrics). A scrape copies them on each shard's thread in turn, without blocking any shard,
-// and renders the totals in the Prometheus text format.
+// Collects and renders the Prometheus metrics served at /metrics. Each shard (event loop thread)
+// keeps its own counters (ShardMetrics). A scrape copies them on each shard's thread in turn,
+// without blocking any shard, and renders the totals in the Prometheus text format.
 #pragma once
 
 #include <cstdint>
@@ -27,8 +27,8 @@ inline constexpr int kRequestStatuses = 3;
 
 RequestStatus status_of(const ClientReply& reply);
 
-// Returns the operation label for a request's metrics. If the bucket's data type selects the read
-// operation (`by_bucket_type`), it is the selected operation.
+// Returns the operation label for a request's metrics. For a generic read (`by_bucket_type`), this
+// is the read operation of the bucket's data type.
 Operation operation_for_metrics(Operation requested_operation, bool by_bucket_type,
                                 const ClientReply& reply);
 
@@ -84,27 +84,29 @@ struct PeerSample {
   std::string node_id;
   bool is_connected = false;
   uint64_t queued_bytes = 0;
-  uint64_t dropped_messages = 0;  // because the send queue was full
+  uint64_t dropped_messages = 0;  // messages dropped because the send queue was full
 };
 
 // Statistics that belong to the node as a whole, not to a shard.
 struct NodeStats {
-  uint64_t ring_version = 0;  // epoch of the cluster configuration
+  uint64_t ring_version = 0;  // version of the cluster configuration
   uint64_t partitions_owned = 0;
   std::vector<PeerSample> other_members;
   uint64_t moving_partitions = 0;
-  uint64_t draining_partitions = 0;     // still being handed off by former owners
-  uint64_t unavailable_partitions = 0;  // the quorum of some bucket cannot be met
+  uint64_t draining_partitions = 0;     // partitions whose former owners are still sending data
+  uint64_t unavailable_partitions = 0;  // partitions that cannot meet some bucket's quorum
   bool is_ready = false;                // as in /readyz
   bool is_insecure = false;             // exposed to the network without full security
   std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null if there is no peer transport
   StoreStats store;
-  bool is_recording = false;  // the flight recorder runs on all shards
+  // Whether the flight recorder, which logs inputs for replay, is recording on all shards.
+  bool is_recording = false;
   uint64_t recorder_errors = 0;
   std::string version;  // of the binary
 };
 
+// A copy of one shard's counters.
 struct ShardSample {
   ShardMetrics metrics;
   ShardStats stats;
@@ -123,8 +125,8 @@ std::vector<std::pair<std::string, uint64_t>> repair_stats(const ShardStats& sta
 
 class MetricsCollector {
  public:
-  // One shard. `post` runs a task on the shard's thread, and the other members are accessed only on
-  // that thread.
+  // Gives the collector access to one shard. `post` runs a task on the shard's thread, and the
+  // other members are accessed only on that thread.
   struct Source {
     std::function<void(std::function<void()>)> post;
     const ShardMetrics* metrics = nullptr;

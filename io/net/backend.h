@@ -28,6 +28,7 @@ class Backend {
   virtual void on_schema_violation(std::string_view) {}
 };
 
+// kTcp is VorDB's binary protocol.
 enum class Protocol : uint8_t { kHttp, kTcp, kRedis };
 inline constexpr int kProtocols = 3;
 

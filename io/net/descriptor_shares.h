@@ -9,6 +9,7 @@
 
 namespace vordb::io {
 
+// The available descriptors, and the configured connection limit of each client protocol.
 struct DescriptorRequest {
   uint64_t limit = 0;  // the process's open file limit
   uint16_t shards = 1;
@@ -17,6 +18,7 @@ struct DescriptorRequest {
   uint32_t redis_connections = 0;
 };
 
+// The number of descriptors that each consumer may use.
 struct DescriptorShares {
   uint32_t store_files = 0;       // files that the store keeps open
   uint32_t peer_connections = 0;  // inbound only; outbound connections use a fixed reserve

@@ -33,8 +33,8 @@ class LingeringCloser {
  private:
   size_t max_lingering_;
   uint64_t timeout_ms_;
-  std::shared_ptr<size_t> lingering_count_ =
-      std::make_shared<size_t>(0);  // shared with the sockets, which can outlive the closer
+  // Shared with the lingering sockets, which can outlive this object.
+  std::shared_ptr<size_t> lingering_count_ = std::make_shared<size_t>(0);
 };
 
 }  // namespace vordb::io

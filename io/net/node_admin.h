@@ -1,8 +1,12 @@
 // The interface through which the HTTP server queries node-wide state (status, members, ring,
 // metrics) and runs operator commands.
 //
-// Methods may be called on any shard's thread and must not block. Each calls `done` once, from any
-// thread, possibly before returning. If `done` is never called, the client waits until it
+// Keys are hashed to partitions, and the ring assigns each partition to its owners, the members
+// (cluster nodes) that store it. After a membership change, partitions move to their new owners,
+// which is called handoff. The ring is part of the cluster configuration.
+//
+// Methods may be called on any event loop thread and must not block. Each calls `done` once, from
+// any thread, possibly before returning. If `done` is never called, the client waits until it
 // disconnects.
 #pragma once
 
@@ -22,32 +26,36 @@ namespace vordb::io {
 template <typename T>
 using AdminCallback = std::function<void(T)>;
 
+// The state of this node, for /status and /readyz.
 struct NodeStatus {
-  // One of "starting", "founding" (bootstrapping), "joining", "running", "leaving", "left",
-  // "quarantined" (its clock is too far ahead), "disk_stalled" or "copy" (the disk is a stale
-  // clone).
+  // One of "starting", "founding" (bootstrapping a new cluster), "joining", "running", "leaving",
+  // "left", "quarantined" (its timestamps are too far ahead of its peers), "disk_stalled" or "copy"
+  // (its data directory is a stale clone, such as a restored backup).
   std::string state = "running";
   bool is_serving = true;    // data requests are served; reported by /readyz
   std::string reason;        // why requests are not served
   bool is_isolated = false;  // serving, but no other member is reachable
   std::string node_id;
-  uint32_t num_vnodes = 0;
-  uint64_t ring_version = 0;
-  uint16_t redis_port = 0;                       // 0: the Redis listener is disabled
-  std::vector<std::string> missing_protections;  // only on a non-loopback address
+  uint32_t num_vnodes = 0;    // partition replicas on this node
+  uint64_t ring_version = 0;  // version of the cluster configuration
+  uint16_t redis_port = 0;    // 0: the Redis listener is disabled
+  // The security mechanisms that are not enabled, such as "tls". Empty if the node listens on a
+  // loopback address.
+  std::vector<std::string> missing_protections;
 };
 
 struct MemberInfo {
   std::string node_id;
   std::string address;  // host:port of its cluster port
   std::string zone;
-  std::string status;        // "joining", "up", "leaving", "down"
-  uint32_t node = 0;         // member number
-  uint64_t incarnation = 0;  // identifies the member's disk
+  std::string status;  // "joining", "up", "leaving", "down"
+  uint32_t node = 0;   // assigned when the member joins; never reused
+  // Identifies the member's data directory. It changes when a node rejoins with an empty one.
+  uint64_t incarnation = 0;
   uint32_t partitions_owned = 0;
-  bool is_connected = false;          // this node is connected to it, or is that member
+  bool is_connected = false;          // this node has a connection to the member, or is the member
   bool is_encrypted = false;          // that connection uses TLS
-  std::vector<std::string> features;  // features that its binary supports
+  std::vector<std::string> features;  // message and storage formats that its binary supports
 };
 
 struct MembersInfo {
@@ -57,15 +65,16 @@ struct MembersInfo {
   uint64_t plaintext_client_connections = 0;
 };
 
+// The owners of every partition.
 struct RingInfo {
   struct Partition {
-    uint64_t version = 0;
-    std::vector<std::string> owners;          // node ids in ring order
-    std::vector<std::string> pending_owners;  // empty unless the partition is moving
+    uint64_t version = 0;             // the configuration version that last changed this partition
+    std::vector<std::string> owners;  // node ids in ring order
+    std::vector<std::string> pending_owners;  // the future owners; empty unless it is moving
   };
-  uint64_t version = 0;
-  uint32_t partitions_owned = 0;      // by this node
-  std::vector<std::string> features;  // enabled features
+  uint64_t version = 0;               // version of the cluster configuration
+  uint32_t partitions_owned = 0;      // partitions that this node owns
+  std::vector<std::string> features;  // message and storage formats enabled in the cluster
   std::vector<Partition> partitions;
 };
 
@@ -73,18 +82,18 @@ struct RingInfo {
 struct HandoffInfo {
   struct Move {
     uint32_t partition = 0;
-    uint64_t start_epoch = 0;  // the configuration epoch at which the move started
+    uint64_t start_epoch = 0;  // the configuration version at which the move started
     std::vector<std::string> old_owners;
     std::vector<std::string> new_owners;
   };
-  uint64_t version = 0;
+  uint64_t version = 0;  // version of the cluster configuration
   std::vector<Move> moves;
-  // Partitions whose former owners are still handing off data: in total, and with this node as a
-  // former owner.
+  // The number of partitions that have moved, but whose former owners are still sending their
+  // remaining data to the new owners.
   uint32_t draining_partitions = 0;
-  uint32_t local_draining_partitions = 0;
-  std::vector<std::string> joining_nodes;         // their partitions are not assigned yet
-  std::vector<std::string> unresponsive_members;  // may block moves
+  uint32_t local_draining_partitions = 0;         // those of which this node is a former owner
+  std::vector<std::string> joining_nodes;         // nodes that have no partitions assigned yet
+  std::vector<std::string> unresponsive_members;  // members that may be blocking a move
   // This node's handoff stats, as name and value.
   std::vector<std::pair<std::string, uint64_t>> stats;
 };
@@ -103,6 +112,7 @@ struct PlanInfo {
   std::string node_id;
   uint32_t partitions_moved = 0;  // partitions whose owners would change
   uint32_t replicas_moved = 0;    // partition replicas that would be transferred
+  // The number of partitions that one node owns before and after the change.
   struct Load {
     std::string node_id;
     uint32_t partitions_before = 0;
@@ -124,7 +134,8 @@ struct AdminOutcome {
   // For a successful user change: all users after the change.
   std::vector<User> users = {};
   std::vector<std::string> warnings = {};
-  std::string directory = {};  // of a kept flight recording
+  // For keep_recording(): the directory in which the recording was saved.
+  std::string directory = {};
 };
 
 class NodeAdmin {
@@ -143,7 +154,8 @@ class NodeAdmin {
   virtual void change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) = 0;
   // Starts a scrub, which compares all of this node's data with the other replicas.
   virtual void start_scrub(AdminCallback<AdminOutcome> done) = 0;
-  // Sets the current window of the flight recorder aside, in a new directory.
+  // Saves the flight recording (the node's recent inputs, for replay) in a new directory, where it
+  // is never overwritten.
   virtual void keep_recording(AdminCallback<AdminOutcome> done) = 0;
 
   // Produces the body of /metrics (MetricsCollector::scrape).

@@ -17,7 +17,7 @@ namespace vordb::io {
 // response.
 struct PendingRequest {
   bool completed = false;
-  std::string encoded_response;  // held until earlier requests complete
+  std::string encoded_response;  // buffered until earlier requests complete
 };
 
 // Request must derive from PendingRequest and provide reset(), which is called when a request
@@ -65,8 +65,8 @@ class ReplyRing {
   // The total size of the responses that wait for earlier requests to complete.
   uint64_t held_bytes() const { return held_bytes_; }
 
-  // Returns how many requests (at least one) may be in flight so that their responses total at most
-  // `bytes`, estimated from recent response sizes.
+  // Returns the number of requests, at least one, whose responses are expected to fit into `bytes`.
+  // The estimate is based on recent response sizes.
   uint64_t window(uint64_t bytes) const {
     return std::max<uint64_t>(bytes / std::max<uint64_t>(response_bytes_estimate_, 1), 1);
   }
@@ -86,8 +86,8 @@ class ReplyRing {
   uint32_t head_ = 0;
   uint32_t tail_ = 0;
   uint64_t held_bytes_ = 0;
-  // A slowly decaying maximum of the response size. It starts large, so a client gets a large
-  // window only after its responses have proved to be small.
+  // A slowly decaying maximum of the response size. It starts large, so a client may pipeline many
+  // requests only after its responses have proved to be small.
   uint64_t response_bytes_estimate_ = 512u << 10;
 };
 

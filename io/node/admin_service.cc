@@ -128,7 +128,7 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   stats.unavailable_partitions = count_unavailable_partitions(
       *configuration, [&](NodeNumber node) { return available.contains(node); });
   stats.version = process_.version;
-  const HandoffInfo handoff = handoff_of(*configuration);
+  const HandoffInfo handoff = build_handoff_info(*configuration);
   stats.moving_partitions = handoff.moves.size();
   stats.draining_partitions = handoff.draining_partitions;
   if (const auto& certificate = shards_.front()->certificate())
@@ -225,7 +225,7 @@ void AdminService::status(AdminCallback<NodeStatus> done) {
   });
 }
 
-pb::NodeReport AdminService::report_of(const std::vector<ShardSample>& samples) const {
+pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& samples) const {
   const ShardStats& first = samples.front().stats;
   const uint64_t now_us = steady_us();
   pb::NodeReport report;
@@ -271,7 +271,7 @@ pb::NodeReport AdminService::report_of(const std::vector<ShardSample>& samples) 
 
 void AdminService::report(std::function<void(const pb::NodeReport&)> done) {
   collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
-    done(report_of(samples));
+    done(build_report(samples));
   });
 }
 
@@ -295,7 +295,7 @@ void AdminService::await_reports(uint64_t start_us, const AdminCallback<ClusterH
   if (steady_us() >= start_us + kReportTimeoutUs ||
       std::ranges::none_of(other_members(*first.configuration()), is_awaited)) {
     return collector_->gather([this, start_us, done](const std::vector<ShardSample>& samples) {
-      done(health_of(samples, start_us));
+      done(build_health(samples, start_us));
     });
   }
   const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kMemberPollInterval);
@@ -303,11 +303,11 @@ void AdminService::await_reports(uint64_t start_us, const AdminCallback<ClusterH
       [this, pause, start_us, done](boost::system::error_code) { await_reports(start_us, done); });
 }
 
-ClusterHealth AdminService::health_of(const std::vector<ShardSample>& samples,
-                                      uint64_t reports_since_us) const {
+ClusterHealth AdminService::build_health(const std::vector<ShardSample>& samples,
+                                         uint64_t reports_since_us) const {
   const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
   const ShardStats& first = samples.front().stats;
-  HealthInput input{*configuration, report_of(samples), {}, options_.max_clock_drift_ms};
+  HealthInput input{*configuration, build_report(samples), {}, options_.max_clock_drift_ms};
   input.members[shards_.front()->node()] = {true, input.local, 0};
   for (const Member* member : other_members(*configuration)) {
     const PeerLink* link = peers_.link(member->address);
@@ -371,7 +371,7 @@ void AdminService::ring(AdminCallback<RingInfo> done) {
   });
 }
 
-HandoffInfo AdminService::handoff_of(const Configuration& configuration) const {
+HandoffInfo AdminService::build_handoff_info(const Configuration& configuration) const {
   HandoffInfo info;
   info.version = configuration.epoch;
   const Member* own = local_member(configuration);
@@ -391,7 +391,7 @@ HandoffInfo AdminService::handoff_of(const Configuration& configuration) const {
 void AdminService::handoff_status(AdminCallback<HandoffInfo> done) {
   collector_->gather([this, done = std::move(done)](std::vector<ShardSample> samples) {
     const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
-    HandoffInfo info = handoff_of(*configuration);
+    HandoffInfo info = build_handoff_info(*configuration);
     info.unresponsive_members = names_of(
         *configuration,
         cluster::blocking_members(*configuration, samples.front().stats.suspected_members));
@@ -519,13 +519,13 @@ void AdminService::keep_recording(AdminCallback<AdminOutcome> done) {
   }
   shards_.front()->post([this, done = std::move(done)] {
     const absl::StatusOr<std::string> directory = recordings_->create_kept_directory();
-    directory.ok() ? keep_shards(0, {.directory = *directory}, done)
+    directory.ok() ? save_shard_recordings(0, {.directory = *directory}, done)
                    : done(keep_error(directory.status()));
   });
 }
 
-void AdminService::keep_shards(size_t shard, AdminOutcome outcome,
-                               const AdminCallback<AdminOutcome>& done) {
+void AdminService::save_shard_recordings(size_t shard, AdminOutcome outcome,
+                                         const AdminCallback<AdminOutcome>& done) {
   if (shard == shards_.size()) return done(std::move(outcome));
   shards_[shard]->post([this, shard, outcome = std::move(outcome), done]() mutable {
     FlightRecorder& recorder = *shards_[shard]->recorder();
@@ -535,7 +535,7 @@ void AdminService::keep_shards(size_t shard, AdminOutcome outcome,
           " ends early, because the recorder has stopped: " + recorder.stop_reason());
     }
     const absl::Status status = recorder.keep(outcome.directory);
-    if (status.ok()) return keep_shards(shard + 1, std::move(outcome), done);
+    if (status.ok()) return save_shard_recordings(shard + 1, std::move(outcome), done);
     RecorderDirectory::remove_recording(outcome.directory);
     done(keep_error(status));
   });

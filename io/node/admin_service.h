@@ -1,6 +1,7 @@
 // Implements the admin API (io/net/node_admin.h) for a production node. Queries are served from the
 // cluster configuration on shard 0 (the first event loop thread) and the statistics of all shards.
-// Commands are forwarded to the membership actor, which also runs on shard 0.
+// Commands are forwarded to the membership actor, the state machine that changes the cluster
+// configuration, which also runs on shard 0.
 #pragma once
 
 #include <map>
@@ -74,35 +75,39 @@ class AdminService final : public NodeAdmin {
     std::unique_ptr<boost::asio::steady_timer> timeout_timer;  // null if there is no timeout
   };
 
-  // On shard 0's thread.
+  // Passes a command to the membership actor. Must be called on shard 0's thread.
   void submit_change(ClusterChange change, AdminCallback<AdminOutcome> done);
-  // Calls `done` once every member is known to use configuration `epoch` or a later one, or at
-  // `deadline_us` with the members that have not confirmed it.
+  // Calls `done` once every member is known to use version `epoch` of the configuration or a later
+  // one. If `deadline_us` passes first, the outcome lists the members that have not confirmed it.
   void await_members(uint64_t epoch, uint64_t deadline_us, const AdminCallback<AdminOutcome>& done);
-  // Calls `done` once the connected members have sent reports since `start_us`, or after a timeout.
+  // Calls `done` once the connected members have sent their health reports since `start_us`, or
+  // after a timeout.
   void await_reports(uint64_t start_us, const AdminCallback<ClusterHealth>& done);
   // Joins via a seed node. Fails early if the seed is unreachable or has an unexpected node ID.
   void join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done);
 
-  // Links the recordings of the shards from `shard` on into the outcome's directory, one after the
-  // other.
-  void keep_shards(size_t shard, AdminOutcome outcome, const AdminCallback<AdminOutcome>& done);
+  // Saves the flight recordings of `shard` and all later shards in `outcome.directory`, one shard
+  // at a time, and then calls `done`.
+  void save_shard_recordings(size_t shard, AdminOutcome outcome,
+                             const AdminCallback<AdminOutcome>& done);
 
-  // Calls `task` on shard 0's thread.
+  // Calls `task` with the current cluster configuration, on shard 0's thread.
   void with_configuration(std::function<void(const Configuration&)> task);
   const Member* local_member(const Configuration& configuration) const;
   // The members other than this node.
   std::vector<const Member*> other_members(const Configuration& configuration) const;
-  // Whether this node is connected to another member and does not suspect it.
+  // Whether this node is connected to another member and the failure detector does not suspect that
+  // member.
   bool is_reachable(const Member& member, const ShardStats& first_shard) const;
   NodeStats stats(const std::vector<ShardSample>& samples);
   NodeStatus membership_status(const Configuration& configuration) const;
   NodeStatus status_of(const std::vector<ShardSample>& samples) const;
-  pb::NodeReport report_of(const std::vector<ShardSample>& samples) const;
-  ClusterHealth health_of(const std::vector<ShardSample>& samples, uint64_t reports_since_us) const;
+  pb::NodeReport build_report(const std::vector<ShardSample>& samples) const;
+  ClusterHealth build_health(const std::vector<ShardSample>& samples,
+                             uint64_t reports_since_us) const;
   std::string not_serving_reason(const std::string& state, const Configuration& configuration,
                                  const ShardStats& stats) const;
-  HandoffInfo handoff_of(const Configuration& configuration) const;
+  HandoffInfo build_handoff_info(const Configuration& configuration) const;
 
   NodeOptions options_;
   ProcessInfo process_;
@@ -112,7 +117,7 @@ class AdminService final : public NodeAdmin {
   const RocksStore* store_ = nullptr;
   const RecorderDirectory* recordings_ = nullptr;
   std::unique_ptr<MetricsCollector> collector_;
-  // On shard 0's thread.
+  // Accessed only on shard 0's thread.
   std::map<uint64_t, PendingCommand> pending_commands_;
   uint64_t last_request_id_ = 0;
 };

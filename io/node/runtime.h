@@ -29,22 +29,26 @@ struct RuntimeOptions {
   uint16_t http_port = 4001;
   uint16_t tcp_port = 5001;
   uint16_t cluster_port = 7001;
-  // The Redis listener uses the first free one. With several, startup continues if none is free.
+  // Candidate ports for the Redis listener, which uses the first free one. If there are several and
+  // none is free, the node starts without the listener.
   std::vector<uint16_t> redis_ports;
 
   std::string store_path;
   uint64_t write_buffer_mb = 4;  // per column family
   uint64_t block_cache_mb = 512;
   uint64_t min_free_mb = 192;
-  uint64_t cpus = 1;  // available to the process
+  uint64_t cpus = 1;  // CPUs available to the process
   uint64_t disk_stall_timeout_ms = 0;
   bool accept_log_loss = false;  // see RocksStoreOptions
 
-  uint64_t recorder_mb = 0;  // of all shards; 0: no flight recorder
+  // The disk space for the flight recordings of all shards together; 0 disables the recorder.
+  uint64_t recorder_mb = 0;
   std::string recorder_dir;
 
-  DescriptorShares descriptors;            // total for all shards
-  uint64_t max_held_bytes = 256ull << 20;  // on all shards; for binary and for Redis clients
+  DescriptorShares descriptors;  // total for all shards
+  // The memory limit for client connections, summed over all shards. The binary protocol and the
+  // Redis protocol each have a limit of this size.
+  uint64_t max_held_bytes = 256ull << 20;
   uint32_t max_frame_bytes = 16u << 20;
   uint64_t idle_timeout_ms = 60000;
   bool metrics_enabled = true;

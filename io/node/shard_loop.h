@@ -1,8 +1,11 @@
-// Runs one shard of a node: its thread, event loop, Env implementations and connection servers.
+// Runs one shard. A node has several shards, each a thread with an event loop that serves some of
+// the node's connections and partition replicas. This class connects the shard's deterministic
+// logic (Shard) to the real clock, network and disk (Env), and to the protocol servers.
 //
 // Events (requests, messages, disk completions and ticks) are processed in batches called turns.
-// The first event opens a turn and posts its end behind the handlers already queued in the loop.
-// All events from one loop iteration thus share a turn and a commit, without any batching delay.
+// The writes of a turn are committed together. The first event opens a turn and posts a handler
+// that ends it, which runs after the handlers that are already queued. All events from one loop
+// iteration thus share one commit, without any batching delay.
 #pragma once
 
 #include <array>
@@ -40,15 +43,18 @@ class ShardLoop final : public Backend {
     FrameServerOptions frames;
     HttpServerOptions http;
     TlsAcceptorOptions tls;
-    FlightRecorder::Options recorder;  // without a directory, nothing is recorded
+    // The flight recorder is disabled if `recorder.directory` is null.
+    FlightRecorder::Options recorder;
     RedisServerOptions redis = {};
     std::shared_ptr<RedisNodeState> redis_node = {};
   };
   // Callbacks from this shard to the rest of the node.
   struct Routes {
+    // Delivers messages to another shard of this node.
     std::function<void(uint16_t shard, std::vector<Envelope> messages)> to_shard;
     // Forwards messages from other nodes to their destination shard.
     std::function<void(uint16_t shard, std::vector<ReceivedMessage> messages)> peers_to_shard;
+    // Delivers the reply to an admin command.
     std::function<void(ClusterChangeReply reply)> to_operator;
   };
 
@@ -79,7 +85,7 @@ class ShardLoop final : public Backend {
 
   boost::asio::io_context& loop() { return loop_; }
 
-  // On the loop's thread only.
+  // The remaining public methods must be called on the loop's thread.
   void submit(ClientRequest&& request) override;
   bool is_saturated() const override { return shard_.is_saturated(); }
   void on_schema_violation(std::string_view constraint) override {
@@ -87,10 +93,12 @@ class ShardLoop final : public Backend {
   }
   ProtocolServer& server(Protocol protocol) { return *servers_[size_t(protocol)]; }
   PeerReceiver& peers() { return *receiver_; }
-  // Also closes the connections that were authenticated with a secret that is now revoked.
+  // Installs new secrets and the TLS certificate, and closes the connections that were
+  // authenticated with a secret that is now revoked.
   void set_secrets(const NodeSecrets& secrets);
   const std::optional<CertificateInfo>& certificate() const { return certificate_; }
-  // Shard 0 only. The reply is delivered through Routes::to_operator.
+  // Submits an admin command. Call it only on shard 0. The reply is delivered through
+  // Routes::to_operator.
   void change_cluster(const ClusterChange& change);
   void start_scrub();
   FlightRecorder* recorder() { return recorder_.get(); }  // null if there is none
@@ -107,7 +115,8 @@ class ShardLoop final : public Backend {
   void on_peer_message(uint16_t shard, ReceivedMessage& received);
   void handle_peer_message(const ReceivedMessage& received);
   void end_peer_batch();
-  // Returns the Env for a call into the shard with these arguments, after recording the call.
+  // Returns the Env to use for a call into shard_. If the flight recorder is enabled, it first
+  // records the call's arguments.
   template <typename... T>
   Env& env_for(const T&... arguments) {
     return recorder_ ? recorder_->record_call(arguments...) : env_;
@@ -134,10 +143,12 @@ class ShardLoop final : public Backend {
   std::unique_ptr<FlightRecorder> recorder_;
   ClientAccess access_;
   std::optional<CertificateInfo> certificate_;
-  std::array<std::unique_ptr<ProtocolServer>, kProtocols> servers_;  // by Protocol
+  std::array<std::unique_ptr<ProtocolServer>, kProtocols> servers_;  // indexed by Protocol
   std::unique_ptr<PeerReceiver> receiver_;
-  std::vector<std::vector<ReceivedMessage>> peer_outboxes_;  // by shard
-  std::atomic<uint64_t> peer_messages_waiting_{0};           // posted by other shards
+  // Received peer messages that must be forwarded to other shards, indexed by destination.
+  std::vector<std::vector<ReceivedMessage>> peer_outboxes_;
+  // The number of peer messages that other shards have forwarded here and that are still queued.
+  std::atomic<uint64_t> peer_messages_waiting_{0};
   std::shared_ptr<SharedPeerState> peer_shared_;
   std::function<void()> on_drained_;
   bool is_turn_open_ = false;

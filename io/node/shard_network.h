@@ -1,5 +1,5 @@
-// The production implementation of Network, through which a shard sends to other shards, other
-// nodes and clients.
+// The production implementation of Network, through which a shard (event loop thread) sends to
+// other shards, other nodes and clients.
 //
 // Messages to shards and nodes are buffered and flushed once per turn (event loop iteration), so
 // each destination costs one wake-up or write per turn. Client replies are delivered immediately.
@@ -61,7 +61,7 @@ class ShardNetwork final : public Network {
   void flush_peer(Peer& peer);
 
   Routes routes_;
-  std::vector<std::vector<Envelope>> outboxes_;  // by shard
+  std::vector<std::vector<Envelope>> outboxes_;  // indexed by destination shard
   bool has_local_messages_ = false;
   std::map<NodeNumber, Peer> members_;
   std::map<std::string, Peer, std::less<>> non_members_;  // keyed by address

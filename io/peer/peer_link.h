@@ -52,9 +52,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // with null and the reason why the connection failed or was rejected.
   using ConnectCallback = std::function<void(const pb::PeerHello* peer, const std::string& reason)>;
   void ensure_connected(ConnectCallback done);
-  // Whether the peer of the current connection can send reports.
+  // Whether the peer of the current connection can send health reports (pb::NodeReport).
   bool supports_reports() const { return supports_reports_.load(std::memory_order_relaxed); }
-  // Asks the peer for its report, ahead of the queued messages. Does nothing while disconnected.
+  // Requests the peer's health report. The request bypasses the send queue. Does nothing while
+  // disconnected.
   void request_report();
   // Returns the last report if it arrived at `since_us` (steady_us()) or later.
   std::optional<pb::NodeReport> report_since(uint64_t since_us) const;
@@ -74,6 +75,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     kBackoff,
     kStopped
   };
+  // The arguments of one send() call, queued for writing.
   struct Chunk {
     NodeNumber to = 0;
     uint32_t message_count = 0;
@@ -118,13 +120,13 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   mutable std::mutex report_mutex_;
   pb::NodeReport report_;
-  uint64_t report_us_ = 0;
+  uint64_t report_us_ = 0;  // when report_ arrived
 
   // Used only on the loop's thread.
   State state_ = State::kIdle;
-  std::optional<HostLookup> lookup_;  // in flight
+  std::optional<HostLookup> lookup_;  // the DNS lookup in flight, if any
   IpAddresses addresses_;             // from the last successful lookup
-  size_t first_address_ = 0;          // advances when an address does not respond
+  size_t first_address_ = 0;          // the index in addresses_ to try first
   bool last_lookup_failed_ = false;
   bool slow_lookup_logged_ = false;
   Socket socket_;
@@ -135,7 +137,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool is_self_ = false;        // the peer is this node
   pb::PeerHello peer_hello_;
   std::vector<ConnectCallback> waiters_;
-  std::string last_failure_;
+  std::string last_failure_;  // kept so that a repeated failure is logged only once
   std::deque<Chunk> queue_;
   std::vector<std::string> write_buffers_;
   std::string header_;
@@ -143,11 +145,11 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   uint64_t writing_bytes_ = 0;
   uint32_t writing_messages_ = 0;
   bool is_writing_ = false;
-  bool ping_due_ = false;
-  bool report_due_ = false;
+  bool ping_due_ = false;    // the next write must include a ping
+  bool report_due_ = false;  // that ping must request a health report
   FrameBuffer in_;
   uint64_t last_received_us_ = 0;
-  uint64_t last_used_us_ = 0;
+  uint64_t last_used_us_ = 0;  // for the idle timeout; pings do not count as use
 };
 
 }  // namespace vordb::io

@@ -32,15 +32,16 @@ struct PeerOptions {
   uint32_t max_connections = 256;                     // inbound connections per shard
   uint64_t max_message_bytes = 64ull << 20;           // larger messages are not sent or accepted
   uint64_t connect_timeout_ms = 3000;                 // includes the handshake, but not DNS
-  uint64_t slow_lookup_ms = 500;  // after this, the last known addresses are used
-  // Applies if no address is known; a late result is still used.
+  // If a DNS lookup takes longer than this, the link connects to the last known addresses.
+  uint64_t slow_lookup_ms = 500;
+  // The time to wait for a DNS lookup if no address is known yet. A later result is still used.
   uint64_t lookup_timeout_ms = 15000;
   uint64_t ping_interval_ms = 2000;
   uint64_t receive_timeout_ms = 10000;  // a connection that receives nothing is closed
   uint64_t idle_timeout_ms = 300000;    // a link is closed after sending no message for this long
   uint64_t retry_ms = 50;               // initial backoff, doubled after each failure
   uint64_t max_retry_ms = 2000;
-  Features features = {};  // supported by this binary
+  Features features = {};  // message and storage formats that this binary supports
   // Also allows plaintext connections with peers that have no secret, so that a running cluster can
   // migrate to encryption.
   bool accept_plaintext = false;
@@ -51,12 +52,12 @@ struct PeerIdentity {
   uint64_t cluster = 0;  // hash of the cluster ID; 0 if not in a cluster
   uint64_t epoch = 0;    // version of the cluster configuration
   NodeNumber node = 0;
-  uint64_t incarnation = 0;  // identifies the node's disk
+  uint64_t incarnation = 0;  // identifies the node's data directory
   uint64_t start_id = 0;     // random ID of the process
   std::string node_id;
 };
 
-// Updated by any thread.
+// Traffic and error counters of all peer connections, for /metrics. Any thread may update them.
 struct PeerCounters {
   std::atomic<uint64_t> bytes_sent{0};
   std::atomic<uint64_t> bytes_received{0};
@@ -87,8 +88,8 @@ class SharedPeerState {
   PeerSecurity security;
   Resolver resolver = resolve_host;  // tests replace it before the first link is created
   LogThrottle rejection_throttle;
-  // Produces this node's report for a peer. Must be set before connections are accepted. It is
-  // called on any thread, and calls its argument once, on any thread.
+  // Produces this node's health report for a peer. Must be set before connections are accepted. It
+  // is called on any thread, and calls its argument once, on any thread.
   std::function<void(std::function<void(const pb::NodeReport&)>)> report_source;
 
   PeerIdentity identity() const {

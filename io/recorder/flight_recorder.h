@@ -1,11 +1,15 @@
-// Records the inputs of one shard in a bounded window on disk, for `vordb-sim replay`.
+// The flight recorder logs the recent inputs of one shard (event loop thread) to disk. The shard's
+// logic is deterministic, so `vordb-sim replay` can reproduce a failure from them. Each input is a
+// call of a Shard method, together with the results that the call got from its Env (clock, disk and
+// random numbers).
 //
-// The window has up to two segments. A segment ends when its inputs fill a quarter of the window.
-// The next one begins with a checkpoint, which another thread writes from a copy-on-write copy of
-// the shard, after deleting the oldest segment.
+// The recording is a sliding window of at most two segments. A segment consists of a checkpoint of
+// the shard's state and the inputs that followed it. When these inputs reach a quarter of
+// `max_bytes`, a new segment begins: a background thread deletes the oldest segment, and writes the
+// new checkpoint from a copy-on-write copy of the shard.
 //
-// The recorder never fails a call. After an error it stops, logs, and later tries to start a new
-// window. All methods must be called on the shard's thread.
+// A recorder error never affects the shard. The recorder logs the error, stops, and starts a new
+// recording after kRetryUs. All methods must be called on the shard's thread.
 #pragma once
 
 #include <atomic>
@@ -33,8 +37,8 @@ class FlightRecorder final : private recorder::RecordSink {
     std::string node_id;
     uint16_t shards = 1;
     uint16_t shard = 0;
-    uint64_t max_bytes = 0;       // for the files of this shard
-    uint64_t min_free_bytes = 0;  // the recorder stops before the device has less free space
+    uint64_t max_bytes = 0;       // limit on the total size of this shard's files
+    uint64_t min_free_bytes = 0;  // recording stops before free disk space falls below this
   };
 
   // Begins to record. `shard`, `env` and the directory must outlive the recorder.
@@ -42,7 +46,8 @@ class FlightRecorder final : private recorder::RecordSink {
                  std::shared_ptr<spdlog::logger> logger);
   ~FlightRecorder() override;
 
-  // Takes the arguments of a CallRecorder::record_call(), and returns the Env for the call.
+  // Records a call into the shard, and returns the Env that the call must use. The arguments are
+  // those of CallRecorder::record_call().
   template <typename... T>
   Env& record_call(const T&... arguments) {
     if (!inputs_ || inputs_->size() >= segment_bytes_ || calls_.is_replying()) [[unlikely]] {
@@ -51,10 +56,12 @@ class FlightRecorder final : private recorder::RecordSink {
     return calls_.record_call(arguments...);
   }
 
-  // Advances the background work. Must be called regularly, between two calls into the shard.
+  // Finishes a checkpoint, starts the next segment or retries after an error, as needed. Must be
+  // called regularly, between two calls into the shard.
   void poll();
 
-  // Links the files of the window into `directory`. Must be called between two calls.
+  // Saves the current recording by hard-linking its files into `directory`. Must not be called
+  // during a call into the shard.
   absl::Status keep(const std::string& directory);
 
   // Why the recorder is stopped; empty while it records.
@@ -64,7 +71,7 @@ class FlightRecorder final : private recorder::RecordSink {
  private:
   struct Segment {
     std::string name;
-    uint64_t bytes = 0;  // of both files
+    uint64_t bytes = 0;  // total size of the checkpoint file and the inputs file
   };
 
   void append(std::string_view record) override;
@@ -85,19 +92,20 @@ class FlightRecorder final : private recorder::RecordSink {
   recorder::CallRecorder calls_;
 
   uint64_t next_segment_ = 0;
-  uint64_t segment_bytes_ = 0;          // the size of `inputs_` at which the next segment begins
-  std::string current_;                 // the name of the segment that is being written
-  std::optional<Segment> previous_;     // complete
-  std::unique_ptr<InputsFile> inputs_;  // null while the recorder is stopped
-  std::atomic<uint64_t> window_bytes_{0};
+  uint64_t segment_bytes_ = 0;             // the size of `inputs_` at which the next segment begins
+  std::string current_;                    // the name of the segment that is being written
+  std::optional<Segment> previous_;        // the last completed segment, unless it was deleted
+  std::unique_ptr<InputsFile> inputs_;     // null while the recorder is stopped
+  std::atomic<uint64_t> window_bytes_{0};  // the space reserved for both segments
   absl::Status append_error_;
   std::string stop_reason_;  // empty unless stopped
-  uint64_t retry_us_ = 0;
+  uint64_t retry_us_ = 0;    // when a stopped recorder tries again (monotonic time)
 
-  // Copies of a shard share reference counts that are not atomic, so only the shard's thread
-  // creates and destroys this one.
+  // The copy of the shard that is being written as a checkpoint. It shares non-atomic reference
+  // counts with the original, so only the shard's thread may create and destroy it.
   std::optional<Shard> checkpoint_;
-  std::future<absl::Status> checkpoint_writer_;  // last: its destructor waits for the thread
+  // Must be the last member, because its destructor waits for a thread that uses the others.
+  std::future<absl::Status> checkpoint_writer_;
 };
 
 }  // namespace vordb::io

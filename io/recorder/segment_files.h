@@ -1,4 +1,5 @@
-// Writers for the two files of a segment (core/recorder/recording_format.h). Neither is synced, so
+// Writers for the two files that make up a segment of a flight recording: a checkpoint of a shard's
+// state, and the inputs that followed it (core/recorder/recording_format.h). Neither is synced, so
 // they survive a crash of the process, but not necessarily a power loss.
 #pragma once
 
@@ -17,14 +18,15 @@ class Shard;
 
 namespace vordb::io {
 
-// Called before a file grows by this many bytes. An error ends the writing.
+// Called before a file grows by this many bytes. If it returns an error, the write fails.
 using ReserveSpace = std::function<absl::Status(uint64_t bytes)>;
 
-// An inputs file. It is written through a shared mapping, so a record is in the page cache as soon
-// as append() returns, without a system call or a signal handler.
+// The append-only file of a segment's inputs. It is written through a shared memory mapping, so a
+// record is in the page cache as soon as append() returns, without a system call or a signal
+// handler.
 class InputsFile {
  public:
-  // `max_bytes` is an upper bound on the file size that `reserve` allows.
+  // Creates the file and maps `max_bytes` of it. `reserve` must not let the file grow beyond that.
   static absl::StatusOr<std::unique_ptr<InputsFile>> create(const std::string& path,
                                                             const recorder::SegmentHeader& header,
                                                             uint64_t max_bytes,
@@ -48,7 +50,7 @@ class InputsFile {
   char* mapping_ = nullptr;
   uint64_t mapped_bytes_ = 0;
   uint64_t allocated_bytes_ = 0;
-  uint64_t resident_from_ = 0;  // the first byte whose page has not been released
+  uint64_t resident_from_ = 0;  // pages before this offset were released with MADV_DONTNEED
   uint64_t size_ = 0;
 };
 

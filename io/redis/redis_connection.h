@@ -23,7 +23,7 @@ struct SharedRedisState : SharedServerState {
         max_held_bytes(max_bytes),
         node(std::move(node_state)) {}
 
-  const uint64_t max_held_bytes;
+  const uint64_t max_held_bytes;  // the limit for held_bytes
   const std::shared_ptr<RedisNodeState> node;
   uint64_t held_bytes = 0;  // memory used by all Redis connections of this shard
   std::mt19937_64 random{std::random_device()()};
@@ -106,7 +106,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   bool is_backlogged() const;
   void update_held_bytes();
 
-  SharedRedisState& server_state_;  // *shared_, as its derived type
+  SharedRedisState& server_state_;  // *shared_, downcast
   redis::RequestParser parser_;
   redis::Session session_;
   // The parser holds a complete command that cannot start yet. The command points into `in_`, so

@@ -19,7 +19,7 @@ struct RedisServerOptions {
   uint32_t max_request_bytes = 16u << 20;
   // Closes a connection that has not logged in, or does not read its replies; 0 = never.
   uint64_t idle_timeout_ms = 60000;
-  uint64_t max_held_bytes = 256ull << 20;  // total for the buffers of all connections
+  uint64_t max_held_bytes = 256ull << 20;  // memory limit for the buffers of all connections
 };
 
 class RedisServer final : public ProtocolServer {

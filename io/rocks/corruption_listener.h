@@ -22,7 +22,8 @@ class CorruptionListener : public rocksdb::EventListener {
 
   // Whether corruption was found since the last clear(). Thread-safe.
   bool has_corruption() const { return has_corruption_.load(std::memory_order_relaxed); }
-  // Records that the corruption is being handled. Returns true if it was already marked.
+  // Records that the corruption is being handled. Returns true if an earlier call has already done
+  // so.
   bool mark_handled() { return is_handled_.exchange(true, std::memory_order_relaxed); }
   void clear() { has_corruption_ = is_handled_ = false; }
 

@@ -23,8 +23,8 @@ namespace vordb::io {
 
 class DiskWatchdog {
  public:
-  // Operations of one kind wait for each other, so the completion of one is progress for all.
-  // kProbe is a small periodic write that detects a stall on an idle node.
+  // Operations of one kind wait for each other, so when one completes, the timeout restarts for all
+  // operations of that kind. kProbe is a small periodic write that detects a stall on an idle node.
   enum class Kind : uint8_t { kCommit, kProbe, kRead, kOpenOrClose };
   // An operation is pending until the last copy of its handle is destroyed, which must happen
   // before the watchdog is destroyed.
@@ -38,10 +38,11 @@ class DiskWatchdog {
 
   // Starts tracking an operation. `bytes` is added to the backlog until it completes.
   [[nodiscard]] Operation track(Kind kind, uint64_t bytes = 0);
-  // The age of the oldest pending operation, in steps of 100 ms and excluding process pauses, and
-  // the pending bytes.
+  // Returns the total size of the pending operations and the age of the oldest one. The age has a
+  // resolution of 100 ms, and excludes time during which the process was paused.
   DiskBacklog backlog() const;
-  // Limits the timeout to DiskBacklog::kStalledUs from now on, even if `timeout_ms` was 0.
+  // Lowers the timeout to at most DiskBacklog::kStalledUs, even if it was disabled, so that a
+  // stalled disk cannot block shutdown.
   void begin_shutdown();
   // A listener that counts the I/O of flushes and compactions as progress: RocksDB stalls commits
   // until these catch up. The database must be closed before the watchdog is destroyed.
@@ -51,7 +52,7 @@ class DiskWatchdog {
   class ProgressListener;
   struct Queue {
     std::list<uint64_t> started_us;  // oldest first
-    uint64_t progress_us = 0;
+    uint64_t progress_us = 0;        // when operations of this kind last made progress
   };
 
   void run();
@@ -62,7 +63,7 @@ class DiskWatchdog {
   std::condition_variable wake_;
   std::array<Queue, size_t(Kind::kOpenOrClose) + 1> queues_;
   uint64_t timeout_us_;
-  uint64_t now_us_ = 0;  // time during which the process was running
+  uint64_t now_us_ = 0;  // the watchdog's clock, which stops while the process is paused
   uint64_t pending_bytes_ = 0;
   bool stop_ = false;
   std::thread thread_;

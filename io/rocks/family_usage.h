@@ -1,5 +1,5 @@
-// Measures how much of a column family is garbage. The result is derived from RocksDB's own
-// metadata, so it stays valid across restarts.
+// Measures how much of a column family is deleted data that a compaction could free. The result is
+// derived from RocksDB's own metadata, so it stays valid across restarts.
 #pragma once
 
 #include <cstdint>
@@ -22,14 +22,15 @@ struct FamilyUsage {
   uint64_t tombstones = 0;
   uint64_t unflushed_tombstones = 0;
 
-  // Range deletions that have been flushed but not yet compacted away. The span is the smallest key
-  // range that contains them all.
+  // The span is the smallest key range that contains all range deletions that have been flushed but
+  // not yet compacted away.
   std::string span_begin;
   std::string span_end;
   uint64_t span_bytes = 0;           // approximate table bytes in the span
-  uint64_t deleted_range_bytes = 0;  // the same in the deleted ranges only
+  uint64_t deleted_range_bytes = 0;  // approximate table bytes in the deleted ranges themselves
 
-  // A blob counts as live until a compaction has dropped the record that refers to it.
+  // A blob (a large value that is stored outside the tables) counts as live until a compaction has
+  // dropped the record that refers to it.
   uint64_t live_blob_bytes = 0;
   uint64_t dead_blob_bytes = 0;
   std::vector<uint64_t> live_bytes_by_blob_file;  // oldest first
@@ -40,7 +41,8 @@ struct FamilyUsage {
 // Stores the range deletions of each table in its properties, where measure_family() finds them.
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> new_deleted_range_collector();
 
-// Reads from the device for tables that are not open. Returns nullopt if that fails.
+// Measures one column family. This reads the properties of tables that are not open from disk, and
+// returns nullopt if such a read fails.
 std::optional<FamilyUsage> measure_family(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family);
 
 }  // namespace vordb::io

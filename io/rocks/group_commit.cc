@@ -78,12 +78,13 @@ void DiskChannel::close() {
 }
 
 GroupCommit::GroupCommit(rocksdb::DB& db, RocksFamilySet& families, SpaceReclaimer& reclaimer,
-                         Options options, LogMarkWriter& marker, FatalErrorHandler on_fatal_error)
+                         Options options, LogMarkWriter& mark_writer,
+                         FatalErrorHandler on_fatal_error)
     : db_(db),
       families_(families),
       reclaimer_(reclaimer),
       options_(options),
-      marker_(marker),
+      mark_writer_(mark_writer),
       on_fatal_error_(std::move(on_fatal_error)),
       position_(db.GetLatestSequenceNumber()),  // opening syncs all recovered writes
       write_batch_(std::make_unique<rocksdb::WriteBatch>()),
@@ -132,7 +133,7 @@ void GroupCommit::run() {
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
   if (options_.buffered)
     syncer_ = std::make_unique<WalSyncer>(options_.sync_interval_ms,
-                                          std::bind_front(&GroupCommit::sync, this), marker_);
+                                          std::bind_front(&GroupCommit::sync, this), mark_writer_);
   while (wait_for_group()) {
     if (!group_.empty()) write(group_);
     group_.clear();
@@ -202,11 +203,11 @@ void GroupCommit::sync() {
 
 void GroupCommit::update_mark() {
   const std::lock_guard lock(write_now_mutex_);
-  if (const std::optional<LogMark> end = marker_.current_end(); end && !write_now_failed_) {
+  if (const std::optional<LogMark> end = mark_writer_.current_end(); end && !write_now_failed_) {
     if (syncer_) {
       syncer_->publish_after_sync(*end);
     } else {
-      marker_.publish(*end);
+      mark_writer_.publish(*end);
     }
   }
   has_writes_since_mark_ = false;

@@ -1,9 +1,10 @@
 // Group commit: a dedicated thread combines all batches that were queued during one RocksDB write
 // into the next write.
 //
-// All shards share this thread, because RocksDB serializes writes to its write-ahead log (WAL)
-// anyway and a shared group needs only one fdatasync. A node's commits are therefore totally
-// ordered. A batch is never split across groups. A failed write or sync terminates the process.
+// All shards (event loop threads) share this thread, because RocksDB serializes writes to its
+// write-ahead log (WAL) anyway and a shared group needs only one fdatasync. A node's commits are
+// therefore totally ordered. A batch is never split across groups. A failed write or sync
+// terminates the process.
 #pragma once
 
 #include <atomic>
@@ -56,19 +57,22 @@ class GroupCommit {
     bool buffered = false;  // sync every sync_interval_ms instead of after each group
     uint64_t sync_interval_ms = 1000;
   };
+  // One atomic batch. Its completion is reported through `channel`, identified by `actor` and `op`.
   struct Commit {
     std::shared_ptr<DiskChannel> channel;
     ActorId actor;
     OpId op;
     Batch batch;
-    DiskWatchdog::Operation watchdog_op = nullptr;  // set in the last commit of an enqueue()
+    // Keeps the watchdog waiting until this commit completes. Among the commits of one enqueue()
+    // call, only the last has it.
+    DiskWatchdog::Operation watchdog_op = nullptr;
   };
   using FatalErrorHandler = std::function<void(std::string_view)>;
 
-  // `db`, `families`, `reclaimer` and `marker` must outlive this object. `on_fatal_error` receives
-  // the error message before the process exits.
+  // `db`, `families`, `reclaimer` and `mark_writer` must outlive this object. `on_fatal_error`
+  // receives the error message before the process exits.
   GroupCommit(rocksdb::DB& db, RocksFamilySet& families, SpaceReclaimer& reclaimer, Options options,
-              LogMarkWriter& marker, FatalErrorHandler on_fatal_error);
+              LogMarkWriter& mark_writer, FatalErrorHandler on_fatal_error);
   // Writes and syncs the queued commits, then joins the thread.
   ~GroupCommit();
 
@@ -94,7 +98,7 @@ class GroupCommit {
   RocksFamilySet& families_;
   SpaceReclaimer& reclaimer_;
   const Options options_;
-  LogMarkWriter& marker_;
+  LogMarkWriter& mark_writer_;
   const FatalErrorHandler on_fatal_error_;
 
   std::mutex mutex_;
@@ -104,8 +108,8 @@ class GroupCommit {
 
   std::atomic<uint64_t> position_;
 
-  // Keeps update_mark(), which records the synced WAL position, from including the bytes of a
-  // write_now() that is in progress or has failed.
+  // update_mark() records how far the WAL is synced (io/rocks/rocks_log_mark.h). This mutex keeps
+  // it from counting the bytes of a write_now() that is in progress or has failed.
   std::mutex write_now_mutex_;
   bool write_now_failed_ = false;  // guarded by write_now_mutex_
 

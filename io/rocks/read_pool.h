@@ -1,9 +1,12 @@
-// A thread pool for reads that need device I/O, so that shard threads never block.
+// A thread pool for reads that need device I/O, so that the shards (event loop threads) never
+// block.
 //
-// Client reads have priority. Background reads use at most half of the threads, and are one in
-// eight of the reads started while client reads are waiting. The queues are bounded because each
-// read belongs to a task that waits for it. The size of a result is unknown in advance, so the pool
-// pauses instead while the shards have not processed the large ones.
+// Client reads have priority. Background reads use at most half of the threads, and while client
+// reads are waiting, only every eighth read that starts is a background read.
+//
+// The queues need no limit, because each read belongs to a task that waits for it. Memory for
+// results cannot be reserved in advance, because their size is unknown. Instead, the pool starts no
+// reads while too many result bytes are waiting to be processed by the shards.
 #pragma once
 
 #include <condition_variable>
@@ -27,11 +30,12 @@ class ReadPool {
   // Runs the queued reads, then joins the threads.
   ~ReadPool();
 
-  // Runs `read`, which must not throw, on one of the threads. Any thread may post. With
-  // `goes_first`, it overtakes the queued reads of its kind.
+  // Runs `read`, which must not throw, on one of the threads. Any thread may post. If `goes_first`
+  // is true, the read is placed at the front of the client or background queue.
   void post(Read read, bool is_background, bool goes_first = false);
-  // Counts `bytes` of unprocessed results until the returned object is destroyed, which must happen
-  // before the pool is. No read starts while the total is kMaxHeldBytes or more.
+  // Registers a result of `bytes` as unprocessed until the returned handle is destroyed. No read
+  // starts while unprocessed results total kMaxHeldBytes or more. The handle must not outlive the
+  // pool.
   std::shared_ptr<void> hold(size_t bytes);
 
  private:
@@ -44,7 +48,7 @@ class ReadPool {
   std::deque<Read> client_queue_;
   std::deque<Read> background_queue_;
   size_t running_background_reads_ = 0;
-  // By client reads, while a background read could have started.
+  // The number of consecutive client reads that started although a background read was ready.
   size_t background_bypass_count_ = 0;
   size_t held_bytes_ = 0;
   bool stop_ = false;

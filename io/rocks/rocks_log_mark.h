@@ -26,9 +26,9 @@ namespace vordb::io {
 
 struct LogMark {
   uint64_t log_number = 0;    // the active WAL file
-  uint64_t synced_bytes = 0;  // of that file; older files are fully synced
+  uint64_t synced_bytes = 0;  // synced length of that file; older files are fully synced
   uint64_t sequence = 0;      // sequence number of the last synced write
-  bool buffered = false;      // records may be written before earlier ones are synced
+  bool buffered = false;      // periodic sync mode: several records may be unsynced at once
   std::string boot_id;        // kernel boot ID; empty if unknown
 
   bool operator==(const LogMark&) const = default;
@@ -42,13 +42,14 @@ absl::StatusOr<LogMark> read_log_mark(const std::string& directory);
 // The mark is durable when this returns OK. Returns Unavailable after an I/O error.
 absl::Status write_log_mark(const std::string& directory, const LogMark& mark);
 
+// Keeps the log mark file of an open store up to date.
 class LogMarkWriter {
  public:
   using LogCallback = std::function<void(std::string_view)>;
 
-  // Writes the first mark before it returns. A failure to write a mark is only logged: the previous
-  // mark is still a valid lower bound, and the node must keep running on a full disk. `db` and
-  // `watchdog` must outlive the marker. `log` may be null.
+  // Writes the initial mark before it returns. A failure to write a mark is only logged: the
+  // previous mark is still a valid lower bound, and the node must keep running on a full disk. `db`
+  // and `watchdog` must outlive this object. `log` may be null.
   LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered,
                 LogCallback log);
   // Writes the pending mark, if any.
@@ -58,7 +59,8 @@ class LogMarkWriter {
 
   // Returns the current end of the log, or nullopt after an I/O error. No write may be in progress.
   std::optional<LogMark> current_end() const;
-  // Writes `mark` in the background. The log must be synced up to it. Any thread.
+  // Writes `mark` in the background. The WAL must already be synced up to that position.
+  // Thread-safe.
   void publish(LogMark mark);
 
  private:
@@ -71,8 +73,8 @@ class LogMarkWriter {
   const bool buffered_;
   const LogCallback log_;
   const std::string boot_id_ = kernel_boot_id();
-  bool last_write_failed_ = false;    // marker thread only
-  std::optional<LogMark> last_mark_;  // marker thread only
+  bool last_write_failed_ = false;    // used only by the writer thread
+  std::optional<LogMark> last_mark_;  // used only by the writer thread
 
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -99,11 +99,11 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
       *store->db_, *store->families_, *store->space_guard_,
       SpaceReclaimer::Options{options.reclaim_interval_ms, options.min_free_mb << 20});
   store->read_pool_ = std::make_unique<ReadPool>(read_thread_count(options));
-  store->log_marker_ = std::make_unique<LogMarkWriter>(
+  store->log_mark_writer_ = std::make_unique<LogMarkWriter>(
       *store->db_, store->watchdog_, options.directory, options.buffered, options.log);
   store->group_commit_ = std::make_unique<GroupCommit>(
       *store->db_, *store->families_, *store->reclaimer_,
-      GroupCommit::Options{options.buffered, options.sync_interval_ms}, *store->log_marker_,
+      GroupCommit::Options{options.buffered, options.sync_interval_ms}, *store->log_mark_writer_,
       store->on_fatal_error_);
   return store;
 }
@@ -127,7 +127,7 @@ RocksStore::~RocksStore() {
   const DiskWatchdog::Operation closing = watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
   has_committed_ = false;
   group_commit_.reset();
-  log_marker_.reset();
+  log_mark_writer_.reset();
   read_pool_.reset();
   reclaimer_.reset();
   families_.reset();

@@ -1,10 +1,11 @@
-// The RocksDB database of a node, opened once and shared by the RocksDisk of every shard. Its
-// counterpart in the simulator is sim/machine/sim_disk_image.h.
+// The RocksDB database of a node, opened once and shared by the RocksDisk of every shard (event
+// loop thread). Its counterpart in the simulator is sim/machine/sim_disk_image.h.
 //
 // Only one process at a time can open a directory. The column families are created on the first
-// open, and their number is fixed from then on. By default, a commit completes after the fdatasync
-// of its group. In `buffered` mode it completes once the kernel has the data, and syncs happen
-// periodically. Data that RocksDB finds corrupt is reported as an error and never returned.
+// open, and their number is fixed from then on. By default, a commit completes after an fdatasync,
+// which it shares with concurrent commits (io/rocks/group_commit.h). In `buffered` mode it
+// completes once the kernel has the data, and syncs happen periodically. Data that RocksDB finds
+// corrupt is reported as an error and never returned.
 #pragma once
 
 #include <atomic>
@@ -46,11 +47,12 @@ struct RocksStoreOptions {
   uint64_t cf_write_buffer_size_mb = 4;
   uint64_t block_cache_size_mb = 512;
   uint64_t min_free_mb = 72;
-  uint32_t max_open_files = 512;  // table files that stay open; others are opened when needed
-  uint64_t cpus = 1;              // determines the numbers of read and compaction threads
-  bool buffered = false;
-  uint64_t sync_interval_ms = 1000;  // `buffered` only
-  // How often families are checked for garbage (io/rocks/space_reclaimer.h); 0: never.
+  uint32_t max_open_files = 512;     // table files that stay open; others are opened when needed
+  uint64_t cpus = 1;                 // determines the numbers of read and compaction threads
+  bool buffered = false;             // sync periodically instead of before completing each commit
+  uint64_t sync_interval_ms = 1000;  // used only if `buffered` is true
+  // How often column families are checked for deleted data to compact (io/rocks/space_reclaimer.h);
+  // 0: never.
   uint64_t reclaim_interval_ms = 2000;
   // The process exits if a disk operation makes no progress for this long; 0: never.
   uint64_t stall_timeout_ms = 0;
@@ -102,7 +104,7 @@ class RocksStore {
     bytes_since_space_check_.fetch_add(bytes, std::memory_order_relaxed);
   }
 
-  // Never waits for the device. Any thread.
+  // Returns the statistics without waiting for disk I/O. Thread-safe.
   StoreStats stats() const;
 
   rocksdb::DB& db() { return *db_; }
@@ -125,10 +127,12 @@ class RocksStore {
 
   RocksStoreOptions options_;
   FatalErrorHandler on_fatal_error_;
-  std::atomic<bool> has_committed_{false};  // until then, a failed write is not fatal
+  // False until the first commit, and again during shutdown. The listener for WAL I/O errors exits
+  // the process only while this is true.
+  std::atomic<bool> has_committed_{false};
   DiskWatchdog watchdog_;
   const std::shared_ptr<SpaceGuard> space_guard_;
-  const std::unique_ptr<rocksdb::Env> env_;  // with space_guard_ as its file system
+  const std::unique_ptr<rocksdb::Env> env_;  // uses space_guard_ as its file system
   const std::shared_ptr<CompactionMonitor> monitor_;
   const std::shared_ptr<SyncMonitor> sync_monitor_;
   std::unique_ptr<rocksdb::DB> db_;
@@ -138,7 +142,7 @@ class RocksStore {
   std::atomic<FreeSpace> free_space_{FreeSpace::kEnough};
   std::unique_ptr<SpaceReclaimer> reclaimer_;
   std::unique_ptr<ReadPool> read_pool_;
-  std::unique_ptr<LogMarkWriter> log_marker_;
+  std::unique_ptr<LogMarkWriter> log_mark_writer_;
   std::unique_ptr<GroupCommit> group_commit_;
 };
 

@@ -24,8 +24,8 @@ class SpaceGuard : public rocksdb::FileSystemWrapper {
   SpaceGuard(const std::shared_ptr<rocksdb::FileSystem>& target, std::string directory,
              uint64_t floor_bytes);
 
-  // The guard works only with this listener, which identifies the threads that compact. The
-  // database must be closed before the guard is destroyed.
+  // Returns a listener that must be registered with the database, because it tells the guard which
+  // threads are running compactions. The database must be closed before the guard is destroyed.
   std::shared_ptr<rocksdb::EventListener> new_listener();
 
   // The free space on the device, or UINT64_MAX if unknown. Thread-safe.

@@ -10,10 +10,10 @@ namespace vordb::io {
 struct StoreStats {
   uint64_t write_stall_us = 0;  // total since startup
   uint64_t compaction_debt_bytes = 0;
-  uint64_t aborted_compactions = 0;  // for lack of free space
+  uint64_t aborted_compactions = 0;  // compactions aborted for lack of free space
   uint64_t free_bytes = 0;
-  uint64_t reserve_bytes = 0;            // min_free_mb
-  LatencyHistogram sync_durations = {};  // of the write-ahead log
+  uint64_t reserve_bytes = 0;            // the setting min_free_mb, in bytes
+  LatencyHistogram sync_durations = {};  // latency of write-ahead log syncs
 };
 
 }  // namespace vordb::io

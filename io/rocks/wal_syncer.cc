@@ -6,8 +6,11 @@
 
 namespace vordb::io {
 
-WalSyncer::WalSyncer(uint64_t interval_ms, std::function<void()> sync, LogMarkWriter& marker)
-    : interval_(interval_ms), sync_(std::move(sync)), marker_(marker), thread_([this] { run(); }) {
+WalSyncer::WalSyncer(uint64_t interval_ms, std::function<void()> sync, LogMarkWriter& mark_writer)
+    : interval_(interval_ms),
+      sync_(std::move(sync)),
+      mark_writer_(mark_writer),
+      thread_([this] { run(); }) {
   pthread_setname_np(thread_.native_handle(), "wal sync");
 }
 
@@ -36,18 +39,18 @@ void WalSyncer::schedule_sync() {
 
 void WalSyncer::publish_after_sync(LogMark mark) {
   const std::lock_guard lock(mutex_);
-  mark_ = std::move(mark);
+  pending_mark_ = std::move(mark);
   state_changed_.notify_all();
 }
 
 void WalSyncer::run() {
   std::unique_lock lock(mutex_);
   while (true) {
-    state_changed_.wait(lock, [this] { return stop_ || next_sync_ || mark_; });
-    if (!next_sync_ && !mark_) return;
+    state_changed_.wait(lock, [this] { return stop_ || next_sync_ || pending_mark_; });
+    if (!next_sync_ && !pending_mark_) return;
     if (next_sync_) state_changed_.wait_until(lock, *next_sync_, [this] { return stop_; });
     // A mark that arrives during the sync may include writes that the sync does not cover.
-    std::optional<LogMark> mark = std::exchange(mark_, std::nullopt);
+    std::optional<LogMark> mark = std::exchange(pending_mark_, std::nullopt);
     if (std::exchange(next_sync_, std::nullopt)) {
       syncing_since_ = SteadyClock::now();
       lock.unlock();
@@ -56,7 +59,7 @@ void WalSyncer::run() {
       syncing_since_.reset();
       state_changed_.notify_all();
     }
-    if (mark) marker_.publish(*std::move(mark));
+    if (mark) mark_writer_.publish(*std::move(mark));
   }
 }
 

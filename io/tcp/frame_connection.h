@@ -22,13 +22,13 @@ struct SharedFrameState : SharedServerState {
         options(server_options) {}
 
   const FrameServerOptions options;
-  uint64_t held_bytes = 0;  // memory of all connections; see options.max_held_bytes
+  uint64_t held_bytes = 0;  // memory used by all connections, limited by options.max_held_bytes
 };
 
 struct FrameRequest : PendingRequest {
   uint32_t request_id = 0;
   Operation operation = Operation::kPing;
-  bool by_bucket_type = false;  // the bucket's data type selects the read operation
+  bool by_bucket_type = false;  // a generic read, whose operation depends on the bucket's type
   UserId user = kNoUser;
   bool count_in_metrics = true;
   uint32_t bytes = 0;  // request size
@@ -71,8 +71,8 @@ class FrameConnection final : public PipelinedConnection<FrameRequest> {
   bool exceeds_memory_budget(const ClientReply& reply) const;
   void adjust_held_bytes(int64_t bytes);
 
-  SharedFrameState& server_state_;  // *shared_, as its derived type
-  uint64_t held_bytes_ = 0;
+  SharedFrameState& server_state_;  // *shared_, downcast
+  uint64_t held_bytes_ = 0;         // memory used by this connection's buffers and requests
   uint64_t charged_bytes_ = 0;      // the part of held_bytes_ included in the server's total
   uint64_t buffer_held_bytes_ = 0;  // the input buffer's part of held_bytes_
 };

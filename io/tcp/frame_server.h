@@ -20,8 +20,9 @@ struct FrameServerOptions {
   uint64_t idle_timeout_ms = 60000;      // with no traffic and no request in flight; 0 = never
   uint32_t max_in_flight = 1000;         // per connection; reading pauses at this limit
   uint64_t max_unsent_bytes = 1u << 20;  // per connection; reading pauses above this limit
-  uint64_t max_held_bytes =
-      256ull << 20;  // total for incomplete frames, requests in flight and unsent responses
+  // The memory limit for all connections together. It covers incomplete frames, requests in flight
+  // and unsent responses.
+  uint64_t max_held_bytes = 256ull << 20;
 };
 
 class FrameServer final : public ProtocolServer {

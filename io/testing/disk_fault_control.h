@@ -19,7 +19,7 @@ inline constexpr char kDiskFaultStoreVariable[] = "DISK_FAULT_STORE";
 
 struct DiskFaultRule {
   std::atomic<uint32_t> one_in;          // affects a random 1 in N calls; 0 disables the rule
-  std::atomic<uint64_t> injected_count;  // so far
+  std::atomic<uint64_t> injected_count;  // the number of faults that this rule has injected
 };
 
 enum class DiskFaultTarget : uint32_t { kAllFiles, kWal, kTables, kManifest };
@@ -32,7 +32,7 @@ struct DiskFaultControl {
   DiskFaultRule short_write;            // succeeds with fewer bytes than requested
   DiskFaultRule sync_error;             // EIO
   DiskFaultRule crash_before_sync;      // SIGKILL
-  std::atomic<DiskFaultTarget> target;  // restricts the rules, stalls and delays
+  std::atomic<DiskFaultTarget> target;  // the files to which rules, stalls and delays apply
   std::atomic<uint64_t> random_state;
 
   std::atomic<bool> stall_syncs;        // syncs block for as long as this is set

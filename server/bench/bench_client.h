@@ -23,8 +23,8 @@ class OperationSource {
   // an equal share of spec.operations.
   OperationSource(const LoadSpec& spec, uint32_t index);
 
-  // Appends the next request to `out`, or returns false if there are no more. `is_read` selects the
-  // latency histogram for the response.
+  // Appends the next request to `out`, or returns false if there are no more. Sets `*is_read`,
+  // which determines the latency histogram that records the response.
   bool append_next(RequestWriter& writer, std::string& out, bool* is_read);
 
  private:

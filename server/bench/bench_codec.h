@@ -26,7 +26,7 @@ struct BenchRequest {
   Operation operation = Operation::kGet;
   std::string_view key;
   std::string_view value;      // for a put; printable characters except " and \.
-  uint64_t first_element = 0;  // set_add: the number of the first element
+  uint64_t first_element = 0;  // for a set addition: the index of the first element to add
   uint32_t elements = 1;
 };
 

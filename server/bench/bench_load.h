@@ -42,14 +42,14 @@ struct LoadSpec {
   std::string bucket;  // empty: the default bucket of the type
   BucketType type = BucketType::kLww;
   uint32_t clients = 50;
-  uint32_t depth = 1;
+  uint32_t depth = 1;  // pipeline depth of each connection
   uint32_t threads = 1;
   uint32_t read_percent = 80;
   uint64_t first_key = 0;
   uint64_t keys = 100000;
   bool is_zipfian = false;     // the key distribution; otherwise uniform
   uint64_t rate = 0;           // requests per second of an open loop; 0 = closed loop
-  uint32_t value_bytes = 100;  // registers
+  uint32_t value_bytes = 100;  // registers: size of each value
   uint64_t elements = 100;     // sets: number of distinct elements to add
   uint32_t batch_size = 1;     // sets: elements per add
   // Writes every key (or every element of every set) once, in order, and then ends.
@@ -63,14 +63,14 @@ struct LoadSpec {
 struct LoadResult {
   Histogram read_ns;
   Histogram write_ns;
-  // Covers all requests except rejected ones. For a request that was never sent or got no response,
-  // the latency is its waiting time at the end of the load.
+  // The latency of all requests except rejected ones. For a request that was never sent or got no
+  // response, the latency is its waiting time at the end of the load.
   Histogram latency_ns;
   uint64_t not_found = 0;
   uint64_t rejected = 0;
   uint64_t unknown = 0;  // possibly applied; includes open-loop requests without a response
   uint64_t unsent = 0;   // open loop: never sent because all pipelines were full
-  double goodput = 0;    // successful responses per second while load was offered
+  double goodput = 0;    // successful responses per second while requests were being sent
   std::string first_error;
   double seconds = 0;      // from the first request to the last response
   double cpu_seconds = 0;  // CPU time of this process during the load

@@ -23,12 +23,14 @@ struct BenchOptions {
   // For the runs `cluster` and `join`. Defaults to the nodes of `make cluster`.
   std::vector<BenchNode> nodes = {
       {"127.0.0.1", 5001, 4001}, {"127.0.0.1", 5002, 4002}, {"127.0.0.1", 5003, 4003}};
-  int pause_pid = 0;  // process of the last node, paused to measure catch-up; 0 = none
+  // The process ID of the last node. The benchmark pauses it, and measures how fast it then catches
+  // up. 0 skips this measurement.
+  int pause_pid = 0;
   uint64_t writes_during_pause = 100'000;
   std::optional<BenchNode> joining_node;  // for the run `join`
   bool join_without_load = false;         // no client load during the join
   std::string server_path;                // the path of vordb, for runs that start nodes
-  uint64_t cache_mb = 8;                  // for the run `soak`: block plus key cache per node
+  uint64_t cache_mb = 8;                  // for `soak`: total size of each node's caches
 };
 
 struct BenchRow {
@@ -67,7 +69,7 @@ struct BenchRun {
   const char* name;
   const char* description;
   absl::Status (*run)(const BenchOptions& options, const BenchReporter& report);
-  bool is_in_default_suite = true;  // part of `vordb-bench all`
+  bool is_in_default_suite = true;  // included in `vordb-bench all`
   double seconds = 5;               // the default of --seconds
   bool starts_nodes = false;
 };

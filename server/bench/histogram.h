@@ -13,7 +13,7 @@ namespace vordb::server {
 class Histogram {
  public:
   void record(uint64_t value, uint64_t times = 1) {
-    bins_[bin_of(value)] += times;
+    bins_[bin_index(value)] += times;
     count_ += times;
     sum_ += double(value) * double(times);
     min_ = std::min(min_, value);
@@ -41,7 +41,7 @@ class Histogram {
     for (size_t i = 0; i < bins_.size(); ++i) {
       cumulative_count += bins_[i];
       if (cumulative_count != 0 && double(cumulative_count) >= rank)
-        return std::clamp(max_bin(i), min_, max_);
+        return std::clamp(bin_upper_bound(i), min_, max_);
     }
     return max_;
   }
@@ -51,14 +51,14 @@ class Histogram {
   static constexpr uint64_t kBins = 1 << kBinBits;
 
   // Values below 64 have one bin each. Larger values are binned by their 7 most significant bits.
-  static size_t bin_of(uint64_t value) {
+  static size_t bin_index(uint64_t value) {
     if (value < kBins) return value;
     const int shift = int(std::bit_width(value)) - 1 - kBinBits;
     return (uint64_t(shift) << kBinBits) + (value >> shift);
   }
 
   // Returns the largest value in a bin.
-  static uint64_t max_bin(size_t bin) {
+  static uint64_t bin_upper_bound(size_t bin) {
     if (bin < kBins) return bin;
     const int shift = int(bin >> kBinBits) - 1;
     const uint64_t top = (bin & (kBins - 1)) + kBins;

@@ -5,8 +5,9 @@
 // - A register has the acknowledged value with the highest timestamp, or that of an unknown write.
 // - A counter is the sum of the acknowledged amounts and of a subset of the unknown ones. Amounts
 //   are random, so an applied unknown write cannot hide a lost one.
-// - A set element is added once and removed once, with the causal context of its addition. It must
-//   be present in between. Otherwise it may be present only if one of the two outcomes is unknown.
+// - A set element is added once and removed once. The removal carries the causal context (version)
+//   that the addition returned. The element must be present between the two writes. At other times
+//   it may be present only if one of the two outcomes is unknown.
 #pragma once
 
 #include <compare>
@@ -56,14 +57,15 @@ class SoakModel {
  private:
   struct AckedWrite {
     uint64_t id = 0;
-    std::string context;  // sets only
+    std::string context;  // for a set: the causal context that the addition returned
   };
   struct KeyState {
-    // Register: the writes with the highest timestamp. Set: the elements, oldest first.
+    // For a register, the writes with the highest timestamp. For a set, the additions of its
+    // current elements, oldest first.
     std::vector<AckedWrite> acked_writes;
     std::vector<uint64_t> unknown_ids;
-    int64_t timestamp_ms = 0;     // register
-    int64_t sum = 0;              // counter
+    int64_t timestamp_ms = 0;     // for a register: the highest acknowledged timestamp
+    int64_t sum = 0;              // for a counter: the sum of the acknowledged amounts
     size_t writes_in_flight = 0;  // all writes except removals
   };
 

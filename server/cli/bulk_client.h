@@ -19,7 +19,8 @@ namespace vordb::server {
 
 class BulkClient {
  public:
-  // The policy for requests with an unknown outcome.
+  // Selects whether a request that may or may not have been applied (an unknown outcome) is retried
+  // or passed to the handler.
   enum class OnUnknown : uint8_t { kRetry, kReport };
   // Receives the index of a request and its final response, which may be an error.
   using Handler = std::function<void(size_t, pb::Response&)>;
@@ -28,7 +29,7 @@ class BulkClient {
   // retried.
   BulkClient(Cli& cli, int retry_seconds);
 
-  // The buckets that were visible to the user at the start, and the number of members.
+  // The bucket list that the constructor fetched. It also has the number of cluster members.
   const pb::BucketsResponse& initial_buckets() const { return buckets_; }
 
   // Runs the requests in any order, and calls `handle` once for each.
@@ -38,14 +39,17 @@ class BulkClient {
 
   // Lists a page of keys on all replicas. `after` is empty for the first page.
   pb::Response list_keys(const pb::BucketConfig& bucket, const std::string& after, uint32_t limit);
-  // Returns a value that only this cluster accepts. The user must be able to read `bucket`.
+  // Returns an opaque token that identifies this cluster, so that a resumed dump or load can check
+  // that it is connected to the same one. The user must be able to read `bucket`.
   std::string cluster_token(const pb::BucketConfig& bucket);
+  // Returns whether `token` came from cluster_token() for this bucket on this cluster.
   bool accepts_token(const std::string& bucket, const std::string& token);
   std::vector<pb::DumpUser> list_users();
 
   // The number of attempts so far whose outcome was unknown.
   uint64_t unknown_outcomes() const { return unknown_outcomes_; }
-  // Waits until a request with an unknown outcome can no longer be applied by a running node.
+  // Sleeps for the request timeout, after which a running node can no longer apply a request whose
+  // outcome was unknown.
   void wait_for_requests_in_flight() const;
 
  private:
@@ -62,7 +66,7 @@ class BulkClient {
   pb::BucketsResponse buckets_;
   std::optional<io::FrameClient> connection_;
   Clock::time_point last_use_;
-  size_t window_ = 4;
+  size_t window_ = 4;  // the pipeline depth, which adapts to failures and response sizes
   uint64_t unknown_outcomes_ = 0;
   std::string last_error_;
 };

@@ -1,6 +1,8 @@
 // Reads and writes dumps, in the binary format (proto/dump.proto) or as JSON Lines
-// (docs/operations/backup.md). Memory use does not depend on the size of the dump. All functions
-// throw CommandError, with the exit status kCliDamaged, on invalid input or an I/O error.
+// (docs/operations/backup.md). A dump is a sequence of frames: a header, data frames with the
+// records, checkpoints from which an interrupted dump can resume, and a trailer. Memory use does
+// not depend on the size of the dump. All functions throw CommandError, with the exit status
+// kCliDamaged, on invalid input or an I/O error.
 #pragma once
 
 #include <cstdint>
@@ -22,11 +24,11 @@ inline constexpr uint32_t kDumpVersion = 1;
 inline constexpr size_t kMaxFrameItems = 1000;  // values, counters or set elements
 inline constexpr size_t kMaxFrameDataBytes = 1 << 20;
 
-// The position after a complete frame.
+// A position in a dump, at the end of a frame.
 struct DumpPosition {
   uint64_t bytes = 0;
   uint64_t frames = 0;
-  uint64_t checksum = 0;  // of the last frame
+  uint64_t checksum = 0;  // checksum of the last frame
 };
 
 // Returns the type of a bucket that DumpReader or a node has validated.
@@ -77,8 +79,8 @@ class DumpReader {
 
   DumpFormat format() const { return format_; }
   const pb::DumpHeader& header() const { return header_; }
-  // The buckets of the header, and those of the records read so far. The latter have only a name
-  // and a type.
+  // The buckets that the header lists or that a record has referred to so far. For a bucket that is
+  // not in the header, only the name and the type are set.
   const std::map<std::string, pb::BucketConfig>& buckets() const { return buckets_; }
 
   // Reads and validates the next data or checkpoint frame. Returns false at the end of the dump.

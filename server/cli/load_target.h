@@ -13,13 +13,14 @@ namespace vordb::server {
 
 class LoadTarget {
  public:
-  // `replace`: existing keys and users may be deleted.
+  // If `replace` is true, existing keys and users may be deleted.
   LoadTarget(Cli& cli, BulkClient& client, TransferProgress& progress, bool replace);
 
-  // Fails, naming every problem, unless all of the buckets can be loaded. Changes nothing.
+  // Checks that all of the buckets can be loaded, without changing the cluster. The error lists
+  // every problem, with `remedy` as its hint.
   void check_buckets(const std::vector<pb::BucketConfig>& buckets, const std::string& remedy);
-  // Ensures that a checked bucket exists and is empty. An existing bucket that is not replaced
-  // keeps its settings.
+  // Ensures that the bucket exists and is empty. Call check_buckets() first. An existing bucket
+  // that is not replaced keeps its settings.
   void prepare_bucket(const pb::BucketConfig& bucket);
   // Whether the keys of a prepared bucket can have an expiration time.
   bool has_ttl(const std::string& bucket) const;

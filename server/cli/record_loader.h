@@ -1,7 +1,7 @@
 // Writes the records of a dump to a cluster. Registers and set elements can be sent again after a
-// failure. An update of a counter with an unknown outcome cannot, because it may still be applied.
-// Such a counter is *unverified*: it is later read from all replicas and corrected. Idempotency
-// keys are not used, because they expire and depend on a single replica.
+// failure. A counter update that may or may not have been applied cannot be sent again, because it
+// could count twice. Such a counter is *unverified*: it is later read from all replicas and
+// corrected. Idempotency keys are not used, because they expire and depend on a single replica.
 #pragma once
 
 #include <cstddef>
@@ -19,8 +19,9 @@ using UnverifiedCounters = google::protobuf::RepeatedPtrField<pb::DumpData>;
 void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
                   UnverifiedCounters& unverified);
 
-// Corrects and removes the unverified counters. Those with a replica that stays unreachable for
-// `retry_seconds` remain. It is safe to call this again after any failure.
+// Reads each unverified counter, corrects its value, and removes it from `unverified`. A counter
+// stays in `unverified` if one of its replicas is unreachable for `retry_seconds`. It is safe to
+// call this again after any failure.
 void verify_counters(BulkClient& client, UnverifiedCounters& unverified, int retry_seconds,
                      TransferProgress& progress);
 

@@ -35,7 +35,8 @@ class RedisReplyParser {
   std::unique_ptr<redisReader, FreeRedisObject> reader_{redisReaderCreate()};
 };
 
-// The reply of SCAN, SSCAN or HSCAN. It refers to the parsed reply.
+// One page of results from SCAN, SSCAN or HSCAN. `items` points into the reply, which must outlive
+// it.
 struct ScanPage {
   explicit ScanPage(const redisReply& reply);
   bool is_last() const { return cursor == "0"; }
@@ -44,38 +45,42 @@ struct ScanPage {
   std::vector<std::string_view> items;
 };
 
-// Commands on one key.
+// A sequence of Redis commands that all operate on the same key.
 struct RedisCall {
   void add(std::initializer_list<std::string_view> arguments);
 
   std::string key;
   std::string commands;  // in RESP form
-  size_t count = 0;
+  size_t count = 0;      // the number of commands
 };
 
-// Reads keys from VorDB or Redis. It holds at most one page of each key in memory.
+// Reads Redis keys and converts them to dump records. A subclass sends the commands, to VorDB or to
+// Redis, and consumes the records. The reader holds at most one page of each key in memory.
 class RedisKeyReader {
  public:
   using TakeReplies = std::function<void(size_t index, const std::vector<RedisReply>& replies)>;
 
   virtual ~RedisKeyReader() = default;
 
-  // Returns the number of keys for which it called take_record(). Keys that no longer exist are
-  // left out.
+  // Reads `keys` and passes their records to take_record(). Returns the number of keys that were
+  // read and accepted. Keys that no longer exist are omitted.
   size_t read(const std::vector<std::string>& keys);
 
  protected:
-  // PEXPIRETIME is exact, but Redis has it only since version 7.
+  // `has_pexpiretime` selects PEXPIRETIME for reading expiration times. It is exact, but needs
+  // Redis 7. Otherwise the reader uses PTTL.
   explicit RedisKeyReader(bool has_pexpiretime) : has_pexpiretime_(has_pexpiretime) {}
 
   // Runs the calls in any order, and passes the replies of each to `take`.
   virtual void run(const std::vector<RedisCall>& calls, const TakeReplies& take) = 0;
-  // The records of one key are consecutive. Returns false to skip the rest of the key.
+  // Consumes a record. A large key yields several consecutive records. Returns false to skip the
+  // rest of the key.
   virtual bool take_record(pb::DumpRecord&& record) = 0;
-  // `reason` completes the phrase "the key ...".
+  // Reports a key that cannot be copied. `reason` completes the phrase "the key ...".
   virtual void skip_key(const std::string& key, const std::string& reason) = 0;
 
  private:
+  // A set or hash whose contents have yet to be read.
   struct Collection {
     pb::DumpRecord header;  // the key and its expiration time
     bool is_hash = false;
@@ -90,14 +95,16 @@ class RedisKeyReader {
   bool has_pexpiretime_;
 };
 
-// Returns why VorDB cannot store a record, as for skip_key(), or an empty string.
+// If the record exceeds a size limit of VorDB, returns a `reason` for skip_key(). Otherwise returns
+// an empty string.
 std::string redis_size_problem(const pb::DumpRecord& record);
 
 // Appends the requests that write a record. They may be repeated, and may run in any order.
 void append_redis_writes(const std::string& bucket, const pb::DumpRecord& record,
                          std::vector<pb::Request>& requests);
 
-// These return a request of the binary protocol, which ignores the commands' key argument.
+// Wrap Redis commands in a request of the binary protocol. The request carries the key, so the
+// server ignores the key argument of each command.
 pb::Request redis_request(const std::string& bucket, const RedisCall& call);
 pb::Request redis_request(const std::string& bucket, const std::string& key,
                           std::initializer_list<std::string_view> command);

@@ -26,12 +26,14 @@ struct Config {
   Action action = Action::kRun;
   std::string text;  // for kPrint: write this to stdout and exit with status 0
   Settings settings;
-  std::map<std::string, std::string>
-      origins;  // setting name -> origin of its value; absent for defaults
+  // Maps a setting's name to the origin of its value. Settings with default values are absent.
+  std::map<std::string, std::string> origins;
   // These discard data, so they are accepted only as flags, for a single start.
   bool accept_log_loss = false;
   bool fresh_start = false;
-  std::string untrusted_file_error;   // also in `errors`; see load_config()
+  // Set if the default file was not read because another user could have written it. The same
+  // message is also in `errors`.
+  std::string untrusted_file_error;
   std::vector<std::string> errors;    // if any: print them and exit with status 2
   std::vector<std::string> warnings;  // to be logged; they do not prevent startup
 };

@@ -33,7 +33,8 @@ struct ExposureCheck {
 // warning, so that an upgrade from a version without this check does not stop a running cluster.
 ExposureCheck check_exposure(const Settings& settings, AddressScope scope, bool exempt);
 
-// A data directory is exempt if it holds a store and has not been marked by end_exemption().
+// Returns whether the data directory predates this check: it holds a store, but lacks the marker
+// file that end_exemption() creates.
 bool is_exempt(const std::string& data_dir);
 absl::Status end_exemption(const std::string& data_dir);
 

@@ -49,8 +49,8 @@ class Cluster {
 // unknown outcome.
 struct Ledger {
   std::map<std::string, std::string> registers;  // acknowledged, each key written once
-  std::map<std::string, std::set<std::string>> additions, unknown_additions;  // by set
-  std::map<std::string, uint64_t> increments, unknown_increments;             // by counter
+  std::map<std::string, std::set<std::string>> additions, unknown_additions;  // keyed by set name
+  std::map<std::string, uint64_t> increments, unknown_increments;             // keyed by counter
   uint64_t acknowledged_writes = 0;
   uint64_t unknown_writes = 0;
   uint64_t rejected_writes = 0;

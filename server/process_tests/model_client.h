@@ -1,8 +1,8 @@
 // A test client that sends random requests and checks every response against the expected state.
 //
 // It is the only writer of its registers, sets and counters, so each key has one possible state. A
-// write with an unknown outcome adds a second one; that key is not written again until
-// verify_all().
+// write with an unknown outcome adds a second possible state, and that key is not written again
+// until verify_all().
 #pragma once
 
 #include <cstdint>
@@ -34,13 +34,13 @@ class ModelClient {
 
  private:
   enum class Type { kRegister, kSet, kCounter };
-  // The value of a register, the members of a set, or the decimal value of a nonzero counter.
+  // The value of a register, the elements of a set, or the decimal value of a nonzero counter.
   using State = std::set<std::string>;
   struct Key {
     Type type;
     std::string name;
     State state;
-    std::optional<State> alternative;  // if the write with an unknown outcome was applied
+    std::optional<State> alternative;  // the state if the unknown write was applied
     std::string context;
   };
 

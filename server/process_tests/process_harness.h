@@ -58,9 +58,9 @@ class FullPipe {
   int fd_ = -1;
 };
 
-// A `vordb` server process with the flight recorder on. The destructor kills it, and checks that
-// the recordings of all its starts replay. If the test fails, they are kept and their path is
-// printed.
+// A `vordb` server process. Its flight recorder, which logs its inputs for replay, is enabled. The
+// destructor kills the process, and checks that the recording of each start can be replayed. If the
+// test fails, the recordings are kept and their path is printed.
 class NodeProcess {
  public:
   // Does not start the node. `flags` override the test defaults (small buffers, few shards).
@@ -134,7 +134,7 @@ class NodeProcess {
   std::map<std::string, std::string> environment_;
   std::string log_path_;
   std::string recorder_dir_;
-  std::vector<std::string> recordings_;  // of earlier starts
+  std::vector<std::string> recordings_;  // the flight recordings of earlier starts
   uint16_t http_port_ = free_port();
   uint16_t tcp_port_ = free_port();
   uint16_t cluster_port_ = free_port();

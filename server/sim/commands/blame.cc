@@ -177,7 +177,7 @@ void add_blame(CommandLine& line) {
       });
   command.required("recording", arguments->recording, "Recording from `run --record` or `shrink`");
   command.option("-o,--out", arguments->out,
-                 "Also write an HTML report with the result to this file");
+                 "Write an HTML report to this file, in addition to the normal output");
   command.option("--forks", arguments->forks,
                  "Run this many random continuations from each sample point (default: 40)");
   command.option("--seconds", arguments->seconds,

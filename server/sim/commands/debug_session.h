@@ -1,5 +1,5 @@
-// The command interpreter of `vordb-sim debug`. It executes one line at a time and writes the
-// response to a stream, as text or JSON.
+// The command interpreter of `vordb-sim debug`, which steps through a recorded simulation run. It
+// executes one line at a time and writes the response to a stream, as text or JSON.
 #pragma once
 
 #include <iosfwd>

@@ -251,7 +251,7 @@ void add_explore(CommandLine& line) {
   command.option("--states", arguments->states, "Stop after this many states (default: 10000000)");
   command.option("--memory", arguments->memory, "Stop at this memory usage, in MB (default: 4096)");
   command.flag("--allow-partial", arguments->allow_partial,
-               "Accept a search that --states or --memory ends early");
+               "Do not fail if the search stops at the --states or --memory limit");
   command.flag("--json", arguments->json, "Print the result as JSON");
   command.option("-j,--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
 }

@@ -116,7 +116,8 @@ void add_export(CommandLine& line) {
   command.required("recording", arguments->recordings,
                    "A file from `run --record`, `explore --record` or `shrink`, or the directories "
                    "of flight recordings");
-  command.required("--as", arguments->format, "Select the format, which " + format_requirement());
+  command.required("--as", arguments->format,
+                   "Set the output format; the value " + format_requirement());
   command.required("-o,--out", arguments->out, "Write the output to this file");
   command.option("--from-event", arguments->events.from_event, "Start the export at this event");
   command.option("--until", arguments->events.until, "End the export after this event");

@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "server/sim/commands/commands.h"
 #include "server/sim/common/arguments.h"
 #include "server/sim/common/commit.h"
@@ -177,7 +178,8 @@ class MutantRunner {
       const MutantCheck& check = mutant.checks[i];
       if (status.ok()) {
         if (const absl::Status baseline = build_.build_baseline(check.target); !baseline.ok())
-          return absl::InternalError(absl::StrCat("without any mutant: ", baseline.message()));
+          return absl::InternalError(
+              absl::StrCat("cannot build the unmodified source: ", baseline.message()));
       }
       const Stopwatch stopwatch;
       if (status.ok()) status = build_.build_mutant(mutant, check.target);
@@ -206,18 +208,20 @@ class MutantRunner {
   int print_results() const {
     MutantReport shown;
     size_t remaining = 0;
-    bool missed = false;
+    std::vector<std::string> missed;
     std::string text;
     for (const size_t index : selected_) {
       const MutantResult& result = shown.mutants.emplace_back(report_.mutants[index]);
       remaining += has_remaining_checks(result);
-      missed = missed || result.has_check(MutantVerdict::kSurvived);
+      if (result.has_check(MutantVerdict::kSurvived)) missed.push_back(result.name);
       const std::string checks = result.describe();
       absl::StrAppendFormat(&text, "%-8s  %s%s%s\n", to_string(result.verdict()), result.name,
                             checks.empty() ? "" : ": ", checks);
     }
     absl::StrAppend(&text, shown.summary(), "\n");
-    if (missed) text += "FAILED: a mutant was not detected by a check that its patch lists\n";
+    if (!missed.empty())
+      absl::StrAppend(&text, "FAILED: at least one required check did not detect these mutants: ",
+                      absl::StrJoin(missed, ", "), "\n");
     const bool slow =
         arguments_.names.empty() && remaining == 0 && shown.median_seeds() > kMaxMedianSeeds;
     if (slow)
@@ -228,7 +232,7 @@ class MutantRunner {
                       " remaining; run again to resume\n");
     absl::StrAppend(&text, "Results: ", results_path_, "\n");
     if (shown.count(MutantVerdict::kError) > 0) return print(text, kExitNotRun);
-    if (missed || slow) return print(text, kExitViolation);
+    if (!missed.empty() || slow) return print(text, kExitViolation);
     return print(text, remaining > 0 ? kExitUnderTested : kExitPass);
   }
 
@@ -312,10 +316,9 @@ void add_mutants(CommandLine& line) {
                  "Start scenario searches at this seed (default: derived from the commit)");
   command.option("--keep", arguments->keep,
                  "Save each simulation run that detects a mutant as a regression test in this "
-                 "directory; implies --rerun "
-                 "and --all-checks");
+                 "directory; implies --rerun and --all-checks");
   command.option("--shrink-seconds", arguments->shrink_seconds,
-                 "Limit the shrinking of each golden script to this many seconds (default: 60)");
+                 "Spend at most this many seconds shrinking each run for --keep (default: 60)");
 }
 
 }  // namespace vordb::server

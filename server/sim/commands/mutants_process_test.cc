@@ -105,7 +105,7 @@ TEST_CASE("mutants: a patch that does not apply or build is an error, and is ret
   expect(output, "3 mutants: 1 killed, 0 survived, 0 not run, 2 with errors");
 
   project.write("test.cc", "#!/bin/sh\nvalue=1\n(\n");
-  expect(project.run("valid", kExitNotRun), "without any mutant: build failed");
+  expect(project.run("valid", kExitNotRun), "cannot build the unmodified source: build failed");
 }
 
 TEST_CASE("mutants: invalid arguments are rejected") {

@@ -191,7 +191,7 @@ void add_replay(CommandLine& line) {
                    "of flight recordings");
   command.option(
       "--until", arguments->events.until,
-      "Stop after this event (in a flight recording: call) and print the status of the run");
+      "Stop after this event, or this call of a flight recording, and print the run's status");
   command.flag("--verbose", arguments->verbose, "Print the trace of each event");
   command.option("--from-event", arguments->events.from_event,
                  "Start the --verbose output at this event");

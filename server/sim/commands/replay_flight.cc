@@ -159,7 +159,7 @@ std::string check_call_numbers(const FlightReplayJob& job,
   for (const uint64_t call : {job.from_call, job.break_at_call, job.until_call}) {
     if (call == 0 || call == UINT64_MAX) continue;
     if (shards.size() > 1)
-      return "call numbers count per shard; give one directory and select a shard with --shard";
+      return "each shard has its own call numbers; specify one directory and one --shard";
     const uint64_t first = shards[0].header().start.calls + 1;
     if (call < first || call > shards[0].end().calls) {
       return absl::StrCat("call ", call, " is not in the recording, which has calls ", first,

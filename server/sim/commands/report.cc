@@ -99,7 +99,8 @@ int run_job(const ReportJob& job) {
 
 int report_flight_recordings(const ReportArguments& arguments) {
   if (!arguments.with.empty())
-    return usage_error("--with compares simulations; to merge flight recordings, list them all");
+    return usage_error(
+        "--with compares only simulations; to merge flight recordings, pass each as an argument");
   sim::FlightTimelineOptions options;
   options.include_values = !arguments.text;
   if (!arguments.text) options.max_events = sim::kMaxPageEvents;

@@ -11,7 +11,7 @@ namespace vordb::server {
 
 void add_settings(CommandLine& line) {
   const auto schema = std::make_shared<bool>(false);
-  Subcommand command = line.add("settings", "Print the reference of scenario settings", [schema] {
+  Subcommand command = line.add("settings", "Print the scenario settings reference", [schema] {
     return print(*schema ? std::string(sim::schema_text()) : sim::settings_page(), kExitPass);
   });
   command.flag("--schema", *schema, "Print the JSON Schema instead of Markdown");

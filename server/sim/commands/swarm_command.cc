@@ -214,21 +214,20 @@ void add_swarm(CommandLine& line) {
   command.option(
       "--seeds", arguments->seeds,
       "Run the inclusive seed range A..B (default: 1..100, or unlimited with --seconds)");
-  command.option(
-      "--seconds", arguments->seconds,
-      "Start no further runs after this many seconds, which the scenarios share equally");
+  command.option("--seconds", arguments->seconds,
+                 "Stop starting runs after this many seconds, divided equally among the scenarios");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option("--timeout-seconds", arguments->timeout_seconds,
                  "Fail a run that takes longer than this many seconds of real time (default: 300)");
   command.option("--shard", arguments->shard,
-                 "Run only part i of n equal parts of the seeds, given as i/n (default: 1/1)");
+                 "Given i/n, split the seeds into n equal parts and run part i (default: 1/1)");
   command.option("--state", arguments->state,
                  "Save results to this SQLite file and resume from it");
   command.option("--keep", arguments->keep,
-                 "Save recordings of failures in this directory; '' disables this (default: "
+                 "Save recordings of failures in this directory; pass '' to save none (default: "
                  "vordb-sim-failures)");
   command.option("--shrink-seconds", arguments->shrink_seconds,
-                 "Limit the shrinking of each saved failure to this many seconds; 0 disables it "
+                 "Spend at most this many seconds shrinking each saved failure; 0 skips shrinking "
                  "(default: 20)");
   command.option("--markdown", arguments->markdown,
                  "Write a summary in GitHub Markdown to this file");

@@ -165,7 +165,7 @@ void add_verify(CommandLine& line) {
   command.option("--states", arguments->states,
                  "Stop each model check after this many states (default: 1000000)");
   command.option("--mutants", arguments->mutants,
-                 "Include this results file of `vordb-sim mutants`");
+                 "Read mutation testing results from this output file of `vordb-sim mutants`");
   add_override_option(command, arguments->sets);
 }
 

@@ -24,6 +24,7 @@ void add_override_option(Subcommand& command, std::vector<std::string>& override
 // InvalidArgument if it or an override is invalid. Messages start with the file name.
 absl::StatusOr<sim::Scenario> load_scenario_file(const ScenarioArguments& arguments);
 
+// The unparsed values of --from-event and --until.
 struct EventArguments {
   std::string from_event;
   std::string until;

@@ -73,13 +73,14 @@ absl::StatusOr<std::map<uint16_t, std::set<uint64_t>>> list_segments(const std::
       subdirectories.insert(name);
   }
   if (!segments.empty()) return segments;
-  return absl::InvalidArgumentError(absl::StrCat(
-      directory, ": ",
-      error                    ? "cannot be read: " + error.message()
-      : subdirectories.empty() ? "is a directory without a flight recording; give a subdirectory "
-                                 "of a node's recorder_dir"
-                               : "holds several recordings; give one of its subdirectories: " +
-                                     absl::StrJoin(subdirectories, ", ")));
+  return absl::InvalidArgumentError(
+      absl::StrCat(directory, ": ",
+                   error ? "cannot be read: " + error.message()
+                   : subdirectories.empty()
+                       ? "is a directory without a flight recording; specify a subdirectory "
+                         "of a node's recorder_dir"
+                       : "holds several recordings; specify one of its subdirectories: " +
+                             absl::StrJoin(subdirectories, ", ")));
 }
 
 absl::Status load_segment(const std::string& name, sim::ShardRecording& shard,

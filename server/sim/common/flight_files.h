@@ -1,4 +1,6 @@
-// Loads the flight recordings given to a vordb-sim command, and selects a timeline from them.
+// Loads the flight recordings given to a vordb-sim command, and builds a timeline (a list of
+// events) from them. A flight recording logs the inputs of each shard (event loop thread) of a real
+// node.
 #pragma once
 
 #include <functional>
@@ -12,22 +14,26 @@
 
 namespace vordb::server {
 
-// A flight recording is a directory, and the recording of a simulation is a file.
+// Returns whether `path` is a flight recording, which is a directory. The recording of a simulation
+// is a file.
 bool is_flight_recording(const std::string& path);
 
 struct FlightRecordings {
-  std::vector<std::shared_ptr<const char>> mappings;  // of the files that `shards` refers to
+  // Keeps the memory-mapped files alive that `shards` points into.
+  std::vector<std::shared_ptr<const char>> mappings;
   std::vector<sim::ShardRecording> shards;
 };
 
-// Returns InvalidArgument, with the directory in the message, if one has nothing to replay. Warns
-// on standard error about recordings from another commit.
+// Returns InvalidArgument, with the path in the message, if a directory has nothing to replay.
+// Warns on standard error about recordings from another commit.
 absl::StatusOr<FlightRecordings> load_flight_recordings(
     const std::vector<std::string>& directories);
 
-// Runs `call` in a subprocess, for ShardReplayOptions::probe_last_call.
+// Runs `call` in a subprocess, and describes how it crashed or hung. Returns an empty string if it
+// did neither. Used as ShardReplayOptions::probe_last_call.
 std::string probe_in_subprocess(const std::function<void()>& call);
 
+// The unparsed values of --from, --to and --key, which select the events to show.
 struct FlightSelection {
   std::string from;
   std::string to;
@@ -37,7 +43,8 @@ struct FlightSelection {
 };
 void add_flight_selection(Subcommand& command, FlightSelection& selection);
 
-// Prints damage and divergence to standard error. All errors are InvalidArgument.
+// Replays the recordings and returns the selected events. Warns on standard error if a recording is
+// corrupt or the replay diverges from it. All errors are InvalidArgument.
 absl::StatusOr<sim::Timeline> load_flight_timeline(const std::vector<std::string>& directories,
                                                    const FlightSelection& selection,
                                                    sim::FlightTimelineOptions options);

@@ -6,8 +6,8 @@
 
 namespace vordb::server {
 
-// Catches both signals during its lifetime. A process that then fails to leave the guard's scope
-// within a few seconds is killed by SIGALRM, so an endless loop can still be interrupted.
+// Catches SIGINT and SIGTERM during its lifetime. If the guard still exists a few seconds after a
+// signal, SIGALRM kills the process, so that an endless loop can still be interrupted.
 //
 // A child process that needs to survive the signals creates a guard of its own. It then also sees
 // the signals that only its parent received.
@@ -19,7 +19,7 @@ class InterruptGuard {
   InterruptGuard& operator=(const InterruptGuard&) = delete;
 
   bool is_interrupted() const { return *signal_ != 0; }
-  // Such as "interrupted by signal 2 (Interrupt)".
+  // Returns a message such as "interrupted by signal 2 (Interrupt)".
   std::string describe() const;
 
  private:

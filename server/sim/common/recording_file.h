@@ -23,7 +23,8 @@ struct RecordingFile {
 
 // Returns InvalidArgument, with the file name in the message, for any failure.
 absl::StatusOr<RecordingFile> load_recording(const std::string& file);
-// Like load_recording(), but rejects counterexamples, which `command` does not support.
+// Like load_recording(), but rejects a counterexample of the model checker. `command` is the name
+// of the subcommand, for the error message.
 absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::string& command);
 
 }  // namespace vordb::server

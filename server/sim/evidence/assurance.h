@@ -23,14 +23,15 @@ struct SearchOutcome {
 // The result of one verification method for one property.
 struct Assurance {
   std::string property;
-  std::string method;  // "proofs", "model checking" or "simulation"
-  std::string level;
-  std::string evidence;
+  std::string method;    // "proofs", "model checking" or "simulation"
+  std::string level;     // the strength of the result, such as "sampled", or "VIOLATED"
+  std::string evidence;  // the theorems, models or run counts that support the result
   bool is_violated = false;
 };
 
-// `laws` is the output of `vordb-proofs --json`, and `swarms` are batches of simulation runs. The
-// result is ordered by property, then by method, strongest first.
+// Returns the results of all methods for all properties. `laws` is the output of
+// `vordb-proofs --json`, and `swarms` are batches of simulation runs. The result is ordered by
+// property, then by method, strongest first.
 std::vector<Assurance> assurances_of(const nlohmann::json& laws,
                                      const std::vector<SearchOutcome>& searches,
                                      const std::vector<SwarmReport>& swarms);

@@ -24,10 +24,13 @@ struct VerificationResults {
   std::optional<MutantReport> mutants;  // empty: mutation testing was not run
 };
 
-// Returns one line per coverage gap: a property that was never exercised or that no mutant
-// (injected defect) violated, a fault or injected crash that never took effect, a message that was
-// never delivered in a possible receiver state, an undetected mutant, incomplete or vacuous model
-// checking, or missing proof or mutant results.
+// Returns one line for each of these coverage gaps:
+// - a property that was never exercised, or that no mutant (injected defect) violated;
+// - a fault or an injected crash that never took effect;
+// - a message type that was never delivered in some possible state of its receiver;
+// - a mutant that was not detected;
+// - a model check that was incomplete or vacuous;
+// - missing results of the proofs or of mutation testing.
 std::vector<std::string> coverage_gaps_of(const VerificationResults& evidence);
 
 std::string markdown_of(const VerificationResults& evidence);

@@ -2,11 +2,11 @@
 // unified diff name the checks that must detect ("kill") it:
 //
 //   Rule: TEXT                        the rule that the patch breaks
-//   Check: PROGRAM FILTER               test cases of core_test, sim_test or properties_test
-//   Check: proofs LAW                   a theorem that vordb-proofs checks
-//   Check: explore MODEL                model checking of a small cluster configuration
-//   Check: walks MODEL COUNT            COUNT random paths through its states, from seed 1
-//   Histories: PROFILE                randomized tests of the vnodes (replicas), from seed 1
+//   Check: PROGRAM FILTER             test cases of core_test, sim_test or properties_test
+//   Check: proofs LAW                 a theorem that vordb-proofs checks
+//   Check: explore MODEL              model checking of a small cluster configuration
+//   Check: walks MODEL COUNT          COUNT random walks through the model's states, from seed 1
+//   Histories: PROFILE                randomized tests of replication, from seed 1
 //   Histories: none, REASON           a comment: those tests cannot detect the defect
 //   Scenario: NAME [KEY=VALUE...]     simulator runs with new seeds
 //   Property: NAME[, NAME...]         the first violation of such a run must be one of these

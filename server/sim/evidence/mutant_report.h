@@ -18,8 +18,8 @@ struct MutantResult {
   // Returns a result in which no check has run.
   static MutantResult not_run(const Mutant& mutant);
 
-  // kError if any check had an error; otherwise kKilled if any check killed the mutant; otherwise
-  // kNotRun if a check has not run; otherwise kSurvived.
+  // Combines the verdicts of the checks. The order of precedence is kError, kKilled, kNotRun,
+  // kSurvived.
   MutantVerdict verdict() const;
   bool has_check(MutantVerdict verdict) const;
   // Describes the checks that have run, in one line.
@@ -33,11 +33,12 @@ struct MutantResult {
 
 struct MutantReport {
   size_t count(MutantVerdict verdict) const;
-  // Such as "3 mutants: 1 killed, 0 survived, 1 not run, 1 with errors".
+  // Returns a line such as "3 mutants: 1 killed, 0 survived, 1 not run, 1 with errors".
   std::string summary() const;
-  // Returns the mutants that a scenario killed through a violation of `property`.
+  // Returns the names of the mutants that simulation detected as a violation of `property`.
   std::vector<std::string> killed_by(const std::string& property) const;
-  // Returns the median number of seeds that the scenario kills needed, or 0 if there are none.
+  // Returns the median number of seeds that simulation needed to detect a mutant, or 0 if it
+  // detected none.
   uint64_t median_seeds() const;
 
   std::string commit;  // empty outside a Git repository

@@ -170,7 +170,8 @@ CheckResult search_seeds(const Mutant& mutant, const MutantCheck& check,
       unexpected_properties.insert(property.empty() ? "unknown" : property);
     }
   }
-  if (runs == 0) return check_error(check, "no seed completed within the time limit");
+  if (runs == 0)
+    return check_error(check, "no simulation run finished within the time limit; raise --seconds");
   std::string detail = absl::StrCat("no violation of ", absl::StrJoin(mutant.properties, " or "),
                                     " in ", runs, " seeds starting at ", search.first_seed);
   if (unexpected > 0)

@@ -11,14 +11,15 @@
 
 namespace vordb::server {
 
-// Paths are absolute.
+// The programs and limits for running a check. All paths are absolute.
 struct MutantSearchOptions {
   std::string mutant_program;
   std::string baseline_program;
   std::string source;          // the source tree that contains the scenarios
   std::string work_directory;  // for logs and temporary files
   uint64_t jobs = 1;
-  // The check has already passed in the baseline. Ignored by checks that search for a seed.
+  // If true, the check is known to pass in the baseline and is not repeated there. Checks that
+  // search for a failing seed ignore this.
   bool baseline_passed = false;
   // Scenario checks only:
   uint64_t first_seed = 1;
@@ -26,8 +27,8 @@ struct MutantSearchOptions {
   uint64_t shrink_seconds = 60;  // time limit for shrinking in save_golden_script()
 };
 
-// A scenario check runs consecutive seeds until the first violation of a run is one of
-// `mutant.properties`.
+// Runs the check and returns its verdict. A scenario (simulation) check runs consecutive seeds
+// until the first violation of a run is one of `mutant.properties`.
 CheckResult run_check(const Mutant& mutant, const MutantCheck& check,
                       const MutantSearchOptions& search);
 
@@ -38,7 +39,7 @@ absl::Status save_golden_script(const Mutant& mutant, const MutantCheck& check,
                                 const CheckResult& kill, const MutantSearchOptions& search,
                                 const std::string& path);
 
-// Returns the property named in the "why" field of a failed seed in `vordb-sim swarm --json`,
+// Returns the property named in the "reason" field of a failed seed in `vordb-sim swarm --json`,
 // kAbortProperty if the process crashed, or an empty string for any other failure.
 std::string violated_property(std::string_view failure_reason);
 

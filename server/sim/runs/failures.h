@@ -1,6 +1,6 @@
-// Groups the failed runs of a swarm (a batch of simulation runs) by failure signature and formats
-// each group: the expected and observed behavior, the timeline, the replay command and the
-// signature.
+// Groups the failed runs of a swarm (a batch of simulation runs) by signature, a string that is the
+// same for runs that failed in the same way. Formats each group with the expected and observed
+// behavior, a summary of the events, and the command that replays it.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@ struct Failure {
   std::string signature;
   std::string property;
   std::string expected;
-  std::string observed;  // in the shortest run
-  uint64_t count = 0;
-  uint64_t seed = 0;    // of the run with the fewest events
-  uint64_t events = 0;  // of that run; 0 if it aborted
+  std::string observed;  // what happened in the run with the fewest events
+  uint64_t count = 0;    // the number of runs with this signature
+  uint64_t seed = 0;     // the seed of the run with the fewest events
+  uint64_t events = 0;   // the number of events in that run; 0 if it aborted
   bool aborted = false;
   // Set by save_failure(); empty if not saved.
   std::string timeline;          // timeline summary

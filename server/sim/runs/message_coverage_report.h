@@ -10,7 +10,7 @@
 
 namespace vordb::server {
 
-// Keyed by message and state name; zero counts are omitted.
+// Returns the counts, keyed by message name and state name. Zero counts are omitted.
 nlohmann::json json_of(const sim::MessageCoverage& messages);
 void merge_coverage_json(const nlohmann::json& json, sim::MessageCoverage& messages);
 

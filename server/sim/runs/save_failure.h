@@ -13,8 +13,9 @@
 namespace vordb::server {
 
 // Writes the files to `dir`, creating it if needed, and sets the corresponding fields of `failure`.
-// Skips shrinking if `budget.seconds` is 0. An `occurrence` above 1 is added to the file names, to
-// separate scenarios with the same name. Returns an error message, or an empty string on success.
+// Skips shrinking if `budget.seconds` is 0. `occurrence` numbers the scenarios that have the same
+// name, from 1. Values above 1 are added to the file names to keep them distinct. Returns an error
+// message, or an empty string on success.
 std::string save_failure(const sim::Scenario& scenario, size_t occurrence, const std::string& dir,
                          ShrinkBudget budget, const std::string& command, Failure& failure);
 

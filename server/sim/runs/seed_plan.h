@@ -10,8 +10,8 @@ namespace vordb::server {
 
 struct SeedPlan {
   uint64_t first = 0;
-  uint64_t last = 0;  // inclusive
-  uint64_t shard = 1;
+  uint64_t last = 0;   // inclusive
+  uint64_t shard = 1;  // the shard to run, from 1 to `shards`
   uint64_t shards = 1;
 
   uint64_t count() const;               // seeds in this shard; saturates at UINT64_MAX

@@ -18,8 +18,8 @@ struct ShrinkBudget {
   uint64_t jobs = 1;  // concurrent processes
 };
 
-// `original` must have a violation. Only candidates whose first violation is of the same property
-// are accepted. `on_progress` may be null.
+// Returns the smallest run found whose first violation is of the same property as that of
+// `original`, which must have a violation. `on_progress` may be null.
 sim::ShrinkResult shrink_with_budget(sim::CandidateRun original, ShrinkBudget budget,
                                      const ShrinkProgress& on_progress);
 

@@ -1,7 +1,7 @@
 // Runs a swarm: one simulation scenario with many seeds, in worker processes. If a worker aborts,
 // for example on a failed assertion, only its current seed is affected. If fewer processes can be
-// started than requested, the same seeds still run. A seed that cannot run is reported, not
-// counted.
+// started than requested, the same seeds still run. A seed that cannot run is reported as an error,
+// and does not count as a completed run.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ struct SwarmOptions {
   uint32_t jobs = 1;
   // A run that takes longer in real time is killed and counts as a failure.
   uint64_t timeout_seconds = 300;
-  // After this time, runs in progress finish and the remaining seeds are no longer requested.
+  // After this time, no further run starts. The skipped seeds do not make the swarm incomplete.
   std::optional<uint64_t> budget_ms;
   bool show_progress = false;    // print progress to standard error
   SwarmResult previous_results;  // results of earlier runs, which are counted and not repeated

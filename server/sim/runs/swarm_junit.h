@@ -1,4 +1,5 @@
-// Formats the results of swarms as JUnit XML, which most CI systems can display.
+// Formats the results of swarms (one simulation scenario run with many seeds) as JUnit XML, which
+// most CI systems can display.
 #pragma once
 
 #include <string>

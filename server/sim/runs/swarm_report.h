@@ -30,7 +30,7 @@ const char* verdict(const SwarmResult& swarm);
 // Returns the most severe exit code: kExitViolation, then kExitNotRun, then kExitUnderTested.
 int exit_code(const std::vector<SwarmReport>& reports);
 
-// Does not include the failure details; see format_failure().
+// Returns the statistics of a swarm as text. Use format_failure() for the details of failures.
 std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm);
 // Returns a summary table with one line per swarm.
 std::string summary_of(const std::vector<SwarmReport>& reports);

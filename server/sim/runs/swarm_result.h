@@ -27,6 +27,7 @@ inline constexpr char kNoWorkloadWrites[] =
     "the clients sent no writes: add one for the buckets' types to `operations`, or set "
     "minimum.acknowledged to 0";
 
+// Totals of one kind of fault over all runs.
 struct FaultTotals {
   uint64_t runs = 0;  // runs in which it was enabled
   uint64_t hits = 0;  // times it was injected
@@ -61,7 +62,7 @@ struct SwarmResult {
   uint64_t acknowledged_writes = 0;
   uint64_t workload_writes = 0;  // sent, whether or not acknowledged
   uint64_t unknown_outcomes = 0;
-  uint64_t nodes_lost = 0;
+  uint64_t nodes_lost = 0;  // runs that unrecoverable disk corruption ended early
   uint64_t real_ms = 0;
   std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kPropertyCount);
   std::vector<FaultTotals> faults = std::vector<FaultTotals>(sim::kFaultKinds);
@@ -69,9 +70,12 @@ struct SwarmResult {
       std::vector<FaultPointTotals>(sim::fault_point_count());
   uint64_t crash_runs = 0;  // runs in which crashes were enabled
   uint64_t crashes = 0;     // total crashes in those runs
-  // For each step at which a crash can be injected: times reached, and crashes injected.
+  // Indexed by crash point, a step in the code at which a crash can be injected: how often the step
+  // was reached, and how often a crash was injected there.
   std::vector<uint64_t> crash_points_reached = std::vector<uint64_t>(sim::kCrashPoints);
   std::vector<uint64_t> crash_point_hits = std::vector<uint64_t>(sim::kCrashPoints);
+  // Indexed by sim::DiskFault: how often the fault was injected, and how often a node encountered
+  // it.
   std::vector<uint64_t> disk_faults_injected = std::vector<uint64_t>(sim::kDiskFaults);
   std::vector<uint64_t> disk_faults_hit = std::vector<uint64_t>(sim::kDiskFaults);
   sim::NetworkStats network;
@@ -82,7 +86,7 @@ struct SwarmResult {
   std::vector<std::string> run_errors;     // why some requested runs did not complete
   bool interrupted = false;
 
-  sim::RunOutcome outcome() const;  // of the completed runs
+  sim::RunOutcome outcome() const;  // considers only the completed runs
   bool is_complete() const { return run_errors.empty() && runs == requested_runs; }
 };
 

@@ -109,7 +109,7 @@ absl::Status SwarmStore::begin_swarm(const sim::Scenario& scenario, std::string&
                                              : "from a different vordb-sim build");
   if (!warning.empty())
     warning = absl::StrCat(file_, " holds ", warning, " for ", scenario.name,
-                           "; such runs are kept but not counted");
+                           "; these runs stay in the file, but are not counted");
   return others.ok() ? absl::OkStatus() : sqlite_error();
 }
 

@@ -1,4 +1,4 @@
-// The short timeline summary that commands print for the recording of a failed simulation run.
+// A short list of the events that led to the failure of a simulation run, for commands to print.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,11 @@ namespace vordb::server {
 
 struct TimelineText {
   sim::TimelineSummary summary;
-  uint64_t load_events = 0;  // events from the start of the load phase, excluding setup
+  uint64_t load_events = 0;  // the number of events after setup, from the start of the workload
 
   uint64_t line_count() const { return summary.lines.size() + summary.omitted_lines; }
-  // `recording` is the file name to show in the command that prints the full timeline.
+  // Formats the summary. `recording` is the file name to show in the command that prints the full
+  // timeline.
   std::string text(const std::string& recording) const;
 };
 
