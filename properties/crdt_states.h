@@ -17,7 +17,7 @@
 //
 // RapidCheck tests the laws on random values (properties/property.h). vordb-proofs compiles the
 // same header and proves them for all values (properties/proofs).
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D10 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <ostream>

@@ -265,7 +265,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
                std::string(addresses->status().message()));
     return 1;
   }
-  const AddressScope scope = scope_of(**addresses);
+  const AddressScope scope = widest_scope(**addresses);
   const bool exempt = !config.fresh_start && is_exempt(settings.data_dir);
   const ExposureCheck exposure = check_exposure(settings, scope, exempt);
   if (exposure.blocks_startup) {

@@ -6,7 +6,7 @@
 // of a placement. An entry is the unit of storage within a key, and is identified by a subkey. A
 // dot is the unique ID of a mutation. `partition_version` is the version of the partition's owner
 // sets that the coordinator used for the request (C11).
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as C11 are in docs/internals/membership.md, and those such as D14 in replication.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The configuration options of one node.
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C28 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 //
 // A vnode is one node's replica of a placement, which is a partition at one replication factor.
 // Each time a vnode restarts or is recreated, it begins a new generation.
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as C24 are in docs/internals/membership.md, and those such as D7 in replication.md.
 #pragma once
 
 #include <cstddef>

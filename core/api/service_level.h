@@ -1,6 +1,6 @@
 // The service level of a node determines which requests it accepts from clients and peers. The
 // membership actor sets it for all shards.
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

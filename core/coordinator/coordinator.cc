@@ -680,7 +680,7 @@ void Coordinator::retry(OpId op, Turn& turn) {
       }
       return;
     case Stage::kCollecting:
-      return push_dot(op, turn);
+      return push_mutation(op, turn);
   }
 }
 
@@ -725,7 +725,7 @@ void Coordinator::apply_configuration(OpId op, Turn& turn) {
       return read_next_replica(op, turn);
     case Stage::kCollecting:
       pending_ops_.find(op)->quorum->holders = 0;
-      return push_dot(op, turn);
+      return push_mutation(op, turn);
     case Stage::kWritingBack:
       // A mutation does not read again: its write-back comes from the owner that executed it.
       if (mutates(pending_ops_.find(op)->operation)) {

@@ -27,7 +27,7 @@
 // - Each request gets exactly one reply. kRejected means that nothing was or will be applied. Once
 //   a mutation has been sent to an owner, a failure is reported as kUnknown unless that owner
 //   rejects it.
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C11 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>
@@ -250,7 +250,7 @@ class Coordinator {
   // Asks QuorumState::senders to send their entries to the owners that are not up to date.
   void push_entries(OpId op, Turn& turn);
   // Asks the executing owner to resend the mutation to the owners that have not acknowledged it.
-  void push_dot(OpId op, Turn& turn);
+  void push_mutation(OpId op, Turn& turn);
   void check_push_acks(OpId op, Turn& turn);
   static OwnerMask entry_holders(const QuorumState& quorum);
 

@@ -142,7 +142,7 @@ LockRequest Coordinator::locks_for(const ClientRequest& request, const Turn& tur
   // its vnode.
   const bool in_order =
       turn.configuration.members.size() == 1 && avoid_local_until_us_.empty() && !turn.disk_stalled;
-  return locks_of(request, name, in_order);
+  return locks_for_request(request, name, in_order);
 }
 
 // Serves a read of a whole key from the cache, if the local vnode may serve it alone. Returns false

@@ -26,13 +26,13 @@ constexpr uint8_t conflicts(LockMode mode) {
       return kAllModes;
     case kMutationInOrder:
       return bit_of(kRead) | bit_of(kMutation);
-    case kKeyRead:
-      return bit_of(kWholeBucket);
-    case kKeyMutation:
-      return bit_of(kListing) | bit_of(kWholeBucket);
+    case kIntentRead:
+      return bit_of(kBucketExclusive);
+    case kIntentWrite:
+      return bit_of(kListing) | bit_of(kBucketExclusive);
     case kListing:
-      return bit_of(kKeyMutation) | bit_of(kWholeBucket);
-    case kWholeBucket:
+      return bit_of(kIntentWrite) | bit_of(kBucketExclusive);
+    case kBucketExclusive:
       return kAllModes;
     case kBucketTableChange:
       return bit_of(kBucketTableList);
@@ -51,7 +51,8 @@ uint64_t lock_id(uint64_t parent, LockKind kind, std::string_view name) {
 
 }  // namespace
 
-LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool in_order) {
+LockRequest locks_for_request(const ClientRequest& request, std::string_view bucket,
+                              bool in_order) {
   using enum LockMode;
   const uint64_t connection = request.connection;
   if (connection == 0 || request.operation == Operation::kPing) return {};
@@ -61,13 +62,13 @@ LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool
   const uint64_t bucket_lock = lock_id(connection, kBucket, bucket);
   switch (request.operation) {
     case Operation::kGetBucket:
-      return {{{{bucket_lock, kWholeBucket}, {}}}};
+      return {{{{bucket_lock, kBucketExclusive}, {}}}};
     case Operation::kCreateBucket:
     case Operation::kDeleteBucket:
     case Operation::kRedisOpen:
     case Operation::kRedisFlush:
-      return {
-          {{{bucket_lock, kWholeBucket}, {lock_id(connection, kTable, {}), kBucketTableChange}}}};
+      return {{{{bucket_lock, kBucketExclusive},
+                {lock_id(connection, kTable, {}), kBucketTableChange}}}};
     case Operation::kListKeys:
     case Operation::kRedisScan:
       return {{{{bucket_lock, kListing}, {}}}};
@@ -75,8 +76,8 @@ LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool
       break;
   }
   const uint64_t key_lock = lock_id(bucket_lock, kKey, request.key);
-  if (!mutates(request.operation)) return {{{{bucket_lock, kKeyRead}, {key_lock, kRead}}}};
-  return {{{{bucket_lock, kKeyMutation}, {key_lock, in_order ? kMutationInOrder : kMutation}}}};
+  if (!mutates(request.operation)) return {{{{bucket_lock, kIntentRead}, {key_lock, kRead}}}};
+  return {{{{bucket_lock, kIntentWrite}, {key_lock, in_order ? kMutationInOrder : kMutation}}}};
 }
 
 uint8_t LockTable::granted_modes(const Lock& lock) {

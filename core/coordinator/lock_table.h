@@ -29,10 +29,10 @@ enum class LockMode : uint8_t {
   // applies them in arrival order.
   kMutationInOrder,
   // The lock on a bucket. The first two modes are intention locks, held with the lock on a key.
-  kKeyRead = 4,
-  kKeyMutation,
-  kListing,      // lists the bucket's keys; conflicts with kKeyMutation
-  kWholeBucket,  // exclusive: creates, deletes, flushes or describes the bucket
+  kIntentRead = 4,
+  kIntentWrite,
+  kListing,          // lists the bucket's keys; conflicts with kIntentWrite
+  kBucketExclusive,  // exclusive: creates, deletes, flushes or describes the bucket
   // The lock on the list of all buckets. Each of these modes conflicts only with the other.
   kBucketTableChange = 8,
   kBucketTableList,
@@ -52,7 +52,7 @@ struct LockRequest {
 // Returns the locks that a request on `bucket` needs. `bucket` must not be empty. Pings and
 // requests without a connection need none. Set `in_order` if a mutation would go directly to the
 // key's only replica (see LockMode::kMutationInOrder).
-LockRequest locks_of(const ClientRequest& request, std::string_view bucket, bool in_order);
+LockRequest locks_for_request(const ClientRequest& request, std::string_view bucket, bool in_order);
 
 // A request and the locks that it holds until its reply is sent.
 struct AdmittedRequest : ClientRequest {

@@ -24,7 +24,7 @@ class Harness {
     request.connection = connection;
     request.operation = operation;
     request.key = key;
-    const LockRequest lock_request = locks_of(request, bucket, in_order);
+    const LockRequest lock_request = locks_for_request(request, bucket, in_order);
     AdmittedRequest admitted(std::move(request), lock_request);
     const bool granted = locks_.acquire(admitted);
     if (granted) running_[number] = lock_request;

@@ -12,7 +12,7 @@
 //
 // A read with W + R > N replies only when W replicas are up to date for every entry. Any later read
 // quorum includes one of them, and therefore cannot return an older value (C15).
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as C15 are in docs/internals/membership.md, and those such as D6 in replication.md.
 #pragma once
 
 #include <memory>

@@ -119,8 +119,8 @@ void Coordinator::begin_quorum_read(OpId op, Turn& turn) {
   quorum.clear_responses();
   quorum.subkeys.clear();
   quorum.acked_senders.clear();
-  quorum.reported_subkeys.clear();
-  quorum.uncovered_subkeys.clear();
+  quorum.write_back_if_no_op.clear();
+  quorum.write_back_always.clear();
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
   if (quorum.wants_all_replicas) return send_reads(op, quorum.sets.members, turn);
   OwnerMask to = preferred_quorum(quorum, turn);
@@ -330,9 +330,9 @@ bool Coordinator::probe_set(OpId op, ClientReply& reply, Turn& turn) {
   RequestState& pending = *pending_ops_.find(op);
   if (pending.operation != Operation::kSetMembers) return false;
   QuorumState& quorum = *pending.quorum;
-  if (!quorum.is_probing_set) {
+  if (!quorum.is_checking_set_exists) {
     if (!quorum.read.after || reply.kind != ClientReply::Kind::kNotFound) return false;
-    quorum.is_probing_set = true;
+    quorum.is_checking_set_exists = true;
     quorum.read.after.reset();
     pending.limit = quorum.read.limit = kProbeElements;
   } else if (reply.items.empty() && reply.next) {
@@ -405,15 +405,15 @@ void Coordinator::prepare_mutation(OpId op, const MergedResponses& merged, Turn&
   quorum.holders = quorum.responders;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (pending.operation == Operation::kDelete && pending.type != BucketType::kLww) {
-      quorum.reported_subkeys.push_back(entry.subkey);
+      quorum.write_back_if_no_op.push_back(entry.subkey);
       const bool held = is_entry_present(*merged.state, entry.subkey)
                             ? (entry.holders & mutator) != 0
                             : quorum.sets.has_quorum(entry.holders, quorum.w);
-      if (!held) quorum.uncovered_subkeys.push_back(entry.subkey);
+      if (!held) quorum.write_back_always.push_back(entry.subkey);
     }
     if (pending.type == BucketType::kRedis && !quorum.sets.has_quorum(entry.holders, quorum.w)) {
-      quorum.reported_subkeys.push_back(entry.subkey);
-      if (!merged.state->find(entry.subkey)) quorum.uncovered_subkeys.push_back(entry.subkey);
+      quorum.write_back_if_no_op.push_back(entry.subkey);
+      if (!merged.state->find(entry.subkey)) quorum.write_back_always.push_back(entry.subkey);
     }
     if ((entry.holders & mutator) != 0) continue;
     quorum.holders &= entry.holders;

@@ -70,7 +70,7 @@ void Coordinator::plan_redis_read(AdmittedRequest& request, QuorumState& quorum,
 
 bool Coordinator::widen_redis_read(OpId op, Turn& turn) {
   QuorumState& quorum = *pending_ops_.find(op)->quorum;
-  if (quorum.responses.size() < 2 || !quorum.may_recount || redis::is_recount(quorum.read))
+  if (quorum.responses.size() < 2 || !quorum.may_read_whole_key || redis::is_recount(quorum.read))
     return false;
   const redis::Summary largest = summary_of(largest_response(quorum));
   if (largest.rows.empty() || largest.total_members() > kMaxRecountedMembers) return false;
@@ -90,7 +90,7 @@ bool Coordinator::widen_redis_read(OpId op, Turn& turn) {
 
 void Coordinator::abandon_recount(OpId op, Turn& turn) {
   QuorumState& quorum = *pending_ops_.find(op)->quorum;
-  quorum.may_recount = false;
+  quorum.may_read_whole_key = false;
   if (quorum.mutation) {
     redis::Selection{redis::Program(quorum.mutation->value).select({}, 0).members}.apply_to(
         quorum.read);

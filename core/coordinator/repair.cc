@@ -67,7 +67,7 @@ void Coordinator::check_push_acks(OpId op, Turn& turn) {
 
 // Queries each owner that has not acknowledged the dot yet, and instructs the owner that executed
 // the mutation to send the dot to them.
-void Coordinator::push_dot(OpId op, Turn& turn) {
+void Coordinator::push_mutation(OpId op, Turn& turn) {
   const RequestState& pending = *pending_ops_.find(op);
   QuorumState& quorum = *pending_ops_.find(op)->quorum;
   KeyPush push;

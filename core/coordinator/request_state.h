@@ -4,7 +4,7 @@
 // An owner is a node that stores a replica of the key. A key is stored as entries, such as one per
 // set element, each identified by a subkey. To push entries is to send them from one owner to
 // another on the coordinator's request. merge_responses.h defines when an owner is "up to date".
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C16 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <algorithm>
@@ -48,14 +48,14 @@ struct RedisRead {
 // The progress of a request that may involve several owners.
 struct QuorumState {
   Stage stage = Stage::kReadingOne;
-  OwnerSets sets;                   // the owners for the current attempt
-  uint8_t responses_needed = 1;     // read responses required per owner set
-  uint8_t w = 1;                    // the write quorum W, required in each owner set
-  bool is_strict = false;           // whether this is a read with W + R > N
-  bool is_probing_set = false;      // whether it is checking that a set exists (probe_set())
-  bool needs_read = false;          // whether a quorum read precedes the mutation (C16)
-  bool wants_all_replicas = false;  // whether the read waits for every reachable owner
-  bool may_recount = true;          // false once a Redis key proved too large to read in full
+  OwnerSets sets;                       // the owners for the current attempt
+  uint8_t responses_needed = 1;         // read responses required per owner set
+  uint8_t w = 1;                        // the write quorum W, required in each owner set
+  bool is_strict = false;               // whether this is a read with W + R > N
+  bool is_checking_set_exists = false;  // whether it is checking that a set exists (probe_set())
+  bool needs_read = false;              // whether a quorum read precedes the mutation (C16)
+  bool wants_all_replicas = false;      // whether the read waits for every reachable owner
+  bool may_read_whole_key = true;       // false once a Redis key proved too large to read in full
 
   KeyRead read;  // the read that is sent to owners
   // The writes that the client has already seen, which the result must include. May be null.
@@ -99,12 +99,12 @@ struct QuorumState {
   // The entries to write back if the mutation turns out to change nothing. For the deletion of a
   // set or counter, these are all entries that the quorum read returned. For a Redis write, they
   // are the returned entries for which fewer than W owners were up to date.
-  std::vector<std::string> reported_subkeys;
-  // The subset of `reported_subkeys` to write back even if the mutation changes something, because
-  // replicating the mutation might not remove these entries from the other owners. Either
+  std::vector<std::string> write_back_if_no_op;
+  // The subset of `write_back_if_no_op` to write back even if the mutation changes something,
+  // because replicating the mutation might not remove these entries from the other owners. Either
   // - the entry exists, but `mutator` was not up to date for it, or
   // - the entry was already removed, but fewer than W owners had seen the removal.
-  std::vector<std::string> uncovered_subkeys;
+  std::vector<std::string> write_back_always;
   crdt::Dot dot;  // the unique ID that `mutator` gave to the mutation
   bool is_applied() const { return dot.counter != 0; }  // false for a no-op
   bool may_be_applied() const { return stage == Stage::kMutating || is_applied(); }
@@ -113,11 +113,11 @@ struct QuorumState {
 
   uint64_t retry_us = UINT64_MAX;  // monotonic time of the next retry
   uint8_t retry_round = 0;         // the number of retries so far, for exponential backoff
-  VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_probing_set, needs_read,
-               wants_all_replicas, may_recount, read, causal_context, mutation, redis_read,
-               tried_owners, responders, responses, merged_token, error, subkeys, senders, holders,
-               acked_senders, mutator, was_resent, ignore_acks, reported_subkeys, uncovered_subkeys,
-               dot, reply, retry_us, retry_round)
+  VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_checking_set_exists,
+               needs_read, wants_all_replicas, may_read_whole_key, read, causal_context, mutation,
+               redis_read, tried_owners, responders, responses, merged_token, error, subkeys,
+               senders, holders, acked_senders, mutator, was_resent, ignore_acks,
+               write_back_if_no_op, write_back_always, dot, reply, retry_us, retry_round)
 };
 
 // The state of a key listing (list_keys.cc). Each partition is a separate operation (ListingPart).

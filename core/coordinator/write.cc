@@ -29,11 +29,11 @@ ClientError rejected(ErrorCode code, std::string message, std::string hint) {
 // them. For a no-op, these are all entries of the request.
 std::vector<std::string> unmodified_subkeys(const RequestState& pending) {
   const QuorumState& quorum = *pending.quorum;
-  if (quorum.is_applied()) return quorum.uncovered_subkeys;
+  if (quorum.is_applied()) return quorum.write_back_always;
   const KeyMutation& mutation = *quorum.mutation;
   if (pending.type == BucketType::kLww) return {std::string(crdt::kRegisterSubkey)};
   if (mutation.operation == Operation::kDelete || is_redis(mutation.operation))
-    return quorum.reported_subkeys;
+    return quorum.write_back_if_no_op;
   std::vector<std::string> subkeys;
   for (const std::string& element : mutation.elements) {
     subkeys.push_back(crdt::element_subkey(element));
@@ -158,7 +158,7 @@ void Coordinator::step(KeyMutationReply&& reply, Turn& turn) {
   if (!quorum.is_applied()) return write_back_unmodified(op, turn);
   quorum.stage = Stage::kCollecting;
   quorum.retry_round = 0;
-  if (std::exchange(quorum.ignore_acks, false)) return push_dot(renew_id(op), turn);
+  if (std::exchange(quorum.ignore_acks, false)) return push_mutation(renew_id(op), turn);
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(0, turn);
   check_write_quorum(op, turn);
 }
@@ -210,7 +210,7 @@ void Coordinator::handle_local_reply(KeyMutationReply&& reply, Turn& turn) {
   quorum.dot = reply.dot;
   quorum.reply = std::move(out);
   pending.quorum = Box<QuorumState>(std::move(quorum));
-  push_dot(renew_id(op), turn);
+  push_mutation(renew_id(op), turn);
 }
 
 void Coordinator::check_write_quorum(OpId op, Turn& turn) {

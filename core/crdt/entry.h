@@ -5,7 +5,7 @@
 // Each mutation is identified by a *dot*. An entry holds the dots that are *live* (still in effect)
 // with their payloads, and a *causal context* that records the other dots that it has seen. Storage
 // omits the part of the context that follows from the vnode clock, the set of all merged dots.
-// Rule numbers refer to docs/internals/replication.md and redis.md.
+// Rules such as D13 are in docs/internals/replication.md, and those such as R1 in redis.md.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // base, the counter up to which no dot is missing, plus ranges of dots above it. A dot enters the
 // clock only after its effect on all of its entries has been merged (D5). Clocks only grow.
 // (Server-wide dotted version vectors: Goncalves, Almeida, Baquero, Fonte, SRDS 2017.)
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D5 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,5 @@
 // The tuning constants of membership (core/env/knobs.h).
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -44,7 +44,7 @@ void DigestSender::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vno
   std::map<Peer, Draft> drafts;
   vnodes.for_each([&](VnodeTable::Slot& vnode) {
     const PlacementId id = vnode->id();
-    const std::optional<vnode::IdleDigest> item = vnode->idle_digest(turn);
+    const std::optional<vnode::VnodeHeartbeat> item = vnode->make_heartbeat(turn);
     if (!item) return;
     const bool is_converged = vnode->is_converged(turn.configuration);
     for (const NodeNumber other : vnode->roles().peers) {
@@ -97,7 +97,7 @@ void dispatch_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_
                      vnode::Turn& turn) {
   const pb::AnnouncementDigest& digest = message.digest();
   if (digest.step() == 0 || digest.replication_n() > kMaxReplication) return;
-  vnode::IdleDigest item;
+  vnode::VnodeHeartbeat item;
   item.hlc = Hlc{digest.hlc()};
   item.requested_stable_time = Hlc{digest.requested_stable_hlc()};
   uint64_t partition = digest.first();
@@ -108,7 +108,7 @@ void dispatch_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_
       item.content_hash = digest.contents(i);
       item.stable_time = stable_at(digest, i);
       if (VnodeTable::Slot* vnode = vnodes.find(id)) {
-        vnode->edit().on_idle_digest(message.from_node(), item, message.epoch(), turn);
+        vnode->edit().on_vnode_heartbeat(message.from_node(), item, message.epoch(), turn);
       }
     }
     partition += digest.step();

@@ -129,8 +129,8 @@ struct Shard::Call final : LocalVnodes {
     if (s.is_dispatching) return;
     s.is_dispatching = true;
     for (;;) {
-      if (s.next_out < s.outbox.size()) {
-        Envelope envelope = std::move(s.outbox[s.next_out++]);
+      if (s.next_outbox_index < s.outbox.size()) {
+        Envelope envelope = std::move(s.outbox[s.next_outbox_index++]);
         deliver(envelope.to, std::move(envelope.message), envelope.node);
       } else if (s.coordinator->has_ready()) {
         coordinator::Turn turn = coordinator_turn();
@@ -144,7 +144,7 @@ struct Shard::Call final : LocalVnodes {
     }
     s.outbox.clear();
     s.requests.clear();
-    s.next_out = s.next_request = 0;
+    s.next_outbox_index = s.next_request = 0;
     s.is_dispatching = false;
   }
 
@@ -270,7 +270,7 @@ struct Shard::Call final : LocalVnodes {
     cluster::Turn turn = membership_turn();
     s.membership->edit().step(std::forward<M>(message), turn);
     (*s.membership)->check();
-    s.committed_in_turn = true;
+    s.has_membership_write = true;
   }
 
   void handle_peer_message(const Addressing& addressing, const pb::PeerMessage& message) {
@@ -459,7 +459,7 @@ void Shard::tick(Env& env) {
     cluster::Turn membership = call.membership_turn();
     s.membership->edit().tick(membership);
     (*s.membership)->check();
-    s.committed_in_turn = true;
+    s.has_membership_write = true;
   }
   if (++s.ticks % env.knobs.shard.report_check_ticks == 0) call.send_report();
   // While the node is held, its disk may be a clone, from which nothing may be deleted. Paused
@@ -482,7 +482,7 @@ void Shard::end_turn(Env& env) {
   }
   vnode::Turn turn = call.vnode_turn();
   s.vnodes.flush(turn);
-  s.committed_in_turn = false;
+  s.has_membership_write = false;
   env.disk.end_turn();
 }
 
@@ -531,7 +531,7 @@ ServiceLevel Shard::service() const { return impl_->service; }
 NodeNumber Shard::node() const { return impl_->start_state.node; }
 
 bool Shard::turn_has_work() const {
-  return !impl_->vnodes.unflushed_vnodes.empty() || impl_->committed_in_turn ||
+  return !impl_->vnodes.unflushed_vnodes.empty() || impl_->has_membership_write ||
          impl_->coordinator->has_completed_reads();
 }
 

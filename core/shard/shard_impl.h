@@ -57,11 +57,11 @@ struct Shard::Impl {
   std::vector<Envelope> outbox;                // messages from the actors that await delivery
   std::vector<ClientRequest> requests;         // requests that wait for the current dispatch to end
   std::vector<ClientRequest> queued_requests;  // requests that wait for the node to start serving
-  size_t next_out = 0;                         // the first undelivered item of `outbox`
+  size_t next_outbox_index = 0;                // the first undelivered item of `outbox`
   size_t next_request = 0;                     // the first unprocessed item of `requests`
   bool is_dispatching = false;  // true inside the dispatch loop, to detect reentrant calls
   // Whether the membership actor may have written to the disk in this event loop iteration.
-  bool committed_in_turn = false;
+  bool has_membership_write = false;
   uint64_t commits = 0;
   std::map<ReceiverState, uint64_t> rejected_messages;  // by the result of rejection_reason()
 
@@ -71,7 +71,7 @@ struct Shard::Impl {
   VORDB_FIELDS(Impl, index, options, start_state, configuration, membership, coordinator, vnodes,
                peer_health, backlog, endpoints, service, clock, cache, ticks, last_config_tick,
                last_converged_ms, last_report, last_report_tick, outbox, requests, queued_requests,
-               next_out, next_request, is_dispatching, committed_in_turn, commits,
+               next_outbox_index, next_request, is_dispatching, has_membership_write, commits,
                rejected_messages)
 };
 

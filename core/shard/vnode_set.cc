@@ -82,7 +82,7 @@ const vnode::Vnode* VnodeSet::peek(PlacementId id) const {
 bool VnodeSet::serves(PlacementId id, const Configuration& configuration) const {
   const bool used =
       id.n > 0 && id.n <= kMaxReplication && configuration.replication_since[id.n - 1] != 0;
-  return used && vnode::roles_of(configuration, id, identity_.node).is_serving();
+  return used && vnode::compute_roles(configuration, id, identity_.node).is_serving();
 }
 
 vnode::Vnode* VnodeSet::find_or_create(PlacementId id, vnode::Turn& turn) {
@@ -122,7 +122,7 @@ void VnodeSet::add_owned(vnode::Turn& turn) {
     if (configuration.replication_since[n - 1] == 0) continue;
     for (uint32_t p = shard_; p < configuration.partitions.size(); p += turn.options.shards) {
       const PlacementId id{n, uint16_t(p)};
-      const vnode::Roles roles = vnode::roles_of(configuration, id, identity_.node);
+      const vnode::Roles roles = vnode::compute_roles(configuration, id, identity_.node);
       if (!roles.is_serving()) continue;
       const VnodeTable::Slot* found = vnodes_.find(id);
       if (found && (*found)->is_dropped()) {
@@ -241,9 +241,9 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
   stats.delta_bytes = metrics.replication.delta_bytes;
   stats.gossip_keys = metrics.replication.gossip_keys;
   stats.gossip_bytes = metrics.replication.gossip_bytes;
-  stats.handoff_received_bytes = metrics.replication.received_bytes;
-  stats.handoff_sent_bytes = metrics.replication.sent_bytes;
-  stats.handoff_received_entries = metrics.replication.received_entries;
+  stats.handoff_received_bytes = metrics.replication.snapshot_bytes_received;
+  stats.handoff_sent_bytes = metrics.replication.snapshot_bytes_sent;
+  stats.handoff_received_entries = metrics.replication.snapshot_entries_received;
   stats.convergence = metrics.convergence;
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
     const vnode::Roles& roles = vnode.roles();

@@ -9,7 +9,7 @@
 
 namespace vordb {
 
-std::string fingerprint_of(const KeyMutation& m) {
+std::string request_fingerprint(const KeyMutation& m) {
   std::string bytes(1, char(m.operation));
   const auto add = [&](std::string_view part) {
     const uint64_t size = part.size();

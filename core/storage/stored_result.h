@@ -1,7 +1,7 @@
 // The stored result of a mutation that had an idempotency key (D17). It is written atomically with
 // the mutation and replicated with its dot (mutation ID), so that another node can take over the
 // deduplication of retries.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D17 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <optional>
@@ -24,7 +24,7 @@ struct KeyMutation;
 struct StoredResult {
   crdt::Dot dot;
   Hlc hlc;
-  std::string fingerprint;  // hash of the request; see fingerprint_of()
+  std::string fingerprint;  // hash of the request; see request_fingerprint()
   bool is_noop = false;     // nothing changed, and `dot` exists only to replicate this result
   // Returns the mutation's dot, or a dot with counter 0 if it was a no-op.
   crdt::Dot effective_dot() const { return is_noop ? crdt::Dot{} : dot; }
@@ -33,7 +33,7 @@ struct StoredResult {
 };
 
 // Returns a 128-bit hash of the request, to detect reuse of an idempotency key for another request.
-std::string fingerprint_of(const KeyMutation& mutation);
+std::string request_fingerprint(const KeyMutation& mutation);
 
 // An idempotency key and its stored result.
 using KeyedResult = std::pair<std::string, StoredResult>;

@@ -20,7 +20,7 @@ void AckSender::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc) {
   const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
   add_waiter(task, dot, hlc);
   if (m.request_token.empty()) return;
-  store_result({m.request_token, StoredResult{dot, hlc, fingerprint_of(m)}});
+  store_result({m.request_token, StoredResult{dot, hlc, request_fingerprint(m)}});
 }
 
 void AckSender::add_waiter(const KeyTask& task, const Dot& dot, Hlc hlc) {
@@ -42,7 +42,7 @@ void AckSender::acknowledge_noop(KeyTask& task, Hlc hlc) {
   if (m.request_token.empty()) return add_waiter(task, Dot{}, hlc);
   const Dot carrier = ChangeWriter(*this).assign_dot(task, hlc);
   add_waiter(task, Dot{}, hlc);
-  store_result({m.request_token, StoredResult{carrier, hlc, fingerprint_of(m), true}});
+  store_result({m.request_token, StoredResult{carrier, hlc, request_fingerprint(m), true}});
   ChangeWriter(*this).log_dot(task, carrier, {}, false);
 }
 

@@ -1,7 +1,7 @@
 // Sends a vnode's replies to request coordinators: the result of a mutation, and the
 // acknowledgement of data replicated from another owner. Both are sent only once the data is
 // durable.
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as D17 are in docs/internals/replication.md, and those such as C12 in membership.md.
 #pragma once
 
 #include <string>

@@ -25,7 +25,7 @@ void AnnouncementHandler::announce(std::span<const NodeNumber> to, bool request_
   announcement->set_hlc(announced_time().word);
   announcement->set_stable_hlc(view.stable_time.word);
   announcement->set_requested_stable_hlc(vnode.stable_time.pending_request().word);
-  announcement->set_fenced(view.has_fence);
+  announcement->set_fenced(view.is_activated);
   announcement->set_complete(view.is_complete);
   announcement->set_wants_reply(request_reply);
   announcement->set_catch_up(request_catch_up);
@@ -56,7 +56,7 @@ void AnnouncementHandler::continue_catch_up() {
 
 void AnnouncementHandler::tick() {
   vnode.announcement_schedule.begin_interval();
-  const bool fenced = vnode.status.has_fence;
+  const bool fenced = vnode.status.is_activated;
   if (!fenced ||
       !vnode.announcement_schedule.is_last_broadcast(
           vnode.own_view(turn.configuration).content_hash) ||
@@ -77,7 +77,7 @@ void AnnouncementHandler::receive(const pb::PeerMessage& message, const crdt::Re
   view.replica = from;
   view.epoch = message.epoch();
   view.partition_version = message.partition_version();
-  view.has_fence = announcement.fenced();
+  view.is_activated = announcement.fenced();
   view.is_complete = announcement.complete();
   view.clock = clock_from_pb(announcement.clock());
   view.hlc = Hlc{announcement.hlc()};
@@ -97,14 +97,14 @@ void AnnouncementHandler::receive(const pb::PeerMessage& message, const crdt::Re
   }
   if (!vnode.peers.update(view)) return;
   StabilityTracker(*this).merge_fence(view.fence);
-  if (!vnode.status.has_fence) Handoff(*this).try_activate(view);
-  if (announcement.catch_up() && vnode.status.has_fence)
+  if (!vnode.status.is_activated) Handoff(*this).try_activate(view);
+  if (announcement.catch_up() && vnode.status.is_activated)
     Gossip(*this).begin_requested_round(from.node);
   on_peer_update(from.node, first, active_replicas);
 }
 
-void AnnouncementHandler::on_idle_digest(NodeNumber from, const IdleDigest& digest,
-                                         uint64_t epoch) {
+void AnnouncementHandler::on_vnode_heartbeat(NodeNumber from, const VnodeHeartbeat& digest,
+                                             uint64_t epoch) {
   if (vnode.is_corrupt() || vnode.is_erased()) return;
   if (!contains(vnode.roles.peers, from)) return;
   turn.hlc_upper_bound.request(digest.requested_stable_time);
@@ -121,7 +121,7 @@ void AnnouncementHandler::on_idle_digest(NodeNumber from, const IdleDigest& dige
 
 void AnnouncementHandler::on_peer_update(NodeNumber from, bool is_first,
                                          const std::vector<crdt::ReplicaId>& active_replicas) {
-  if (!vnode.status.has_fence) return;
+  if (!vnode.status.is_activated) return;
   ConvergenceProbe& probe = vnode.progress.probe();
   if (probe.dot() && vnode.peers.all_have_dot(*probe.dot(), vnode.peer_context(turn.configuration)))
     probe.end(turn.env.clock.monotonic_us(), turn.metrics.convergence);

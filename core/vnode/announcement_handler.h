@@ -1,9 +1,9 @@
 // Sends and receives announcements, the status messages that drive anti-entropy between the owners
 // of a partition. An announcement lists the mutations that the sender has merged, its timestamps,
 // and the latest replica ID that it knows for each node, all as of one durable write batch (D2). If
-// only the timestamps have changed, the shard sends a hash of the announcement (IdleDigest) in one
-// heartbeat for all its vnodes instead (core/shard/digest_sender.h).
-// Rule numbers refer to docs/internals/replication.md.
+// only the timestamps have changed, the shard sends a hash of the announcement (VnodeHeartbeat) in
+// one heartbeat for all its vnodes instead (core/shard/digest_sender.h). Labels such as D2 refer to
+// rules in docs/internals/replication.md.
 #pragma once
 
 #include <span>
@@ -37,7 +37,7 @@ class AnnouncementHandler : Component {
   void receive(const pb::PeerMessage& message, const crdt::ReplicaId& from);
   // Handles a heartbeat from the peer `from`. Updates the peer's timestamps, or requests a full
   // announcement if the hash differs from that of the last one received.
-  void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch);
+  void on_vnode_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch);
 
  private:
   // Runs the work that depends on a peer's state, such as anti-entropy and handoff. For the

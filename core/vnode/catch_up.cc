@@ -14,7 +14,7 @@ using Phase = CatchUpState::Phase;
 
 // Returns the peer's announcement if the peer can supply missing dots, otherwise null.
 const PeerView* CatchUp::source_view(NodeNumber peer) const {
-  if (!vnode.roles.is_serving() || !vnode.status.has_fence || vnode.is_corrupt() ||
+  if (!vnode.roles.is_serving() || !vnode.status.is_activated || vnode.is_corrupt() ||
       vnode.is_erased() || vnode.incoming_snapshot.in_progress() ||
       vnode.incoming_snapshot.queued_source() != 0 || contains(turn.blocked_peers, peer))
     return nullptr;
@@ -90,7 +90,7 @@ NodeNumber CatchUp::advance() {
   }
   const uint64_t deadline_us = next_deadline_us();
   // A peer serves only a replica that announces itself as fenced.
-  if (session.phase != Phase::kQueued || !vnode.durable.status.has_fence ||
+  if (session.phase != Phase::kQueued || !vnode.durable.status.is_activated ||
       !turn.background_limits.catch_up_rate.allows(now_us) ||
       turn.env.disk.free_space() == FreeSpace::kCritical ||
       !turn.background_limits.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.max_catch_ups,

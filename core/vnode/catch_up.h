@@ -2,7 +2,7 @@
 // missed mutations on their own (gossip.h). A vnode that has missed more requests them from one
 // peer, one batch per message (D18). The receiver drives this catch-up, because only it can limit
 // the combined load from all peers and prevent them from sending the same mutations.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D18 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/component.h"

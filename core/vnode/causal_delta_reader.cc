@@ -25,7 +25,7 @@ bool CausalDeltaReader::exceeds_limits(const CollectTask& task) const {
   constexpr size_t kConcurrentLargeClosures = 4;
   const size_t large = turn.env.knobs.vnode.max_push_entries;
   const size_t entries = task.causal_delta.entry_count();
-  const size_t others = vnode.tasks.parked_closure_entries();
+  const size_t others = vnode.tasks.parked_delta_entries();
   const bool is_over_budget = entries + others > kConcurrentLargeClosures * large;
   if (std::holds_alternative<KeyPush>(task.purpose)) return entries > large || is_over_budget;
   // A write's own delta is normally small, and a step of a large deletion runs alone.

@@ -34,8 +34,8 @@ void ChangeWriter::write_entry_and_indexes(const KeyTask& task, std::string_view
   } else {
     group.batch.put(column_family(), key, encode_entry(key, *new_entry));
   }
-  move_due_row(name, old_entry ? due_at(subkey, *old_entry) : std::nullopt,
-               due_at(subkey, *new_entry));
+  move_gc_queue_row(name, old_entry ? gc_due_time(subkey, *old_entry) : std::nullopt,
+                    gc_due_time(subkey, *new_entry));
   index_unstripped(name, old_entry, *new_entry);
   VORDB_ASSERT(new_entry->highest_hlc() <= vnode.time.last(),
                "the HLC must not be behind any stored timestamp");
@@ -44,8 +44,8 @@ void ChangeWriter::write_entry_and_indexes(const KeyTask& task, std::string_view
   group.changes.push_back(Change{task.bucket, task.hash, task.key, std::string(subkey), new_entry});
 }
 
-void ChangeWriter::move_due_row(const std::string& name, std::optional<Hlc> before,
-                                std::optional<Hlc> after) {
+void ChangeWriter::move_gc_queue_row(const std::string& name, std::optional<Hlc> before,
+                                     std::optional<Hlc> after) {
   if (before == after) return;
   const auto row = [&](Hlc due) {
     return record_key(vnode.id, Table::kGcQueue, gc_queue_name(due, name));
@@ -87,8 +87,8 @@ std::vector<std::string> ChangeWriter::write_redis_changes(const KeyTask& task,
   }
   const std::optional<Hlc> due_time = redis::KeyView(state, 0).due_time();
   if (due_time != editor.previous_due_time()) {
-    move_due_row(entry_name(task.bucket, task.key, crdt::kSummarySubkey),
-                 editor.previous_due_time(), due_time);
+    move_gc_queue_row(entry_name(task.bucket, task.key, crdt::kSummarySubkey),
+                      editor.previous_due_time(), due_time);
   }
   return subkeys;
 }
@@ -158,14 +158,14 @@ void ChangeWriter::log_dot(const KeyTask& task, const Dot& dot,
               {dot, std::move(affected_subkeys), std::nullopt, is_purge},
               std::nullopt};
   const bool mutates = std::holds_alternative<MutateTask>(task.action);
-  delta.needs_closure =
+  delta.needs_dependencies =
       mutates && !is_purge &&
-      (task.load.probe_matched || has_uncommitted_log(task, &LoggedKey::is_purge));
+      (task.load.has_log_record || has_uncommitted_log(task, &LoggedKey::is_purge));
   // For a client's mutation, the waiter was added just before this call.
   if (!group.waiters.empty() && group.waiters.back().dot == dot) {
     delta.waiter = group.waiters.back();
     // Acknowledging the last step of a deletion must imply all earlier steps.
-    delta.needs_closure |= mutates && std::get<MutateTask>(task.action).dots.size() > 1;
+    delta.needs_dependencies |= mutates && std::get<MutateTask>(task.action).dots.size() > 1;
   }
   if (!group.stored_results.empty() && group.stored_results.back().second.dot == dot) {
     delta.logged_dot.stored_result = group.stored_results.back();

@@ -47,7 +47,8 @@ class ChangeWriter : Component {
   void write_entry_and_indexes(const KeyTask& task, std::string_view subkey,
                                const crdt::Entry* old_entry, const SharedEntry& new_entry);
   // Reschedules an entry in the garbage collection queue. A time of nullopt means "not queued".
-  void move_due_row(const std::string& name, std::optional<Hlc> before, std::optional<Hlc> after);
+  void move_gc_queue_row(const std::string& name, std::optional<Hlc> before,
+                         std::optional<Hlc> after);
   void register_bucket(BucketId bucket);
   // Updates the index of the entries that still store a causal context.
   void index_unstripped(const std::string& name, const crdt::Entry* old_entry,

@@ -76,7 +76,7 @@ std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
 // Entries are sent with the clock base as of the batch. All mutations of one key go in the same
 // message, because its entries reflect all of them (D3).
 void DeltaSender::send_group(const CommitGroup& group) {
-  if (group.deltas.empty() || !vnode.durable.status.has_fence || vnode.roles.receivers.empty())
+  if (group.deltas.empty() || !vnode.durable.status.is_activated || vnode.roles.receivers.empty())
     return;
   std::vector<const Delta*> deltas;
   std::vector<Dot> voids;
@@ -117,7 +117,7 @@ void DeltaSender::send_group(const CommitGroup& group) {
     while (next < deltas.size() && key_of(deltas[next]) == name) ++next;
     const std::span<const Delta* const> of_key(&deltas[first], next - first);
     if (std::any_of(of_key.begin(), of_key.end(),
-                    [](const Delta* d) { return d->needs_closure; })) {
+                    [](const Delta* d) { return d->needs_dependencies; })) {
       begin_delta_with_dependencies(of_key);
       continue;
     }
@@ -190,7 +190,7 @@ void DeltaSender::begin_push(KeyPush push) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
   const bool by_dot = push.dot.counter != 0;
   const bool is_empty = push.subkeys.empty() && !by_dot;
-  if (vnode.is_corrupt() || vnode.is_erased() || !vnode.status.has_fence ||
+  if (vnode.is_corrupt() || vnode.is_erased() || !vnode.status.is_activated ||
       push.partition_version != vnode.roles.partition_version || is_empty || turn.is_disk_stalled ||
       turn.env.buggify(VnodeFaultPoint::kRejectPushRequest) ||
       (by_dot && !vnode.durable.clock_without_voids().contains(push.dot))) {

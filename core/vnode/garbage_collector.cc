@@ -179,7 +179,7 @@ void GarbageCollector::plan(KeyTask& task) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   if (sweep.subkey == crdt::meta_subkey()) {
     task.load.reads_range = true;
-    task.load.range_after = sweep.purge_after;
+    task.load.range_after = sweep.resume_after_subkey;
     task.load.limit = uint32_t(turn.env.knobs.vnode.max_step_entries);
     if (!vnode.is_sole_owner()) task.load.probes = vnode.log.data_ranges(task.bucket, task.key);
   }
@@ -192,9 +192,9 @@ bool GarbageCollector::sweep(KeyTask& task) {
   if (!turn.configuration.bucket(task.bucket)) return true;
   const Entry* found = task.load.state.find(sweep.subkey);
   const Entry entry = found ? *found : Entry{};
-  if (due_at(sweep.subkey, entry) != sweep.due_time) {
+  if (gc_due_time(sweep.subkey, entry) != sweep.due_time) {
     // The index row is stale. If the entry still has a due time, it has another row.
-    erase_due_row(task);
+    erase_gc_queue_row(task);
     return true;
   }
   crdt::EntryKind kind;
@@ -215,7 +215,7 @@ bool GarbageCollector::sweep(KeyTask& task) {
   return true;
 }
 
-void GarbageCollector::erase_due_row(const KeyTask& task) {
+void GarbageCollector::erase_gc_queue_row(const KeyTask& task) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   const std::string name = entry_name(task.bucket, task.key, sweep.subkey);
   open_group().batch.erase(
@@ -255,11 +255,11 @@ bool GarbageCollector::purge(KeyTask& task) {
     return true;
   }
   MutationApplier(*this).clear_entries(task, now, nullptr, false);
-  sweep.purge_after = task.load.last_subkey;
+  sweep.resume_after_subkey = task.load.last_subkey;
   if (task.load.has_more) return false;
-  const bool removals_pending =
-      !vnode.is_sole_owner() && (task.load.probe_matched || ChangeWriter(*this).has_uncommitted_log(
-                                                                task, &LoggedKey::affects_data));
+  const bool removals_pending = !vnode.is_sole_owner() && (task.load.has_log_record ||
+                                                           ChangeWriter(*this).has_uncommitted_log(
+                                                               task, &LoggedKey::affects_data));
   const bool stable = sweep.due_time < vnode.stable_time.local;
   if (!stable) vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
   if (removals_pending || !stable) return true;

@@ -9,7 +9,7 @@
 // The collector scans tables page by page. Entries that expire or were deleted are queued in
 // Table::kGcQueue by their *due time*, the earliest time at which they may be collected. The scan
 // of that queue starts a SweepTask for each entry whose due time has passed.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D6 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/component.h"
@@ -36,7 +36,7 @@ class GarbageCollector : Component {
   // false if another page must be loaded.
   bool sweep(KeyTask& task);
   // Deletes the row of Table::kGcQueue that started this SweepTask.
-  void erase_due_row(const KeyTask& task);
+  void erase_gc_queue_row(const KeyTask& task);
   // Whether this owner may purge data that became collectable at `due_time`. Each owner waits for a
   // different delay, so that usually only the first one purges a key.
   bool may_purge(Hlc due_time, Hlc now) const;

@@ -34,7 +34,8 @@ void Gossip::begin(NodeNumber to, bool is_requested,
   if (contains(turn.blocked_peers, to)) return;
   const PeerView* peer = vnode.peers.find(to);
   const bool receives = contains(vnode.roles.receivers, to);
-  if (!receives || !peer || !peer->has_fence || vnode.progress.in_round(to, is_requested)) return;
+  if (!receives || !peer || !peer->is_activated || vnode.progress.in_round(to, is_requested))
+    return;
   if (!vnode.durable.status.is_complete) return;
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   const crdt::VnodeClock known = vnode.durable.clock_without_voids();

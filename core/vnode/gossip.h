@@ -1,7 +1,7 @@
 // Gossip is the anti-entropy protocol. Owners regularly report which mutations they have. In one
 // round of gossip, this vnode sends a peer the mutations that the peer's report lacks, together
 // with their dependencies (D3). The peer's next report serves as the acknowledgement.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <vector>

@@ -120,7 +120,8 @@ std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
   }
   for (Waiter& waiter : group.waiters) AckSender(*this).send_reply(std::move(waiter));
   for (const AckWaiter& waiter : group.acks) AckSender(*this).acknowledge_durable(waiter);
-  for (HeldReply& held : group.held_replies) ReadHandler(*this).send_held_reply(std::move(held));
+  for (DelayedReply& held : group.delayed_replies)
+    ReadHandler(*this).send_delayed_reply(std::move(held));
   for (KeyRead& read : group.deferred_reads) ReadHandler(*this).begin_deferred(std::move(read));
   if (group.erases_vnode) {
     vnode.lifecycle.end_drop();

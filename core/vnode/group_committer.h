@@ -1,6 +1,6 @@
 // Implements group commit. A vnode's accumulated changes, a CommitGroup, are written as one batch.
 // The replies and replication messages that depend on them are sent once the batch is durable (D1).
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D1 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <vector>

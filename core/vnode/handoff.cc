@@ -15,11 +15,11 @@ void Handoff::try_activate(const PeerView& view) {
   if (vnode.is_superseded()) return;
   const crdt::ReplicaId* self_row = view.fence.latest(vnode.self.node);
   if (!self_row || *self_row != vnode.self) return;
-  if (view.has_fence) return activate(view.hlc);
+  if (view.is_activated) return activate(view.hlc);
   Hlc latest;
   for (const NodeNumber other : vnode.roles.peers) {
     const PeerView* peer = vnode.peers.find(other);
-    if (!peer || peer->partition_version != vnode.roles.partition_version || peer->has_fence ||
+    if (!peer || peer->partition_version != vnode.roles.partition_version || peer->is_activated ||
         !peer->clock.empty())
       return;
     latest = std::max(latest, peer->hlc);
@@ -27,12 +27,12 @@ void Handoff::try_activate(const PeerView& view) {
   if (!vnode.clock.empty()) return;
   activate(latest);
   ReplicaStatus& status = mutable_status();
-  status.is_complete = status.is_synced = true;
+  status.is_complete = status.can_serve_reads = true;
 }
 
 void Handoff::activate(Hlc min_hlc) {
   vnode.time.observe(min_hlc, turn.env.clock.now());
-  mutable_status().has_fence = true;
+  mutable_status().is_activated = true;
 }
 
 // Counts the owners whose announcement under the current partition version is covered by the
@@ -42,7 +42,7 @@ size_t Handoff::count_covered_owners() const {
   for (const NodeNumber owner : vnode.roles.owners) {
     const PeerView* peer = vnode.peers.find(owner);
     const bool covered = peer && peer->partition_version == vnode.roles.partition_version &&
-                         peer->has_fence && vnode.durable.clock.covers(peer->clock);
+                         peer->is_activated && vnode.durable.clock.covers(peer->clock);
     if (owner == vnode.self.node || covered) ++num_covered;
   }
   return num_covered;
@@ -76,7 +76,7 @@ void Handoff::update_results_since() {
 
 void Handoff::advance() {
   if (vnode.is_corrupt()) return maybe_drop();
-  if (!vnode.status.has_fence || vnode.incoming_snapshot.in_progress() ||
+  if (!vnode.status.is_activated || vnode.incoming_snapshot.in_progress() ||
       turn.env.buggify(VnodeFaultPoint::kDelayHandoff))
     return;
   update_results_since();
@@ -86,7 +86,7 @@ void Handoff::advance() {
   if (vnode.needs_snapshot_to_drain()) return fetch_snapshot();
   const bool caught_up = vnode.roles.move_epoch == 0 || !vnode.roles.is_pending_owner ||
                          vnode.lifecycle.is_caught_up(vnode.roles.move_epoch);
-  if (vnode.status.is_synced && caught_up) return maybe_drop();
+  if (vnode.status.can_serve_reads && caught_up) return maybe_drop();
   const size_t needed = cluster::handoff_quorum(turn.configuration, vnode.id);
   const size_t num_covered = count_covered_owners();
   if (vnode.roles.is_pending_owner && vnode.roles.move_epoch != 0 && num_covered >= needed)
@@ -94,8 +94,8 @@ void Handoff::advance() {
   // To serve reads alone, this vnode must cover enough of the other owners.
   const size_t others_covered = num_covered - (vnode.roles.is_owner ? 1 : 0);
   const size_t others = vnode.roles.owners.size() - (vnode.roles.is_owner ? 1 : 0);
-  if (!vnode.status.is_synced && others_covered >= std::min(needed, others)) {
-    mutable_status().is_synced = true;
+  if (!vnode.status.can_serve_reads && others_covered >= std::min(needed, others)) {
+    mutable_status().can_serve_reads = true;
   }
   maybe_drop();
 }

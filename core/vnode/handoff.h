@@ -2,7 +2,7 @@
 // inactive until it has learned each node's latest replica ID from a peer. It then fetches the
 // existing data. A former owner erases its data once the current owners have all of it. Both learn
 // of their progress from announcements, in which each owner lists the mutations that it has.
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C17 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include "core/vnode/component.h"

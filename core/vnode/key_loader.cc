@@ -47,8 +47,8 @@ void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoadState&& previous) {
     load.point_subkeys.clear();
   }
   if (previous.is_log_checked) {
-    load.probe_matched = previous.probe_matched ||
-                         ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::is_purge);
+    load.has_log_record = previous.has_log_record ||
+                          ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::is_purge);
     load.is_log_checked = true;
     load.probes.clear();
   }
@@ -184,7 +184,7 @@ LoadProgress KeyLoader::check_log_indexes(KeyTask& task, ReadResult* read_result
     load.probes.pop_back();
     load.status.Update(result->status);
     check_corruption(result->status);
-    load.probe_matched = load.probe_matched || !result->records.empty();
+    load.has_log_record = load.has_log_record || !result->records.empty();
   }
   return LoadProgress::kReady;
 }

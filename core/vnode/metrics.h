@@ -12,9 +12,9 @@ namespace vordb::vnode {
 // Replication traffic between the owners of a partition.
 struct ReplicationStats {
   // Snapshots: full copies of a vnode.
-  uint64_t received_bytes = 0;
-  uint64_t sent_bytes = 0;
-  uint64_t received_entries = 0;
+  uint64_t snapshot_bytes_received = 0;
+  uint64_t snapshot_bytes_sent = 0;
+  uint64_t snapshot_entries_received = 0;
   uint64_t received_snapshots = 0;  // counts only completed transfers
   // Deltas: new mutations sent to the other owners. Each recipient counts separately.
   uint64_t delta_messages = 0;
@@ -23,8 +23,9 @@ struct ReplicationStats {
   // Gossip: mutations sent by anti-entropy to owners that have missed them.
   uint64_t gossip_keys = 0;
   uint64_t gossip_bytes = 0;
-  VORDB_FIELDS(ReplicationStats, received_bytes, sent_bytes, received_entries, received_snapshots,
-               delta_messages, delta_keys, delta_bytes, gossip_keys, gossip_bytes)
+  VORDB_FIELDS(ReplicationStats, snapshot_bytes_received, snapshot_bytes_sent,
+               snapshot_entries_received, received_snapshots, delta_messages, delta_keys,
+               delta_bytes, gossip_keys, gossip_bytes)
 };
 
 // Results of scrubs, which compare the data of two owners range by range, using hashes.

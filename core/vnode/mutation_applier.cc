@@ -157,12 +157,12 @@ bool MutationApplier::apply_delete(KeyTask& task, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   const CausalToken* causal_token = mutate.mutation.causal_context.get();
   std::vector<std::string> links;
-  if (!mutate.dots.empty()) links.push_back(*mutate.purge_after);
+  if (!mutate.dots.empty()) links.push_back(*mutate.resume_after_subkey);
   if (task.load.has_more) links.push_back(task.load.last_subkey);
   const std::optional<Dot> dot =
       clear_entries(task, hlc, causal_token, !task.load.has_more, std::move(links));
   if (task.load.has_more) {
-    mutate.purge_after = task.load.last_subkey;
+    mutate.resume_after_subkey = task.load.last_subkey;
     return false;
   }
   if (!dot) AckSender(*this).acknowledge_noop(task, hlc);

@@ -36,7 +36,7 @@ std::optional<ClientError> MutationHandler::admission_error(const KeyMutation& m
   if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.lifecycle.is_dropped())
     return not_owner();
   if (vnode.is_corrupt()) return corrupt_partition();
-  if (!vnode.status.has_fence) return not_synced();
+  if (!vnode.status.is_activated) return not_synced();
   if (turn.is_clock_ahead) return clock_ahead();
   if (turn.is_disk_stalled) return disk_stalled();
   const FreeSpace space = turn.env.disk.free_space();
@@ -107,8 +107,9 @@ void MutationHandler::plan(KeyTask& task) {
   }
   if (mutate.is_purging || (m.operation == Operation::kDelete && is_collection(*bucket))) {
     load.reads_range = true;
-    load.range_after = mutate.purge_after;
-    if (!mutate.is_purging && mutate.purge_after) load.point_subkeys.push_back(*mutate.purge_after);
+    load.range_after = mutate.resume_after_subkey;
+    if (!mutate.is_purging && mutate.resume_after_subkey)
+      load.point_subkeys.push_back(*mutate.resume_after_subkey);
     // With some entries removed, a counter would show a value that it never had. It is therefore
     // deleted in one step, unless it has already expired.
     const bool whole = !mutate.is_purging && bucket->config.type == BucketType::kPnCounter;
@@ -188,7 +189,7 @@ bool MutationHandler::apply(KeyTask& task) {
 bool MutationHandler::handle_retry(KeyTask& task) {
   const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
   const StoredResult& stored = *task.load.stored_result;
-  if (stored.fingerprint != fingerprint_of(m)) {
+  if (stored.fingerprint != request_fingerprint(m)) {
     AckSender(*this).reject(m,
                             rejected(ErrorCode::kIdempotencyKeyReused,
                                      "the idempotency key was already used for a different request",
@@ -213,11 +214,11 @@ bool MutationHandler::clear_expired_key_step(KeyTask& task, Hlc hlc) {
   if (!task.load.has_more) {
     mutate.is_purging = false;
     mutate.is_purged = true;
-    mutate.purge_after.reset();
+    mutate.resume_after_subkey.reset();
     ++turn.metrics.keys_purged;
     return false;
   }
-  mutate.purge_after = task.load.last_subkey;
+  mutate.resume_after_subkey = task.load.last_subkey;
   if (++mutate.purge_steps < turn.env.knobs.vnode.max_purge_steps) return false;
   AckSender(*this).reject(
       m, rejected(ErrorCode::kPurging,

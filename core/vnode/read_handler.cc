@@ -58,7 +58,7 @@ void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current,
     reply.error = corrupt_partition();
   } else if (turn.is_disk_stalled) {
     reply.error = disk_stalled();
-  } else if (!vnode.status.has_fence || (read.single_replica && !vnode.status.is_synced)) {
+  } else if (!vnode.status.is_activated || (read.single_replica && !vnode.status.can_serve_reads)) {
     reply.error = not_synced();
   } else if (read.causal_context && read.causal_context->placement == vnode.id &&
              !vnode.durable.token(vnode.id)->decoded.past.covers(read.causal_context->past)) {
@@ -99,8 +99,8 @@ void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current,
 std::optional<CachedKey> ReadHandler::find_cached(const CachedRead& read) {
   if (read.now_ms != 0) observe_time(read.now_ms);
   if (read.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving() ||
-      vnode.is_erased() || vnode.is_corrupt() || !vnode.status.has_fence ||
-      !vnode.status.is_synced || vnode.is_stale())
+      vnode.is_erased() || vnode.is_corrupt() || !vnode.status.is_activated ||
+      !vnode.status.can_serve_reads || vnode.is_stale())
     return std::nullopt;
   const KeyState* state = turn.cache.peek(read.key_hash, read.bucket, read.key);
   if (!state || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) return std::nullopt;
@@ -160,15 +160,15 @@ void ReadHandler::deliver(Envelope reply, uint64_t partition_version, bool needs
     turn.outbox.push_back(std::move(reply));
     return;
   }
-  open_group().held_replies.push_back({std::move(reply), partition_version});
+  open_group().delayed_replies.push_back({std::move(reply), partition_version});
 }
 
-void ReadHandler::send_held_reply(HeldReply held_reply) {
-  if (auto* read = std::get_if<KeyReadReply>(&held_reply.envelope.message)) {
-    read->has_version_changed =
-        held_reply.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving();
+void ReadHandler::send_delayed_reply(DelayedReply delayed_reply) {
+  if (auto* read = std::get_if<KeyReadReply>(&delayed_reply.envelope.message)) {
+    read->has_version_changed = delayed_reply.partition_version != vnode.roles.partition_version ||
+                                !vnode.roles.is_serving();
   }
-  turn.outbox.push_back(std::move(held_reply.envelope));
+  turn.outbox.push_back(std::move(delayed_reply.envelope));
 }
 
 // Whether the read of a set ends early at max_bytes. If so, its size is not determined.
@@ -347,7 +347,7 @@ void ReadHandler::send_reply(const KeyRead& read, std::shared_ptr<const KeyState
 void ReadHandler::begin_listing(KeyList list) {
   // A listing queries only one owner. An owner that is not synced, or has dropped its data, would
   // omit keys that all others have.
-  if (vnode.is_erased() || !vnode.status.has_fence || !vnode.status.is_synced ||
+  if (vnode.is_erased() || !vnode.status.is_activated || !vnode.status.can_serve_reads ||
       turn.is_disk_stalled) {
     KeyListReply reply;
     reply.op = list.op;

@@ -35,7 +35,7 @@ class ReadHandler : Component {
   void begin_listing(KeyList list);
   void resume_listing(ListTask task, ReadResult* read_result);
   // Sends a reply that reports a key as expired, after the commit that it waited for.
-  void send_held_reply(HeldReply held_reply);
+  void send_delayed_reply(DelayedReply delayed_reply);
 
  private:
   // `current` is the durable state of the whole key, or null if it is not known. If `may_wait` is

@@ -75,9 +75,9 @@ void RedisHandler::plan_mutation(KeyTask& task) {
   load.selection = program.select({}, mutate.seed);
   load.selection.is_blind_write &= vnode.allows_blind_writes();
   load.max_bytes = std::max<uint64_t>(2 * turn.options.max_reply_bytes, 32 << 20);
-  if (!mutate.purge_after) return;
-  load.selection.begin = redis::position_end(*mutate.purge_after);
-  select_entry(*mutate.purge_after, load.selection);
+  if (!mutate.resume_after_subkey) return;
+  load.selection.begin = redis::position_end(*mutate.resume_after_subkey);
+  select_entry(*mutate.resume_after_subkey, load.selection);
 }
 
 // The loaded state may hold edits that will not be stored.
@@ -104,13 +104,14 @@ bool RedisHandler::mutate(KeyTask& task) {
   const bool is_truncated = !load.page_end.empty();
   if (load.is_too_large || (is_truncated && program.needs_complete_scan()))
     return reject(task, redis::too_large_error());
-  if (!mutate.purge_after && is_behind_quorum(task, vnode)) return reject(task, replica_behind());
+  if (!mutate.resume_after_subkey && is_behind_quorum(task, vnode))
+    return reject(task, replica_behind());
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   redis::KeyEditor editor(task.load.state);
   redis::KeyWriter writer(editor, vnode.clock, ChangeWriter(*this).next_dot(), hlc);
-  if (mutate.purge_after) {
+  if (mutate.resume_after_subkey) {
     writer.remove_key();
-    editor.attach(*mutate.purge_after);
+    editor.attach(*mutate.resume_after_subkey);
   } else {
     std::optional<std::string> result =
         program.run(task.load.state, &writer, {hlc.ms(), mutate.mutation.is_resp3, mutate.seed});
@@ -140,8 +141,8 @@ void RedisHandler::commit(KeyTask& task, redis::KeyEditor& editor, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   const bool is_final = !task.load.has_more;
   if (!is_final) {
-    mutate.purge_after = task.load.redis->last_subkey;
-    editor.attach(*mutate.purge_after);
+    mutate.resume_after_subkey = task.load.redis->last_subkey;
+    editor.attach(*mutate.resume_after_subkey);
   }
   if (editor.has_changes()) {
     const crdt::Dot dot = ChangeWriter(*this).assign_dot(task, hlc);
@@ -161,14 +162,14 @@ void RedisHandler::plan_sweep(KeyTask& task) {
   redis::Selection& selection = task.load.redis->selection;
   if (GarbageCollector(*this).may_purge(sweep.due_time, vnode.time.tick(turn.env.clock.now()))) {
     selection.scan = MemberScan::kPurge;
-    selection.begin = sweep.purge_after.value_or(std::string(redis::kMembersBegin));
+    selection.begin = sweep.resume_after_subkey.value_or(std::string(redis::kMembersBegin));
   }
   if (vnode.is_sole_owner()) {
     task.load.is_log_checked = true;
-  } else if (!sweep.purge_after && sweep.due_time < vnode.stable_time.local) {
+  } else if (!sweep.resume_after_subkey && sweep.due_time < vnode.stable_time.local) {
     // A batch that is in flight now may become durable after the probe has read the disk.
     task.load.is_log_checked = true;
-    task.load.probe_matched =
+    task.load.has_log_record =
         ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::affects_data);
     task.load.probes.push_back(vnode.log.key_range(task.bucket, task.key));
   }
@@ -178,8 +179,8 @@ bool RedisHandler::sweep(KeyTask& task) {
   if (!is_loaded(task) || !turn.configuration.bucket(task.bucket) || vnode.is_erased()) return true;
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   redis::KeyEditor editor(task.load.state);
-  if (!sweep.purge_after && editor.previous_due_time() != sweep.due_time) {
-    GarbageCollector(*this).erase_due_row(task);
+  if (!sweep.resume_after_subkey && editor.previous_due_time() != sweep.due_time) {
+    GarbageCollector(*this).erase_gc_queue_row(task);
     return true;
   }
   vnode.stable_time.request(Hlc::from_ms(sweep.due_time.ms() + 1));
@@ -213,7 +214,7 @@ void RedisHandler::purge(KeyTask& task, redis::KeyEditor& editor) {
 // R6. No logged dot names the key, so every owner has announced its header. This owner also has all
 // that they had written before, so no older entry that the header hides can still arrive.
 bool RedisHandler::may_drop(const KeyTask& task) const {
-  if (!task.load.is_log_checked || task.load.probe_matched ||
+  if (!task.load.is_log_checked || task.load.has_log_record ||
       turn.env.buggify(VnodeFaultPoint::kKeepObsoleteEntry))
     return false;
   if (vnode.is_sole_owner()) return true;

@@ -1,6 +1,6 @@
 // Executes writes to Redis keys and garbage-collects their obsolete entries (R4 to R6). Other tasks
 // on a Redis key, such as merges, use only plan() and then run the same code as for other types.
-// Rule numbers refer to docs/internals/redis.md.
+// Labels such as R4 refer to rules in docs/internals/redis.md.
 #pragma once
 
 #include "core/redis/data/key_editor.h"

@@ -48,7 +48,7 @@ bool is_dropped_locally(crdt::EntryKind kind, const Entry& entry, Hlc time) {
 }  // namespace
 
 bool Scrubber::can_scrub() const {
-  return vnode.roles.is_owner && vnode.roles.move_epoch == 0 && vnode.durable.status.has_fence &&
+  return vnode.roles.is_owner && vnode.roles.move_epoch == 0 && vnode.durable.status.is_activated &&
          !vnode.is_corrupt() && !vnode.is_erased() && !vnode.incoming_snapshot.in_progress();
 }
 

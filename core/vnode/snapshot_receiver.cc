@@ -76,9 +76,9 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   common.hlc = Hlc{part.updates().hlc()};
   common.is_background = true;
   common.snapshot_session_id = part.receiver_session();
-  turn.metrics.replication.received_bytes += part.ByteSizeLong();
+  turn.metrics.replication.snapshot_bytes_received += part.ByteSizeLong();
   for (const pb::KeyUpdate& key : part.updates().keys()) {
-    turn.metrics.replication.received_entries += uint64_t(key.entries_size());
+    turn.metrics.replication.snapshot_entries_received += uint64_t(key.entries_size());
     // For example, the bucket is not known here yet, so its data cannot be stored.
     if (!UpdateMerger(*this).receive_key(key, common)) return abort_session();
   }
@@ -116,7 +116,7 @@ void SnapshotReceiver::poll() {
   IncomingSnapshot& snapshot = vnode.incoming_snapshot;
   if (snapshot.queued_source() != 0) maybe_fetch(snapshot.queued_source());
   if (!snapshot.in_progress()) return;
-  if (snapshot.is_ending()) return advance();
+  if (snapshot.has_all_parts()) return advance();
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const bool sender_left = !contains(vnode.roles.peers, snapshot.source());
@@ -129,7 +129,7 @@ void SnapshotReceiver::poll() {
 }
 
 void SnapshotReceiver::advance() {
-  if (!vnode.incoming_snapshot.is_ending() || !vnode.tasks.are_key_tasks_idle() ||
+  if (!vnode.incoming_snapshot.has_all_parts() || !vnode.tasks.are_key_tasks_idle() ||
       !vnode.uncommitted.empty())
     return;
   if (vnode.incoming_snapshot.begin_comparison())
@@ -154,7 +154,7 @@ void SnapshotReceiver::resume(SnapshotScanTask task, ReadResult* read_result) {
       if (is_local_only)
         vnode.incoming_snapshot.add_local_only_entry(name, decode(record, &status));
     }
-    if (!result->more) end_redis_member(task, &status);
+    if (!result->more) save_redis_records(task, &status);
     check_corruption(status);
     if (!status.ok()) return abort_session();
     if (!result->more) return finish();
@@ -176,7 +176,7 @@ bool SnapshotReceiver::track_redis_record(SnapshotScanTask& task, const Record& 
     const bool is_same_key = last.bucket == name.bucket && last.key == name.key;
     if (!is_same_key || (!is_header && (redis::is_header(last.subkey) ||
                                         !name.subkey.starts_with(redis::member_of(last.subkey)))))
-      end_redis_member(task, status);
+      save_redis_records(task, status);
     if (!is_same_key) task.redis_header.clear();
   }
   (is_header ? task.redis_header : task.redis_member_records).push_back(record);
@@ -185,7 +185,7 @@ bool SnapshotReceiver::track_redis_record(SnapshotScanTask& task, const Record& 
   return true;
 }
 
-void SnapshotReceiver::end_redis_member(SnapshotScanTask& task, absl::Status* status) {
+void SnapshotReceiver::save_redis_records(SnapshotScanTask& task, absl::Status* status) {
   std::vector<Record> member = std::exchange(task.redis_member_records, {});
   if (!std::exchange(task.has_local_only_entry, false)) return;
   const EntryName first = entry_name_of(member.empty() ? task.redis_header[0] : member[0]);

@@ -1,7 +1,7 @@
 // Requests and merges a snapshot, a full copy of another owner's vnode (D16). A vnode needs one
 // when it lacks mutations that are no longer in the peer's replication log, so that anti-entropy
 // cannot supply them.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/component.h"
@@ -36,7 +36,7 @@ class SnapshotReceiver : Component {
   bool track_redis_record(SnapshotScanTask& task, const Record& record, bool is_local_only,
                           absl::Status* status);
   // Saves the buffered records for finish() if the snapshot lacks one of them.
-  void end_redis_member(SnapshotScanTask& task, absl::Status* status);
+  void save_redis_records(SnapshotScanTask& task, absl::Status* status);
   // Builds the final write batch, which applies the snapshot's removals and its vnode clock.
   void finish();
   void merge_local_only_entries(SnapshotTail& tail, const crdt::VersionVector& base_before);

@@ -22,7 +22,7 @@ using crdt::Dot;
 void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber from) {
   using Action = SnapshotSessionTable::Action;
   const ReplicaStatus& status = vnode.durable.status;
-  if (!vnode.durable.has_batch || !status.has_fence || !status.is_complete) return;
+  if (!vnode.durable.has_batch || !status.is_activated || !status.is_complete) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   SnapshotSessionTable& sessions = vnode.snapshot_sessions;
   if (sessions.is_outdated(from, pull) ||
@@ -50,7 +50,7 @@ void SnapshotSender::resend(NodeNumber to) {
   pb::PeerMessage message;
   const bool parsed = message.mutable_snapshot_part()->ParseFromString(part);
   VORDB_ASSERT(parsed, "a stored snapshot part must parse");
-  turn.metrics.replication.sent_bytes += part.size();
+  turn.metrics.replication.snapshot_bytes_sent += part.size();
   send(to, message);
 }
 
@@ -139,7 +139,7 @@ void SnapshotSender::send_part(const SnapshotSendTask& task, const ReadResult& r
   }
   part->set_last(!next);
   std::string bytes = part->SerializeAsString();
-  turn.metrics.replication.sent_bytes += bytes.size();
+  turn.metrics.replication.snapshot_bytes_sent += bytes.size();
   vnode.snapshot_sessions.store_part(task.to, std::move(bytes), std::move(next));
   send(task.to, message);
 }

@@ -1,6 +1,6 @@
 // Sends a snapshot, a full copy of the vnode, to another owner (D16). The receiver requests it one
 // part at a time. All parts are read from one disk snapshot, and a lost part is resent unchanged.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <optional>

@@ -25,9 +25,9 @@ bool StabilityTracker::admit_sender(const ReplicaId& from) {
 void StabilityTracker::merge_fence(const Fence& fence) {
   Fence joined = vnode.status.fence;
   if (joined.join(fence)) mutable_status().fence = std::move(joined);
-  if (!vnode.is_superseded() || !vnode.status.has_fence) return;
+  if (!vnode.is_superseded() || !vnode.status.is_activated) return;
   // This node runs from a cloned disk or a restored backup, and must not serve.
-  mutable_status().has_fence = false;
+  mutable_status().is_activated = false;
   turn.env.telemetry.log(
       LogLevel::kError,
       "peers report a newer process of this node, so its disk is a clone or backup; "
@@ -83,7 +83,7 @@ void StabilityTracker::update_stable_time() {
   vnode.stable_time.is_limited_locally = true;
   const Hlc own = announced_time();
   if (vnode.is_sole_owner()) return vnode.stable_time.advance(own, vnode.durable.clock, {});
-  if (!vnode.status.has_fence || !vnode.durable.has_batch ||
+  if (!vnode.status.is_activated || !vnode.durable.has_batch ||
       turn.env.buggify(VnodeFaultPoint::kDelayStableTime))
     return;
   const auto views = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));

@@ -21,7 +21,8 @@ State::State(PlacementId placement, const VnodeInit& init, const Configuration& 
   const bool is_initial_owner =
       roles.is_owner && id.n > 0 && id.n <= kMaxReplication &&
       roles.partition_version <= configuration.replication_since[id.n - 1];
-  status.has_fence = status.is_complete = status.is_synced = is_sole_owner() || is_initial_owner;
+  status.is_activated = status.is_complete = status.can_serve_reads =
+      is_sole_owner() || is_initial_owner;
   if (is_initial_owner) status.results_since_epoch = roles.idempotency_owner_since;
   status.fence.raise(self);
 }
@@ -45,14 +46,14 @@ PeerView State::own_view(const Configuration& configuration) const {
   view.sealed_counters = sealed_counters(durable);
   view.epoch = roles.epoch;
   view.partition_version = roles.partition_version;
-  view.has_fence = durable.status.has_fence;
+  view.is_activated = durable.status.is_activated;
   view.is_complete = durable.status.is_complete;
   view.content_hash = announcement_hash(view);
   return view;
 }
 
 bool State::is_converged(const Configuration& configuration) const {
-  if (stable_time.pending_request() != Hlc{} || !durable.status.has_fence ||
+  if (stable_time.pending_request() != Hlc{} || !durable.status.is_activated ||
       !durable.status.is_complete)
     return false;
   const auto views = peers.agreeing_views(peer_context(configuration));
@@ -76,7 +77,7 @@ std::vector<std::pair<NodeNumber, uint64_t>> State::unacknowledged_dots() const 
 
 void State::update_roles(const Configuration& configuration) {
   const uint64_t partition_version_before = roles.partition_version;
-  roles = roles_of(configuration, id, self.node);
+  roles = compute_roles(configuration, id, self.node);
   // Announcements made under another partition version do not count toward a move.
   if (roles.partition_version != partition_version_before) announcement_schedule.mark_urgent();
   peers.retain_peers(roles.peers);

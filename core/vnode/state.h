@@ -1,7 +1,7 @@
 // The complete state of a vnode (one replica of a partition), which the components (component.h)
 // read and modify. See vnode.h for owners and announcements. The vnode clock is the set of IDs of
 // all mutations that the vnode has merged.
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as D1 are in docs/internals/replication.md, and those such as C22 in membership.md.
 #pragma once
 
 #include <cstdint>
@@ -120,7 +120,6 @@ struct State {
   // Whether a newer generation of this vnode exists, which means that this one runs from a cloned
   // disk or a restored backup.
   bool is_superseded() const { return status.fence.is_retired(self); }
-  size_t pending_count() const { return tasks.size() + uncommitted.group_count(); }
   bool is_idle() const { return tasks.is_idle() && uncommitted.empty(); }
   // The highest timestamp that may be announced. A sole owner has no peers, and therefore no limit.
   Hlc hlc_upper_bound(const HlcUpperBound& shard_bound) const {

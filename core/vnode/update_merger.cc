@@ -32,7 +32,7 @@ void UpdateMerger::receive(const pb::Updates& updates, const ReplicaId& from,
 }
 
 bool UpdateMerger::receive_key(const pb::KeyUpdate& update, const MergeTask& prototype) {
-  VORDB_ASSERT(vnode.status.has_fence, "a vnode must have the fence before it accepts data");
+  VORDB_ASSERT(vnode.status.is_activated, "a vnode must have the fence before it accepts data");
   // The bucket is from a configuration that this node does not have yet. Gossip resends the data.
   if (update.bucket_id() > turn.configuration.epoch) return false;
   KeyTask task = KeyTask::of(update.bucket_id(), update.key());

@@ -1,6 +1,6 @@
 // Merges entries received from other owners into the local state, key by key. A mutation is
 // recorded as merged only if the message contains all entries that it touched (D4 to D6).
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D4 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/component.h"

@@ -94,7 +94,7 @@ void Vnode::receive(const pb::PeerMessage& message, const Component& component) 
     Scrubber(component).receive(message.scrub_request(), from.node, message.epoch());
   } else if (message.has_scrub_response()) {
     Scrubber(component).receive(message.scrub_response(), from.node);
-  } else if (!state_.status.has_fence ||
+  } else if (!state_.status.is_activated ||
              !(state_.roles.is_serving() ||
                (is_fetching_snapshot() && message.has_snapshot_part())) ||
              turn.env.disk.free_space() == FreeSpace::kCritical) {
@@ -132,7 +132,7 @@ ReceiverState Vnode::state_for(const pb::PeerMessage& message,
     if (is_retired(from, state_.status.fence, configuration)) return ReceiverState::kRetiredSender;
   }
   if (state_.is_superseded()) return ReceiverState::kSuperseded;
-  if (!state_.status.has_fence) return ReceiverState::kUnfenced;
+  if (!state_.status.is_activated) return ReceiverState::kUnfenced;
   if (!roles().is_serving())
     return roles().is_draining ? ReceiverState::kDraining : ReceiverState::kFormerOwner;
   if (!roles().is_owner)
@@ -182,12 +182,12 @@ void Vnode::scrub(Turn& turn) {
 
 void Vnode::announce_to_all(Turn& turn) { AnnouncementHandler({state_, turn}).announce_to_all(); }
 
-std::optional<IdleDigest> Vnode::idle_digest(Turn& turn) const {
+std::optional<VnodeHeartbeat> Vnode::make_heartbeat(Turn& turn) const {
   if (state_.announcement_schedule.is_first_broadcast_pending() || state_.is_erased() ||
       !state_.durable.has_batch)
     return std::nullopt;
   if (state_.has_pending_results()) return std::nullopt;
-  IdleDigest digest;
+  VnodeHeartbeat digest;
   digest.content_hash = state_.own_view(turn.configuration).content_hash;
   if (!state_.announcement_schedule.is_last_broadcast(digest.content_hash)) return std::nullopt;
   digest.hlc = state_.time.max_announceable(state_.uncommitted.lowest_hlc(),
@@ -198,9 +198,10 @@ std::optional<IdleDigest> Vnode::idle_digest(Turn& turn) const {
   return digest;
 }
 
-void Vnode::on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch, Turn& turn) {
+void Vnode::on_vnode_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch,
+                               Turn& turn) {
   run_step(turn, [&](const Component& component) {
-    AnnouncementHandler(component).on_idle_digest(from, digest, epoch);
+    AnnouncementHandler(component).on_vnode_heartbeat(from, digest, epoch);
   });
 }
 

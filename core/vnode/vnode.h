@@ -35,7 +35,7 @@
 //                snapshot_receiver     requests and merges such a copy
 //   disk         group_committer       performs group commit
 //                recovery              restores the state at startup
-// Rule numbers refer to docs/internals/membership.md.
+// Rules such as D1 are in docs/internals/replication.md, and those such as C19 in membership.md.
 #pragma once
 
 #include <cstdint>
@@ -91,14 +91,15 @@ class Vnode {
   void announce_to_all(Turn& turn);
   // Returns a hash of the last announcement with the current timestamps, which the shard includes
   // in its heartbeat. Returns nullopt if the vnode has changed and must send a full announcement.
-  std::optional<IdleDigest> idle_digest(Turn& turn) const;
+  std::optional<VnodeHeartbeat> make_heartbeat(Turn& turn) const;
   // Begins a scrub now: compares the data with that of every other owner, using hashes.
   void scrub(Turn& turn);
   // Records that `hlc` was announced, so that later mutations get a higher timestamp.
   void record_announced(Hlc hlc, const Instant& now) { state_.time.record_announced(hlc, now); }
-  // Handles the idle_digest() of the peer `from`. Updates the peer's timestamps, or requests a full
-  // announcement if the hash differs from that of the last one received.
-  void on_idle_digest(NodeNumber from, const IdleDigest& digest, uint64_t epoch, Turn& turn);
+  // Handles the make_heartbeat() of the peer `from`. Updates the peer's timestamps, or requests a
+  // full announcement if the hash differs from that of the last one received.
+  void on_vnode_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch,
+                          Turn& turn);
   // Called every sweep interval. Begins garbage-collecting expired and deleted entries, and old
   // results of idempotent requests.
   void sweep(Turn& turn);
@@ -132,14 +133,12 @@ class Vnode {
   bool is_corrupt() const { return state_.is_corrupt(); }
   // Whether the vnode has learned each node's latest replica ID. It needs them to reject messages
   // from earlier processes, so it accepts no data until then (D8).
-  bool has_fence() const { return state_.status.has_fence; }
+  bool is_activated() const { return state_.status.is_activated; }
   // Whether the vnode has received enough data from the other owners to serve single-replica reads.
-  bool is_synced() const { return state_.status.is_synced; }
+  bool can_serve_reads() const { return state_.status.can_serve_reads; }
   // The number of entries with causality metadata that garbage collection has yet to remove (D6).
   // Entries beyond the memory limit of the index count as one.
   size_t unstripped_entries() const { return state_.unstripped_entries.size(); }
-  // The number of queued and suspended tasks, plus the write batches that are not durable yet.
-  size_t pending_count() const { return state_.pending_count(); }
   // Whether all owners have announced the same mutations, and neither garbage collection nor a
   // scrub on this vnode is waiting for the stable time to advance.
   bool is_converged(const Configuration& configuration) const {

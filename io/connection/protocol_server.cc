@@ -69,7 +69,7 @@ void ProtocolServer::reject(Socket socket, Rejection reason) {
 }
 
 bool ProtocolServer::deliver(ClientId client, ClientReply&& reply) {
-  const ClientIdParts parts = parts_of(client);
+  const ClientIdParts parts = parse_client_id(client);
   if (parts.protocol != shared_->protocol) return false;
   ServerConnection* connection = shared_->table.find(parts.slot, parts.generation);
   return connection != nullptr && connection->complete(parts.sequence, std::move(reply));

@@ -111,7 +111,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   // Sets the ids by which the reply to request `number` is routed back, and submits the request.
   void submit(uint32_t number, ClientRequest&& request) {
     request.client = to_client_id({shared_->protocol, slot_id_.slot, slot_id_.generation, number});
-    request.connection = connection_of(request.client);
+    request.connection = to_connection_id(request.client);
     shared_->backend.submit(std::move(request));
   }
   // Call this last in complete(): it schedules the write, and may destroy a closed connection.

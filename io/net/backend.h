@@ -49,13 +49,13 @@ constexpr ClientId to_client_id(const ClientIdParts& parts) {
          ClientId{parts.generation & kGenerationMask} << 32 | parts.sequence;
 }
 
-constexpr ClientIdParts parts_of(ClientId id) {
+constexpr ClientIdParts parse_client_id(ClientId id) {
   return {Protocol(id >> 62), uint32_t(id >> 43) & (kMaxConnectionSlots - 1),
           uint32_t(id >> 32) & kGenerationMask, uint32_t(id)};
 }
 
 // Returns an id for the request's connection that is unique within the shard and never 0.
-constexpr uint64_t connection_of(ClientId id) { return (id >> 32) + 1; }
+constexpr uint64_t to_connection_id(ClientId id) { return (id >> 32) + 1; }
 
 // The HTTP status of a failed request. Metrics also classify binary protocol errors by it.
 inline int http_status(const ClientError& error, Operation operation) {

@@ -187,7 +187,7 @@ void ShardLoop::submit(ClientRequest&& request) {
 
 void ShardLoop::on_reply(ClientId client, ClientReply&& reply) {
   // The reply is dropped if the client has disconnected.
-  server(parts_of(client).protocol).deliver(client, std::move(reply));
+  server(parse_client_id(client).protocol).deliver(client, std::move(reply));
 }
 
 void ShardLoop::open_turn() {

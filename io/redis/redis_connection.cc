@@ -41,7 +41,7 @@ RedisConnection::RedisConnection(Socket socket, const std::shared_ptr<SharedRedi
   session_.client.id = shared->node->new_client_id();
   session_.client.address = login_.address();
   session_.client.connected_at_us = wall_us();
-  session_.publish_client();
+  session_.update_client_list();
 }
 
 uint64_t RedisConnection::wall_us() const {

@@ -88,8 +88,8 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
     server_state_.node->warn_about_unsafe_lock(login_.address());
   }
   redis::ServerInfo server_info() const override { return server_state_.node->server_info(); }
-  void publish_client(const redis::ClientInfo& client) override {
-    server_state_.node->publish_client(client);
+  void update_client_list(const redis::ClientInfo& client) override {
+    server_state_.node->update_client_list(client);
   }
   std::vector<redis::ClientInfo> clients() const override { return server_state_.node->clients(); }
   std::map<std::string, std::string> parameters() const override {

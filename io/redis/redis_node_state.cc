@@ -35,7 +35,7 @@ redis::ServerInfo RedisNodeState::server_info() const {
           .connected_clients = clients_.size()};
 }
 
-void RedisNodeState::publish_client(const redis::ClientInfo& client) {
+void RedisNodeState::update_client_list(const redis::ClientInfo& client) {
   const std::lock_guard lock(mutex_);
   clients_[client.id] = client;
 }

@@ -29,7 +29,7 @@ class RedisNodeState {
   redis::ServerInfo server_info() const;
 
   uint64_t new_client_id() { return ++last_client_id_; }
-  void publish_client(const redis::ClientInfo& client);
+  void update_client_list(const redis::ClientInfo& client);
   void remove_client(uint64_t id);
   std::vector<redis::ClientInfo> clients() const;
 

@@ -29,11 +29,11 @@ ReadPool::~ReadPool() {
   for (std::thread& thread : threads_) thread.join();
 }
 
-void ReadPool::post(Read read, bool is_background, bool goes_first) {
+void ReadPool::post(Read read, bool is_background, bool is_high_priority) {
   {
     const std::lock_guard lock(mutex_);
     std::deque<Read>& queue = is_background ? background_queue_ : client_queue_;
-    queue.insert(goes_first ? queue.begin() : queue.end(), std::move(read));
+    queue.insert(is_high_priority ? queue.begin() : queue.end(), std::move(read));
   }
   wake_.notify_one();
 }
@@ -45,7 +45,7 @@ std::shared_ptr<void> ReadPool::hold(size_t bytes) {
   }
   return {nullptr, [this, bytes](void*) {
             const std::lock_guard lock(mutex_);
-            if (std::exchange(held_bytes_, held_bytes_ - bytes) >= kMaxHeldBytes)
+            if (std::exchange(held_bytes_, held_bytes_ - bytes) >= kMaxUnprocessedBytes)
               wake_.notify_all();
           }};
 }
@@ -58,7 +58,7 @@ void ReadPool::run() {
   const auto has_work = [this] { return !client_queue_.empty() || can_start_background(); };
   std::unique_lock lock(mutex_);
   for (;;) {
-    wake_.wait(lock, [&] { return stop_ || (has_work() && held_bytes_ < kMaxHeldBytes); });
+    wake_.wait(lock, [&] { return stop_ || (has_work() && held_bytes_ < kMaxUnprocessedBytes); });
     // Any background reads that remain are left to the threads that are running one.
     if (!has_work()) return;
     const bool background = can_start_background() &&

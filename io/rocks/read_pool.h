@@ -23,19 +23,19 @@ namespace vordb::io {
 class ReadPool {
  public:
   using Read = std::function<void()>;
-  static constexpr size_t kMaxHeldBytes = 32 << 20;
+  static constexpr size_t kMaxUnprocessedBytes = 32 << 20;
 
   // `threads` must be at least 2.
   explicit ReadPool(size_t threads);
   // Runs the queued reads, then joins the threads.
   ~ReadPool();
 
-  // Runs `read`, which must not throw, on one of the threads. Any thread may post. If `goes_first`
-  // is true, the read is placed at the front of the client or background queue.
-  void post(Read read, bool is_background, bool goes_first = false);
+  // Runs `read`, which must not throw, on one of the threads. Any thread may post. If
+  // `is_high_priority` is true, the read is placed at the front of the client or background queue.
+  void post(Read read, bool is_background, bool is_high_priority = false);
   // Registers a result of `bytes` as unprocessed until the returned handle is destroyed. No read
-  // starts while unprocessed results total kMaxHeldBytes or more. The handle must not outlive the
-  // pool.
+  // starts while unprocessed results total kMaxUnprocessedBytes or more. The handle must not
+  // outlive the pool.
   std::shared_ptr<void> hold(size_t bytes);
 
  private:

@@ -20,7 +20,7 @@ TEST_CASE("read pool: client reads go first, and every eighth turn is a backgrou
     blocked.wait();
     for (const char kind : std::string(3, 'B') + std::string(16, 'c'))
       pool.post([&, kind] { order += kind, done.count_down(); }, kind == 'B');
-    pool.post([&] { order += 'F'; }, false, /*goes_first=*/true);
+    pool.post([&] { order += 'F'; }, false, /*is_high_priority=*/true);
     release_first.count_down();
   }
   CHECK(order == "FccccccBcccccccBcccB");
@@ -47,7 +47,7 @@ TEST_CASE("read pool: blocked background reads leave threads for clients, and al
 
 TEST_CASE("read pool: no read starts while too many bytes of results are unprocessed") {
   ReadPool pool(2);
-  std::shared_ptr<void> first = pool.hold(ReadPool::kMaxHeldBytes - 1);
+  std::shared_ptr<void> first = pool.hold(ReadPool::kMaxUnprocessedBytes - 1);
   std::shared_ptr<void> second;
   std::promise<void> below_limit, above_limit;
   pool.post([&] { second = pool.hold(1), below_limit.set_value(); }, false);

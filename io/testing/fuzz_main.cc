@@ -82,7 +82,7 @@ struct ClientPorts {
     access.authenticator.set_admin_secrets({new_secret()});
     backend.deliver = [this](ClientId client, ClientReply reply) {
       ProtocolServer* const servers[] = {&http, &frames, &redis};
-      return servers[size_t(parts_of(client).protocol)]->deliver(client, std::move(reply));
+      return servers[size_t(parse_client_id(client).protocol)]->deliver(client, std::move(reply));
     };
   }
 

@@ -173,7 +173,7 @@ std::string BulkClient::cluster_token(const pb::BucketConfig& bucket) {
   return is_redis(bucket) ? response.value().context() : response.not_found().context();
 }
 
-bool BulkClient::accepts_token(const std::string& bucket, const std::string& token) {
+bool BulkClient::is_same_cluster(const std::string& bucket, const std::string& token) {
   return std::any_of(buckets_.buckets().begin(), buckets_.buckets().end(), [&](const auto& found) {
     if (found.name() != bucket) return false;
     const std::string code = call(probe_request(found, token)).error().code();

@@ -43,7 +43,7 @@ class BulkClient {
   // that it is connected to the same one. The user must be able to read `bucket`.
   std::string cluster_token(const pb::BucketConfig& bucket);
   // Returns whether `token` came from cluster_token() for this bucket on this cluster.
-  bool accepts_token(const std::string& bucket, const std::string& token);
+  bool is_same_cluster(const std::string& bucket, const std::string& token);
   std::vector<pb::DumpUser> list_users();
 
   // The number of attempts so far whose outcome was unknown.

@@ -27,7 +27,7 @@ namespace vordb::server {
 enum CliExit : int {
   kCliOk = 0,
   kCliNotFound = 1,     // not found, or `contains` is false
-  kCliDamaged = 1,      // dump and load: the dump is invalid, or a file cannot be written
+  kCliDumpError = 1,    // dump and load: the dump is invalid, or a file cannot be written
   kCliWarning = 1,      // check: the cluster needs attention
   kCliUsage = 2,        // invalid arguments
   kCliRejected = 3,     // rejected by the node: nothing was applied

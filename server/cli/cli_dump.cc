@@ -95,7 +95,7 @@ class Dumper final : RedisKeyReader {
     DumpReader reader(in);
     header_ = reader.header();
     if (header_.cluster_token().empty() || header_.buckets().empty() ||
-        !client_.accepts_token(header_.buckets(0).name(), header_.cluster_token())) {
+        !client_.is_same_cluster(header_.buckets(0).name(), header_.cluster_token())) {
       fail_usage("the partial file is not a binary dump of this cluster",
                  "Connect to the same cluster, or start again without --resume.");
     }
@@ -246,7 +246,7 @@ class Dumper final : RedisKeyReader {
   }
 
   int print_summary() {
-    for (const std::string& warning : warnings_of(totals())) progress_.warn(warning);
+    for (const std::string& warning : trailer_warnings(totals())) progress_.warn(warning);
     if (cli_.json) {
       return print_json(cli_, {{"ok", true},
                                {"buckets", header_.buckets_size()},

@@ -80,7 +80,7 @@ DumpSummary verify_dump(std::istream& in) {
 
 int check_dump(Cli& cli, std::istream& in) {
   const DumpSummary summary = verify_dump(in);
-  const std::vector<std::string> warnings = warnings_of(summary.trailer);
+  const std::vector<std::string> warnings = trailer_warnings(summary.trailer);
   if (cli.json) {
     Json buckets = Json::array();
     for (const auto& [name, bucket] : summary.buckets) buckets.push_back(name);
@@ -283,7 +283,7 @@ class Loader {
     }
     prepared_.insert(state_.prepared_buckets().begin(), state_.prepared_buckets().end());
     if (prepared_.empty() ||
-        client_.accepts_token(state_.prepared_buckets(0), state_.cluster_token()))
+        client_.is_same_cluster(state_.prepared_buckets(0), state_.cluster_token()))
       return;
     fail_usage(arguments_.state_file + " belongs to a load into another cluster",
                "Connect to the same cluster, or delete the state file and start again.");
@@ -301,7 +301,7 @@ class Loader {
   }
 
   int print_summary() {
-    for (const std::string& warning : warnings_of(reader_.trailer())) progress_.warn(warning);
+    for (const std::string& warning : trailer_warnings(reader_.trailer())) progress_.warn(warning);
     const int users = arguments_.users ? reader_.header().users_size() : 0;
     if (!arguments_.users && !reader_.header().users().empty())
       progress_.inform("the users in the dump were skipped; --users loads them");

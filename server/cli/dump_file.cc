@@ -52,7 +52,7 @@ size_t item_count(const pb::DumpRecord& record) {
   return size_t(std::max({1, record.elements_size(), record.fields_size()}));
 }
 
-std::vector<std::string> warnings_of(const pb::DumpTrailer& trailer) {
+std::vector<std::string> trailer_warnings(const pb::DumpTrailer& trailer) {
   std::vector<std::string> warnings;
   for (const std::string& node : trailer.missing_replicas())
     warnings.push_back(node +
@@ -151,7 +151,7 @@ void DumpWriter::write_bytes(std::string_view bytes) {
 
 void DumpWriter::flush() {
   if (out_.flush()) return;
-  throw CommandError(kCliDamaged, "IO_ERROR",
+  throw CommandError(kCliDumpError, "IO_ERROR",
                      "cannot write the dump: " + std::generic_category().message(errno));
 }
 
@@ -171,7 +171,7 @@ DumpReader::DumpReader(std::istream& in) : in_(in) {
   }
   if (first.header().version() != kDumpVersion) {
     throw CommandError(
-        kCliDamaged, "INVALID_DUMP",
+        kCliDumpError, "INVALID_DUMP",
         fmt::format("the dump has format version {}, but this vordb-cli reads only version {}",
                     first.header().version(), kDumpVersion),
         "Use the version of vordb-cli that wrote the dump, or a later one.");
@@ -185,7 +185,7 @@ void DumpReader::fail(const std::string& problem) const {
                                 ? fmt::format("at byte {}", position_.bytes)
                                 : fmt::format("in line {}", line_);
   throw CommandError(
-      kCliDamaged, "INVALID_DUMP",
+      kCliDumpError, "INVALID_DUMP",
       fmt::format("{}, {}{}", problem, place,
                   current_bucket_.empty()
                       ? ""

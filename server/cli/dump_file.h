@@ -2,7 +2,7 @@
 // (docs/operations/backup.md). A dump is a sequence of frames: a header, data frames with the
 // records, checkpoints from which an interrupted dump can resume, and a trailer. Memory use does
 // not depend on the size of the dump. All functions throw CommandError, with the exit status
-// kCliDamaged, on invalid input or an I/O error.
+// kCliDumpError, on invalid input or an I/O error.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +39,7 @@ inline bool is_redis(const pb::BucketConfig& bucket) {
 // Returns the number of values, counters, set elements or fields.
 size_t item_count(const pb::DumpRecord& record);
 // Describes the ways in which a dump with this trailer may be incomplete.
-std::vector<std::string> warnings_of(const pb::DumpTrailer& trailer);
+std::vector<std::string> trailer_warnings(const pb::DumpTrailer& trailer);
 
 class DumpWriter {
  public:

@@ -30,7 +30,7 @@ StagedFile::~StagedFile() { ::close(fd_); }
 
 void StagedFile::fail(const char* action) const {
   const std::string reason = std::generic_category().message(errno);
-  throw CommandError(kCliDamaged, "IO_ERROR",
+  throw CommandError(kCliDumpError, "IO_ERROR",
                      fmt::format("cannot {} {}: {}", action, partial_path(path_), reason),
                      "Check the directory's permissions and free space, or use another path.");
 }

@@ -31,7 +31,7 @@ AddressScope address_scope(const ip::address& address) {
 
 }  // namespace
 
-AddressScope scope_of(const io::IpAddresses& addresses) {
+AddressScope widest_scope(const io::IpAddresses& addresses) {
   AddressScope widest = AddressScope::kLoopback;
   for (const auto& address : addresses) widest = std::max(widest, address_scope(address));
   return widest;

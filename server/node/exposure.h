@@ -20,7 +20,7 @@ enum class AddressScope : uint8_t {
 };
 
 // Returns the widest scope among a host's addresses.
-AddressScope scope_of(const io::IpAddresses& addresses);
+AddressScope widest_scope(const io::IpAddresses& addresses);
 
 struct ExposureCheck {
   // The missing protections, as /status lists them: "cluster_secret", "tls", "users", "plaintext".

@@ -6,12 +6,12 @@ namespace vordb::server::exposure_test {
 
 TEST_CASE("exposure: addresses are classified as loopback, private or public in any notation") {
   for (const std::string host : {"127.0.0.1", "127.9.9.9", "::1", "localhost", "::ffff:127.0.0.1"})
-    CHECK_MESSAGE(scope_of(io::resolve_host(host).value()) == AddressScope::kLoopback, host);
+    CHECK_MESSAGE(widest_scope(io::resolve_host(host).value()) == AddressScope::kLoopback, host);
   for (const std::string host : {"10.0.0.1", "172.16.0.1", "172.31.9.9", "192.168.1.1", "fd00::1"})
-    CHECK_MESSAGE(scope_of(io::resolve_host(host).value()) == AddressScope::kPrivate, host);
+    CHECK_MESSAGE(widest_scope(io::resolve_host(host).value()) == AddressScope::kPrivate, host);
   for (const std::string host :
        {"0.0.0.0", "0", "0x0", "::", "::ffff:0.0.0.0", "172.32.0.1", "192.169.0.1", "2001:db8::1"})
-    CHECK_MESSAGE(scope_of(io::resolve_host(host).value()) == AddressScope::kPublic, host);
+    CHECK_MESSAGE(widest_scope(io::resolve_host(host).value()) == AddressScope::kPublic, host);
 }
 
 TEST_CASE(

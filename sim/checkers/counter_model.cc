@@ -108,7 +108,7 @@ bool CounterModel::can_reach(const IncrementSums& sums, __int128 target, bool ne
   for (const int64_t amount : sums.optional_amounts) (amount < 0 ? low : high) += amount;
   if (target < low || target > high) return false;
   const bool has_increment = !needs_increment || sums.has_required;
-  if (sums.optional_amounts.size() > kMaxSubset)
+  if (sums.optional_amounts.size() > kMaxOptionalIncrements)
     return has_increment || !sums.optional_amounts.empty();
   __int128 sum = sums.required_sum;
   if (sum == target && has_increment) return true;
@@ -164,7 +164,7 @@ void CounterModel::confirm_increments(int64_t value, Span span) {
   for (const Base& base : bases_) {
     if (!is_usable(base, span)) continue;
     const IncrementSums sums = sums_after(base, span);
-    if (sums.optional_amounts.size() > kMaxSubset) return;
+    if (sums.optional_amounts.size() > kMaxOptionalIncrements) return;
     const __int128 target = __int128{value} - base.value;
     __int128 sum = sums.required_sum;
     uint32_t chosen = 0, always = UINT32_MAX;

@@ -15,8 +15,9 @@
 // effect. Later reads must then include the increment, even if it was never acknowledged.
 //
 // The check never rejects a valid history. It is exact for a read that overlaps no mutation,
-// because such a read determines all earlier outcomes. With more than kMaxSubset optional
-// increments, the model checks only that the value is between the lowest and highest possible sums.
+// because such a read determines all earlier outcomes. With more than kMaxOptionalIncrements
+// optional increments, the model checks only that the value is between the lowest and highest
+// possible sums.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +29,7 @@ namespace vordb::sim {
 
 class CounterModel {
  public:
-  static constexpr size_t kMaxSubset = 14;
+  static constexpr size_t kMaxOptionalIncrements = 14;
 
   void on_add_begin(uint64_t call, int64_t amount, Step begin);
   void on_reset_begin(uint64_t call, Step begin);

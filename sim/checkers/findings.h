@@ -2,7 +2,7 @@
 // and the first violations. A check is relevant if the situation that the property covers actually
 // occurred, so that a bug would have been detected. If a required property had no relevant check,
 // the run is reported as UNDER-TESTED instead of passing.
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as I3 are in docs/internals/replication.md, and those such as C31 in membership.md.
 #pragma once
 
 #include <array>

@@ -38,7 +38,7 @@ class KeyExpiry {
     in_flight_.push_back({call, earliest_expiry_ms_, std::nullopt});
   }
   // Like on_mutation_begin(), for a key for which is_certainly_expired() is true.
-  void on_mutation_begin_expired(uint64_t call, Step begin) {
+  void on_mutation_begin_after_expiry(uint64_t call, Step begin) {
     in_flight_.push_back({call, earliest_expiry_ms_, Span{last_renewal_step_ + 1, begin}});
   }
   // Records that the mutation is no longer in flight. If it began on an expired key, returns the

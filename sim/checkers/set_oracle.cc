@@ -31,7 +31,7 @@ void SetOracle::on_begin(const Call& call) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
   if (ttl_ms(call) > 0 && key.expiry.is_certainly_expired(call.clock_bounds)) {
-    key.expiry.on_mutation_begin_expired(call.id, call.span.begin);
+    key.expiry.on_mutation_begin_after_expiry(call.id, call.span.begin);
     context_->findings->record_check(Property::kSetExpiry, true);
   } else {
     key.expiry.on_mutation_begin(call.id);

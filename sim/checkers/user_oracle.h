@@ -1,7 +1,7 @@
 // Checks that user accounts change only as administrators request (C30). Each entry of the
 // configuration log either leaves the accounts unchanged or applies one pending change, and a node
 // applies a change before it acknowledges it.
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C30 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

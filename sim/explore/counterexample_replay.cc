@@ -228,7 +228,7 @@ RecordedCounterexample record_counterexample(const Exploration& exploration,
   return recorded;
 }
 
-absl::StatusOr<std::optional<Exploration>> exploration_of(const Recording& recording) {
+absl::StatusOr<std::optional<Exploration>> parse_exploration(const Recording& recording) {
   const nlohmann::json run = nlohmann::json::parse(recording.run.scenario, nullptr, false);
   if (!run.is_object() || !run.contains(kExploration)) return std::nullopt;
   const auto& all = explorations();

@@ -89,7 +89,7 @@ RecordedCounterexample record_counterexample(const Exploration& exploration,
                                              const Counterexample& counterexample);
 // Returns the exploration that a recording belongs to, or nullopt if it is a recording of a
 // scenario run. Returns InvalidArgument if the model is unknown or a bound is missing or invalid.
-absl::StatusOr<std::optional<Exploration>> exploration_of(const Recording& recording);
+absl::StatusOr<std::optional<Exploration>> parse_exploration(const Recording& recording);
 // Replays the recording up to `bounds.until` and returns its timeline.
 Timeline build_timeline(const Recording& recording, const Exploration& exploration,
                         const TimelineBounds& bounds);

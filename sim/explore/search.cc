@@ -45,7 +45,7 @@ Search::Search(const SearchState& initial, VisitedStates& visited) : visited_(vi
   stats_.states = 1;
 }
 
-void Search::keep_share(size_t share, size_t shares) {
+void Search::restrict_to_share(size_t share, size_t shares) {
   std::vector<FrontierState> kept;
   for (size_t i = share; i < frontier_.size(); i += shares) kept.push_back(std::move(frontier_[i]));
   frontier_ = std::move(kept);

@@ -49,7 +49,7 @@ class Search {
   // from each state to a valid terminal state. The cache holds the states already checked.
   void expand(VisitedStates* termination_cache, const std::function<bool()>& stop);
   // Splits the frontier into `shares` parts and keeps part `share`. Other workers take the rest.
-  void keep_share(size_t share, size_t shares);
+  void restrict_to_share(size_t share, size_t shares);
 
   size_t frontier_size() const { return frontier_.size(); }
   const SearchStats& stats() const { return stats_; }

@@ -170,7 +170,7 @@ TEST_CASE("search: a path is recorded with its default-schedule suffix and repla
   CHECK(recorded.timeline.find("\n   4  switching to the default schedule\n") != std::string::npos);
   const auto recording = vordb::sim::read_recording(recorded.bytes);
   REQUIRE(recording.ok());
-  const auto decoded = exploration_of(*recording);
+  const auto decoded = parse_exploration(*recording);
   REQUIRE(decoded.ok());
   REQUIRE(decoded->has_value());
   const vordb::sim::Timeline timeline = build_timeline(*recording, **decoded, {});

@@ -233,7 +233,7 @@ void VnodeHistory::restart(NodeNumber node) {
 // operator can repair (D16).
 bool VnodeHistory::is_healthy(NodeNumber node) {
   const vnode::ReplicaStatus& status = harness_.vnode(node).state().status;
-  return status.has_fence && status.is_synced && status.is_complete;
+  return status.is_activated && status.can_serve_reads && status.is_complete;
 }
 
 bool VnodeHistory::are_others_healthy(NodeNumber node) {
@@ -784,7 +784,7 @@ std::string VnodeHistory::check_final_state() {
       error += "; node " + std::to_string(node) + " has " + std::to_string(left) +
                " entries with an unstripped context";
     }
-    if (!harness_.vnode(node).is_synced())
+    if (!harness_.vnode(node).can_serve_reads())
       error += "; node " + std::to_string(node) + " is not synced";
   }
   if (error.empty()) error = find_garbage();
@@ -816,9 +816,9 @@ std::string VnodeHistory::check_final_state() {
 std::string VnodeHistory::find_garbage() {
   for (NodeNumber node = 1; node <= kOwners; ++node) {
     const std::string prefix = "node " + std::to_string(node) + ": ";
-    if (!harness_.vnode(node).has_fence())
+    if (!harness_.vnode(node).is_activated())
       return prefix + "the table of current replica IDs (fence) is not established";
-    if (!harness_.vnode(node).is_synced()) return prefix + "the vnode is not synchronized";
+    if (!harness_.vnode(node).can_serve_reads()) return prefix + "the vnode is not synchronized";
     if (harness_.vnode(node).unstripped_entries() != 0)
       return prefix + "some causal contexts were not compacted";
     if (harness_.logged_dot_count(node) != 0) return prefix + "the dot log is not empty";

@@ -298,7 +298,7 @@ void SimNode::trace_changes(uint16_t shard, const Shard& before) {
     interfaces_[shard].telemetry.record_transition(actor.kind, index);
     changed[actor].push_back({std::string(field), "", ""});
   });
-  if (host_->trace().wants_values()) changed = changes_of(before, shards_[shard]);
+  if (host_->trace().wants_field_values()) changed = changes_of(before, shards_[shard]);
   for (auto& [actor, changes] : changed)
     host_->trace().report_state_change(host_->now_us(), number_, name_of(actor),
                                        std::move(changes));

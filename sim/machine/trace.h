@@ -80,7 +80,7 @@ class TraceListener {
   virtual void on_state_change(const EventSource& source, std::string_view actor,
                                std::vector<StateChange> changes) = 0;
   // Returns true if on_state_change() needs the old and new values, and not only the field names.
-  virtual bool wants_values() const { return false; }
+  virtual bool wants_field_values() const { return false; }
 };
 
 class Trace {
@@ -112,7 +112,9 @@ class Trace {
   void report_delivery(uint64_t time_us, const PeerDelivery& delivery);
   void report_state_change(uint64_t time_us, uint32_t node, std::string_view actor,
                            std::vector<StateChange> changes);
-  bool wants_values() const { return listener_ != nullptr && listener_->wants_values(); }
+  bool wants_field_values() const {
+    return listener_ != nullptr && listener_->wants_field_values();
+  }
 
   uint64_t event_count() const { return event_count_; }
   TraceHash hash() const { return hash_; }

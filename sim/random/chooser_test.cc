@@ -87,18 +87,18 @@ TEST_CASE("chooser: stream kinds and decisions have unique names that parse back
   std::set<std::string> names;
   for (size_t kind = 0; kind < kStreamKinds; ++kind) {
     names.insert(to_string(StreamKind(kind)));
-    CHECK(stream_kind_of(to_string(StreamKind(kind))) == StreamKind(kind));
+    CHECK(parse_stream_kind_name(to_string(StreamKind(kind))) == StreamKind(kind));
   }
   CHECK(names.size() == kStreamKinds);
   names.clear();
   for (size_t decision = 0; decision < kDecisions; ++decision) {
     names.insert(to_string(Decision(decision)));
-    CHECK(decision_of(to_string(Decision(decision))) == Decision(decision));
+    CHECK(parse_decision_name(to_string(Decision(decision))) == Decision(decision));
   }
   CHECK(names.size() == kDecisions);
-  CHECK(std::string(to_string(Decision::kOperatorDelay)) == "operator_delay");
-  CHECK_FALSE(stream_kind_of("luck").has_value());
-  CHECK_FALSE(decision_of("").has_value());
+  CHECK(std::string(to_string(Decision::kAdminResponseDelay)) == "operator_delay");
+  CHECK_FALSE(parse_stream_kind_name("luck").has_value());
+  CHECK_FALSE(parse_decision_name("").has_value());
 }
 
 TEST_CASE("chooser: a sink receives every draw in order, with its event") {

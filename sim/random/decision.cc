@@ -159,11 +159,11 @@ std::optional<Kind> named(std::span<const char* const> names, std::string_view n
 const char* to_string(StreamKind kind) { return kStreamNames[size_t(kind)]; }
 const char* to_string(Decision decision) { return kDecisionNames[size_t(decision)]; }
 
-std::optional<StreamKind> stream_kind_of(std::string_view name) {
+std::optional<StreamKind> parse_stream_kind_name(std::string_view name) {
   return named<StreamKind>(kStreamNames, name);
 }
 
-std::optional<Decision> decision_of(std::string_view name) {
+std::optional<Decision> parse_decision_name(std::string_view name) {
   return named<Decision>(kDecisionNames, name);
 }
 

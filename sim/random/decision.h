@@ -65,10 +65,10 @@ enum class Decision : uint8_t {
   kUnnamed,
 
   // Setup of the run, and restarts of nodes.
-  kUseBuffered,         // nodes acknowledge writes before fsync
-  kFirstStartTime,      // when a machine first boots
-  kBootstrapFaultsEnd,  // how long faults continue while the cluster forms
-  kFirstActionDelay,    // a client's wait at the start of a phase
+  kUseBufferedDurability,  // nodes acknowledge writes before fsync
+  kFirstStartTime,         // when a machine first boots
+  kBootstrapFaultsEnd,     // how long faults continue while the cluster forms
+  kFirstActionDelay,       // a client's wait at the start of a phase
   kIsRestartLate,
   kRestartWait,
 
@@ -86,7 +86,7 @@ enum class Decision : uint8_t {
   kStallDisk,
   kStallTime,
   kIsReadAsync,
-  kReadViewTime,  // whether an asynchronous read sees the data as of its start or its end
+  kAsyncReadVisibility,  // whether an asynchronous read sees the data as of its start or its end
   kFailWrite,
   kFailRead,
   kCorruptRecord,
@@ -94,10 +94,10 @@ enum class Decision : uint8_t {
   kCorruptionPosition,
   kCorruptionBit,
   kCorruptionLength,
-  kDetectCorruption,  // the store notices the corruption before any read does
-  kKeepStartCommit,   // whether a commit that fails during startup still reaches the disk
-  kSurvivingGroups,   // how many of the unsynced commit groups survive a crash
-  kIsGroupTorn,       // the first lost commit group was partly written
+  kDetectCorruption,            // the store notices the corruption before any read does
+  kFailedStartupCommitOutcome,  // whether a commit that fails during startup still reaches the disk
+  kGroupsSurvivingCrash,        // how many of the unsynced commit groups survive a crash
+  kIsGroupTorn,                 // the first lost commit group was partly written
 
   // Messages between nodes.
   kDelay,
@@ -176,10 +176,10 @@ enum class Decision : uint8_t {
   // The simulated administrator.
   kMachine,
   kJoinViaSeeds,
-  kStartWait,     // wait before a new machine boots
-  kOperatorWait,  // wait before the administrator reacts to a failure
+  kNewMachineBootDelay,  // wait before a new machine boots
+  kAdminReactionTime,    // wait before the administrator reacts to a failure
   kTakeBackup,
-  kOperatorDelay,  // network delay of the response to an admin request
+  kAdminResponseDelay,  // network delay of the response to an admin request
 
   // Knobs and fault points (see StreamKind).
   kRandomizeKnobs,
@@ -206,7 +206,7 @@ enum class Decision : uint8_t {
   kTamperingKind,
 
   // Other decisions.
-  kFaultyNodes,  // how many nodes get a permanent fault
+  kFaultyNodeCount,  // how many nodes get a permanent fault
   kPermanentFault,
   kModelCheckerStep,  // which enabled step a replayed counterexample takes
   kReadAllReplicas,
@@ -218,8 +218,8 @@ inline constexpr size_t kDecisions = size_t(Decision::kSendRedisRequest) + 1;
 const char* to_string(Decision decision);
 
 // The inverses of to_string(); nullopt for an unknown name.
-std::optional<StreamKind> stream_kind_of(std::string_view name);
-std::optional<Decision> decision_of(std::string_view name);
+std::optional<StreamKind> parse_stream_kind_name(std::string_view name);
+std::optional<Decision> parse_decision_name(std::string_view name);
 
 // One random number of a run, with its labels.
 struct Draw {

@@ -16,7 +16,7 @@ const char* to_string(FaultKind kind) {
   return kNames[int(kind)];
 }
 
-std::string setting_of(FaultKind kind) {
+std::string fault_setting_name(FaultKind kind) {
   if (kind == FaultKind::kTargetedCrash) return "targeted_crash_per_million";
   return std::string(to_string(kind)) + "_every_ms";
 }

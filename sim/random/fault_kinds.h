@@ -51,7 +51,7 @@ enum class FaultKind : uint8_t {
 inline constexpr int kFaultKinds = int(FaultKind::kClone) + 1;
 const char* to_string(FaultKind kind);
 // The key in a scenario's `faults` object that sets the rate of this kind.
-std::string setting_of(FaultKind kind);
+std::string fault_setting_name(FaultKind kind);
 
 // Network faults, all of which have a duration.
 constexpr bool is_network_fault(FaultKind kind) {

@@ -205,8 +205,8 @@ bool parse_decision(const std::string& line, Draw& out) {
   const std::vector<std::string> words = absl::StrSplit(line, ' ');
   if (words.size() != 5 && words.size() != 7) return false;
   if (!absl::SimpleAtoi(words[0], &out.time_us)) return false;
-  const auto kind = stream_kind_of(words[1]);
-  const auto decision = decision_of(words[3]);
+  const auto kind = parse_stream_kind_name(words[1]);
+  const auto decision = parse_decision_name(words[3]);
   if (!kind || !decision || !words[2].ends_with(':')) return false;
   const std::string index = words[2].substr(0, words[2].size() - 1);
   out.decision = *decision;

@@ -84,13 +84,13 @@ class Reader {
     recording_.run.seed = reader.read_number();
     for (uint64_t count = reader.read_count(); count > 0; --count) {
       const std::string name = reader.read_text();
-      const std::optional<StreamKind> kind = stream_kind_of(name);
+      const std::optional<StreamKind> kind = parse_stream_kind_name(name);
       if (!kind) return "unknown stream kind " + name;
       kinds_.push_back(*kind);
     }
     for (uint64_t count = reader.read_count(); count > 0; --count) {
       const std::string name = reader.read_text();
-      const std::optional<Decision> decision = decision_of(name);
+      const std::optional<Decision> decision = parse_decision_name(name);
       if (!decision) return "unknown decision " + name;
       names_.push_back(*decision);
     }

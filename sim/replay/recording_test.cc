@@ -34,7 +34,7 @@ Written written(uint64_t decisions) {
     if (number % 3 != 0) {
       drawn.bound = 1 + chooser.below(1000);
       drawn.value = chooser.below(drawn.bound);
-      drawn.decision = Decision::kOperatorDelay;
+      drawn.decision = Decision::kAdminResponseDelay;
     }
     written.drawn.push_back(drawn);
     writer.on_draw(drawn);

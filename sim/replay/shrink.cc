@@ -151,7 +151,7 @@ Shrinker::MaybeCandidate Shrinker::with_settings(const Overrides& overrides,
                                                  std::shared_ptr<Script> script) const {
   auto scenario = parse_scenario(best_.scenario.text, overrides);
   if (!scenario.ok()) return std::nullopt;
-  if (script == nullptr) script = loose_copy(best_.script());
+  if (script == nullptr) script = approximate_copy(best_.script());
   return Candidate{*std::move(scenario), best_.recording.run.seed, std::move(script)};
 }
 
@@ -302,11 +302,12 @@ namespace {
 using Json = nlohmann::json;
 
 // The waits of clients, faults and operators. A smaller value is a shorter wait.
-constexpr Decision kWaits[] = {
-    Decision::kIdleTime,       Decision::kThinkTime,        Decision::kFaultDelay,
-    Decision::kDuration,       Decision::kRestartWait,      Decision::kRetryWait,
-    Decision::kFirstStartTime, Decision::kFirstActionDelay, Decision::kBootstrapFaultsEnd,
-    Decision::kStartWait,      Decision::kOperatorWait};
+constexpr Decision kWaits[] = {Decision::kIdleTime,           Decision::kThinkTime,
+                               Decision::kFaultDelay,         Decision::kDuration,
+                               Decision::kRestartWait,        Decision::kRetryWait,
+                               Decision::kFirstStartTime,     Decision::kFirstActionDelay,
+                               Decision::kBootstrapFaultsEnd, Decision::kNewMachineBootDelay,
+                               Decision::kAdminReactionTime};
 
 // Optional features, targets and delays, in the order in which they are tried. 0 is the simplest
 // value of each.
@@ -350,8 +351,8 @@ constexpr Decision kSimplifiable[] = {Decision::kDisconnect,
                                       Decision::kDisconnectDelay,
                                       Decision::kTurnLength,
                                       Decision::kTargetedCrashDelay,
-                                      Decision::kSurvivingGroups,
-                                      Decision::kOperatorDelay};
+                                      Decision::kGroupsSurvivingCrash,
+                                      Decision::kAdminResponseDelay};
 
 // Limits the granularity: one kind may have tens of thousands of decisions, each of little effect.
 constexpr size_t kParts = 16;

@@ -93,7 +93,7 @@ std::vector<std::string> fault_settings_of(const Scenario& scenario) {
     const bool enabled = kind == FaultKind::kTargetedCrash
                              ? scenario.faults.targeted_crash_per_million > 0
                              : scenario.faults.every_ms[size_t(kind)] > 0;
-    if (enabled) names.push_back("/faults/" + setting_of(kind));
+    if (enabled) names.push_back("/faults/" + fault_setting_name(kind));
   }
   if (scenario.faults.max_random_knobs > 0) names.emplace_back("/faults/max_random_knobs");
   if (scenario.faults.fault_points_per_million > 0)
@@ -155,7 +155,7 @@ uint64_t key_id_of(const Script& script, const DecisionRef& call) {
   return bucket << 32 | key;
 }
 
-std::shared_ptr<Script> loose_copy(const Script& script) {
+std::shared_ptr<Script> approximate_copy(const Script& script) {
   auto copy = std::make_shared<Script>(script);
   copy->is_complete = false;
   copy->is_approximate = true;
@@ -164,7 +164,7 @@ std::shared_ptr<Script> loose_copy(const Script& script) {
 
 std::shared_ptr<Script> with_values(const Script& script, std::span<const DecisionRef> refs,
                                     const std::function<uint64_t(uint64_t)>& transform) {
-  std::shared_ptr<Script> copy = loose_copy(script);
+  std::shared_ptr<Script> copy = approximate_copy(script);
   for (const DecisionRef& ref : refs) {
     uint64_t& value = copy->streams[ref.stream][ref.index].value;
     value = transform(value);
@@ -173,7 +173,7 @@ std::shared_ptr<Script> with_values(const Script& script, std::span<const Decisi
 }
 
 std::shared_ptr<Script> without_calls(const Script& script, std::span<const DecisionRef> calls) {
-  std::shared_ptr<Script> copy = loose_copy(script);
+  std::shared_ptr<Script> copy = approximate_copy(script);
   std::map<uint32_t, std::set<size_t>> removed;
   for (const DecisionRef& ref : calls) {
     if (ref.stream.kind == StreamKind::kRequests) {
@@ -199,7 +199,7 @@ std::shared_ptr<Script> without_calls(const Script& script, std::span<const Deci
 }
 
 std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, uint64_t end_us) {
-  std::shared_ptr<Script> copy = loose_copy(script);
+  std::shared_ptr<Script> copy = approximate_copy(script);
   const uint64_t removed_us = end_us - begin_us;
   for (auto& [stream, drawn] : copy->streams) {
     for (Draw& draw : drawn) {
@@ -216,7 +216,7 @@ std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, ui
 
 std::shared_ptr<Script> with_machines(const Script& script, uint32_t old_count,
                                       uint32_t new_count) {
-  std::shared_ptr<Script> copy = loose_copy(script);
+  std::shared_ptr<Script> copy = approximate_copy(script);
   std::map<Stream, std::vector<Draw>> streams;
   for (auto& [stream, drawn] : copy->streams) {
     Stream moved = stream;
@@ -233,7 +233,7 @@ std::shared_ptr<Script> with_machines(const Script& script, uint32_t old_count,
 }
 
 std::shared_ptr<Script> without_bucket(const Script& script, uint32_t bucket) {
-  std::shared_ptr<Script> copy = loose_copy(script);
+  std::shared_ptr<Script> copy = approximate_copy(script);
   for (auto& [stream, drawn] : copy->streams) {
     for (Draw& draw : drawn) {
       if (draw.decision != Decision::kBucket) continue;

@@ -39,7 +39,7 @@ uint64_t sum_decision_values(const Script& script, std::span<const Decision> dec
 uint64_t key_id_of(const Script& script, const DecisionRef& call);
 
 // Returns a copy of `script` that is approximate and incomplete (see Script).
-std::shared_ptr<Script> loose_copy(const Script& script);
+std::shared_ptr<Script> approximate_copy(const Script& script);
 // Replaces each referenced value with `transform(value)`.
 std::shared_ptr<Script> with_values(const Script& script, std::span<const DecisionRef> refs,
                                     const std::function<uint64_t(uint64_t)>& transform);

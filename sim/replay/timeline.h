@@ -132,7 +132,7 @@ class TimelineWriter : public TraceListener {
   void on_note(const EventSource& source, std::string_view text, uint64_t duration_us) override;
   void on_state_change(const EventSource& source, std::string_view actor,
                        std::vector<StateChange> changes) override;
-  bool wants_values() const override { return bounds_.include_values && in_bounds_; }
+  bool wants_field_values() const override { return bounds_.include_values && in_bounds_; }
 
   // Sets the starting point when the run continues from a world that has handled `events` events.
   void begin_at(uint64_t events, uint64_t now_us);

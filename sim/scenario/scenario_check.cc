@@ -90,7 +90,7 @@ absl::Status check_faults(const Scenario& scenario) {
   for (int number = 0; number < kFaultKinds; ++number) {
     const FaultKind kind = FaultKind(number);
     if (scenario.faults.every_ms[size_t(number)] == 0) continue;
-    const std::string pointer = absl::StrCat("/faults/", setting_of(kind));
+    const std::string pointer = absl::StrCat("/faults/", fault_setting_name(kind));
     if (machines == 1 && kind >= FaultKind::kCrashAll)
       return setting_error(pointer, "needs several nodes");
     const bool joins = kind == FaultKind::kJoin || kind == FaultKind::kReplace;

@@ -156,7 +156,7 @@ void read_faults(const Json& json, FaultPlan& faults) {
   read_number(json, "fault_points_per_million", faults.fault_points_per_million);
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     if (FaultKind(kind) == FaultKind::kTargetedCrash) continue;
-    read_number(json, setting_of(FaultKind(kind)).c_str(), faults.every_ms[size_t(kind)]);
+    read_number(json, fault_setting_name(FaultKind(kind)).c_str(), faults.every_ms[size_t(kind)]);
   }
 }
 

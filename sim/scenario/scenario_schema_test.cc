@@ -131,7 +131,7 @@ TEST_CASE("schema: each setting is read into its own field, up to its maximum") 
 
 TEST_CASE("schema: lists the same names and limits as the code") {
   std::set<std::string> faults = {"swarm", "max_random_knobs", "fault_points_per_million"};
-  for (int kind = 0; kind < kFaultKinds; ++kind) faults.insert(setting_of(FaultKind(kind)));
+  for (int kind = 0; kind < kFaultKinds; ++kind) faults.insert(fault_setting_name(FaultKind(kind)));
   CHECK(names_of(settings_of("faults")) == faults);
 
   // Clients ping only if all weights are 0, so ping has no weight.

@@ -112,7 +112,7 @@ absl::Status check_step_nodes(const Scenario& scenario, size_t index) {
       return step_error(index, "do",
                         absl::StrCat("lose_disk could coincide with the loss of another replica; "
                                      "remove /faults/",
-                                     setting_of(FaultKind(kind))));
+                                     fault_setting_name(FaultKind(kind))));
     }
   }
   return absl::OkStatus();

@@ -1,7 +1,7 @@
 // Checks whether a cluster has settled and converged (I2) by inspecting the nodes' configurations
 // and disks directly. Each why_not_ function returns the reason why its condition does not hold, or
 // an empty string if it holds.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as I2 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <memory>

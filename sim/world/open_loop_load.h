@@ -5,7 +5,7 @@
 //
 // The load has its own bucket, because the consistency checkers of the closed-loop clients cannot
 // handle thousands of concurrent operations on one key.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as I8 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -44,7 +44,7 @@ void PermanentFaultInjector::start(FaultHost& host, const ChoiceStream& choices,
   next_restart_us_ = now_us + choices.below(Decision::kFaultDelay, 2 * detection_us());
   const size_t minority = (healthy.size() - 1) / 2;
   if (minority == 0) return;
-  for (uint64_t left = choices.between(Decision::kFaultyNodes, 1, minority); left > 0; --left) {
+  for (uint64_t left = choices.between(Decision::kFaultyNodeCount, 1, minority); left > 0; --left) {
     const auto chosen =
         healthy.begin() + ptrdiff_t(choices.below(Decision::kTarget, healthy.size()));
     inject(*chosen, host, choices);

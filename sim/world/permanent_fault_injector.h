@@ -4,7 +4,7 @@
 // growing queue. See TigerBeetle's "Simulation Testing For Liveness" (2023).
 //
 // docs/testing/fault-model.md lists the requests that may fail although their quorum is healthy.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as I10 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -122,8 +122,8 @@ bool SimOperator::begin_join() {
   const bool by_seeds = choices_of(FaultKind::kJoin).chance(Decision::kJoinViaSeeds, 500'000);
   host_->machine(machine).set_seeds(by_seeds ? addresses_except(machine)
                                              : std::vector<std::string>{});
-  host_->schedule_boot(machine,
-                       1 + choices_of(FaultKind::kJoin).below(Decision::kStartWait, 50'000));
+  host_->schedule_boot(
+      machine, 1 + choices_of(FaultKind::kJoin).below(Decision::kNewMachineBootDelay, 50'000));
   machines_[machine].role = MachineRole::kServing;
   host_->trace_operator(machine_name(machine) + (by_seeds ? " joins through its seed nodes"
                                                           : " is added with a join command"));
@@ -157,11 +157,11 @@ bool SimOperator::begin_removal(FaultKind kind) {
   host_->change_disk(machine, nullptr, true);
   jobs_.push_back({kind, machine});
   jobs_.back().not_before_us =
-      host_->now_us() + choices_of(kind).below(Decision::kOperatorWait, 1'000'000);
+      host_->now_us() + choices_of(kind).below(Decision::kAdminReactionTime, 1'000'000);
   if (!replaced) return true;
   const uint32_t spare = pick(kind, spares);
   host_->machine(spare).set_seeds(addresses_except(spare));
-  host_->schedule_boot(spare, 1 + choices_of(kind).below(Decision::kStartWait, 500'000));
+  host_->schedule_boot(spare, 1 + choices_of(kind).below(Decision::kNewMachineBootDelay, 500'000));
   machines_[spare].role = MachineRole::kServing;
   host_->trace_operator(machine_name(spare) + " replaces " + machine_name(machine));
   return true;
@@ -207,7 +207,7 @@ bool SimOperator::begin_corruption() {
                         (detected ? "" : " silently"));
   jobs_.push_back({kind, machine});
   jobs_.back().not_before_us =
-      host_->now_us() + choices_of(kind).below(Decision::kOperatorWait, 1'000'000);
+      host_->now_us() + choices_of(kind).below(Decision::kAdminReactionTime, 1'000'000);
   return true;
 }
 

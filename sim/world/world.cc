@@ -97,9 +97,10 @@ World::World(const Scenario& scenario, uint64_t seed, Trace::Sink sink)
 
 World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
     : WorldState(scenario, std::move(chooser), std::move(sink)) {
-  is_buffered_ = scenario.durability == Scenario::Durability::kBuffered ||
-                 (scenario.durability == Scenario::Durability::kEither &&
-                  chooser_.stream(StreamKind::kWorld).chance(Decision::kUseBuffered, 500'000));
+  is_buffered_ =
+      scenario.durability == Scenario::Durability::kBuffered ||
+      (scenario.durability == Scenario::Durability::kEither &&
+       chooser_.stream(StreamKind::kWorld).chance(Decision::kUseBufferedDurability, 500'000));
   machines_.resize(scenario.nodes.count + scenario.nodes.spare_count);
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
     machines_[machine].node =
@@ -350,8 +351,9 @@ void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
   event.kind = EventKind::kOperator;
   event.actor = node;
   event.start_id = machines_[node].node->start_id();
-  event.time_us = now_us_ + 1 +
-                  chooser_.stream(StreamKind::kMachine, node).below(Decision::kOperatorDelay, 100);
+  event.time_us =
+      now_us_ + 1 +
+      chooser_.stream(StreamKind::kMachine, node).below(Decision::kAdminResponseDelay, 100);
   event.digest = reply.request * 2 + reply.error.has_value();
   event.payload = operator_replies_.put(std::move(reply));
   queue_.push(event);
@@ -746,8 +748,8 @@ void World::enter_phase(Phase phase) {
     permanent_faults_.stop(*this);
     timeline_.stop(*this);
     if (scenario_.enable_canary) check_canary();
-    quiet_from_us_ = std::max({links_->last_arrival_us(), faults_->stalled_until_us(),
-                               permanent_faults_.disks_drained_us()});
+    fault_delays_end_us_ = std::max({links_->last_arrival_us(), faults_->stalled_until_us(),
+                                     permanent_faults_.disks_drained_us()});
     // Time-based garbage collection waits for the slowest clock.
     const ClockBounds now = clock_bounds();
     max_settle_us_ = (scenario_.converge_ms + now.high_ms - now.low_ms) * 1000;
@@ -833,7 +835,7 @@ void World::advance_phase() {
       if (elapsed_us < scenario_.duration_ms * 1000 || !timeline_.is_done()) return;
       return enter_phase(scenario_.permanent_faults_ms > 0 ? Phase::kRecover : Phase::kSettle);
     case Phase::kRecover:
-      if (now_us_ < quiet_from_us_) return;
+      if (now_us_ < fault_delays_end_us_) return;
       limit_us = max_settle_us_;
       property = Property::kClusterConvergence;
       reason = why_not_done();
@@ -847,7 +849,7 @@ void World::advance_phase() {
       limit_us = max_settle_us_;
       const uint64_t waits_us =
           (scenario_.node.write_quorum_timeout_ms + scenario_.node.read_quorum_timeout_ms) * 1000;
-      const uint64_t quiet_us = is_single_node() ? 0 : quiet_from_us_ + waits_us;
+      const uint64_t quiet_us = is_single_node() ? 0 : fault_delays_end_us_ + waits_us;
       if (elapsed_us < scenario_.settle_ms * 1000 || now_us_ < quiet_us) return;
       reason = why_not_done();
       if (!are_clients_done()) break;

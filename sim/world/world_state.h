@@ -112,9 +112,10 @@ struct WorldState {
   // True once a fault point has made a read reserve memory for the largest possible response.
   bool has_forced_reservation_ = false;
   uint64_t disk_changed_us_ = 0;  // when a disk was last wiped or restored
-  uint64_t quiet_from_us_ = 0;    // when the last message or operation delayed by a fault completes
-  bool is_buffered_ = false;      // nodes acknowledge writes before fsync
-  bool is_node_lost_ = false;     // unrecoverable disk corruption has ended the run
+  uint64_t fault_delays_end_us_ =
+      0;                       // when the last message or operation delayed by a fault completes
+  bool is_buffered_ = false;   // nodes acknowledge writes before fsync
+  bool is_node_lost_ = false;  // unrecoverable disk corruption has ended the run
 };
 
 }  // namespace vordb::sim

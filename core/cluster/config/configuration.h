@@ -1,7 +1,7 @@
 // The cluster configuration: members, partition owners, buckets and users. Configurations are
 // immutable and form a log, numbered by epoch. Configuration e+1 is the result of one operation on
 // configuration e. A node persists a configuration before it uses it (C1, C6).
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as C1 are in docs/internals/membership.md, and those such as D17 in replication.md.
 #pragma once
 
 #include <array>

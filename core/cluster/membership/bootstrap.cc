@@ -67,7 +67,7 @@ absl::StatusOr<std::vector<Seed>> parse_initial_members(const NodeOptions& optio
   return members;
 }
 
-std::string members_text(const std::vector<Seed>& members) {
+std::string format_members(const std::vector<Seed>& members) {
   return absl::StrJoin(members, ",", [](std::string* out, const Seed& member) {
     absl::StrAppend(out, member.name, "=", member.address);
   });
@@ -94,7 +94,7 @@ std::string random_disk_id(Random& random) {
   return disk_id;
 }
 
-uint64_t nonce_of(std::string_view disk_id) {
+uint64_t nonce_from_disk_id(std::string_view disk_id) {
   return read_big_endian<uint64_t>(disk_id.substr(0, sizeof(uint64_t))) | 1;
 }
 
@@ -242,7 +242,7 @@ void Bootstrap::try_create_entry(Random& random, BootstrapEffects& effects) {
     member.zone = is_self ? options_.zone : bound->second.zone;
     member.features = is_self ? options_.features : bound->second.features;
     member.disk_id = is_self ? record_.disk_id : bound->second.disk_id;
-    member.nonce = nonce_of(member.disk_id);
+    member.nonce = nonce_from_disk_id(member.disk_id);
     members.push_back(std::move(member));
   }
   record_.entry = std::make_shared<const Configuration>(

@@ -8,7 +8,7 @@
 // the leader's disk and never changes it. Once all members are bound, the leader creates the entry.
 // A member accepts only an entry that carries the leader's disk ID and lists its own. A leader that
 // loses its disk therefore cannot create a second cluster.
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C28 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>
@@ -40,7 +40,7 @@ inline constexpr size_t kMaxInitialMembers = 9;
 absl::StatusOr<std::vector<Seed>> parse_initial_members(const NodeOptions& options);
 
 // Formats the list canonically, so that it compares equal on all members.
-std::string members_text(const std::vector<Seed>& members);
+std::string format_members(const std::vector<Seed>& members);
 
 // Returns the first configuration of a new cluster, with a random cluster ID.
 Configuration make_bootstrap_entry(const NodeOptions& options, std::vector<Member> members,
@@ -49,7 +49,7 @@ Configuration make_bootstrap_entry(const NodeOptions& options, std::vector<Membe
 // Returns a new disk ID of 128 random bits.
 std::string random_disk_id(Random& random);
 // Derives the Member::nonce of an initial member from its disk ID.
-uint64_t nonce_of(std::string_view disk_id);
+uint64_t nonce_from_disk_id(std::string_view disk_id);
 
 // The persistent bootstrap state of a node.
 struct BootstrapRecord {
@@ -78,7 +78,7 @@ class Bootstrap {
 
   const BootstrapRecord& record() const { return record_; }
   // The formatted initial_members; empty if the members were discovered.
-  std::string initial_members_text() const { return discovery_ ? "" : members_text(members_); }
+  std::string initial_members_text() const { return discovery_ ? "" : format_members(members_); }
   // Explains why a node with seed_nodes can neither join nor bootstrap a cluster yet.
   std::string wait_reason(uint64_t now_us) const {
     return discovery_ ? discovery_->wait_reason(now_us) : "";

@@ -19,7 +19,7 @@ std::string bootstrap_settings(const NodeOptions& options) {
                                    ? absl::StrJoin(seeds, ",")
                                    : absl::StrCat(seeds.size(), " addresses"));
   } else {
-    nodes = "initial_members = " + members_text(*parse_initial_members(options));
+    nodes = "initial_members = " + format_members(*parse_initial_members(options));
   }
   return absl::StrCat(nodes, "\nring_size = ", options.ring_size,
                       "\nreplication_n = ", int(options.replication_n),

@@ -10,7 +10,7 @@
 //
 // Before it serves, the process also waits until its wall clock has passed every timestamp that
 // earlier processes of the node may have issued (D2).
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as C24 are in docs/internals/membership.md, and those such as D2 in replication.md.
 #pragma once
 
 #include <cstdint>

@@ -71,7 +71,7 @@ Configuration single_node_configuration(const NodeOptions& options, uint64_t non
 // Assigns a disk ID, which a node needs while it may still become an initial member.
 void assign_disk_id(Env& env, pb::NodeRecord* node) {
   node->set_disk_id(cluster::random_disk_id(env.random));
-  node->set_nonce(cluster::nonce_of(node->disk_id()));
+  node->set_nonce(cluster::nonce_from_disk_id(node->disk_id()));
 }
 
 void begin_start(uint64_t boot, Env& env, StartupState* state) {
@@ -146,7 +146,7 @@ absl::Status check_features(const NodeOptions& options, const StartupState& stat
 void warn_if_initial_members_differ(const std::vector<Seed>& listed, const pb::NodeRecord& node,
                                     Env& env) {
   if (node.node() == 0 || listed.empty()) return;
-  if (node.initial_members() == cluster::members_text(listed)) return;
+  if (node.initial_members() == cluster::format_members(listed)) return;
   env.telemetry.log(LogLevel::kWarning,
                     "initial_members is ignored: this node is already a member, and was not "
                     "bootstrapped with this list");

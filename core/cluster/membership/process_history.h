@@ -5,7 +5,7 @@
 //
 // Only processes that served requests are compared. A process that never served has made no Paxos
 // promises, and counting its boot number would misidentify a healthy disk as a clone.
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // partition are unknown, and a disk that lost one block may lose more, so the member discards all
 // of its data. It leaves normally, which hands off the intact data, and rejoins empty as a new
 // member (C23).
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as I9 are in docs/internals/replication.md, and those such as C23 in membership.md.
 #pragma once
 
 #include <cstdint>

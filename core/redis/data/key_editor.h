@@ -5,7 +5,7 @@
 //
 // A member is a set element or a hash field, and the header is the rest of the key. A share holds
 // one replica's increments of a value. See key_layout.h for details.
-// Rule numbers refer to docs/internals/redis.md.
+// Labels such as R4 refer to rules in docs/internals/redis.md.
 #pragma once
 
 #include <cstdint>

@@ -8,7 +8,7 @@
 //
 // EXPIRE and PERSIST write the deadline entry. Besides the expiration time, it stores a cutoff
 // timestamp. Instances before the cutoff stay obsolete, so a later deadline cannot revive them.
-// Rule numbers refer to docs/internals/redis.md.
+// Labels such as R1 refer to rules in docs/internals/redis.md.
 #pragma once
 
 #include <algorithm>

@@ -5,7 +5,7 @@
 //
 // Each replica derives the summary from its own data and writes both atomically. The summary is
 // never replicated, and a plain string has none. key_layout.h defines "header" and "share".
-// Rule numbers refer to docs/internals/redis.md.
+// Labels such as R7 refer to rules in docs/internals/redis.md.
 #pragma once
 
 #include <cstdint>

@@ -21,7 +21,7 @@ bool is_valid_name(std::string_view name) {
 bool try_log_in(Job& job, std::string_view user, std::string_view secret) {
   const std::optional<ClientError> error =
       job.session.host.log_in({std::string(user), std::string(secret)});
-  job.session.publish_client();
+  job.session.update_client_list();
   if (!error) return true;
   job.out().error(error->code == ErrorCode::kUnauthenticated
                       ? "WRONGPASS invalid username-password pair or user is disabled."
@@ -112,7 +112,7 @@ Task hello(Job& job, Arguments args) {
   }
   client.name = std::move(name);
   client.is_resp3 = *version == 3;
-  job.session.publish_client();
+  job.session.update_client_list();
   write_hello(job);
 }
 
@@ -128,7 +128,7 @@ Task reset(Job& job, Arguments) {
   session.client.database = database_name(0);
   session.client.is_resp3 = false;
   session.client.name.clear();
-  session.publish_client();
+  session.update_client_list();
   co_return job.out().status("RESET");
 }
 
@@ -137,7 +137,7 @@ Task client_id(Job& job, Arguments) { co_return job.out().integer(int64_t(job.se
 Task client_setname(Job& job, Arguments args) {
   if (!is_valid_name(args[2])) co_return job.out().error(kClientNameError);
   job.session.client.name = args[2];
-  job.session.publish_client();
+  job.session.update_client_list();
   job.out().ok();
 }
 
@@ -156,13 +156,13 @@ Task client_setinfo(Job& job, Arguments args) {
         concat({"ERR ", args[2], " cannot contain spaces, newlines or special characters."}));
   }
   (is_name ? client.library_name : client.library_version) = args[3];
-  job.session.publish_client();
+  job.session.update_client_list();
   job.out().ok();
 }
 
 Task client_list(Job& job, Arguments args) {
   Session& session = job.session;
-  session.publish_client();
+  session.update_client_list();
   if (matches_keyword(args[1], "info"))
     co_return job.out().verbatim(describe_client(session.client, session.host));
   const bool by_type = args.size() == 4 && matches_keyword(args[2], "type");

@@ -34,7 +34,7 @@ class CombinedReply {
     if (error_.empty()) error_ = job_.check_memory(items_.size());
     return error_.empty();
   }
-  Job::TakeReply taker() {
+  Job::ReplyHandler taker() {
     return [this](size_t, ClientReply& reply) { return add(reply); };
   }
 

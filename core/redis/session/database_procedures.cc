@@ -51,7 +51,7 @@ Task list_page(Job& job, uint64_t position, uint64_t count, KeyPage* page) {
   // Without a configuration, the request is sent so that it fails.
   if (job.session.host.configuration().epoch != 0 && position >> 40 >= partitions) co_return;
   for (uint64_t limit = std::min(count, kMaxListedKeys - 1) + 1; page->keys.empty(); limit *= 2) {
-    ClientRequest request = job.session.database_request(Operation::kRedisScan);
+    ClientRequest request = job.session.make_database_request(Operation::kRedisScan);
     request.after = cursor_before(position);
     request.limit = uint32_t(limit);
     ClientReply reply;
@@ -166,7 +166,7 @@ Task flush(Job& job, Arguments args) {
   if (names.empty()) names.push_back(database_name(0));
   std::string error;
   const auto make = [&](size_t i) {
-    ClientRequest request = job.session.database_request(Operation::kRedisFlush);
+    ClientRequest request = job.session.make_database_request(Operation::kRedisFlush);
     request.bucket = names[i];
     return request;
   };
@@ -197,7 +197,7 @@ Task select(Job& job, Arguments args) {
           "`vordb-cli bucket create NAME --type redis`");
   }
   job.session.client.database = name;
-  job.session.publish_client();
+  job.session.update_client_list();
   job.out().ok();
 }
 

@@ -72,10 +72,10 @@ Task Job::send(ClientRequest request, ClientReply* reply) {
       });
 }
 
-Task Job::send_all(size_t count, MakeRequest make, TakeReply take) {
+Task Job::send_all(size_t count, MakeRequest make, ReplyHandler take) {
   std::optional<ClientReply> failure;
   if (count > 0 && session.must_create_database() && command_.procedure != procedure::flush) {
-    requests_.push_back(session.database_request(Operation::kRedisOpen));
+    requests_.push_back(session.make_database_request(Operation::kRedisOpen));
     co_await Round(*this);
     if (is_error(replies_[0].value) && replies_[0].error.code != ErrorCode::kBucketExists)
       failure = std::move(replies_[0]);

@@ -26,7 +26,7 @@ class Job {
   using MakeRequest = std::function<ClientRequest(size_t index)>;
   // Consumes a reply, and returns false to stop sending. It is still called for the requests that
   // were already sent.
-  using TakeReply = std::function<bool(size_t index, ClientReply& reply)>;
+  using ReplyHandler = std::function<bool(size_t index, ClientReply& reply)>;
 
   Job(Session& owner, const Command& command, std::string_view encoded);
 
@@ -51,7 +51,7 @@ class Job {
   // Sends `count` requests, a limited number at a time, and passes their replies to `take` in
   // order. Creates the selected database first if necessary. If a request fails, the `value` of its
   // reply is the RESP-encoded error.
-  Task send_all(size_t count, MakeRequest make, TakeReply take);
+  Task send_all(size_t count, MakeRequest make, ReplyHandler take);
   Task send(ClientRequest request, ClientReply* reply);
   // Returns the request for a command on one key.
   ClientRequest request(Arguments arguments);

@@ -193,7 +193,7 @@ bool Session::must_create_database() const {
          database_number(client.database) >= 0;
 }
 
-ClientRequest Session::database_request(Operation operation) const {
+ClientRequest Session::make_database_request(Operation operation) const {
   ClientRequest request;
   request.operation = operation;
   request.user = host.user();
@@ -205,8 +205,8 @@ ClientRequest Session::key_request(const Command& command, Arguments arguments,
                                    std::string encoded) {
   if (looks_like_lock(command, arguments) && host.configuration().members.size() > 1)
     host.warn_about_unsafe_lock();
-  ClientRequest request = database_request(command.has(Command::kWrites) ? Operation::kRedisWrite
-                                                                         : Operation::kRedisRead);
+  ClientRequest request = make_database_request(
+      command.has(Command::kWrites) ? Operation::kRedisWrite : Operation::kRedisRead);
   request.key = stored_key(arguments[size_t(command.keys.first)]);
   request.value = std::move(encoded);
   request.is_resp3 = client.is_resp3;
@@ -214,9 +214,9 @@ ClientRequest Session::key_request(const Command& command, Arguments arguments,
   return request;
 }
 
-void Session::publish_client() {
+void Session::update_client_list() {
   client.user = host.user();
-  host.publish_client(client);
+  host.update_client_list(client);
 }
 
 }  // namespace vordb::redis

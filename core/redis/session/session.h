@@ -64,7 +64,7 @@ class Session {
   // Whether the command can be sent to the coordinator as one request, without a coroutine.
   static bool is_single_request(const Command& command, Arguments arguments);
   // Returns a request for `operation` on the selected database, on behalf of the session's user.
-  ClientRequest database_request(Operation operation) const;
+  ClientRequest make_database_request(Operation operation) const;
   // Returns the request that runs a single-key command. `encoded` is the command in RESP.
   ClientRequest key_request(const Command& command, Arguments arguments, std::string encoded);
   // Whether the selected database has yet to be created. Numbered databases are created on first
@@ -75,7 +75,7 @@ class Session {
   // Sends a request for `job`. The reply is passed to Job::store_reply() with `index`.
   void submit_job_request(Job& job, size_t index, ClientRequest&& request);
   // Updates this connection's row in the output of CLIENT LIST. Call after changing `client`.
-  void publish_client();
+  void update_client_list();
 
  private:
   // Returns the error if the command fails an authentication, permission or size check, and

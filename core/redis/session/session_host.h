@@ -73,7 +73,7 @@ class SessionHost {
 
   virtual ServerInfo server_info() const = 0;
   // Adds or updates the connection's entry in the node-wide list that clients() returns.
-  virtual void publish_client(const ClientInfo& client) = 0;
+  virtual void update_client_list(const ClientInfo& client) = 0;
   virtual std::vector<ClientInfo> clients() const = 0;
   // The values that clients have stored with CONFIG SET. set_parameter() returns false if too many
   // are stored.

@@ -8,7 +8,7 @@ uint32_t announcement_hash(const PeerView& view) {
   Fingerprint fingerprint;
   add_fields(view.replica, fingerprint);
   add_fields(view.partition_version, fingerprint);
-  add_fields(view.has_fence, fingerprint);
+  add_fields(view.is_activated, fingerprint);
   add_fields(view.is_complete, fingerprint);
   add_fields(view.clock, fingerprint);
   add_fields(view.fence, fingerprint);

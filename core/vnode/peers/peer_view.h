@@ -5,7 +5,7 @@
 // A replica ID is retired once its node has a later ID or has left the cluster. The owners then
 // seal it: all its dots up to an agreed counter count as merged, even those that were lost with a
 // disk (D9).
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D2 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>
@@ -33,7 +33,7 @@ struct PeerView {
   crdt::VersionVector retired_contexts;
   uint64_t epoch = 0;              // configuration epoch at the sender
   uint64_t partition_version = 0;  // partition version at the sender
-  bool has_fence = false;          // the owner has learned `fence` from its peers and is active
+  bool is_activated = false;       // the owner has learned `fence` from its peers and is active
   bool is_complete = false;        // the owner has a full copy of the partition (D16)
   uint32_t content_hash = 0;       // announcement_hash()
   bool operator==(const PeerView&) const = default;
@@ -48,12 +48,12 @@ struct PeerView {
     return clock.contains(dot) || sealed_counters.covers(dot);
   }
   VORDB_FIELDS(PeerView, replica, clock, sealed_counters, hlc, stable_time, fence, retired_contexts,
-               epoch, partition_version, has_fence, is_complete, content_hash)
+               epoch, partition_version, is_activated, is_complete, content_hash)
 };
 
 // The short form of an announcement, used when only the timestamps have changed. A shard sends
 // those of all its vnodes in one heartbeat message.
-struct IdleDigest {
+struct VnodeHeartbeat {
   uint32_t content_hash = 0;  // announcement_hash() of the last announcement
   Hlc hlc;
   Hlc stable_time;

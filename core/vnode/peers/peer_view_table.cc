@@ -29,7 +29,7 @@ void PeerViewTable::retain_peers(const std::vector<NodeNumber>& nodes) {
 
 const PeerView* PeerViewTable::find_current(NodeNumber node, const PeerContext& context) const {
   const PeerView* view = find(node);
-  const bool is_current = view && view->has_fence &&
+  const bool is_current = view && view->is_activated &&
                           view->partition_version == context.roles.partition_version &&
                           !is_retired(view->replica, context.fence, context.configuration);
   return is_current ? view : nullptr;

@@ -43,7 +43,7 @@ struct Fixture {
     view.replica = {node, 16, 1};
     view.fence = fence;
     view.partition_version = kPartitionVersion;
-    view.has_fence = true;
+    view.is_activated = true;
     view.hlc = Hlc{100};
     return view;
   }
@@ -90,7 +90,7 @@ TEST_CASE(
   SUBCASE("different partition version") { c.roles.partition_version = kPartitionVersion + 1; }
   SUBCASE("sender has not learned the fence") {
     PeerView unfenced = c.view(2);
-    unfenced.has_fence = false;
+    unfenced.is_activated = false;
     unfenced.hlc = Hlc{200};
     c.peers.update(unfenced);
   }

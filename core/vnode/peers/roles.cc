@@ -2,7 +2,7 @@
 
 namespace vordb::vnode {
 
-Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNumber self) {
+Roles compute_roles(const Configuration& configuration, PlacementId placement, NodeNumber self) {
   Roles roles;
   roles.epoch = configuration.epoch;
   if (placement.partition >= configuration.partitions.size()) return roles;

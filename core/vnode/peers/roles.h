@@ -1,7 +1,7 @@
 // Describes which nodes store one partition, at one replication factor, under one configuration.
 // While the partition is moving to other nodes, there are current owners and pending (future)
 // owners. After the move, former owners drain, that is, hand off their remaining data (C17 to C22).
-// Rule numbers refer to docs/internals/replication.md and membership.md.
+// Rules such as C17 are in docs/internals/membership.md, and those such as D17 in replication.md.
 #pragma once
 
 #include <cstdint>
@@ -40,6 +40,6 @@ struct Roles {
 };
 
 // Computes the roles as seen by the node `self`.
-Roles roles_of(const Configuration& configuration, PlacementId placement, NodeNumber self);
+Roles compute_roles(const Configuration& configuration, PlacementId placement, NodeNumber self);
 
 }  // namespace vordb::vnode

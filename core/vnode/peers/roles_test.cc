@@ -10,8 +10,8 @@ using vordb::Member;
 using vordb::MemberStatus;
 using vordb::NodeNumber;
 using vordb::PlacementId;
+using vordb::vnode::compute_roles;
 using vordb::vnode::Roles;
-using vordb::vnode::roles_of;
 
 namespace {
 
@@ -36,7 +36,7 @@ Configuration moving() {
 }  // namespace
 
 TEST_CASE("roles: both owner sets are receivers, and draining nodes are only peers") {
-  const Roles roles = roles_of(moving(), kPlacement, 2);
+  const Roles roles = compute_roles(moving(), kPlacement, 2);
   CHECK(roles.partition_version == 29);
   CHECK(roles.move_epoch == 28);
   CHECK(roles.is_owner);
@@ -47,13 +47,13 @@ TEST_CASE("roles: both owner sets are receivers, and draining nodes are only pee
 
 TEST_CASE("roles: a pending owner serves, and draining and unrelated nodes do not") {
   const Configuration configuration = moving();
-  CHECK(roles_of(configuration, kPlacement, 4).is_serving());
-  CHECK_FALSE(roles_of(configuration, kPlacement, 4).is_owner);
-  const Roles draining = roles_of(configuration, kPlacement, 5);
+  CHECK(compute_roles(configuration, kPlacement, 4).is_serving());
+  CHECK_FALSE(compute_roles(configuration, kPlacement, 4).is_owner);
+  const Roles draining = compute_roles(configuration, kPlacement, 5);
   CHECK(draining.is_draining);
   CHECK_FALSE(draining.is_serving());
   CHECK(draining.receivers == Nodes{1, 2, 3, 4});
-  const Roles unrelated = roles_of(configuration, kPlacement, 6);
+  const Roles unrelated = compute_roles(configuration, kPlacement, 6);
   CHECK_FALSE(unrelated.is_draining);
   CHECK_FALSE(unrelated.is_serving());
 }
@@ -61,13 +61,13 @@ TEST_CASE("roles: a pending owner serves, and draining and unrelated nodes do no
 TEST_CASE("roles: a removed member stays in the owner sets but is not a receiver") {
   Configuration configuration = moving();
   configuration.members[0].status = MemberStatus::kRemoved;
-  const Roles roles = roles_of(configuration, kPlacement, 2);
+  const Roles roles = compute_roles(configuration, kPlacement, 2);
   CHECK(roles.owners == Nodes{1, 2, 3});
   CHECK(roles.receivers == Nodes{3, 4});
 }
 
 TEST_CASE("roles: a smaller placement has the first owners only") {
-  const Roles roles = roles_of(moving(), PlacementId{1, 0}, 2);
+  const Roles roles = compute_roles(moving(), PlacementId{1, 0}, 2);
   CHECK(roles.owners == Nodes{1});
   CHECK(roles.next_owners == Nodes{2});
   CHECK_FALSE(roles.is_owner);

@@ -1,6 +1,6 @@
 // Stable time (D10): the watermark up to which all mutations have been merged, at this vnode and at
 // all owners. The garbage collector deletes only older data.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D10 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>

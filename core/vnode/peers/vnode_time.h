@@ -1,7 +1,7 @@
 // The hybrid logical clock (HLC) of a vnode, and the timestamp that it may announce to its peers.
 // Announcing a timestamp guarantees that every mutation of this vnode outside the announced vnode
 // clock, including future ones, has a higher timestamp (D2).
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D2 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Size limits for the body of a replication message.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

@@ -7,7 +7,7 @@
 // The caller alternates next_read() and consume(). Stored entries omit the causality metadata that
 // follows from the vnode clock, the set of all merged dots. The message therefore includes the
 // gap-free prefix of that clock, and the clock and the entries are read from one disk snapshot.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

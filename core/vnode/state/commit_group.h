@@ -1,7 +1,7 @@
 // A commit group: the mutations and merges that are written to disk in one batch, and the responses
 // and messages that wait for that batch. Nothing derived from a group is sent before its batch is
 // durable (D1). A dot is a mutation ID, and the vnode clock is the set of merged dots.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D1 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>
@@ -62,9 +62,9 @@ struct Delta {
   BucketId bucket = 0;
   std::string key;
   LoggedDot logged_dot;
-  std::optional<Waiter> waiter;  // the coordinator that awaits the receivers' acks
-  bool needs_closure = false;    // must be sent together with its dependencies
-  VORDB_FIELDS(Delta, bucket, key, logged_dot, waiter, needs_closure)
+  std::optional<Waiter> waiter;     // the coordinator that awaits the receivers' acks
+  bool needs_dependencies = false;  // must be sent together with its dependencies
+  VORDB_FIELDS(Delta, bucket, key, logged_dot, waiter, needs_dependencies)
 };
 // Notes that the group writes a replication log record for a key that can expire. Tasks check these
 // notes because they cannot find an uncommitted record on disk.
@@ -77,10 +77,10 @@ struct LoggedKey {
 };
 // A reply that reports a key as expired. It is delayed until the persisted bound on the clock has
 // passed the expiration time. Otherwise the key could reappear after a restart (D14).
-struct HeldReply {
+struct DelayedReply {
   Envelope envelope;
   uint64_t partition_version = 0;  // partition version of the request
-  VORDB_FIELDS(HeldReply, envelope, partition_version)
+  VORDB_FIELDS(DelayedReply, envelope, partition_version)
 };
 
 struct CommitGroup {
@@ -98,7 +98,7 @@ struct CommitGroup {
   std::vector<Change> changes;
   std::vector<Waiter> waiters;
   std::vector<AckWaiter> acks;
-  std::vector<HeldReply> held_replies;
+  std::vector<DelayedReply> delayed_replies;
   std::vector<KeyRead> deferred_reads;   // reads that must see writes that are not durable yet
   std::vector<KeyTask> suspended_tasks;  // multi-step tasks that resume once this batch is durable
   std::vector<KeyTask> next_tasks;       // new tasks that start once this batch is durable
@@ -116,7 +116,7 @@ struct CommitGroup {
   bool erases_vnode = false;           // the batch erases the whole vnode
   bool record_changed = false;         // the batch must include the vnode's state record
   VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged_dots, sealed_bases, snapshot_clock,
-               changes, waiters, acks, held_replies, deferred_reads, suspended_tasks, next_tasks,
+               changes, waiters, acks, delayed_replies, deferred_reads, suspended_tasks, next_tasks,
                deltas, stored_results, logged_keys, status, unstripped_contexts, lowest_hlc,
                highest_hlc, hlc_upper_bound, expanded_bytes, resumes_scans, erases_vnode,
                record_changed)

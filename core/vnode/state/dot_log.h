@@ -4,7 +4,7 @@
 // lists the purges (removals of expired data) of each key (D12).
 //
 // The rows are stored on disk. DotLog only adds their writes to batches and computes key ranges.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D15 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

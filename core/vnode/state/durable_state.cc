@@ -15,9 +15,9 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   for (const auto& [id, known] : from.seals.pre_seal_clocks()) to_pb(known, to->add_sealed());
   for (const auto& [node, below] : from.seals.sealed_below()) to_pb(below, to->add_sealed_below());
   for (const BucketId bucket : from.buckets) to->add_bucket_ids(bucket);
-  to->set_fenced(from.has_fence);
+  to->set_fenced(from.is_activated);
   to->set_complete(from.is_complete);
-  to->set_synced(from.is_synced);
+  to->set_synced(from.can_serve_reads);
   to->set_results_since(from.results_since_epoch);
 }
 
@@ -34,9 +34,9 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
     status.seals.set_sealed_below(from_pb(below));
   }
   status.buckets.assign(from.bucket_ids().begin(), from.bucket_ids().end());
-  status.has_fence = from.fenced();
+  status.is_activated = from.fenced();
   status.is_complete = from.complete();
-  status.is_synced = from.synced();
+  status.can_serve_reads = from.synced();
   status.results_since_epoch = from.results_since();
   return status;
 }

@@ -5,7 +5,7 @@
 // retired ID that were lost with a disk leave gaps in the vnode clock, the set of merged mutation
 // IDs. The owners close these gaps by sealing the retired ID: all its mutation IDs up to an agreed
 // counter then count as merged (D9).
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D1 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +34,7 @@ struct ReplicaStatus {
   SealTracker seals;  // the sealed replica IDs, and their clocks before sealing
   // True once the vnode has learned the fence from its peers. Until then it is inactive: it accepts
   // no data and serves no requests (D8).
-  bool has_fence = false;
+  bool is_activated = false;
   // Whether the vnode has a full copy of the partition, and may therefore send anti-entropy data
   // and snapshots (D16). It becomes complete in one of three ways:
   // - It existed before any data was written.
@@ -43,14 +43,14 @@ struct ReplicaStatus {
   //   vnode's current replica ID.
   bool is_complete = false;
   // Whether the vnode has received enough data from the other owners to serve single-replica reads.
-  bool is_synced = false;
+  bool can_serve_reads = false;
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
   // Equals Roles::idempotency_owner_since once this vnode, having taken over the deduplication of
   // retries, has all request results that earlier owners stored. While it is lower, results may be
   // missing (D17).
   uint64_t results_since_epoch = 0;
   bool operator==(const ReplicaStatus&) const = default;
-  VORDB_FIELDS(ReplicaStatus, fence, seals, has_fence, is_complete, is_synced, buckets,
+  VORDB_FIELDS(ReplicaStatus, fence, seals, is_activated, is_complete, can_serve_reads, buckets,
                results_since_epoch)
 };
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to);

@@ -91,7 +91,7 @@ TEST_CASE("replica status: round-trips through the state record") {
   status.fence.raise({2, 17, 3});
   status.seals.add({kRetired, 4, {{6, 6}, {9, 9}}});
   status.seals.set_sealed_below({2, 17, 3});
-  status.has_fence = true;
+  status.is_activated = true;
   vordb::pb::VnodeState record;
   encode_status(status, &record);
   CHECK(decode_status(record) == status);

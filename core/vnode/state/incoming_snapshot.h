@@ -10,7 +10,7 @@
 // removals that they made must stay in effect. This requires two exceptions:
 // - An entry that arrives together with dots keeps its full context.
 // - A context that is already stored is never reduced.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>
@@ -133,7 +133,7 @@ class IncomingSnapshot {
   //
   // Whether all parts have arrived. New key tasks are then paused until the parts are durable and
   // the final batch is built.
-  bool is_ending() const { return session_ && session_->phase != Phase::kParts; }
+  bool has_all_parts() const { return session_ && session_->phase != Phase::kParts; }
   // Enters the phase that compares local entries with the snapshot. Returns false if already in it.
   bool begin_comparison();
   bool has_merged(std::string_view name) const { return session_->merged_names.contains(name); }

@@ -120,7 +120,7 @@ TEST_CASE("incoming snapshot: parts of another session are ignored or abort the 
   CHECK_FALSE(snapshot.begin_part(part(0), kSender));
   CHECK(snapshot.begin_part(part(1), kSender));
   snapshot.end_part(true, 0);
-  CHECK(snapshot.is_ending());
+  CHECK(snapshot.has_all_parts());
   CHECK_FALSE(snapshot.expects(part(1), kSender.node));
 }
 

@@ -1,7 +1,7 @@
 // The lifecycle flags of a vnode: whether it has caught up for a move of its partition to new
 // owners, whether its data is corrupt, and whether it was dropped (erased) after handoff (C19 to
 // C23).
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C19 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // A vnode's bookkeeping for coordinator requests: the IDs of recent write requests from other
 // nodes, used to detect duplicate messages, and the acknowledgements that wait for a newer
 // configuration.
-// Rule numbers refer to docs/internals/membership.md.
+// Labels such as C12 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstddef>

@@ -9,7 +9,7 @@
 
 namespace vordb::vnode {
 
-std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry) {
+std::optional<Hlc> gc_due_time(std::string_view subkey, const crdt::Entry& entry) {
   crdt::EntryKind kind;
   if (entry.live.empty() || !crdt::parse_kind(subkey, &kind)) return std::nullopt;
   switch (kind) {

@@ -19,7 +19,7 @@ namespace vordb::vnode {
 
 // Returns the time at which an entry is due for garbage collection, which is its sort key in
 // Table::kGcQueue. Returns nullopt if only a mutation can remove the entry.
-std::optional<Hlc> due_at(std::string_view subkey, const crdt::Entry& entry);
+std::optional<Hlc> gc_due_time(std::string_view subkey, const crdt::Entry& entry);
 
 class ScanCursorTable {
  public:

@@ -1,7 +1,7 @@
 // Data types of a scrub, which compares two owners' entries range by range using hashes. Vnode
 // clocks reveal missing mutations, but not corrupt records or replication bugs. A scrub only
 // reports mismatches, because it cannot determine which owner is correct.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D11 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>
@@ -36,7 +36,6 @@ struct ScrubTask {
   uint64_t session = 0;
   uint64_t epoch = 0;  // configuration epoch, which determines the buckets
   SnapshotId disk_snapshot = 0;
-  std::string range_begin;
   std::string range_end;   // empty: the end of the table
   std::string cursor;      // start of the next read
   bool is_done = false;    // the whole range has been hashed
@@ -47,9 +46,8 @@ struct ScrubTask {
   RangeDigest digest;
   Digest128 peer_clock_hash{0, 0};  // set only if `is_responder`
   RangeDigest peer_digest;
-  VORDB_FIELDS(ScrubTask, peer, is_responder, session, epoch, disk_snapshot, range_begin, range_end,
-               cursor, is_done, hlc, has_clock, clock_hash, base, digest, peer_clock_hash,
-               peer_digest)
+  VORDB_FIELDS(ScrubTask, peer, is_responder, session, epoch, disk_snapshot, range_end, cursor,
+               is_done, hlc, has_clock, clock_hash, base, digest, peer_clock_hash, peer_digest)
 };
 
 }  // namespace vordb::vnode

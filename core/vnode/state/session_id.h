@@ -1,5 +1,5 @@
 // Generates IDs for sessions between two vnodes: snapshot transfers and scrubs (hash comparisons).
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>

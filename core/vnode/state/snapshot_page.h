@@ -2,7 +2,7 @@
 // in the replication log is sent as a causal delta, that is, together with the IDs (dots) of those
 // mutations and the other entries that they touched (D3). The caller alternates next_read() and
 // consume(). All reads use the session's disk snapshot.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

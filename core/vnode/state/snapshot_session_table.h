@@ -1,7 +1,7 @@
 // The sender's state of snapshot transfers (D16), with one session per receiver. It decides how to
 // handle each request for a part and when a session can end. The vnode clock and all parts of a
 // session are read from one disk snapshot.
-// Rule numbers refer to docs/internals/replication.md.
+// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -33,7 +33,7 @@ void TaskTable::park(Task task) {
   if (const KeyTask* key_task = std::get_if<KeyTask>(&task)) latch(*key_task);
   if (const auto* reader = std::get_if<ReadTask>(&task); reader && reader->read.is_whole_key())
     whole_key_reads_[reader->read.key_hash] = next_op_ - 1;
-  parked_closure_entries_ += closure_entry_count(task);
+  parked_delta_entries_ += closure_entry_count(task);
   parked_tasks_.emplace(next_op_ - 1, std::move(task));
 }
 
@@ -42,7 +42,7 @@ Task TaskTable::unpark(OpId read) {
   VORDB_ASSERT(it != parked_tasks_.end(), "a completed read must have a parked task");
   Task task = std::move(it->second);
   parked_tasks_.erase(it);
-  parked_closure_entries_ -= closure_entry_count(task);
+  parked_delta_entries_ -= closure_entry_count(task);
   if (const auto* reader = std::get_if<ReadTask>(&task))
     whole_key_reads_.erase(reader->read.key_hash);
   return task;

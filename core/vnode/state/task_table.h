@@ -45,7 +45,7 @@ class TaskTable {
 
   // The number of entries that parked CollectTasks, other than those for anti-entropy, have found
   // that they must send. CausalDeltaReader uses it to limit the total work.
-  size_t parked_closure_entries() const { return parked_closure_entries_; }
+  size_t parked_delta_entries() const { return parked_delta_entries_; }
 
   // Whether the task would have to wait for another task on its key.
   bool is_latched(const KeyTask& task) const;
@@ -95,10 +95,10 @@ class TaskTable {
   Queue<CollectTask> collect_tasks_;
   absl::btree_map<OpId, Task> parked_tasks_;
   absl::btree_map<uint64_t, OpId> whole_key_reads_;  // an index of parked_tasks_ by key hash
-  size_t parked_closure_entries_ = 0;
+  size_t parked_delta_entries_ = 0;
   KeyLatchTable latches_;
   VORDB_FIELDS(TaskTable, first_op_, next_op_, key_tasks_, collect_tasks_, parked_tasks_,
-               whole_key_reads_, parked_closure_entries_, latches_)
+               whole_key_reads_, parked_delta_entries_, latches_)
 };
 
 }  // namespace vordb::vnode

@@ -55,18 +55,18 @@ struct KeyLoadState {
   // ---- results
   KeyState state;
   std::optional<StoredResult> stored_result;
-  bool probe_matched = false;  // one of `probes` contains a record
-  bool has_more = false;       // the range was truncated, so the task needs another step
-  std::string last_subkey;     // last subkey read, if `has_more`
+  bool has_log_record = false;  // one of `probes` contains a record
+  bool has_more = false;        // the range was truncated, so the task needs another step
+  std::string last_subkey;      // last subkey read, if `has_more`
   // The key's uncommitted writes at the time the range read began. Empty entries are removals.
   std::vector<KeyEntry> uncommitted_entries;
   absl::Status status;
   bool is_complete = false;  // `state` contains all entries of the key
-  // Whether `probe_matched` tells if the replication log has a purge of this key. For a Redis key,
+  // Whether `has_log_record` tells if the replication log has a purge of this key. For a Redis key,
   // it tells if the log has any mutation of the key.
   bool is_log_checked = false;
   VORDB_FIELDS(KeyLoadState, request_token, reads_range, range_after, limit, point_subkeys, probes,
-               redis, state, stored_result, probe_matched, has_more, last_subkey,
+               redis, state, stored_result, has_log_record, has_more, last_subkey,
                uncommitted_entries, status, is_complete, is_log_checked)
 };
 
@@ -77,13 +77,13 @@ struct MutateTask {
   bool is_purging = false;      // the key has expired, and its old data is being purged first
   bool is_purged = false;       // that purge has finished
   // A multi-step purge or deletion resumes after this subkey.
-  std::optional<std::string> purge_after;
+  std::optional<std::string> resume_after_subkey;
   uint32_t purge_steps = 0;
   uint64_t deadline_us = UINT64_MAX;  // monotonic time; ignored once a dot is assigned
   bool is_duplicate = false;          // the message was received before; only resend its result
   uint64_t seed = 0;                  // random seed for Redis commands such as SPOP
   std::string result;                 // the replies to the Redis commands
-  VORDB_FIELDS(MutateTask, mutation, dots, is_purging, is_purged, purge_after, purge_steps,
+  VORDB_FIELDS(MutateTask, mutation, dots, is_purging, is_purged, resume_after_subkey, purge_steps,
                deadline_us, is_duplicate, seed, result)
 };
 
@@ -115,9 +115,9 @@ struct MergeTask {
 // the entry's due time has changed since it was queued, only the stale queue row is deleted.
 struct SweepTask {
   std::string subkey;
-  Hlc due_time;                            // the time from which the entry may be collected
-  std::optional<std::string> purge_after;  // the subkey at which a multi-step purge resumes
-  VORDB_FIELDS(SweepTask, subkey, due_time, purge_after)
+  Hlc due_time;                                    // the time from which the entry may be collected
+  std::optional<std::string> resume_after_subkey;  // the subkey at which a multi-step purge resumes
+  VORDB_FIELDS(SweepTask, subkey, due_time, resume_after_subkey)
 };
 
 // Removes redundant dots from an entry's stored causal context: those that the gap-free prefix of
@@ -164,7 +164,7 @@ struct ListTask {
   std::string from;  // entry name at which to continue
   std::vector<std::string> keys;
   // Whether a key was omitted as expired although a restart could move the HLC back before its
-  // expiration time. The reply must then wait for a commit (see HeldReply).
+  // expiration time. The reply must then wait for a commit (see DelayedReply).
   bool needs_durable_hlc = false;
   std::string redis_key;  // the Redis key whose header is being read
   KeyState redis_header;  // the header entries of `redis_key` read so far

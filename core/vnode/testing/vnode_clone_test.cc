@@ -35,7 +35,7 @@ TEST_CASE("a vnode rejects writes once a later generation of its node is known")
   harness.packets[0].bytes = message.SerializeAsString();
   harness.deliver_all();
 
-  CHECK_FALSE(harness.vnode(3).has_fence());
+  CHECK_FALSE(harness.vnode(3).is_activated());
   const OpId put = harness.put(3, "k", "after");
   harness.run_until_idle(3);
   CHECK_FALSE(harness.ack_timestamp(put));

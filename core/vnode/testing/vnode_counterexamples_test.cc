@@ -326,10 +326,10 @@ TEST_CASE("D8: a wiped vnode accepts no data before it has received the fence") 
   for (size_t i = 0; i < ghost.size(); ++i) harness.deliver(0);
   harness.drop_packets();
   CHECK(harness.members(2, "s").empty());
-  CHECK(!harness.vnode(2).has_fence());
+  CHECK(!harness.vnode(2).is_activated());
   check_converges(harness);
   for (const uint32_t node : kNodes) {
-    CHECK(harness.vnode(node).has_fence());
+    CHECK(harness.vnode(node).is_activated());
     CHECK(harness.members(node, "s").empty());
   }
 }

@@ -189,7 +189,7 @@ void trim_logs_and_wipe(VnodeHarness& harness, const std::vector<uint32_t>& wipe
     return m.has_announcement();
   };
   harness.run_rounds(3, fences);
-  for (const uint32_t node : wiped) REQUIRE(harness.vnode(node).has_fence());
+  for (const uint32_t node : wiped) REQUIRE(harness.vnode(node).is_activated());
 }
 
 bool is_pull(const VnodeHarness::Packet&, const pb::PeerMessage& m) {
@@ -413,7 +413,7 @@ TEST_CASE(
   harness.run_rounds(3, [](const auto& p, const auto& m) {
     return m.has_announcement() && (p.from != 1 || p.to != 3);
   });
-  REQUIRE(harness.vnode(3).has_fence());
+  REQUIRE(harness.vnode(3).is_activated());
   deliver(harness, early[0]);
   harness.drop_packets();
   harness.tick(3);

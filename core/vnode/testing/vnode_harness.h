@@ -3,7 +3,7 @@
 // nodes restart or lose their disk. Messages pass through the real encoder. It is used to test the
 // replication rules (D1 to D18 of docs/internals/replication.md) and the counterexamples to simpler
 // rules.
-// Rule numbers refer to docs/internals/membership.md.
+// Rules such as D1 are in docs/internals/replication.md, and those such as C23 in membership.md.
 #pragma once
 
 #include <cstdint>

@@ -141,7 +141,7 @@ class RedisHistory {
 
   void write(NodeNumber node) {
     harness().run_until_idle(node);
-    if (next_bit_ > 50 || !harness().vnode(node).has_fence()) return;
+    if (next_bit_ > 50 || !harness().vnode(node).is_activated()) return;
     const vnode::Vnode& owner = harness().vnode(node);
     harness().advance_time(1);
     RedisWrite write{random_command(), {}, owner.durable_clock(), {}, {}};
@@ -178,7 +178,7 @@ class RedisHistory {
     const KeyState state = harness().redis_entries(node, owners_.bucket);
     REQUIRE(describe_summary_mismatch(state) == "");
     // An owner serves reads only once it has a full copy.
-    if (!harness().vnode(node).is_synced()) return;
+    if (!harness().vnode(node).can_serve_reads()) return;
     for (const Effect& effect : visible(node)) {
       INFO("n", node, " shows the write ", effect.second.replica.node, "#", effect.second.counter);
       REQUIRE(!replaced_[node].contains(effect));

@@ -148,7 +148,7 @@ TEST_CASE("D8: writes on a new disk are ordered after every timestamp that the o
   harness.packets = take_packets(harness, 2);
   harness.deliver_all();
   harness.run_rounds(3, is_announcement);
-  REQUIRE(harness.vnode(3).has_fence());
+  REQUIRE(harness.vnode(3).is_activated());
   harness.put(3, "k", "new");
   harness.run_until_idle(3);
   check_converges(harness);
@@ -171,7 +171,7 @@ TEST_CASE("D8: an owner retires a generation based on another owner's fence") {
   harness.run_rounds(3, [](const auto& p, const auto& m) {
     return m.has_announcement() && (p.to != 2 || p.from == 1);
   });
-  REQUIRE(harness.vnode(2).has_fence());
+  REQUIRE(harness.vnode(2).is_activated());
   harness.packets = ghost;
   harness.deliver_all();
   CHECK(harness.members(2, "s").empty());

@@ -157,7 +157,8 @@ int run_job(const BlameJob& job) {
 int blame(const BlameArguments& arguments) {
   const std::string path_error = check_output_paths({arguments.recording}, {arguments.out});
   if (!path_error.empty()) return usage_error(path_error);
-  const absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "blame");
+  const absl::StatusOr<RecordingFile> file =
+      load_simulation_recording(arguments.recording, "blame");
   if (!file.ok()) return usage_error(std::string(file.status().message()));
   BlameJob job{arguments, *file};
   if (!parse_option("--forks", arguments.forks, 1, kMaxForks, job.forks) ||

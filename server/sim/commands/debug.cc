@@ -69,7 +69,8 @@ int run_job(const DebugJob& job) {
 }
 
 int debug(const DebugArguments& arguments) {
-  const absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "debug");
+  const absl::StatusOr<RecordingFile> file =
+      load_simulation_recording(arguments.recording, "debug");
   if (!file.ok()) return usage_error(std::string(file.status().message()));
   DebugJob job{arguments, *file};
   return run_job(job);

@@ -125,7 +125,7 @@ class MutantRunner {
 
   absl::Status save_results() const {
     const std::string json =
-        json_of(report_).dump(1, ' ', false, nlohmann::json::error_handler_t::replace);
+        to_json(report_).dump(1, ' ', false, nlohmann::json::error_handler_t::replace);
     const std::string error = write_file_atomically(results_path_, json + "\n");
     return error.empty() ? absl::OkStatus() : absl::InternalError(error);
   }
@@ -282,8 +282,8 @@ int run_mutants(const MutantsArguments& arguments) {
   MutantBuilder build(source, uint32_t(search.jobs));
   if (const absl::Status status = build.open(); !status.ok())
     return not_run_error(std::string(status.message()));
-  const std::string commit = commit_of(source, build.work_directory());
-  if (arguments.first_seed.empty()) search.first_seed = seed_of_commit(commit);
+  const std::string commit = head_commit(source, build.work_directory());
+  if (arguments.first_seed.empty()) search.first_seed = seed_from_commit(commit);
   MutantRunner runner(arguments, search, build, *std::move(mutants), std::move(selected));
   return arguments.check_patches ? runner.check_patches() : runner.run(commit, minutes);
 }

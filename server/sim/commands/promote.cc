@@ -90,7 +90,7 @@ int promote(const PromoteArguments& arguments) {
   PromoteJob job{arguments};
   if (!parse_option("--seconds", arguments.seconds, 1, kMaxSeconds, job.seconds)) return kExitUsage;
   return run_in_subprocess(arguments.recording, [&] {
-    absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "promote");
+    absl::StatusOr<RecordingFile> file = load_simulation_recording(arguments.recording, "promote");
     if (!file.ok()) return usage_error(std::string(file.status().message()));
     job.file = *std::move(file);
     return run_job(job);

@@ -68,8 +68,9 @@ std::string report_of(const ReplayJob& job, sim::Replay& replay, const sim::RunR
                       uint64_t real_ms) {
   const sim::Replay::Verdict verdict = replay.verdict();
   if (!job.arguments.json)
-    return absl::StrCat(text_of(job.scenario, result, real_ms), "replay: ", verdict.text, "\n");
-  nlohmann::json json = nlohmann::json::parse(json_of(job.scenario, result, real_ms));
+    return absl::StrCat(format_report(job.scenario, result, real_ms), "replay: ", verdict.text,
+                        "\n");
+  nlohmann::json json = nlohmann::json::parse(to_json(job.scenario, result, real_ms));
   json["replay_is_same"] = verdict.is_match;
   json["replay"] = verdict.text;
   json["recording_complete"] = job.recording.end.has_value();

@@ -104,14 +104,14 @@ int run_job(const RunJob& job) {
     return not_run_error(job.arguments.recording + ": could not be written completely");
   const int code = result.is_interrupted ? kExitNotRun : exit_code(result.outcome);
   if (job.arguments.json) {
-    nlohmann::json json = nlohmann::json::parse(json_of(job.scenario, result, real_ms));
+    nlohmann::json json = nlohmann::json::parse(to_json(job.scenario, result, real_ms));
     add_provenance(json);
     return print(json_line(json), code);
   }
-  std::string text = text_of(job.scenario, result, real_ms);
+  std::string text = format_report(job.scenario, result, real_ms);
   if (!result.findings.has_no_violations())
     text +=
-        format_failure(failure_of(result), 0, run_command_line(job.arguments.scenario, job.seed));
+        format_failure(make_failure(result), 0, run_command_line(job.arguments.scenario, job.seed));
   return print(text, code);
 }
 

@@ -137,7 +137,8 @@ int shrink(const ShrinkArguments& arguments) {
     return kExitUsage;
   const std::string path_error = check_output_paths({arguments.recording}, {arguments.out});
   if (!path_error.empty()) return usage_error(path_error);
-  const absl::StatusOr<RecordingFile> file = load_run(arguments.recording, "shrink");
+  const absl::StatusOr<RecordingFile> file =
+      load_simulation_recording(arguments.recording, "shrink");
   if (!file.ok()) return usage_error(std::string(file.status().message()));
   if (!file->recording.end)
     return usage_error(

@@ -122,7 +122,7 @@ absl::Status run_scenario_swarm(const SwarmArguments& arguments, const SwarmJob&
   if (!stored.ok())
     report.swarm.run_errors.push_back("cannot save results to the --state file: " +
                                       std::string(stored.message()));
-  report.failures = failures_of(report.swarm);
+  report.failures = group_failures(report.swarm);
   return absl::OkStatus();
 }
 
@@ -157,7 +157,7 @@ void report_failures(const SwarmArguments& arguments, const SwarmJob& job, Swarm
 std::string swarms_json(const std::vector<SwarmReport>& reports) {
   using Json = nlohmann::json;
   Json all = {{"swarms", Json::array()}};
-  for (const SwarmReport& report : reports) all["swarms"].push_back(json_of(report));
+  for (const SwarmReport& report : reports) all["swarms"].push_back(to_json(report));
   Json& document = reports.size() == 1 ? all["swarms"][0] : all;
   add_provenance(document);
   return json_line(document);
@@ -190,17 +190,17 @@ int swarm(const SwarmArguments& arguments) {
       const std::string prefix = job.reports.size() > 1 ? report.scenario.name + ": " : "";
       not_run_error(prefix + describe_incomplete(report.swarm));
     }
-    if (!arguments.json) std::cout << text_of(report.scenario, report.swarm) << std::flush;
+    if (!arguments.json) std::cout << format_report(report.scenario, report.swarm) << std::flush;
     report_failures(arguments, job, report);
   }
   const int code = exit_code(job.reports);
   for (const auto& [file, format] :
-       {std::pair(arguments.markdown, &markdown_of), std::pair(arguments.junit, &junit_of)}) {
+       {std::pair(arguments.markdown, &to_markdown), std::pair(arguments.junit, &to_junit_xml)}) {
     const std::string error = file.empty() ? "" : write_file_atomically(file, format(job.reports));
     if (!error.empty()) return not_run_error(error);
   }
   if (arguments.json) return print(swarms_json(job.reports), code);
-  return print(job.reports.size() > 1 ? summary_of(job.reports) : "", code);
+  return print(job.reports.size() > 1 ? format_summary_table(job.reports) : "", code);
 }
 
 }  // namespace

@@ -105,7 +105,7 @@ int verify(const VerifyArguments& arguments) {
     evidence.mutants = *std::move(mutants);
   }
   if (!load_scenarios(arguments, evidence.reports)) return kExitUsage;
-  evidence.commit = commit_of(arguments.source, arguments.source + "/build");
+  evidence.commit = head_commit(arguments.source, arguments.source + "/build");
   evidence.command = absl::StrCat("vordb-sim verify --seeds ", seeds, " --states ", limits.states);
   for (const std::string& set : arguments.sets) absl::StrAppend(&evidence.command, " --set ", set);
   limits.jobs = jobs;
@@ -114,7 +114,7 @@ int verify(const VerifyArguments& arguments) {
     return not_run_error(error);
   // Each scenario gets its own seed range, because the same seed selects nearly the same faults,
   // knobs and fault points in every scenario.
-  uint64_t first = seed_of_commit(evidence.commit);
+  uint64_t first = seed_from_commit(evidence.commit);
   for (SwarmReport& report : evidence.reports) {
     std::cerr << report.scenario.name << "\n";
     SwarmOptions options;
@@ -126,24 +126,24 @@ int verify(const VerifyArguments& arguments) {
     report.swarm = run_swarm(report.scenario, std::move(options));
     if (!report.swarm.is_complete())
       return not_run_error(report.scenario.name + ": " + describe_incomplete(report.swarm));
-    report.failures = failures_of(report.swarm);
+    report.failures = group_failures(report.swarm);
   }
-  for (const auto& [file, text] : {std::pair(arguments.out, markdown_of(evidence)),
-                                   std::pair(json.string(), json_of(evidence))}) {
+  for (const auto& [file, text] : {std::pair(arguments.out, to_markdown(evidence)),
+                                   std::pair(json.string(), to_json(evidence))}) {
     if (const std::string error = write_file_atomically(file, text); !error.empty())
       return not_run_error(error);
   }
   int code = exit_code(evidence.reports);
-  std::string text = summary_of(evidence.reports);
+  std::string text = format_summary_table(evidence.reports);
   for (const Assurance& each :
-       assurances_of(evidence.proof_results, evidence.searches, evidence.reports)) {
+       collect_assurances(evidence.proof_results, evidence.searches, evidence.reports)) {
     if (!each.is_violated) continue;
     code = kExitViolation;
     absl::StrAppend(&text, each.property, ": ", each.level, " by ", each.method, ", ",
                     each.evidence, "\n");
   }
   absl::StrAppend(&text, arguments.out, ": ",
-                  sim::pluralize(coverage_gaps_of(evidence).size(), "coverage gap"), "\n");
+                  sim::pluralize(find_coverage_gaps(evidence).size(), "coverage gap"), "\n");
   return print(text, code);
 }
 

@@ -8,7 +8,7 @@
 
 namespace vordb::server {
 
-std::string commit_of(const std::string& source, const std::string& dir) {
+std::string head_commit(const std::string& source, const std::string& dir) {
   constexpr size_t kMaxHash = 100;
   std::error_code error;
   std::filesystem::create_directories(dir, error);
@@ -20,7 +20,7 @@ std::string commit_of(const std::string& source, const std::string& dir) {
   return hash.substr(0, hash.find('\n'));
 }
 
-uint64_t seed_of_commit(const std::string& hash) {
+uint64_t seed_from_commit(const std::string& hash) {
   constexpr size_t kDigits = 8;
   uint64_t seed = 0;
   if (hash.size() < kDigits) return 1;

@@ -29,7 +29,7 @@ absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
   if (!recording.ok()) return invalid(recording.status().message());
   warn_about_version(file, recording->run.version);
   absl::StatusOr<std::optional<sim::explore::Exploration>> exploration =
-      sim::explore::exploration_of(*recording);
+      sim::explore::parse_exploration(*recording);
   if (!exploration.ok()) return invalid(exploration.status().message());
   if (*exploration) return RecordingFile{*std::move(recording), {}, *std::move(exploration)};
   absl::StatusOr<sim::Scenario> scenario = sim::parse_scenario(recording->run.scenario);
@@ -38,7 +38,8 @@ absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
   return RecordingFile{*std::move(recording), *std::move(scenario), std::nullopt};
 }
 
-absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::string& command) {
+absl::StatusOr<RecordingFile> load_simulation_recording(const std::string& file,
+                                                        const std::string& command) {
   if (is_flight_recording(file)) {
     return absl::InvalidArgumentError(absl::StrCat(
         file, " is a directory; replay, report and export support flight recordings, but ", command,

@@ -25,6 +25,7 @@ struct RecordingFile {
 absl::StatusOr<RecordingFile> load_recording(const std::string& file);
 // Like load_recording(), but rejects a counterexample of the model checker. `command` is the name
 // of the subcommand, for the error message.
-absl::StatusOr<RecordingFile> load_run(const std::string& file, const std::string& command);
+absl::StatusOr<RecordingFile> load_simulation_recording(const std::string& file,
+                                                        const std::string& command);
 
 }  // namespace vordb::server

@@ -96,8 +96,9 @@ void add_samples(const std::vector<SwarmReport>& swarms, Property property,
 
 }  // namespace
 
-std::vector<Assurance> assurances_of(const Json& laws, const std::vector<SearchOutcome>& searches,
-                                     const std::vector<SwarmReport>& swarms) {
+std::vector<Assurance> collect_assurances(const Json& laws,
+                                          const std::vector<SearchOutcome>& searches,
+                                          const std::vector<SwarmReport>& swarms) {
   std::vector<Assurance> assurances;
   for (int i = 0; i < sim::kPropertyCount; ++i) {
     const auto property = Property(i);
@@ -109,7 +110,7 @@ std::vector<Assurance> assurances_of(const Json& laws, const std::vector<SearchO
   return assurances;
 }
 
-std::string markdown_of(const std::vector<Assurance>& assurances) {
+std::string to_markdown(const std::vector<Assurance>& assurances) {
   std::string out =
       "\n## Assurance levels\n\n"
       "Each property is checked by up to three methods ([overview](overview.md)). "
@@ -124,7 +125,7 @@ std::string markdown_of(const std::vector<Assurance>& assurances) {
   return out;
 }
 
-Json json_of(const std::vector<Assurance>& assurances) {
+Json to_json(const std::vector<Assurance>& assurances) {
   Json out = Json::array();
   for (const Assurance& each : assurances)
     out.push_back({{"property", each.property},

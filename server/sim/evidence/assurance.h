@@ -32,11 +32,11 @@ struct Assurance {
 // Returns the results of all methods for all properties. `laws` is the output of
 // `vordb-proofs --json`, and `swarms` are batches of simulation runs. The result is ordered by
 // property, then by method, strongest first.
-std::vector<Assurance> assurances_of(const nlohmann::json& laws,
-                                     const std::vector<SearchOutcome>& searches,
-                                     const std::vector<SwarmReport>& swarms);
+std::vector<Assurance> collect_assurances(const nlohmann::json& laws,
+                                          const std::vector<SearchOutcome>& searches,
+                                          const std::vector<SwarmReport>& swarms);
 
-std::string markdown_of(const std::vector<Assurance>& assurances);
-nlohmann::json json_of(const std::vector<Assurance>& assurances);
+std::string to_markdown(const std::vector<Assurance>& assurances);
+nlohmann::json to_json(const std::vector<Assurance>& assurances);
 
 }  // namespace vordb::server

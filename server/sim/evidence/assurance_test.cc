@@ -41,7 +41,7 @@ TEST_CASE("assurance: the methods of each property are listed strongest first") 
   const std::vector<SearchOutcome> searches = {search_of("move", false, true),
                                                search_of("write", true, true),
                                                search_of("write-read", true, false)};
-  CHECK(lines_of(assurances_of(laws, searches, {swarm, swarm})) ==
+  CHECK(lines_of(collect_assurances(laws, searches, {swarm, swarm})) ==
         std::vector<std::string>{
             "cluster_convergence, model checking: complete: all interleavings within bounds, write",
             ("cluster_convergence, model checking: complete: at most 1 deviation from the default "
@@ -57,8 +57,8 @@ TEST_CASE("assurance: a violation found by any method is reported for its proper
   search.result.counterexample.violation = "cluster does not quiesce";
   SwarmReport swarm;
   swarm.swarm.properties[size_t(sim::Property::kConverged)] = {10, 4, 1};
-  CHECK(lines_of(assurances_of(nlohmann::json::array({law("set-commutative", false)}), {search},
-                               {swarm})) ==
+  CHECK(lines_of(collect_assurances(nlohmann::json::array({law("set-commutative", false)}),
+                                    {search}, {swarm})) ==
         std::vector<std::string>{"cluster_convergence, model checking: VIOLATED, write !",
                                  "converged, proofs: VIOLATED, set-commutative !",
                                  "converged, simulation: VIOLATED, 4 relevant checks in 0 runs !"});

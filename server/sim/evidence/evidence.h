@@ -31,9 +31,9 @@ struct VerificationResults {
 // - a mutant that was not detected;
 // - a model check that was incomplete or vacuous;
 // - missing results of the proofs or of mutation testing.
-std::vector<std::string> coverage_gaps_of(const VerificationResults& evidence);
+std::vector<std::string> find_coverage_gaps(const VerificationResults& evidence);
 
-std::string markdown_of(const VerificationResults& evidence);
-std::string json_of(const VerificationResults& evidence);
+std::string to_markdown(const VerificationResults& evidence);
+std::string to_json(const VerificationResults& evidence);
 
 }  // namespace vordb::server

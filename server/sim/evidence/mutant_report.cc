@@ -83,7 +83,7 @@ uint64_t MutantReport::median_seeds() const {
 
 std::string to_string(MutantVerdict verdict) { return nlohmann::json(verdict).get<std::string>(); }
 
-nlohmann::json json_of(const MutantReport& report) { return report; }
+nlohmann::json to_json(const MutantReport& report) { return report; }
 
 absl::StatusOr<MutantReport> read_mutant_report(const std::string& path) {
   constexpr size_t kMaxBytes = 16 << 20;

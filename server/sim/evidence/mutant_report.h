@@ -48,7 +48,7 @@ struct MutantReport {
 
 std::string to_string(MutantVerdict verdict);
 
-nlohmann::json json_of(const MutantReport& report);
+nlohmann::json to_json(const MutantReport& report);
 
 // Returns NotFound if the file is unreadable, and InvalidArgument if it is not a results file.
 absl::StatusOr<MutantReport> read_mutant_report(const std::string& path);

@@ -166,7 +166,7 @@ class ParallelSearch {
 
   // The main loop of one worker. All workers synchronize after each level of the search.
   void run_worker(size_t worker) {
-    search_.keep_share(worker, limits_.jobs);
+    search_.restrict_to_share(worker, limits_.jobs);
     for (;;) {
       expand(worker);
       SearchWorkerState& self = workers_[worker];

@@ -41,7 +41,7 @@ Failure failure_of_seed(const SwarmResult::SeedResult& seed) {
 
 }  // namespace
 
-std::vector<Failure> failures_of(const SwarmResult& swarm) {
+std::vector<Failure> group_failures(const SwarmResult& swarm) {
   std::map<std::string, Failure> by_signature;
   for (const SwarmResult::SeedResult& seed : swarm.seeds) {
     if (seed.outcome != sim::RunOutcome::kViolation) continue;
@@ -64,7 +64,7 @@ std::vector<Failure> failures_of(const SwarmResult& swarm) {
   return failures;
 }
 
-Failure failure_of(const sim::RunResult& result) {
+Failure make_failure(const sim::RunResult& result) {
   const sim::Violation& first = result.findings.violations()[0];
   Failure failure;
   failure.property = to_string(first.property);

@@ -27,8 +27,8 @@ struct Failure {
 };
 
 // Returns the failures, most frequent first.
-std::vector<Failure> failures_of(const SwarmResult& swarm);
-Failure failure_of(const sim::RunResult& result);
+std::vector<Failure> group_failures(const SwarmResult& swarm);
+Failure make_failure(const sim::RunResult& result);
 
 // `replay_command` reproduces the run. `runs` is the size of the swarm, or 0 for a single run.
 std::string format_failure(const Failure& failure, uint64_t runs,

@@ -12,7 +12,7 @@ namespace vordb::server {
 
 using Json = nlohmann::json;
 
-Json json_of(const sim::MessageCoverage& messages) {
+Json to_json(const sim::MessageCoverage& messages) {
   Json json = Json::object();
   for (size_t row = 0; row < kMessageRows; ++row) {
     for (size_t state = 0; state < kReceiverStates; ++state) {

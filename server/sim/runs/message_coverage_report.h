@@ -11,7 +11,7 @@
 namespace vordb::server {
 
 // Returns the counts, keyed by message name and state name. Zero counts are omitted.
-nlohmann::json json_of(const sim::MessageCoverage& messages);
+nlohmann::json to_json(const sim::MessageCoverage& messages);
 void merge_coverage_json(const nlohmann::json& json, sim::MessageCoverage& messages);
 
 // Returns one line for each message type that was never delivered in some possible receiver state.

@@ -54,7 +54,7 @@ void append_fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKi
                         hundredths / 100, hundredths % 100, sum.rate.occurrences, sum.hits);
 }
 
-std::vector<FaultPointTotals> sums_of(const sim::FaultPointStats& fault_points) {
+std::vector<FaultPointTotals> to_fault_point_totals(const sim::FaultPointStats& fault_points) {
   std::vector<FaultPointTotals> sums;
   for (const sim::FaultPointStats::Count& count : fault_points.fault_points)
     sums.push_back({count.is_enabled ? 1u : 0u, count.reach_count, count.fire_count});

@@ -22,7 +22,7 @@ void append_fault_header(std::string& out);
 void append_fault_row(std::string& out, const sim::FaultPlan& plan, sim::FaultKind kind,
                       const FaultTotals& sum);
 // Converts the fault point statistics of a single run to the totals that the tables take.
-std::vector<FaultPointTotals> sums_of(const sim::FaultPointStats& fault_points);
+std::vector<FaultPointTotals> to_fault_point_totals(const sim::FaultPointStats& fault_points);
 // Lists the fault points (fault injection hooks in the code) that fired.
 void append_fault_point_table(std::string& out, const std::vector<FaultPointTotals>& fault_points);
 // Returns the names of the fault points that never fired, or nothing if none was enabled.

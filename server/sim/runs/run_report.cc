@@ -26,7 +26,8 @@ const char* verdict_of(const sim::RunResult& result) {
 
 }  // namespace
 
-std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms) {
+std::string format_report(const sim::Scenario& scenario, const sim::RunResult& result,
+                          uint64_t real_ms) {
   std::string out = absl::StrCat(scenario.name, " seed ", result.seed, ": ", verdict_of(result),
                                  "\nhash ", result.hash.hex(), "\n");
   for (const std::string& step : result.timeline_results)
@@ -77,7 +78,7 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
       absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(sim::DiskFault(fault)),
                             count.injected, count.observed);
   }
-  append_fault_point_table(out, sums_of(result.fault_points));
+  append_fault_point_table(out, to_fault_point_totals(result.fault_points));
   if (result.nodes > 1) {
     append_cluster_table(out, result.network, result.operators);
     append_message_table(out, result.messages);
@@ -85,7 +86,7 @@ std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result,
   return out;
 }
 
-std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms) {
+std::string to_json(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms) {
   Json json = {{"scenario", scenario.name},
                {"seed", result.seed},
                {"outcome", verdict_of(result)},
@@ -98,13 +99,13 @@ std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result,
                {"starts", result.boots},
                {"buffered", result.is_buffered},
                {"node_lost", result.is_node_lost},
-               {"clients", json_of(result.clients)},
-               {"properties", json_of(result.findings)},
-               {"faults", json_of_faults(result)},
-               {"fault_points", json_of(result.fault_points)},
-               {"network", json_of(result.network)},
-               {"operators", json_of(result.operators)},
-               {"messages", json_of(result.messages)},
+               {"clients", to_json(result.clients)},
+               {"properties", to_json(result.findings)},
+               {"faults", faults_to_json(result)},
+               {"fault_points", to_json(result.fault_points)},
+               {"network", to_json(result.network)},
+               {"operators", to_json(result.operators)},
+               {"messages", to_json(result.messages)},
                {"timeline", result.timeline_results},
                {"untested", result.coverage_gaps}};
   json["violations"] = Json::array();
@@ -127,7 +128,7 @@ void add_provenance(Json& result) {
   result["command"] = sim::provenance().command;
 }
 
-std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds) {
+std::string timeout_to_json(uint64_t seed, uint64_t timeout_seconds) {
   const std::string text = absl::StrCat("the run did not finish within ", timeout_seconds,
                                         " s; if it is only slow, raise --timeout-seconds");
   Json json = {
@@ -137,7 +138,7 @@ std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds) {
   return json.dump();
 }
 
-std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed,
+std::string abort_to_json(const sim::Scenario& scenario, uint64_t seed,
                           const std::string& exit_description, const std::string& stderr_text) {
   const std::string reason = sim::abort_reason(stderr_text);
   const std::string text =

@@ -10,17 +10,18 @@
 
 namespace vordb::server {
 
-std::string text_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms);
+std::string format_report(const sim::Scenario& scenario, const sim::RunResult& result,
+                          uint64_t real_ms);
 // Returns one line, without a newline.
-std::string json_of(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms);
+std::string to_json(const sim::Scenario& scenario, const sim::RunResult& result, uint64_t real_ms);
 
 // Describes a run whose process aborted. `exit_description` states how the process ended.
-std::string json_of_abort(const sim::Scenario& scenario, uint64_t seed,
+std::string abort_to_json(const sim::Scenario& scenario, uint64_t seed,
                           const std::string& exit_description, const std::string& stderr_text);
 
 // The property name that is reported for a run that exceeded its time limit.
 inline constexpr char kRunTimeout[] = "timeout";
-std::string json_of_timeout(uint64_t seed, uint64_t timeout_seconds);
+std::string timeout_to_json(uint64_t seed, uint64_t timeout_seconds);
 
 // Formats a command's JSON result as one line. Invalid UTF-8 is replaced.
 std::string json_line(const nlohmann::json& result);

@@ -4,7 +4,7 @@
 
 namespace vordb::server {
 
-nlohmann::json json_of(const sim::ClientStats& clients) {
+nlohmann::json to_json(const sim::ClientStats& clients) {
   nlohmann::json json = {{"calls", clients.calls},
                          {"acknowledged", clients.acknowledged_mutations},
                          {"reads", clients.reads},
@@ -21,7 +21,7 @@ nlohmann::json json_of(const sim::ClientStats& clients) {
   return json;
 }
 
-nlohmann::json json_of(const sim::Findings& findings) {
+nlohmann::json to_json(const sim::Findings& findings) {
   nlohmann::json json = nlohmann::json::object();
   for (int property = 0; property < sim::kPropertyCount; ++property) {
     const sim::PropertyCount& count = findings.count(sim::Property(property));
@@ -32,14 +32,14 @@ nlohmann::json json_of(const sim::Findings& findings) {
   return json;
 }
 
-nlohmann::json json_of(const sim::FaultRate& rate) {
+nlohmann::json to_json(const sim::FaultRate& rate) {
   nlohmann::json json = nlohmann::json::object();
   for (const sim::FaultRateField& field : sim::kFaultRateFields)
     json[field.name] = rate.*field.field;
   return json;
 }
 
-nlohmann::json json_of_faults(const sim::RunResult& result) {
+nlohmann::json faults_to_json(const sim::RunResult& result) {
   const sim::FaultStats& stats = result.faults;
   nlohmann::json json = {{"crashes_on", stats.enabled[size_t(sim::FaultKind::kCrash)] ||
                                             stats.enabled[size_t(sim::FaultKind::kPowerLoss)]},
@@ -48,7 +48,7 @@ nlohmann::json json_of_faults(const sim::RunResult& result) {
     json["kinds"][to_string(sim::FaultKind(kind))] = {
         {"on", result.faults.enabled[size_t(kind)]},
         {"hits", result.faults.injections[size_t(kind)]},
-        {"rate", json_of(result.faults.rates[size_t(kind)])}};
+        {"rate", to_json(result.faults.rates[size_t(kind)])}};
   for (int crash_point = 0; crash_point < sim::kCrashPoints; ++crash_point)
     json["crash_points"][to_string(sim::CrashPoint(crash_point))] = {
         {"seen", result.faults.crash_points[size_t(crash_point)]},
@@ -62,7 +62,7 @@ nlohmann::json json_of_faults(const sim::RunResult& result) {
 }
 
 // Includes only the enabled fault points.
-nlohmann::json json_of(const sim::FaultPointStats& fault_points) {
+nlohmann::json to_json(const sim::FaultPointStats& fault_points) {
   nlohmann::json json = nlohmann::json::object();
   for (size_t fault_point = 0; fault_point < sim::fault_point_count(); ++fault_point) {
     const sim::FaultPointStats::Count& count = fault_points.fault_points[fault_point];
@@ -73,14 +73,14 @@ nlohmann::json json_of(const sim::FaultPointStats& fault_points) {
   return json;
 }
 
-nlohmann::json json_of(const sim::NetworkStats& network) {
+nlohmann::json to_json(const sim::NetworkStats& network) {
   nlohmann::json json = nlohmann::json::object();
   for (const sim::NetworkField& field : sim::kNetworkFields)
     json[field.name] = network.*field.field;
   return json;
 }
 
-nlohmann::json json_of(const sim::OperatorStats& operators) {
+nlohmann::json to_json(const sim::OperatorStats& operators) {
   return {{"requested", operators.requests},
           {"done", operators.completed},
           {"rejected", operators.rejected},

@@ -7,13 +7,13 @@
 
 namespace vordb::server {
 
-nlohmann::json json_of(const sim::ClientStats& clients);
-nlohmann::json json_of(const sim::Findings& findings);
-nlohmann::json json_of(const sim::FaultRate& rate);
-nlohmann::json json_of(const sim::NetworkStats& network);
-nlohmann::json json_of(const sim::OperatorStats& operators);
-nlohmann::json json_of(const sim::FaultPointStats& fault_points);
+nlohmann::json to_json(const sim::ClientStats& clients);
+nlohmann::json to_json(const sim::Findings& findings);
+nlohmann::json to_json(const sim::FaultRate& rate);
+nlohmann::json to_json(const sim::NetworkStats& network);
+nlohmann::json to_json(const sim::OperatorStats& operators);
+nlohmann::json to_json(const sim::FaultPointStats& fault_points);
 // Encodes the statistics of injected faults, including crashes and disk faults.
-nlohmann::json json_of_faults(const sim::RunResult& result);
+nlohmann::json faults_to_json(const sim::RunResult& result);
 
 }  // namespace vordb::server

@@ -64,7 +64,7 @@ void write_all(int file, const std::string& text) {
       auto world = std::make_unique<sim::World>(scenario, seeds.next());
       sim::RunResult result = world->run();
       result.seed = seeds.next();
-      write_all(out, json_of(scenario, result, stopwatch.ms()) + "\n");
+      write_all(out, to_json(scenario, result, stopwatch.ms()) + "\n");
     } catch (const std::bad_alloc&) {
       _exit(kExitNotRun);
     }
@@ -141,7 +141,7 @@ class Swarm {
       kill_worker(worker);
       if (worker.seeds.empty()) continue;
       // Not passed to on_run_: a resumed swarm retries the seed, possibly with a higher limit.
-      add_run(json_of_timeout(worker.seeds.next(), timeout_seconds_), result_).IgnoreError();
+      add_run(timeout_to_json(worker.seeds.next(), timeout_seconds_), result_).IgnoreError();
       ++failed_;
       worker.seeds.advance();
     }
@@ -261,7 +261,7 @@ class Swarm {
     std::fputs(stderr_text.c_str(), stderr);
     if (worker.seeds.empty() || (status == 0 && !has_time())) return;
     if (read_error.empty() && end.crashed) {
-      add(worker, json_of_abort(scenario_, worker.seeds.next(), end.text, stderr_text));
+      add(worker, abort_to_json(scenario_, worker.seeds.next(), end.text, stderr_text));
     } else {
       record_not_run(worker, read_error.empty() ? end.text : read_error);
     }

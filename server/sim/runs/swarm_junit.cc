@@ -94,7 +94,7 @@ class JunitSuite {
 
 }  // namespace
 
-std::string junit_of(const std::vector<SwarmReport>& reports) {
+std::string to_junit_xml(const std::vector<SwarmReport>& reports) {
   Xml document;
   Xml& suites = document.add("testsuites", "");
   for (const SwarmReport& report : reports) {

@@ -11,6 +11,6 @@ namespace vordb::server {
 
 // Each scenario is a test suite, with a test case per seed and one for the swarm as a whole. A
 // violation or insufficient coverage is a failure, and runs that did not complete are an error.
-std::string junit_of(const std::vector<SwarmReport>& reports);
+std::string to_junit_xml(const std::vector<SwarmReport>& reports);
 
 }  // namespace vordb::server

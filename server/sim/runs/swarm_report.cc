@@ -51,7 +51,7 @@ const char* verdict(const SwarmResult& swarm) {
                                                                         : to_string(outcome);
 }
 
-std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
+std::string format_report(const sim::Scenario& scenario, const SwarmResult& swarm) {
   std::string out;
   append_seeds(out, swarm, sim::RunOutcome::kViolation);
   append_seeds(out, swarm, sim::RunOutcome::kUnderTested);
@@ -62,7 +62,8 @@ std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
                         format_rate(swarm.events, swarm.real_ms), swarm.simulated_us / 1'000'000,
                         swarm.real_ms);
   absl::StrAppendFormat(&out,
-                        "%u mutations acknowledged, %u with an unknown outcome, %u disks lost\n",
+                        "%u mutations acknowledged, %u with an unknown outcome, "
+                        "%u runs ended by corruption\n",
                         swarm.acknowledged_writes, swarm.unknown_outcomes, swarm.nodes_lost);
   append_property_table(out, swarm.properties);
   append_fault_header(out);
@@ -93,7 +94,7 @@ std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm) {
   return out;
 }
 
-Json json_of(const SwarmReport& report) {
+Json to_json(const SwarmReport& report) {
   const SwarmResult& swarm = report.swarm;
   const sim::Scenario& scenario = report.scenario;
   Json json = {{"scenario", scenario.name},
@@ -105,9 +106,9 @@ Json json_of(const SwarmReport& report) {
                {"simulated_us", swarm.simulated_us},
                {"real_ms", swarm.real_ms},
                {"acknowledged", swarm.acknowledged_writes},
-               {"network", json_of(swarm.network)},
-               {"operators", json_of(swarm.operators)},
-               {"messages", json_of(swarm.messages)},
+               {"network", to_json(swarm.network)},
+               {"operators", to_json(swarm.operators)},
+               {"messages", to_json(swarm.messages)},
                {"untested", swarm.coverage_gaps}};
   for (int property = 0; property < sim::kPropertyCount; ++property) {
     const sim::PropertyCount& count = swarm.properties[size_t(property)];
@@ -118,7 +119,7 @@ Json json_of(const SwarmReport& report) {
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
     const FaultTotals& sum = swarm.faults[size_t(kind)];
     Json& entry = json["faults"][to_string(sim::FaultKind(kind))];
-    entry = json_of(sum.rate);
+    entry = to_json(sum.rate);
     entry["configured"] = format_configured_rate(scenario.faults, sim::FaultKind(kind));
     entry["runs"] = sum.runs;
     entry["hits"] = sum.hits;
@@ -154,7 +155,7 @@ Json json_of(const SwarmReport& report) {
   return json;
 }
 
-std::string summary_of(const std::vector<SwarmReport>& reports) {
+std::string format_summary_table(const std::vector<SwarmReport>& reports) {
   uint64_t runs = 0, requested = 0, events = 0, real_ms = 0;
   size_t failures = 0;
   for (const SwarmReport& report : reports) {
@@ -226,7 +227,7 @@ void add_failure(std::string& out, const SwarmReport& report, const Failure& fai
 
 }  // namespace
 
-std::string markdown_of(const std::vector<SwarmReport>& reports) {
+std::string to_markdown(const std::vector<SwarmReport>& reports) {
   std::string out =
       "## vordb-sim swarm\n\n| scenario | outcome | runs | failed | events/s |\n"
       "|---|---|---:|---:|---:|\n";

@@ -31,11 +31,11 @@ const char* verdict(const SwarmResult& swarm);
 int exit_code(const std::vector<SwarmReport>& reports);
 
 // Returns the statistics of a swarm as text. Use format_failure() for the details of failures.
-std::string text_of(const sim::Scenario& scenario, const SwarmResult& swarm);
+std::string format_report(const sim::Scenario& scenario, const SwarmResult& swarm);
 // Returns a summary table with one line per swarm.
-std::string summary_of(const std::vector<SwarmReport>& reports);
-nlohmann::json json_of(const SwarmReport& report);
+std::string format_summary_table(const std::vector<SwarmReport>& reports);
+nlohmann::json to_json(const SwarmReport& report);
 // Returns a GitHub summary: a table of the scenarios and a collapsible section per failure.
-std::string markdown_of(const std::vector<SwarmReport>& reports);
+std::string to_markdown(const std::vector<SwarmReport>& reports);
 
 }  // namespace vordb::server

@@ -55,7 +55,8 @@ void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
     swarm.coverage_gaps.push_back(absl::StrFormat(
         "the fault %s never took effect (enabled in %u of %u runs, due %u times): use more seeds "
         "or longer runs, or change faults.%s",
-        to_string(kind), sum.runs, swarm.runs, sum.rate.occurrences, sim::setting_of(kind)));
+        to_string(kind), sum.runs, swarm.runs, sum.rate.occurrences,
+        sim::fault_setting_name(kind)));
   }
 }
 

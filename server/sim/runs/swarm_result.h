@@ -94,7 +94,7 @@ struct SwarmResult {
 std::string describe_incomplete(const SwarmResult& swarm);
 int exit_code(const SwarmResult& swarm);
 
-// Adds a run, given the output of json_of(), json_of_abort() or json_of_timeout(). Returns
+// Adds a run, given the output of to_json(), abort_to_json() or timeout_to_json(). Returns
 // InvalidArgument if the line is not a JSON object with a seed.
 absl::Status add_run(std::string_view json_line, SwarmResult& swarm);
 // Sorts the seeds and fills in `swarm.coverage_gaps`; call it after adding all runs. Each property
