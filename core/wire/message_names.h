@@ -11,32 +11,32 @@
 
 namespace vordb {
 
-inline constexpr size_t kEventLoopTags = 5;
-inline constexpr std::array<const char*, kEventLoopTags + std::variant_size_v<Message>> kTagNames =
-    {"request",
-     "committed",
-     "read",
-     "peer",
-     "tick",
-     "key_mutation",
-     "key_mutation_reply",
-     "key_read",
-     "key_read_reply",
-     "key_list",
-     "key_list_reply",
-     "key_push",
-     "key_ack",
-     "bucket_change",
-     "bucket_change_reply",
-     "configuration_chosen",
-     "configuration_in_use",
-     "peers_suspected",
-     "member_endpoints",
-     "clock_checked",
-     "node_rejoined",
-     "service_changed",
-     "shard_report"};
-static_assert(kTagNames.back() != nullptr, "kTagNames must have an entry for every message");
+inline constexpr size_t kLoopEventCount = 5;
+inline constexpr std::array<const char*, kLoopEventCount + std::variant_size_v<Message>>
+    kEventNames = {"request",
+                   "committed",
+                   "read",
+                   "peer",
+                   "tick",
+                   "key_mutation",
+                   "key_mutation_reply",
+                   "key_read",
+                   "key_read_reply",
+                   "key_list",
+                   "key_list_reply",
+                   "key_push",
+                   "key_ack",
+                   "bucket_change",
+                   "bucket_change_reply",
+                   "configuration_chosen",
+                   "configuration_in_use",
+                   "peers_suspected",
+                   "member_endpoints",
+                   "clock_checked",
+                   "node_rejoined",
+                   "service_changed",
+                   "shard_report"};
+static_assert(kEventNames.back() != nullptr, "kEventNames must have an entry for every message");
 
 inline constexpr const char* kActorNames[] = {"membership", "coordinator", "vnode"};
 static_assert(std::size(kActorNames) == kActorKinds);

@@ -139,11 +139,11 @@ MetricFamily event_counts(const char* name, const char* help,
                           decltype(TelemetryCounts::events_received) TelemetryCounts::*table) {
   MetricFamily result = family(name, help, MetricType::Counter);
   for (size_t actor = 0; actor < size_t(kActorKinds); ++actor) {
-    for (size_t tag = 0; tag < kTagNames.size(); ++tag) {
+    for (size_t tag = 0; tag < kEventNames.size(); ++tag) {
       uint64_t sum = 0;
       for (const ShardSample& sample : samples) sum += (sample.telemetry.*table)[actor][tag];
       if (sum > 0)
-        add(result, {{"actor", kActorNames[actor]}, {"kind", kTagNames[tag]}}, double(sum));
+        add(result, {{"actor", kActorNames[actor]}, {"kind", kEventNames[tag]}}, double(sum));
     }
   }
   return result;

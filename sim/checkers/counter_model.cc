@@ -67,7 +67,7 @@ void CounterModel::on_indeterminate(uint64_t call, Step end) {
   compact();
 }
 
-void CounterModel::on_drained(uint64_t call, Step end) {
+void CounterModel::on_no_longer_queued(uint64_t call, Step end) {
   for (Base& base : bases_) {
     if (base.call != call || base.has_ended) continue;
     base.end = end;

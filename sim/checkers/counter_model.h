@@ -42,7 +42,7 @@ class CounterModel {
   bool on_rejected(uint64_t call);
   // Records that an unanswered call is no longer queued on any node. A reset then cannot clear
   // increments that began after `end`, although the reset may become visible later.
-  void on_drained(uint64_t call, Step end);
+  void on_no_longer_queued(uint64_t call, Step end);
   void on_indeterminate(uint64_t call, Step end);  // took effect by `end`, or never will
 
   // Records that the counter was cleared within `span` without a call, for example by expiry. If

@@ -119,19 +119,19 @@ void CounterOracle::on_indeterminate(const Call& call, Step end) {
   key.model.on_indeterminate(call.id, end);
 }
 
-void CounterOracle::on_drained(const Call& call, Step end) {
+void CounterOracle::on_no_longer_queued(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
   key.expiry.on_unknown_outcome(call.id, end,
                                 call.expiry_ms(call.clock_bounds.high_ms, ttl_ms(call)));
-  key.model.on_drained(call.id, end);
+  key.model.on_no_longer_queued(call.id, end);
 }
 
-void CounterOracle::on_drop_begin(const Call& call) {
+void CounterOracle::on_bucket_drop_begin(const Call& call) {
   for (Key& key : keys_[call.bucket]) key.model.on_reset_begin(call.id, call.span.begin);
 }
 
-void CounterOracle::on_drop_end(const Call& call, bool rejected) {
+void CounterOracle::on_bucket_drop_end(const Call& call, bool rejected) {
   for (Key& key : keys_[call.bucket]) {
     if (rejected) {
       key.model.on_rejected(call.id);
@@ -141,11 +141,11 @@ void CounterOracle::on_drop_end(const Call& call, bool rejected) {
   }
 }
 
-void CounterOracle::on_drop_indeterminate(const Call& call, Step end) {
+void CounterOracle::on_bucket_drop_indeterminate(const Call& call, Step end) {
   for (Key& key : keys_[call.bucket]) key.model.on_indeterminate(call.id, end);
 }
 
-bool CounterOracle::may_list(const Call& call, uint32_t key_index) const {
+bool CounterOracle::listing_may_include(const Call& call, uint32_t key_index) const {
   if (key_index >= keys_[call.bucket].size()) return false;
   const Key& key = keys_[call.bucket][key_index];
   if (ttl_ms(call) > 0 && key.expiry.is_certainly_expired(call.clock_bounds) &&
@@ -154,7 +154,7 @@ bool CounterOracle::may_list(const Call& call, uint32_t key_index) const {
   return key.model.may_be_present(call.span);
 }
 
-bool CounterOracle::may_omit(const Call& call, uint32_t key_index) const {
+bool CounterOracle::listing_may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   return (ttl_ms(call) > 0 && key.expiry.may_have_expired(call.clock_bounds)) ||
          key.model.may_be_absent(call.span);

@@ -123,7 +123,7 @@ class HistoryBuilder {
   void drain(Call& call) {
     call.is_drained = true;
     call.clock_bounds.high_ms = now_ms_ + skew_ms_;
-    oracles_.on_drained(call, ++step_);
+    oracles_.on_no_longer_queued(call, ++step_);
   }
 
   void begin_audit() {

@@ -88,14 +88,14 @@ struct OracleDispatcher::Impl {
         std::max(context.losses[call.bucket].last_table_change, step);
   }
 
-  void on_drop_begin(const Call& call) {
+  void on_bucket_drop_begin(const Call& call) {
     OracleContext::BucketLossState& losses = context.losses[call.bucket];
     ++losses.drops_in_flight;
     losses.drop_propagation_step = kNever;
-    oracle_for(call.bucket).on_drop_begin(call);
+    oracle_for(call.bucket).on_bucket_drop_begin(call);
   }
 
-  void on_drop_end(const Call& call, Step end) {
+  void on_bucket_drop_end(const Call& call, Step end) {
     OracleContext::BucketLossState& losses = context.losses[call.bucket];
     --losses.drops_in_flight;
     losses.last_drop_end = std::max(losses.last_drop_end, end);
@@ -128,7 +128,7 @@ void OracleDispatcher::on_begin(const Call& call) {
   impl_->record_table_change(call, call.span.begin);
   impl_->buckets.on_begin(call);
   if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_begin(call);
-  if (call.operation == Operation::kDeleteBucket) impl_->on_drop_begin(call);
+  if (call.operation == Operation::kDeleteBucket) impl_->on_bucket_drop_begin(call);
 }
 
 void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
@@ -141,8 +141,8 @@ void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
     impl_->buckets.on_rejected(call, reply.error.code);
     if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_rejected(call);
     if (call.operation == Operation::kDeleteBucket) {
-      impl_->oracle_for(call.bucket).on_drop_end(call, true);
-      impl_->on_drop_end(call, 0);
+      impl_->oracle_for(call.bucket).on_bucket_drop_end(call, true);
+      impl_->on_bucket_drop_end(call, 0);
     }
     return;
   }
@@ -153,8 +153,8 @@ void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
     if (call.is_audit) impl_->audit.on_response(call, reply);
   }
   if (call.operation == Operation::kDeleteBucket) {
-    impl_->oracle_for(call.bucket).on_drop_end(call, false);
-    impl_->on_drop_end(call, call.span.end);
+    impl_->oracle_for(call.bucket).on_bucket_drop_end(call, false);
+    impl_->on_bucket_drop_end(call, call.span.end);
   }
   if (!call.request_token.empty() && call.spans_crash)
     impl_->context.findings->record_check(Property::kRetryIdempotent, true);
@@ -170,13 +170,14 @@ void OracleDispatcher::on_indeterminate(const Call& call, Step end) {
   impl_->buckets.on_indeterminate(call, end);
   if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_indeterminate(call, end);
   if (call.operation == Operation::kDeleteBucket) {
-    impl_->oracle_for(call.bucket).on_drop_indeterminate(call, end);
-    impl_->on_drop_end(call, end);
+    impl_->oracle_for(call.bucket).on_bucket_drop_indeterminate(call, end);
+    impl_->on_bucket_drop_end(call, end);
   }
 }
 
-void OracleDispatcher::on_drained(const Call& call, Step end) {
-  if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_drained(call, end);
+void OracleDispatcher::on_no_longer_queued(const Call& call, Step end) {
+  if (row_of(call.operation).is_key_op)
+    impl_->oracle_for(call.bucket).on_no_longer_queued(call, end);
 }
 
 std::shared_ptr<const SessionGuarantee> OracleDispatcher::guarantee_of(const Call& call,
@@ -229,7 +230,8 @@ void OracleDispatcher::on_listing(const Call& call, const std::vector<std::strin
   for (uint32_t key = 0; key < plan.keys; ++key) {
     findings.record_check(Property::kKeyListingAccurate, named[key]);
     if (!exact) continue;
-    if (named[key] ? oracle.may_list(call, key) : oracle.may_omit(call, key)) continue;
+    if (named[key] ? oracle.listing_may_include(call, key) : oracle.listing_may_omit(call, key))
+      continue;
     findings.record_violation(Property::kKeyListingAccurate,
                               "call " + std::to_string(call.id) + " on bucket " + plan.config.name +
                                   (named[key] ? " lists key " : " omits key ") +

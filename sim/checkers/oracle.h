@@ -99,10 +99,10 @@ class Oracle {
   virtual void on_rejected(const Call& call) = 0;
   // The outcome is unknown: the call either took effect by step `end` or never will.
   virtual void on_indeterminate(const Call& call, Step end) = 0;
-  // A mutation is "drained" when it got no response and is no longer queued on any node. If the
+  // Called when a mutation got no response and is no longer queued on any node. If the
   // mutation was executed, it ran before `end`, so it cannot affect later writes. Its effect may
   // still be propagating to other replicas until on_indeterminate() is called.
-  virtual void on_drained(const Call& call, Step end) = 0;
+  virtual void on_no_longer_queued(const Call& call, Step end) = 0;
 
   // Returns the guarantee implied by the response's causal context, including `call.guarantee`.
   // Returns null if the oracle's other checks already imply the guarantee.
@@ -113,14 +113,14 @@ class Oracle {
   virtual void on_possible_loss(uint32_t) {}
 
   // `call` deletes its bucket, and with it all keys.
-  virtual void on_drop_begin(const Call& call) = 0;
-  virtual void on_drop_end(const Call& call, bool rejected) = 0;
-  virtual void on_drop_indeterminate(const Call& call, Step end) = 0;
+  virtual void on_bucket_drop_begin(const Call& call) = 0;
+  virtual void on_bucket_drop_end(const Call& call, bool rejected) = 0;
+  virtual void on_bucket_drop_indeterminate(const Call& call, Step end) = 0;
 
   // Returns true if a listing of all keys in the bucket during `call` may include the key.
-  virtual bool may_list(const Call& call, uint32_t key) const = 0;
+  virtual bool listing_may_include(const Call& call, uint32_t key) const = 0;
   // Returns true if such a listing may omit the key.
-  virtual bool may_omit(const Call& call, uint32_t key) const = 0;
+  virtual bool listing_may_omit(const Call& call, uint32_t key) const = 0;
 };
 
 // Dispatches each call to the oracles that apply to it. See Oracle for the common methods.
@@ -141,7 +141,7 @@ class OracleDispatcher {
   void on_response(const Call& call, const ClientReply& reply, const ErrorCauses& causes);
 
   void on_indeterminate(const Call& call, Step end);
-  void on_drained(const Call& call, Step end);
+  void on_no_longer_queued(const Call& call, Step end);
   std::shared_ptr<const SessionGuarantee> guarantee_of(const Call& call, const ClientReply& reply);
   // `disks` disks were lost at once. Writes with W <= `disks` may have been lost.
   void on_disks_lost(Step step, uint32_t disks);

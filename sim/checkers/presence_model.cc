@@ -45,7 +45,7 @@ void PresenceModel::on_rejected(uint64_t call) {
   }
 }
 
-void PresenceModel::on_drained(uint64_t call, Step end) {
+void PresenceModel::on_no_longer_queued(uint64_t call, Step end) {
   bool present = false;
   Candidate* candidate = find(call, present);
   if (candidate != nullptr && !present) candidate->scope_end = std::min(candidate->scope_end, end);

@@ -36,7 +36,7 @@ class PresenceModel {
 
   // Records that an unanswered call is no longer queued on any node. A removal then cannot remove
   // adds that began after `end`, although the removal may become visible later.
-  void on_drained(uint64_t call, Step end);
+  void on_no_longer_queued(uint64_t call, Step end);
 
   // Records that the write either took effect by step `end` or never will.
   void on_indeterminate(uint64_t call, Step end);

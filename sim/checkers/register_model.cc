@@ -42,7 +42,7 @@ bool RegisterModel::on_rejected(uint64_t call) {
   return !seen;
 }
 
-void RegisterModel::on_drained(uint64_t call, ExpiryBounds expiry) {
+void RegisterModel::on_no_longer_queued(uint64_t call, ExpiryBounds expiry) {
   for (Cluster& cluster : clusters_) {
     if (cluster.call == call) cluster.expiry = expiry;
   }

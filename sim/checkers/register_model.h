@@ -41,7 +41,7 @@ class RegisterModel {
   // Records that the write had no effect. Returns false if a read has already returned its value.
   bool on_rejected(uint64_t call);
   // Sets the expiry bounds of a put that got no response and is no longer queued on any node.
-  void on_drained(uint64_t call, ExpiryBounds expiry);
+  void on_no_longer_queued(uint64_t call, ExpiryBounds expiry);
   // Records that the write either took effect by step `end` or never will.
   void on_indeterminate(uint64_t call, Step end, ExpiryBounds expiry);
 

@@ -131,9 +131,9 @@ void RegisterOracle::on_rejected(const Call& call) {
                                          name_of(call) + " was rejected, but its value was read");
 }
 
-void RegisterOracle::on_drained(const Call& call, Step) {
+void RegisterOracle::on_no_longer_queued(const Call& call, Step) {
   if (call.operation == Operation::kPut)
-    key_of(call).model.on_drained(call.id, expiry_of(call, nullptr));
+    key_of(call).model.on_no_longer_queued(call.id, expiry_of(call, nullptr));
 }
 
 void RegisterOracle::on_indeterminate(const Call& call, Step end) {
@@ -143,11 +143,11 @@ void RegisterOracle::on_indeterminate(const Call& call, Step end) {
   key_of(call).model.on_indeterminate(call.id, end, expiry_of(ended, nullptr));
 }
 
-void RegisterOracle::on_drop_begin(const Call& call) {
+void RegisterOracle::on_bucket_drop_begin(const Call& call) {
   for (Key& key : keys_[call.bucket]) key.model.on_delete_begin(call.id, call.span.begin);
 }
 
-void RegisterOracle::on_drop_end(const Call& call, bool rejected) {
+void RegisterOracle::on_bucket_drop_end(const Call& call, bool rejected) {
   for (Key& key : keys_[call.bucket]) {
     if (rejected) {
       key.model.on_rejected(call.id);
@@ -157,16 +157,16 @@ void RegisterOracle::on_drop_end(const Call& call, bool rejected) {
   }
 }
 
-void RegisterOracle::on_drop_indeterminate(const Call& call, Step end) {
+void RegisterOracle::on_bucket_drop_indeterminate(const Call& call, Step end) {
   for (Key& key : keys_[call.bucket]) key.model.on_indeterminate(call.id, end, {});
 }
 
-bool RegisterOracle::may_list(const Call& call, uint32_t key) const {
+bool RegisterOracle::listing_may_include(const Call& call, uint32_t key) const {
   return key < keys_[call.bucket].size() &&
          keys_[call.bucket][key].model.may_be_present(call.span, call.clock_bounds);
 }
 
-bool RegisterOracle::may_omit(const Call& call, uint32_t key) const {
+bool RegisterOracle::listing_may_omit(const Call& call, uint32_t key) const {
   return keys_[call.bucket][key].model.may_be_absent(call.span, call.clock_bounds);
 }
 

@@ -19,12 +19,12 @@ class RegisterOracle : public Oracle {
   void on_response(const Call& call, const ClientReply& reply) override;
   void on_rejected(const Call& call) override;
   void on_indeterminate(const Call& call, Step end) override;
-  void on_drained(const Call& call, Step end) override;
-  void on_drop_begin(const Call& call) override;
-  void on_drop_end(const Call& call, bool rejected) override;
-  void on_drop_indeterminate(const Call& call, Step end) override;
-  bool may_list(const Call& call, uint32_t key) const override;
-  bool may_omit(const Call& call, uint32_t key) const override;
+  void on_no_longer_queued(const Call& call, Step end) override;
+  void on_bucket_drop_begin(const Call& call) override;
+  void on_bucket_drop_end(const Call& call, bool rejected) override;
+  void on_bucket_drop_indeterminate(const Call& call, Step end) override;
+  bool listing_may_include(const Call& call, uint32_t key) const override;
+  bool listing_may_omit(const Call& call, uint32_t key) const override;
   bool is_certainly_present(uint32_t bucket, uint32_t key) const {
     return keys_[bucket][key].model.is_known_state(true);
   }

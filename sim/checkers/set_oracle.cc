@@ -48,10 +48,10 @@ void SetOracle::on_begin(const Call& call) {
 void SetOracle::on_response(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   if (call.is_mutation()) return acknowledge(call, reply);
-  if (call.operation == Operation::kSetMembers) return read_page(call, reply);
+  if (call.operation == Operation::kSetMembers) return check_page(call, reply);
   if (call.operation != Operation::kSetContains) return;
-  observe(call, key, call.elements[0],
-          reply.kind == ClientReply::Kind::kContains && reply.contains);
+  check_element(call, key, call.elements[0],
+                reply.kind == ClientReply::Kind::kContains && reply.contains);
 }
 
 void SetOracle::acknowledge(const Call& call, const ClientReply& reply) {
@@ -104,13 +104,13 @@ void SetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   key.last_node = call.node;
 }
 
-void SetOracle::read_page(const Call& call, const ClientReply& reply) {
+void SetOracle::check_page(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
-  for (const ElementObservation& observation : observations_of(context_, call, reply))
-    observe(call, key, observation.element, observation.present);
+  for (const ElementObservation& observation : extract_observations(context_, call, reply))
+    check_element(call, key, observation.element, observation.present);
 }
 
-void SetOracle::observe(const Call& call, Key& key, uint32_t element_index, bool present) {
+void SetOracle::check_element(const Call& call, Key& key, uint32_t element_index, bool present) {
   Findings& findings = context_->findings;
   Element& element = key.elements[element_index];
   PresenceModel& presence = element.presence;
@@ -120,7 +120,7 @@ void SetOracle::observe(const Call& call, Key& key, uint32_t element_index, bool
   if (present) findings.record_check(Property::kSetNoPhantomElements, true);
   findings.record_check(Property::kSetNoLostAdds, known_present);
   findings.record_check(Property::kSetNoResurrection, known_removed);
-  findings.record_check(Property::kQuorumReadYourWrites, is_via_other_node(call, key));
+  findings.record_check(Property::kQuorumReadYourWrites, differs_from_last_writer(call, key));
   findings.record_check(Property::kSetDurability, known_present && context_->last_crash > 0 &&
                                                       key.last_write < context_->last_crash);
   if (ttl_ms(call) > 0) {
@@ -128,7 +128,7 @@ void SetOracle::observe(const Call& call, Key& key, uint32_t element_index, bool
                          key.expiry.last_renewal_step() < call.span.begin;
     findings.record_check(Property::kSetExpiry, expired && element.was_ever_added);
     if (expired && present) {
-      findings.record_violation(Property::kSetExpiry, name_of_element(call, element_index) +
+      findings.record_violation(Property::kSetExpiry, describe_element(call, element_index) +
                                                           " was returned after it expired");
       return;
     }
@@ -137,22 +137,23 @@ void SetOracle::observe(const Call& call, Key& key, uint32_t element_index, bool
       if (!presence.may_observe(false, call.span)) presence.on_cleared(call.span, false);
     }
   }
-  if (!presence.observe(present, call.span)) report(call, key, element_index, present);
+  if (!presence.observe(present, call.span)) report_violation(call, key, element_index, present);
 }
 
 // Whether the latest acknowledged write went through a different node than this read.
-bool SetOracle::is_via_other_node(const Call& call, const Key& key) const {
+bool SetOracle::differs_from_last_writer(const Call& call, const Key& key) const {
   return !context_->is_single_node() && key.last_write > 0 && key.last_node != call.node;
 }
 
-void SetOracle::report(const Call& call, const Key& key, uint32_t element_index, bool present) {
+void SetOracle::report_violation(const Call& call, const Key& key, uint32_t element_index,
+                                 bool present) {
   const Element& element = key.elements[element_index];
-  const std::string name = name_of_element(call, element_index);
+  const std::string name = describe_element(call, element_index);
   Findings& findings = context_->findings;
   if (present && !element.was_ever_added) {
     findings.record_violation(Property::kSetNoPhantomElements,
                               name + " was returned, but no add of it was acknowledged");
-  } else if (is_via_other_node(call, key)) {
+  } else if (differs_from_last_writer(call, key)) {
     findings.record_violation(Property::kQuorumReadYourWrites,
                               name +
                                   (present ? " was returned, but it was removed through node "
@@ -201,24 +202,25 @@ void SetOracle::on_indeterminate(const Call& call, Step end) {
                    [&](PresenceModel& presence) { presence.on_indeterminate(call.id, end); });
 }
 
-void SetOracle::on_drained(const Call& call, Step end) {
+void SetOracle::on_no_longer_queued(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
   key.expiry.on_unknown_outcome(call.id, end,
                                 call.expiry_ms(call.clock_bounds.high_ms, ttl_ms(call)));
   for_each_affected(call, key.elements,
-                    [&](Element& element) { element.presence.on_drained(call.id, end); });
-  for_each_cleared(call, key, [&](PresenceModel& presence) { presence.on_drained(call.id, end); });
+                    [&](Element& element) { element.presence.on_no_longer_queued(call.id, end); });
+  for_each_cleared(call, key,
+                   [&](PresenceModel& presence) { presence.on_no_longer_queued(call.id, end); });
 }
 
-void SetOracle::on_drop_begin(const Call& call) {
+void SetOracle::on_bucket_drop_begin(const Call& call) {
   for (Key& key : keys_[call.bucket]) {
     for (Element& element : key.elements)
       element.presence.on_begin(call.id, false, call.span.begin);
   }
 }
 
-void SetOracle::on_drop_end(const Call& call, bool rejected) {
+void SetOracle::on_bucket_drop_end(const Call& call, bool rejected) {
   for (Key& key : keys_[call.bucket]) {
     for (Element& element : key.elements) {
       if (rejected) {
@@ -230,13 +232,13 @@ void SetOracle::on_drop_end(const Call& call, bool rejected) {
   }
 }
 
-void SetOracle::on_drop_indeterminate(const Call& call, Step end) {
+void SetOracle::on_bucket_drop_indeterminate(const Call& call, Step end) {
   for (Key& key : keys_[call.bucket]) {
     for (Element& element : key.elements) element.presence.on_indeterminate(call.id, end);
   }
 }
 
-bool SetOracle::may_list(const Call& call, uint32_t key_index) const {
+bool SetOracle::listing_may_include(const Call& call, uint32_t key_index) const {
   if (key_index >= keys_[call.bucket].size()) return false;
   const Key& key = keys_[call.bucket][key_index];
   if (ttl_ms(call) > 0 && key.expiry.is_certainly_expired(call.clock_bounds) &&
@@ -247,7 +249,7 @@ bool SetOracle::may_list(const Call& call, uint32_t key_index) const {
   });
 }
 
-bool SetOracle::may_omit(const Call& call, uint32_t key_index) const {
+bool SetOracle::listing_may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   if (ttl_ms(call) > 0 && key.expiry.may_have_expired(call.clock_bounds)) return true;
   return std::all_of(key.elements.begin(), key.elements.end(), [&](const Element& element) {

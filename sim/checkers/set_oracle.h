@@ -1,4 +1,4 @@
-// Checks sets in strict buckets (W + R > N). An element must be present from an add until a remove,
+// Checks sets in strict buckets (W + R > N). Once added, an element must be present until a remove,
 // delete or expiry that observed the add, including across crashes. A read of a set or a page is
 // checked as an independent observation of each element, not as a snapshot.
 #pragma once
@@ -21,12 +21,12 @@ class SetOracle : public Oracle {
   void on_response(const Call& call, const ClientReply& reply) override;
   void on_rejected(const Call& call) override;
   void on_indeterminate(const Call& call, Step end) override;
-  void on_drained(const Call& call, Step end) override;
-  void on_drop_begin(const Call& call) override;
-  void on_drop_end(const Call& call, bool rejected) override;
-  void on_drop_indeterminate(const Call& call, Step end) override;
-  bool may_list(const Call& call, uint32_t key_index) const override;
-  bool may_omit(const Call& call, uint32_t key_index) const override;
+  void on_no_longer_queued(const Call& call, Step end) override;
+  void on_bucket_drop_begin(const Call& call) override;
+  void on_bucket_drop_end(const Call& call, bool rejected) override;
+  void on_bucket_drop_indeterminate(const Call& call, Step end) override;
+  bool listing_may_include(const Call& call, uint32_t key_index) const override;
+  bool listing_may_omit(const Call& call, uint32_t key_index) const override;
 
  private:
   struct Element {
@@ -44,16 +44,16 @@ class SetOracle : public Oracle {
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
   uint64_t ttl_ms(const Call& call) const;
-  // In a cluster, a mutation may find the key expired and clear the old elements first, and the
-  // clearing may become visible much later. The mutation therefore counts as an in-flight removal
+  // In a cluster, a mutation may find the key expired and clear the old elements first, and their
+  // removal may become visible much later. The mutation therefore counts as an in-flight removal
   // of every element that is not in `call.elements`. Calls visit(presence) for each such element.
   template <typename Visitor>
   void for_each_cleared(const Call& call, Key& key, Visitor&& visit);
   void acknowledge(const Call& call, const ClientReply& reply);
-  void read_page(const Call& call, const ClientReply& reply);
-  void observe(const Call& call, Key& key, uint32_t element_index, bool present);
-  bool is_via_other_node(const Call& call, const Key& key) const;
-  void report(const Call& call, const Key& key, uint32_t element_index, bool present);
+  void check_page(const Call& call, const ClientReply& reply);
+  void check_element(const Call& call, Key& key, uint32_t element_index, bool present);
+  bool differs_from_last_writer(const Call& call, const Key& key) const;
+  void report_violation(const Call& call, const Key& key, uint32_t element_index, bool present);
 
   BoundRef<OracleContext> context_;
   std::vector<std::vector<Key>> keys_;

@@ -4,13 +4,13 @@
 
 namespace vordb::sim {
 
-std::string name_of_element(const Call& call, uint32_t element) {
+std::string describe_element(const Call& call, uint32_t element) {
   return "set " + std::to_string(call.bucket) + "/" + std::to_string(call.key) + " element " +
          std::to_string(element) + ", " + name_of(call);
 }
 
-std::vector<ElementObservation> observations_of(OracleContext& context, const Call& call,
-                                                const ClientReply& reply) {
+std::vector<ElementObservation> extract_observations(OracleContext& context, const Call& call,
+                                                     const ClientReply& reply) {
   Findings& findings = context.findings;
   const uint32_t elements = context.keyspace.bucket(call.bucket).elements;
   const auto begin =
@@ -19,19 +19,19 @@ std::vector<ElementObservation> observations_of(OracleContext& context, const Ca
   findings.record_check(Property::kSetPagesOrdered, call.after || reply.next);
   if (call.limit > 0 && reply.items.size() > call.limit)
     findings.record_violation(Property::kSetPagesOrdered,
-                              name_of_element(call, next) + ": the page exceeds its limit");
+                              describe_element(call, next) + ": the page exceeds its limit");
   std::vector<ElementObservation> observations;
   for (const std::string& name : reply.items) {
     const auto element = WorkloadKeyspace::element_index(name);
     if (!element.has_value() || *element >= elements) {
       findings.record_violation(
           Property::kSetNoPhantomElements,
-          name_of_element(call, next) + ": the page has an element that no client adds: " + name);
+          describe_element(call, next) + ": the page has an element that no client adds: " + name);
       return {};
     }
     if (*element < next) {
       findings.record_violation(Property::kSetPagesOrdered,
-                                name_of_element(call, *element) + " is out of order or repeated");
+                                describe_element(call, *element) + " is out of order or repeated");
       return {};
     }
     while (next < *element) observations.push_back({next++, false});

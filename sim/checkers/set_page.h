@@ -15,8 +15,8 @@ struct ElementObservation {
 
 // Returns every element in the page's range, in order. Reports a violation if the page exceeds its
 // limit. Reports a violation and returns nothing if the page has unknown names or is out of order.
-std::vector<ElementObservation> observations_of(OracleContext& context, const Call& call,
-                                                const ClientReply& reply);
+std::vector<ElementObservation> extract_observations(OracleContext& context, const Call& call,
+                                                     const ClientReply& reply);
 
 // Calls visit(element) for each element that the mutation affects; a delete affects all.
 template <typename Elements, typename Visitor>
@@ -29,6 +29,6 @@ void for_each_affected(const Call& call, Elements& elements, Visitor&& visit) {
 }
 
 // Identifies the element and the call in violation messages.
-std::string name_of_element(const Call& call, uint32_t element);
+std::string describe_element(const Call& call, uint32_t element);
 
 }  // namespace vordb::sim

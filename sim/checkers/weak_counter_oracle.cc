@@ -132,12 +132,12 @@ void WeakCounterOracle::on_rejected(const Call& call) {
 }
 
 void WeakCounterOracle::on_indeterminate(const Call& call, Step end) {
-  if (call.is_mutation() && !call.is_drained) on_drained(call, end);
+  if (call.is_mutation() && !call.is_drained) on_no_longer_queued(call, end);
   if (call.is_mutation() && call.operation != Operation::kDelete)
     key_of(call).last_add_end = std::max(key_of(call).last_add_end, end);
 }
 
-void WeakCounterOracle::on_drained(const Call& call, Step end) {
+void WeakCounterOracle::on_no_longer_queued(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
   key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
@@ -165,7 +165,7 @@ void WeakCounterOracle::on_possible_loss(uint32_t bucket) {
     key.model.on_possible_loss(context_->losses[bucket].last_disk_loss);
 }
 
-void WeakCounterOracle::on_drop_begin(const Call& call) {
+void WeakCounterOracle::on_bucket_drop_begin(const Call& call) {
   for (Key& key : keys_[call.bucket]) key.model.on_reset_begin(call.id, kNodeUnknown);
 }
 
@@ -173,7 +173,7 @@ void WeakCounterOracle::clear_required_sums(const Call& call, Step end) {
   for (Key& key : keys_[call.bucket]) key.model.on_reset_drained(call.id, end);
 }
 
-void WeakCounterOracle::on_drop_end(const Call& call, bool rejected) {
+void WeakCounterOracle::on_bucket_drop_end(const Call& call, bool rejected) {
   if (!rejected) clear_required_sums(call, call.span.end);
   for (Key& key : keys_[call.bucket]) {
     if (rejected) {
@@ -184,16 +184,16 @@ void WeakCounterOracle::on_drop_end(const Call& call, bool rejected) {
   }
 }
 
-void WeakCounterOracle::on_drop_indeterminate(const Call& call, Step end) {
+void WeakCounterOracle::on_bucket_drop_indeterminate(const Call& call, Step end) {
   clear_required_sums(call, end);
 }
 
-bool WeakCounterOracle::may_list(const Call& call, uint32_t key_index) const {
+bool WeakCounterOracle::listing_may_include(const Call& call, uint32_t key_index) const {
   return key_index < keys_[call.bucket].size() &&
          keys_[call.bucket][key_index].model.was_ever_added();
 }
 
-bool WeakCounterOracle::may_omit(const Call& call, uint32_t key_index) const {
+bool WeakCounterOracle::listing_may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   const Sum required_sum = key.model.added_before(call.span.begin);
   const uint64_t ttl = context_->ttl_ms(call);

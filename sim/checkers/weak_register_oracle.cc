@@ -109,7 +109,7 @@ void WeakRegisterOracle::on_indeterminate(const Call& call, Step) {
   if (call.is_mutation()) key_of(call).model.on_indeterminate(call.id, call.clock_bounds.high_ms);
 }
 
-void WeakRegisterOracle::on_drained(const Call& call, Step) {
+void WeakRegisterOracle::on_no_longer_queued(const Call& call, Step) {
   if (call.is_mutation()) key_of(call).model.on_indeterminate(call.id, call.clock_bounds.high_ms);
 }
 
@@ -135,23 +135,23 @@ void WeakRegisterOracle::clear_acked_writes(uint32_t bucket) {
 
 void WeakRegisterOracle::on_possible_loss(uint32_t bucket) { clear_acked_writes(bucket); }
 
-void WeakRegisterOracle::on_drop_begin(const Call&) {}
+void WeakRegisterOracle::on_bucket_drop_begin(const Call&) {}
 
-void WeakRegisterOracle::on_drop_end(const Call& call, bool rejected) {
+void WeakRegisterOracle::on_bucket_drop_end(const Call& call, bool rejected) {
   if (rejected) return;
   clear_acked_writes(call.bucket);
   for (Key& key : keys_[call.bucket]) key.model.on_dropped(call.span.begin);
 }
 
-void WeakRegisterOracle::on_drop_indeterminate(const Call& call, Step) {
+void WeakRegisterOracle::on_bucket_drop_indeterminate(const Call& call, Step) {
   clear_acked_writes(call.bucket);
 }
 
-bool WeakRegisterOracle::may_list(const Call& call, uint32_t key) const {
+bool WeakRegisterOracle::listing_may_include(const Call& call, uint32_t key) const {
   return key < keys_[call.bucket].size() && keys_[call.bucket][key].model.has_unrejected_write();
 }
 
-bool WeakRegisterOracle::may_omit(const Call& call, uint32_t key_index) const {
+bool WeakRegisterOracle::listing_may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   const AckedWrite newest = key.acked_writes.max_before(call.span.begin);
   return newest.is_delete || key.model.check_absent(newest.timestamp_ms, context_->ttl_ms(call),

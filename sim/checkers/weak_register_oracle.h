@@ -23,15 +23,15 @@ class WeakRegisterOracle : public Oracle {
   void on_response(const Call& call, const ClientReply& reply) override;
   void on_rejected(const Call& call) override;
   void on_indeterminate(const Call& call, Step end) override;
-  void on_drained(const Call& call, Step end) override;
+  void on_no_longer_queued(const Call& call, Step end) override;
   std::shared_ptr<const SessionGuarantee> guarantee_of(const Call& call,
                                                        const ClientReply& reply) override;
   void on_possible_loss(uint32_t bucket) override;
-  void on_drop_begin(const Call& call) override;
-  void on_drop_end(const Call& call, bool rejected) override;
-  void on_drop_indeterminate(const Call& call, Step end) override;
-  bool may_list(const Call& call, uint32_t key) const override;
-  bool may_omit(const Call& call, uint32_t key_index) const override;
+  void on_bucket_drop_begin(const Call& call) override;
+  void on_bucket_drop_end(const Call& call, bool rejected) override;
+  void on_bucket_drop_indeterminate(const Call& call, Step end) override;
+  bool listing_may_include(const Call& call, uint32_t key) const override;
+  bool listing_may_omit(const Call& call, uint32_t key_index) const override;
   // Returns true if a put was acknowledged and every delete has an earlier timestamp.
   bool is_certainly_present(uint32_t bucket, uint32_t key_index) const;
 

@@ -57,12 +57,12 @@ void WeakSetElementModel::on_rejected(uint64_t call, bool is_add) {
   --adds_in_flight_;
 }
 
-void WeakSetElementModel::on_drained(uint64_t call, bool is_add, Step end) {
+void WeakSetElementModel::on_no_longer_queued(uint64_t call, bool is_add, Step end) {
   if (!is_add && end_remove(call)) last_remove_end_ = std::max(last_remove_end_, end);
 }
 
 void WeakSetElementModel::on_indeterminate(uint64_t call, bool is_add, Step end) {
-  if (!is_add) return on_drained(call, is_add, end);
+  if (!is_add) return on_no_longer_queued(call, is_add, end);
   // The add may have taken effect as late as `end`, and is not attributed to a node.
   --adds_in_flight_;
   last_add_end_ = std::max(last_add_end_, end);

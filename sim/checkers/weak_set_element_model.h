@@ -27,7 +27,8 @@ class WeakSetElementModel {
   void on_acknowledged(uint64_t call, bool is_add, Span span, Step scope_end, uint32_t node,
                        uint32_t nodes, uint64_t timestamp_ms, bool is_retained);
   void on_rejected(uint64_t call, bool is_add);
-  void on_drained(uint64_t call, bool is_add, Step end);  // no response, but no longer queued
+  void on_no_longer_queued(uint64_t call, bool is_add,
+                           Step end);  // no response, but no longer queued
   void on_indeterminate(uint64_t call, bool is_add, Step end);
   // The bucket was dropped: the adds acknowledged before `begin` no longer exist.
   void on_dropped(Step begin);

@@ -27,7 +27,7 @@ void WeakSetOracle::on_begin(const Call& call) {
 void WeakSetOracle::on_response(const Call& call, const ClientReply& reply) {
   if (call.is_mutation()) return acknowledge(call, reply);
   if (call.operation == Operation::kSetMembers) {
-    for (const ElementObservation& observation : observations_of(context_, call, reply))
+    for (const ElementObservation& observation : extract_observations(context_, call, reply))
       observe(call, observation.element, observation.present);
   } else if (call.operation == Operation::kSetContains) {
     observe(call, call.elements[0], reply.kind == ClientReply::Kind::kContains && reply.contains);
@@ -72,7 +72,7 @@ void WeakSetOracle::check_present(const Call& call, uint32_t element_index) {
   Findings& findings = context_->findings;
   const Key& key = key_of(call);
   const WeakSetElementModel& element = key.elements[element_index];
-  const std::string name = name_of_element(call, element_index);
+  const std::string name = describe_element(call, element_index);
   findings.record_check(Property::kWeakNoPhantomValues, true);
   if (!element.may_be_present())
     return findings.record_violation(Property::kWeakNoPhantomValues,
@@ -106,7 +106,7 @@ void WeakSetOracle::check_missing(const Call& call, uint32_t element_index,
   const WeakSetElementModel& element = key_of(call).elements[element_index];
   if (element.may_be_missing(required_add, context_->ttl_ms(call), call.clock_bounds)) return;
   context_->findings->record_violation(
-      property, name_of_element(call, element_index) + " is missing, but it was added at step " +
+      property, describe_element(call, element_index) + " is missing, but it was added at step " +
                     std::to_string(required_add.begin) + " and not removed since");
 }
 
@@ -130,13 +130,14 @@ void WeakSetOracle::on_indeterminate(const Call& call, Step end) {
   });
 }
 
-void WeakSetOracle::on_drained(const Call& call, Step end) {
+void WeakSetOracle::on_no_longer_queued(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
   key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
   const bool adds = call.operation == Operation::kSetAdd;
-  for_each_affected(call, key.elements,
-                    [&](WeakSetElementModel& element) { element.on_drained(call.id, adds, end); });
+  for_each_affected(call, key.elements, [&](WeakSetElementModel& element) {
+    element.on_no_longer_queued(call.id, adds, end);
+  });
 }
 
 // A session must see its own adds until it removes them.
@@ -165,25 +166,27 @@ void WeakSetOracle::on_possible_loss(uint32_t bucket) {
   }
 }
 
-void WeakSetOracle::on_drop_begin(const Call&) {}
+void WeakSetOracle::on_bucket_drop_begin(const Call&) {}
 
-void WeakSetOracle::on_drop_end(const Call& call, bool rejected) {
+void WeakSetOracle::on_bucket_drop_end(const Call& call, bool rejected) {
   if (rejected) return;
   for (Key& key : keys_[call.bucket]) {
     for (WeakSetElementModel& element : key.elements) element.on_dropped(call.span.begin);
   }
 }
 
-void WeakSetOracle::on_drop_indeterminate(const Call& call, Step) { on_possible_loss(call.bucket); }
+void WeakSetOracle::on_bucket_drop_indeterminate(const Call& call, Step) {
+  on_possible_loss(call.bucket);
+}
 
-bool WeakSetOracle::may_list(const Call& call, uint32_t key_index) const {
+bool WeakSetOracle::listing_may_include(const Call& call, uint32_t key_index) const {
   if (key_index >= keys_[call.bucket].size()) return false;
   const Key& key = keys_[call.bucket][key_index];
   return std::any_of(key.elements.begin(), key.elements.end(),
                      [](const WeakSetElementModel& element) { return element.may_be_present(); });
 }
 
-bool WeakSetOracle::may_omit(const Call& call, uint32_t key_index) const {
+bool WeakSetOracle::listing_may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   return std::all_of(key.elements.begin(), key.elements.end(),
                      [&](const WeakSetElementModel& element) {

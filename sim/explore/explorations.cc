@@ -25,9 +25,10 @@ Model with_requests(std::string_view name, size_t writes, size_t reads) {
   return model;
 }
 
-// Explores the named model without clients and with at most one deviation.
-Exploration one_deviation(std::string_view name, std::string_view model,
-                          std::string_view description) {
+// Returns the exploration `name`, which runs `model` (see models.cc) without clients and departs
+// from the default event order at most once.
+Exploration with_one_schedule_deviation(std::string_view name, std::string_view model,
+                                        std::string_view description) {
   Exploration exploration;
   exploration.name = name;
   exploration.description = description;
@@ -39,16 +40,16 @@ Exploration one_deviation(std::string_view name, std::string_view model,
   return exploration;
 }
 
-Exploration grow() {
+Exploration grow_to_three_owners() {
   Exploration exploration =
-      one_deviation("grow", "grow", "a partition grows from one owner to three");
+      with_one_schedule_deviation("grow", "grow", "a partition grows from one owner to three");
   exploration.model.w = exploration.model.r = 1;  // the partition starts with a single owner
   return exploration;
 }
 
 // A partition moves from its only owner to another node.
-Exploration one_owner(std::string_view name, std::string_view description, size_t writes,
-                      size_t reads, size_t deviations) {
+Exploration single_owner_move(std::string_view name, std::string_view description, size_t writes,
+                              size_t reads, size_t deviations) {
   Exploration exploration;
   exploration.name = name;
   exploration.description = description;
@@ -68,7 +69,7 @@ Exploration one_owner(std::string_view name, std::string_view description, size_
 
 // The new owner must obtain a write that the old owner acknowledged but did not replicate to it.
 Exploration lost_write() {
-  Exploration exploration = one_owner(
+  Exploration exploration = single_owner_move(
       "move-one-lost",
       "the only owner is replaced; a write through it, then a read through the new owner", 1, 1, 0);
   exploration.deviations = 1;
@@ -82,7 +83,7 @@ Exploration lost_write() {
 // crashes.
 Exploration one_of_two(std::string_view name, std::string_view description, uint8_t r,
                        size_t reads) {
-  Exploration exploration = one_owner(name, description, 1, reads, 0);
+  Exploration exploration = single_owner_move(name, description, 1, reads, 0);
   Model& model = exploration.model;
   model.nodes = 4;
   model.owners = {1, 2};
@@ -187,25 +188,28 @@ std::vector<Exploration> replication_explorations() {
 
 std::vector<Exploration> move_explorations() {
   return {
-      one_deviation("move", "move-w2-r2", "one of three owners is replaced"),
-      one_deviation("move-back", "aba", "an owner is replaced and then restored"),
-      one_deviation("move-aborted", "abort", "a move is aborted and restarted"),
-      one_deviation("move-twice", "twice", "two owners are replaced in sequence"),
-      one_deviation("shrink", "shrink",
-                    "a partition shrinks from three owners to two, then one of them fails"),
-      grow(),
-      one_deviation("leave", "leave", "an owner is replaced and leaves the cluster"),
-      one_deviation("replace-wiped", "wipe-one", "an owner loses its disk and is replaced"),
-      one_deviation("replace-dead", "replace-dead",
-                    "two owners fail permanently in sequence and are replaced"),
-      one_owner("move-one",
-                "the only owner is replaced while a client writes and reads through either node", 1,
-                1, 0),
+      with_one_schedule_deviation("move", "move-w2-r2", "one of three owners is replaced"),
+      with_one_schedule_deviation("move-back", "aba", "an owner is replaced and then restored"),
+      with_one_schedule_deviation("move-aborted", "abort", "a move is aborted and restarted"),
+      with_one_schedule_deviation("move-twice", "twice", "two owners are replaced in sequence"),
+      with_one_schedule_deviation(
+          "shrink", "shrink",
+          "a partition shrinks from three owners to two, then one of them fails"),
+      grow_to_three_owners(),
+      with_one_schedule_deviation("leave", "leave", "an owner is replaced and leaves the cluster"),
+      with_one_schedule_deviation("replace-wiped", "wipe-one",
+                                  "an owner loses its disk and is replaced"),
+      with_one_schedule_deviation("replace-dead", "replace-dead",
+                                  "two owners fail permanently in sequence and are replaced"),
+      single_owner_move(
+          "move-one",
+          "the only owner is replaced while a client writes and reads through either node", 1, 1,
+          0),
       lost_write(),
-      one_owner("move-one-write", "the only owner is replaced during a write, with one fault", 1, 0,
-                1),
-      one_owner("move-one-read", "the only owner is replaced during a read, with one fault", 0, 1,
-                1),
+      single_owner_move("move-one-write",
+                        "the only owner is replaced during a write, with one fault", 1, 0, 1),
+      single_owner_move("move-one-read", "the only owner is replaced during a read, with one fault",
+                        0, 1, 1),
       one_of_two("move-two",
                  "one of two owners is replaced while a client writes with W=1 and reads", 2, 1),
       one_of_two("move-two-write", "one of two owners is replaced while a client writes with W=1",

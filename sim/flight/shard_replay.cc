@@ -36,7 +36,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
 
   ShardReplayResult run() {
     std::optional<ScopedThrowOnAssert> throw_on_assert;
-    if (options_.catches_assertions) throw_on_assert.emplace();
+    if (options_.catch_assertions) throw_on_assert.emplace();
     result_.damage = recording_.damage;
     try {
       for (size_t index = first_segment(); index < recording_.segments.size(); ++index) {
@@ -118,7 +118,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
         dispatch(call);
       } catch (const EndOfRecords&) {
         if (is_last || !segment.damage.empty()) {
-          result_.ends_within_call = segment.damage.empty();
+          result_.last_call_interrupted = segment.damage.empty();
           shard_.reset();
           return true;
         }

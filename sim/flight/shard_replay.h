@@ -41,7 +41,7 @@ struct ShardReplayOptions {
   uint64_t from_wall_ms = 0;
   ReplayObserver* observer = nullptr;
   // If false, a failed assertion aborts the process, so that a debugger stops there.
-  bool catches_assertions = true;
+  bool catch_assertions = true;
   // The last call of a recording may be the one that killed the node. If this function is set, the
   // replay first passes that call to it. The function must run the call in isolation, and return a
   // description of the crash or hang, or an empty string if the call returned.
@@ -54,10 +54,10 @@ struct ShardReplayResult {
   recorder::CallPosition last;   // the position of the last replayed call
   std::string last_call;         // describes the last call; valid if it failed or was interrupted
   uint32_t matched_checkpoints = 0;
-  std::string failure;              // how the last call failed, such as the text of an assertion
-  std::string divergence;           // the first difference from the recording
-  bool ends_within_call = false;    // the node was stopped during the last call
-  std::vector<std::string> damage;  // one message per corrupt, truncated or missing file
+  std::string failure;                 // how the last call failed, such as the text of an assertion
+  std::string divergence;              // the first difference from the recording
+  bool last_call_interrupted = false;  // the node was stopped during the last call
+  std::vector<std::string> damage;     // one message per corrupt, truncated or missing file
   DiskContractResult disk;
 };
 

@@ -128,7 +128,7 @@ class AbstractCluster {
       if (call.is_drained) return;
       call.is_drained = true;
       call.clock_bounds.high_ms = kFarMs;
-      return oracles_.on_drained(call, step_);
+      return oracles_.on_no_longer_queued(call, step_);
     }
     if (pending_.empty()) return;
     const size_t at = size_t(chooser_.below(pending_.size()));

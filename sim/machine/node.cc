@@ -78,7 +78,7 @@ std::string name_of(const ActorId& actor) {
 }
 
 std::string text_of(const Envelope& envelope) {
-  return std::string(kTagNames[kEventLoopTags + envelope.message.index()]) + " for " +
+  return std::string(kEventNames[kLoopEventCount + envelope.message.index()]) + " for " +
          name_of(envelope.to);
 }
 

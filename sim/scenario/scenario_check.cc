@@ -153,7 +153,8 @@ absl::Status check_size(const Scenario& scenario) {
   if (longest * scenario.workload.clients > kMaxStoredBytes)
     return setting_error(
         "/clients/count",
-        absl::StrCat("count times the largest max_value_bytes must be at most ", kMaxStoredBytes));
+        absl::StrCat("count multiplied by the largest max_value_bytes must be at most ",
+                     kMaxStoredBytes));
   return absl::OkStatus();
 }
 

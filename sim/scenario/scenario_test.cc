@@ -129,7 +129,7 @@ TEST_CASE("scenarios: an error identifies the offending setting") {
        "/buckets: must hold at most 1073741824 bytes"},
       {R"({"name": "x", "buckets": [{"name": "b", "max_value_bytes": 1000000}],
           "clients": {"count": 10000}})",
-       "/clients/count: count times the largest max_value_bytes"},
+       "/clients/count: count multiplied by the largest max_value_bytes"},
   };
   for (const auto& [text, expected] : cases) {
     const auto scenario = parse_scenario(text);

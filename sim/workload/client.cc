@@ -310,7 +310,7 @@ void SimClient::on_tick() {
       continue;
     call.is_drained = true;
     call.clock_bounds.high_ms = host_->clock_bounds().high_ms;
-    oracles_->on_drained(call, host_->step());
+    oracles_->on_no_longer_queued(call, host_->step());
   }
   if (!has_timeout_ || !is_waiting_ || is_disconnected_ ||
       host_->now_us() < sent_at_us_ + plan_.timeout_ms * 1000)

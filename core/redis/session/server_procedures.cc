@@ -187,7 +187,9 @@ Task config_set(Job& job, Arguments args) {
   }
   for (size_t i = 2; i < args.size(); i += 2) {
     if (!job.session.host.set_parameter(to_lower(args[i]), args[i + 1]))
-      co_return job.out().error("ERR CONFIG SET failed - too many parameters are set");
+      co_return job.out().error(
+          "ERR CONFIG SET failed - the node cannot store further parameters; VorDB ignores them, "
+          "so omit this command");
   }
   job.out().ok();
 }

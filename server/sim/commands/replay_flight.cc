@@ -124,7 +124,7 @@ std::string shard_text(const sim::ShardRecording& shard, const sim::ShardReplayR
         text, "  FAILED in call ", result.last.calls, " (", result.last_call, "): ", result.failure,
         "\n  to stop before this call: ", debug_command(shard, result.last.calls), "\n");
   }
-  if (result.ends_within_call) {
+  if (result.last_call_interrupted) {
     absl::StrAppend(&text, "  the recording ends within call ", result.last.calls, " (",
                     result.last_call, ")\n");
   }
@@ -143,7 +143,7 @@ nlohmann::json shard_json(const sim::ShardRecording& shard, const sim::ShardRepl
           {"from", sim::format_utc(result.first.wall_ms)},
           {"to", sim::format_utc(result.last.wall_ms)},
           {"matched_checkpoints", result.matched_checkpoints},
-          {"ends_within_call", result.ends_within_call},
+          {"last_call_interrupted", result.last_call_interrupted},
           {"failure", result.failure},
           {"divergence", result.divergence},
           {"damage", result.damage},
@@ -189,7 +189,7 @@ int replay_flight_recordings(const FlightReplayJob& job) {
     sim::ShardReplayOptions options;
     options.from_call = job.from_call != 0 ? job.from_call : job.break_at_call;
     options.observer = &printer;
-    options.catches_assertions = !job.in_process;
+    options.catch_assertions = !job.in_process;
     if (!job.in_process) options.probe_last_call = probe_in_subprocess;
     if (!job.json) std::cout << shard.directory << ": " << shard.name() << std::endl;
     const sim::ShardReplayResult result = sim::replay_shard(shard, options);
