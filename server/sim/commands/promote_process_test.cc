@@ -12,10 +12,11 @@ namespace {
 
 const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim ";
 const std::string kScenario = std::string(VORDB_SOURCE_DIR) + "/scenarios/one-node-crashes.json";
+// Shrinks completely long before the time limit, so the result does not depend on the CPU speed.
 const std::string kTinyRun =
     R"( --set 'buckets=[{"name": "few", "type": "lww", "keys": 2}]' --set 'minimum.required_properties=[]')"
     R"( --set 'operations={"put": 1, "get": 1}' --set duration_ms=20 --set settle_ms=0)"
-    R"( --set clients.count=1 --seed 3 )";
+    R"( --set clients.count=1 --set clients.max_think_us=100000 --seed 3 )";
 
 TEST_CASE("sim: promote writes a golden script, and --rewrite restores its expected output") {
   const TempDir dir;
@@ -24,8 +25,7 @@ TEST_CASE("sim: promote writes a golden script, and --rewrite restores its expec
       run_command(kSim + "run " + kScenario + kTinyRun + "--record " + recording);
   REQUIRE_MESSAGE(run.exit_status == 0, run.err);
   const ProgramResult promoted = run_command(kSim + "promote " + recording + " -o " + script +
-                                             " --description 'a put and a get' --seconds " +
-                                             std::to_string(2 * kTimeoutScale));
+                                             " --description 'a put and a get' --seconds 200");
   REQUIRE_MESSAGE(promoted.exit_status == 0, promoted.err);
   CHECK(promoted.out.find("result PASS\n") != std::string::npos);
   const std::string text = read_file(script);
