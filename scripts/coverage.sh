@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the tests of `make test` in build/coverage, prints the line coverage per directory, and writes
-# an HTML report. Test code is excluded. A process that is killed with SIGKILL writes no profile, so the
-# figures for io/ and server/ are lower bounds.
+# an HTML report. Test code is excluded. A process that crashes or is killed by a test writes no profile,
+# so the figures are lower bounds.
 #
 #   scripts/coverage.sh JOBS
 set -euo pipefail

@@ -13,6 +13,7 @@
 #include <doctest/doctest.h>
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <regex>
@@ -210,6 +211,9 @@ NodeProcess::NodeProcess(std::string data_dir, std::vector<std::string> flags)
       recorder_dir_(RecordingKeeper::create_directory()) {}
 
 NodeProcess::~NodeProcess() {
+  // `make coverage` sets this variable. A node writes its profile only when it exits normally.
+  if (pid_ != -1 && std::getenv("LLVM_PROFILE_FILE") != nullptr && kill(pid_, SIGTERM) == 0)
+    poll_until(3000, [&] { return has_exited(); });
   kill_hard();
   std::filesystem::remove(log_path_);
   collect_recording();

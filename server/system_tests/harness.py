@@ -6,6 +6,7 @@ OUT_DIR one for screenshots and logs.
 """
 
 import base64
+import contextlib
 import http.client
 import json
 import os
@@ -82,6 +83,16 @@ def request(port, method, target, body=None, headers=None, login=None):
         connection.close()
 
 
+def end_process(process):
+    # `make coverage` sets this variable. A node writes its profile only when it exits normally.
+    if "LLVM_PROFILE_FILE" in os.environ:
+        process.terminate()
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(3)
+    process.kill()
+    process.wait()
+
+
 class SystemTest(unittest.TestCase):
     maxDiff = None
 
@@ -95,8 +106,7 @@ class SystemTest(unittest.TestCase):
         with open(self.directory / f"{name}.log", "ab") as log:
             process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL,
                                        stdout=log, stderr=log, **options)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
+        self.addCleanup(end_process, process)
         return process
 
     def start_cluster(self, size, *flags):

@@ -186,7 +186,7 @@ std::string probe_in_subprocess(const std::function<void()>& call) {
     const itimerval limit{{}, {kMaxCallSeconds, 0}};
     setitimer(ITIMER_PROF, &limit, nullptr);
     call();
-    _exit(0);
+    exit_child(0);
   }
   const int status = wait_for(process);
   if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF)

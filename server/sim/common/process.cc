@@ -15,6 +15,10 @@
 #include "absl/strings/str_cat.h"
 #include "server/sim/common/exit_code.h"
 
+// Defined only in a build with coverage instrumentation.
+// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
+extern "C" [[gnu::weak]] int __llvm_profile_write_file();
+
 namespace vordb::server {
 
 namespace {
@@ -80,6 +84,11 @@ pid_t fork_child() {
   return process;
 }
 
+void exit_child(int code) {
+  if (__llvm_profile_write_file != nullptr) __llvm_profile_write_file();
+  _exit(code);
+}
+
 ProcessExit classify_exit(int wait_status) {
   if (WIFSIGNALED(wait_status)) {
     const int signal = WTERMSIG(wait_status);
@@ -104,7 +113,7 @@ int run_in_subprocess(const std::string& label, const std::function<int()>& body
   if (process == 0) {
     const int code = body();
     std::fflush(nullptr);
-    _exit(code);
+    exit_child(code);
   }
   const auto report = [&label](const std::string& message) {
     std::fputs(absl::StrCat(label, ": ", message, "\n").c_str(), stderr);

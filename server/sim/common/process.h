@@ -16,6 +16,10 @@ namespace vordb::server {
 // SIGINT and SIGTERM. Returns -1 and sets errno on failure.
 pid_t fork_child();
 
+// Ends a child of fork_child() without running the exit handlers that it inherited. In a build for
+// `make coverage`, first writes the child's profile.
+[[noreturn]] void exit_child(int code);
+
 // The interpretation of the waitpid() status of a process that ended unexpectedly.
 struct ProcessExit {
   bool crashed = false;  // it crashed, or the code under test exited

@@ -197,7 +197,7 @@ class ParallelSearch {
       if (process == 0) {
         const InterruptGuard survives_signals;
         run_worker(worker);
-        std::_Exit(0);
+        exit_child(0);
       }
       if (process < 0) {
         kill_all(processes);

@@ -69,7 +69,7 @@ void write_all(int file, const std::string& text) {
       _exit(kExitNotRun);
     }
   }
-  _exit(0);
+  exit_child(0);
 }
 
 class Swarm {
