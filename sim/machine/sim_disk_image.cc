@@ -139,7 +139,7 @@ std::optional<ReadResult> SimDiskImage::read(uint16_t shard, ActorId actor, OpId
   records_read_ += std::max<size_t>(result.records.size(), 1);
   if (!is_async && result.status.ok()) return result;
   const bool as_of_request = !result.status.ok() || request.snapshot != 0 ||
-                             choices_.below(Decision::kAsyncReadVisibility, 2) == 0;
+                             choices_.below(Decision::kReadAtCompletion, 2) == 0;
   const uint64_t due_us = draw_due_us(Decision::kReadTime, knobs_.min_read_us, knobs_.max_read_us);
   AsyncRead& read = async_reads_.emplace_back(
       AsyncRead{shard, actor, op, request, std::nullopt, records_.group_count(), due_us, *now_us_});
@@ -154,7 +154,7 @@ ReadResult SimDiskImage::read_at_start(const ReadRequest& request) { return read
 
 absl::Status SimDiskImage::commit_at_start(const Batch& batch) {
   const bool fails = should_fail_write();
-  if (!fails || choices_.below(Decision::kFailedStartupCommitOutcome, 2) == 0) {
+  if (!fails || choices_.below(Decision::kLoseStartupCommit, 2) == 0) {
     apply(batch, nullptr);
     records_.end_group();
   }
@@ -354,7 +354,7 @@ void SimDiskImage::crash(CrashKind kind) {
   bool torn = false;
   if (at_risk != 0) {
     kept = choices_.below(Decision::kGroupsSurvivingCrash, at_risk + 1);
-    torn = kept < at_risk && choices_.below(Decision::kIsGroupTorn, 2) == 0;
+    torn = kept < at_risk && choices_.below(Decision::kIsLogTailClean, 2) == 0;
   }
   crash_with_outcome(kind, kept, torn);
 }

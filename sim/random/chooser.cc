@@ -48,10 +48,31 @@ uint64_t splitmix(uint64_t& state) {
 
 uint64_t rotate_left(uint64_t word, int by) { return (word << by) | (word >> (64 - by)); }
 
+// The salt is the name of the stream kind. Renamed kinds keep their first name, because a different
+// salt would change the run of every seed.
+const char* seed_salt(StreamKind kind) {
+  switch (kind) {
+    case StreamKind::kRequests:
+      return "calls";
+    case StreamKind::kPipeline:
+      return "behind";
+    case StreamKind::kInjection:
+      return "strike";
+    case StreamKind::kCrashPoint:
+      return "moment";
+    case StreamKind::kFaultPointSetup:
+      return "sites";
+    case StreamKind::kFaultPoint:
+      return "site";
+    default:
+      return to_string(kind);
+  }
+}
+
 uint64_t seed_of(uint64_t seed, Stream stream) {
   if (stream.kind == StreamKind::kUnnamed) return seed + stream.index;
-  const char* name = to_string(stream.kind);
-  const uint64_t of_kind = XXH3_64bits_withSeed(name, std::strlen(name), seed);
+  const char* salt = seed_salt(stream.kind);
+  const uint64_t of_kind = XXH3_64bits_withSeed(salt, std::strlen(salt), seed);
   const uint64_t index = stream.index;
   return XXH3_64bits_withSeed(&index, sizeof index, of_kind);
 }

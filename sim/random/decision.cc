@@ -12,9 +12,10 @@ namespace vordb::sim {
 namespace {
 
 constexpr const char* kStreamNames[] = {
-    "unnamed",    "world",  "machine", "shard",  "random",    "disk",      "link",   "arrival",
-    "connection", "client", "calls",   "behind", "fault",     "strike",    "moment", "operator",
-    "knobs",      "sites",  "site",    "users",  "permanent", "open_loop", "redis"};
+    "unnamed",     "world",     "machine",     "shard",     "random",   "disk",
+    "link",        "arrival",   "connection",  "client",    "requests", "pipeline",
+    "fault",       "injection", "crash_point", "operator",  "knobs",    "fault_point_setup",
+    "fault_point", "users",     "permanent",   "open_loop", "redis"};
 constexpr const char* kDecisionNames[] = {"unnamed",
                                           "use_buffered",
                                           "first_start_time",
@@ -33,7 +34,7 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "stall_disk",
                                           "stall_time",
                                           "is_read_async",
-                                          "read_view_time",
+                                          "read_at_completion",
                                           "fail_write",
                                           "fail_read",
                                           "corrupt_record",
@@ -42,9 +43,9 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "corruption_bit",
                                           "corruption_length",
                                           "detect_corruption",
-                                          "keep_start_commit",
+                                          "lose_startup_commit",
                                           "surviving_groups",
-                                          "is_group_torn",
+                                          "is_log_tail_clean",
                                           "delay",
                                           "is_delay_long",
                                           "long_delay",
@@ -143,6 +144,13 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "read_all_replicas",
                                           "has_expiry",
                                           "expiry",
+                                          "overload_trigger",
+                                          "spread_load",
+                                          "cut_link_count",
+                                          "link",
+                                          "is_clock_behind",
+                                          "flush_database",
+                                          "clone_from_backup",
                                           "send_redis_request"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);

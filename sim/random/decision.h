@@ -16,8 +16,8 @@
 
 namespace vordb::sim {
 
-// The kind of component that owns a stream. Streams are seeded from the result of to_string(), so
-// changing that string (decision.cc) changes every run, whereas reordering the kinds does not.
+// The kind of component that owns a stream. Streams are seeded from the name of their kind (see
+// seed_salt() in chooser.cc), so reordering the kinds does not change any run.
 enum class StreamKind : uint8_t {
   kUnnamed,     // tests and harnesses only
   kWorld,       // run-wide settings and start times
@@ -86,7 +86,7 @@ enum class Decision : uint8_t {
   kStallDisk,
   kStallTime,
   kIsReadAsync,
-  kAsyncReadVisibility,  // whether an asynchronous read sees the data as of its start or its end
+  kReadAtCompletion,  // an asynchronous read sees the data as of its end, not its start
   kFailWrite,
   kFailRead,
   kCorruptRecord,
@@ -94,10 +94,10 @@ enum class Decision : uint8_t {
   kCorruptionPosition,
   kCorruptionBit,
   kCorruptionLength,
-  kDetectCorruption,            // the store notices the corruption before any read does
-  kFailedStartupCommitOutcome,  // whether a commit that fails during startup still reaches the disk
-  kGroupsSurvivingCrash,        // how many of the unsynced commit groups survive a crash
-  kIsGroupTorn,                 // the first lost commit group was partly written
+  kDetectCorruption,      // the store notices the corruption before any read does
+  kLoseStartupCommit,     // a commit that fails during startup does not reach the disk
+  kGroupsSurvivingCrash,  // how many of the unsynced commit groups survive a crash
+  kIsLogTailClean,        // the crash leaves no partly written commit group
 
   // Messages between nodes.
   kDelay,
@@ -212,6 +212,13 @@ enum class Decision : uint8_t {
   kReadAllReplicas,
   kHasExpiry,
   kExpiry,  // the time until a written value expires
+  kOverloadTrigger,
+  kSpreadLoad,  // the open-loop load uses several coordinators
+  kCutLinkCount,
+  kLink,
+  kIsClockBehind,
+  kFlushDatabase,
+  kCloneFromBackup,
   kSendRedisRequest,
 };
 inline constexpr size_t kDecisions = size_t(Decision::kSendRedisRequest) + 1;

@@ -45,8 +45,8 @@ void OpenLoopLoad::start(const ChoiceStream& choices, uint64_t now_us) {
     if (keyspace_.bucket(bucket).open_loop) buckets.push_back(bucket);
   }
   bucket_ = buckets[choices.below(Decision::kBucket, buckets.size())];
-  trigger_ = plan().triggers[choices.below(Decision::kTarget, plan().triggers.size())];
-  if (choices.chance(Decision::kNode, 500'000))
+  trigger_ = plan().triggers[choices.below(Decision::kOverloadTrigger, plan().triggers.size())];
+  if (choices.chance(Decision::kSpreadLoad, 500'000))
     entry_nodes_ = scenario_.nodes.count - (trigger_ == Trigger::kOutage ? 1 : 0);
   uses_idempotency_keys_ = choices.chance(Decision::kHasIdempotencyKey, 300'000);
   trigger_us_ = now_us + OpenLoopPlan::kWarmUpMs * 1000;

@@ -88,9 +88,9 @@ void PermanentFaultInjector::inject(uint32_t machine, FaultHost& host,
         if (other != machine) links.insert(links.end(), {{machine, other}, {other, machine}});
       }
       std::string cuts;
-      for (uint64_t left = choices.between(Decision::kRate, 1, links.size()); left > 0; --left) {
-        const auto link =
-            links.begin() + ptrdiff_t(choices.below(Decision::kCutPosition, links.size()));
+      for (uint64_t left = choices.between(Decision::kCutLinkCount, 1, links.size()); left > 0;
+           --left) {
+        const auto link = links.begin() + ptrdiff_t(choices.below(Decision::kLink, links.size()));
         host.links().cut(kPermanentCut, link->first, link->second, 0);
         absl::StrAppend(&cuts, " n", link->first, ">n", link->second);
         links.erase(link);
@@ -101,7 +101,7 @@ void PermanentFaultInjector::inject(uint32_t machine, FaultHost& host,
       const uint64_t drift_ms = scenario_.node.max_clock_drift_ms;
       int64_t error_ms =
           int64_t(2 * drift_ms + choices.between(Decision::kClockStep, 20'000, 600'000));
-      if (choices.chance(Decision::kIsClockStepLarge, 300'000)) error_ms = -error_ms;
+      if (choices.chance(Decision::kIsClockBehind, 300'000)) error_ms = -error_ms;
       target.time().set_error_ms(error_ms);
       clock_tolerance_ms_ = 100 + drift_ms / 50;
       return describe(FaultKind::kClockStep,

@@ -111,7 +111,7 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Finding
     request.start_id = node.start_id();
     const bool flushes = request.action == Action::kShared &&
                          request.database == kCheckedDatabases &&
-                         choices.chance(Decision::kOperation, 10'000);
+                         choices.chance(Decision::kFlushDatabase, 10'000);
     node.submit_redis_request(first_connection_ + index,
                               to_client_request(request, index, flushes));
     client.request = std::move(request);

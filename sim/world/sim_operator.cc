@@ -442,7 +442,7 @@ bool SimOperator::begin_clone() {
   const uint32_t machine = pick(kind, serving);
   const uint32_t spare = pick(kind, spares);
   std::optional<SimRecordStore>& backup = machines_[machine].backup;
-  const bool is_old = backup && choices_of(kind).chance(Decision::kTakeBackup, 500'000);
+  const bool is_old = backup && choices_of(kind).chance(Decision::kCloneFromBackup, 500'000);
   const SimRecordStore copy = is_old ? *backup : host_->machine(machine).disk().copy();
   host_->trace_operator((is_old ? "an older clone of the disk of " : "a clone of the disk of ") +
                         machine_name(machine) + " is started on " + machine_name(spare));
