@@ -28,7 +28,7 @@ absl::Status check_pattern(std::string_view pattern) {
     return absl::InvalidArgumentError("* is allowed only at the end of a grant, as in read:cart*");
   if (pattern.size() > kMaxBucketNameBytes || !is_utf8(pattern))
     return absl::InvalidArgumentError(
-        "a grant's bucket or prefix must be at most 64 bytes of UTF-8");
+        "the bucket name or prefix in a grant must be valid UTF-8 and at most 64 bytes long");
   return absl::OkStatus();
 }
 

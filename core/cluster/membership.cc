@@ -366,7 +366,7 @@ void Membership::check() const {
   move_tracker_.check();
   if (join_) join_->check();
   VORDB_ASSERT((current_->epoch == 0) == !paxos_,
-               "Paxos must be active exactly while the node is in a cluster");
+               "Paxos must be active if and only if the node is in a cluster");
   VORDB_ASSERT(!installing_configuration_ || !pending_writes_.empty(),
                "a configuration is being installed without a pending write");
   const ProcessHistory& history = clone_detector_.history();

@@ -323,7 +323,7 @@ void Membership::check_own_health(Turn& turn) {
                            absl::StrCat("the disk is stalled: an operation has been pending for ",
                                         backlog.age_us / 1000,
                                         " ms. This node's replicas reject requests until the "
-                                        "operation completes; check the device of data_dir"));
+                                        "operation completes; check the data_dir volume"));
   } else if (!health.disk_stalled && health_.disk_stalled) {
     turn.env.telemetry.log(LogLevel::kWarning, "the disk has recovered from its stall");
   }

@@ -204,7 +204,7 @@ void Coordinator::access_key(AdmittedRequest&& request, Turn& turn) {
     const redis::Program program(request.value);
     if (!program.is_valid() || program.has(redis::Command::kWrites) != mutates(request.operation)) {
       return reject(request, ErrorCode::kBadRequest, "the command is malformed or too large",
-                    "send at most 10,000,000 bytes for one key", turn);
+                    "send at most 10,000,000 bytes per key", turn);
     }
   }
   if (mutates(request.operation)) {
@@ -291,7 +291,7 @@ bool Coordinator::parse_context(const AdmittedRequest& request,
   absl::StatusOr<CausalToken> token = verify_token(turn.configuration.cluster_id, request.context);
   if (!token.ok()) {
     reject(request, ErrorCode::kBadRequest, std::string(token.status().message()),
-           "send the context of a response unchanged, or read the key again without one", turn);
+           "send the context exactly as it was returned, or read the key again without one", turn);
     return false;
   }
   *causal_context = std::make_shared<const CausalToken>(*std::move(token));

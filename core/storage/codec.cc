@@ -217,13 +217,13 @@ std::string encode_clock_row(std::string_view record_key, const VnodeClock::Repl
 absl::Status decode_record(std::string_view key, std::string_view value,
                            google::protobuf::MessageLite* message) {
   if (value.size() < kChecksumBytes)
-    return absl::DataLossError("record is shorter than its checksum");
+    return absl::DataLossError("record is too short to contain a checksum");
   const std::string_view bytes = value.substr(0, value.size() - kChecksumBytes);
   if (read_big_endian<uint64_t>(value.substr(bytes.size())) != checksum(key, bytes)) {
     return absl::DataLossError("record checksum mismatch");
   }
   if (!message->ParseFromArray(bytes.data(), int(bytes.size()))) {
-    return absl::DataLossError("cannot parse the record's message");
+    return absl::DataLossError("cannot parse the record payload");
   }
   return absl::OkStatus();
 }

@@ -168,7 +168,7 @@ bool MutationHandler::apply(KeyTask& task) {
                            "retry later"));
   }
   if (bucket->is_redis() != is_redis(m.operation))
-    return reject(rejected(ErrorCode::kTypeMismatch, "the bucket has another type", ""));
+    return reject(rejected(ErrorCode::kTypeMismatch, "bucket type mismatch", ""));
   if (bucket->is_redis()) return RedisHandler(*this).mutate(task);
   // A coordinator with a newer partition version may know that another owner has handled
   // idempotency keys in the meantime.

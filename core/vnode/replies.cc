@@ -45,7 +45,7 @@ ClientError clock_ahead() {
 }
 
 ClientError disk_stalled() {
-  return rejected(ErrorCode::kUnavailable, "the disk of a replica is stalled",
+  return rejected(ErrorCode::kUnavailable, "a replica's disk is stalled",
                   "retry; /readyz identifies the affected node");
 }
 

@@ -22,15 +22,15 @@ std::vector<std::string> remaining_access_warnings(const UserChange& change,
   if (!deleted && change.kind != UserChange::Kind::kRevoke) return {};
   if (!authentication_enabled)
     return {
-        "access remains because this node does not check credentials; set admin_secret_file to "
-        "enable authentication"};
+        "access is still possible because this node does not check credentials; set "
+        "admin_secret_file to enable authentication"};
   std::vector<std::string> warnings;
   for (const User& user : users) {
     if (user.name != change.name && user.name != kAnonymousName) continue;
     for (const Grant& held : user.grants) {
       const auto overlaps = [&](const Grant& revoked) { return grants_overlap(held, revoked); };
       if (!deleted && std::none_of(change.grants.begin(), change.grants.end(), overlaps)) continue;
-      warnings.push_back(absl::StrCat("access remains through the grant ", to_string(held),
+      warnings.push_back(absl::StrCat("access is still allowed by grant ", to_string(held),
                                       " of user ", user.name, "; revoke it to end that access"));
     }
   }

@@ -223,16 +223,16 @@ class HealthEvaluator {
       warn("disk", name,
            fmt::format("{} has {} MiB of free disk space, and {} new data below {} MiB.", name,
                        report.disk_free_bytes() >> 20,
-                       is_disk_full(report) ? "stores no" : "will store no",
+                       is_disk_full(report) ? "rejects" : "will reject",
                        report.disk_reserve_bytes() >> 20),
-           "Enlarge the device, add members, or delete data: `vordb-cli bucket delete NAME`.");
+           "Enlarge the volume, add members, or delete data: `vordb-cli bucket delete NAME`.");
       if (is_disk_full(report)) block_restart();
     }
     if (report.disk_pending_ms() >= kSlowDiskMs) {
       warn("disk", name,
            fmt::format("A disk operation on {} has been pending for {} s.", name,
                        report.disk_pending_ms() / 1000),
-           "Check the device of data_dir: `dmesg`, `iostat -x 1`.");
+           "Check the data_dir volume: `dmesg`, `iostat -x 1`.");
       block_restart();
     }
   }
@@ -254,7 +254,7 @@ class HealthEvaluator {
     }
     if (report.has_ms_since_unavailable() && report.ms_since_unavailable() < kRecentFailureMs) {
       warn("limits", name,
-           fmt::format("{} has failed requests with status 503 in the last {} s.", name,
+           fmt::format("{} has returned status 503 in the last {} s.", name,
                        kRecentFailureMs / 1000),
            "Resolve any other problems first. If vordb_shed_requests_total increases, the node is "
            "overloaded: reduce the load, or add members.");
@@ -275,7 +275,7 @@ class HealthEvaluator {
     }
     if (!report.missing_protections().empty()) {
       warn("security", name,
-           fmt::format("{} is reachable from other machines without full security ({}).", name,
+           fmt::format("{} is reachable from other machines but is not fully secured ({}).", name,
                        fmt::join(report.missing_protections(), ", ")),
            "Set cluster_secret_file, tls_cert_file, tls_key_file and admin_secret_file, and unset "
            "accept_plaintext. See docs/operations/security.md.");

@@ -121,7 +121,7 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
   const JsonFieldParser::Field* grants = fields.find("grants");
   if (!grants) return routed;
   if (grants->kind != JsonFieldParser::Kind::kStrings)
-    return bad_request("grants must be a list of strings");
+    return bad_request("grants must be an array of strings");
   for (const std::string& text : grants->strings) {
     const absl::StatusOr<Grant> grant = parse_grant(text);
     if (!grant.ok()) return bad_request(std::string(grant.status().message()));

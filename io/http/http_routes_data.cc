@@ -108,7 +108,7 @@ Problem read_elements(const HttpRequest& request, Body* body) {
     return {};
   }
   if (many->kind != JsonFieldParser::Kind::kStrings || many->strings.empty()) {
-    return "elements must be a nonempty list of strings";
+    return "elements must be a nonempty array of strings";
   }
   for (std::string& element : many->strings) body->add_elements(std::move(element));
   return {};

@@ -41,7 +41,7 @@ bool is_static_file(std::string_view path) { return find_static_route(path) != n
 
 HttpResponse static_file_response(std::string_view path) {
   const StaticRoute* route = find_static_route(path);
-  VORDB_ASSERT(route != nullptr, "the path must be that of a static file");
+  VORDB_ASSERT(route != nullptr, "the path must refer to a static file");
   const std::span<const EmbeddedFile> files = static_files();
   const auto file = std::ranges::find(files, route->file, &EmbeddedFile::name);
   VORDB_ASSERT(file != files.end(), "every static file must be embedded");

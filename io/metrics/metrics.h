@@ -96,7 +96,7 @@ struct NodeStats {
   uint64_t draining_partitions = 0;     // partitions whose former owners are still sending data
   uint64_t unavailable_partitions = 0;  // partitions that cannot meet some bucket's quorum
   bool is_ready = false;                // as in /readyz
-  bool is_insecure = false;             // exposed to the network without full security
+  bool is_insecure = false;             // exposed to the network and not fully secured
   std::optional<int64_t> certificate_seconds_left;
   const PeerCounters* peers = nullptr;  // null if there is no peer transport
   StoreStats store;

@@ -48,7 +48,7 @@ constexpr StatMetric kStatMetrics[] = {
     {&ShardStats::shed_requests, "vordb_shed_requests_total",
      "Requests rejected because the node was overloaded.", MetricType::Counter},
     {&ShardStats::deferred_retries, "vordb_deferred_retries_total",
-     "Retries of requests to replicas that were postponed because the retry budget was exhausted.",
+     "Replica request retries postponed because the retry budget was exhausted.",
      MetricType::Counter},
     {&ShardStats::dot_log_records, "vordb_dot_log_records",
      "Upper bound on the number of records in the replication logs (dot logs), which retain each "
@@ -232,7 +232,7 @@ void append_disk_families(const DiskBacklog& disk, const StoreStats& store,
          kGauge, double(disk.age_us) / 1e6);
   append("vordb_disk_pending_bytes", "Bytes in commits that are waiting for the disk.", kGauge,
          double(disk.bytes));
-  append("vordb_disk_free_bytes", "Free space on the device of data_dir.", kGauge,
+  append("vordb_disk_free_bytes", "Free space on the data_dir volume.", kGauge,
          double(store.free_bytes));
   append("vordb_disk_reserve_bytes",
          "Free space below which writes that add data are rejected (min_free_mb).", kGauge,
@@ -246,7 +246,7 @@ void append_disk_families(const DiskBacklog& disk, const StoreStats& store,
   append("vordb_store_compactions_aborted_total", "Compactions aborted for lack of free space.",
          kCounter, double(store.aborted_compactions));
   families->push_back(family("vordb_disk_sync_duration_seconds",
-                             "Duration of syncs (fdatasync) of the write-ahead log, in seconds.",
+                             "Write-ahead log sync (fdatasync) latency, in seconds.",
                              MetricType::Histogram));
   families->back().metric.emplace_back().histogram = histogram(store.sync_durations);
 }
@@ -393,7 +393,7 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
          "1 if the flight recorder is recording on all shards, otherwise 0.", node.is_recording);
   families->push_back(single_value_family(
       "vordb_recorder_errors_total",
-      "Errors that stopped the flight recorder of a shard, or kept it from resuming.",
+      "Errors that stopped a shard's flight recorder or prevented it from resuming.",
       prometheus::MetricType::Counter, double(node.recorder_errors)));
   if (node.certificate_seconds_left) {
     families->push_back(single_value_family(

@@ -169,7 +169,7 @@ std::string AdminService::not_serving_reason(const std::string& state,
                                              const ShardStats& stats) const {
   if (state == "disk_stalled") {
     return "a disk operation has been pending for " + std::to_string(stats.disk.age_us / 1000) +
-           " ms; check the device of data_dir";
+           " ms; check the data_dir volume";
   }
   if (state == "starting") {
     const std::string names = absl::StrJoin(names_of(configuration, stats.awaited_members), ", ");

@@ -137,7 +137,7 @@ void PeerLink::start_lookup() {
 
 void PeerLink::on_slow_lookup() {
   if (!std::exchange(slow_lookup_logged_, true)) {
-    shared_->logger->warn("peer at {}: DNS lookup takes more than {} ms; {}", address_,
+    shared_->logger->warn("peer at {}: DNS lookup is taking more than {} ms; {}", address_,
                           shared_->options.slow_lookup_ms,
                           addresses_.empty() ? "waiting for it" : "using the last known address");
   }

@@ -54,7 +54,7 @@ absl::Status FlightRecorder::check_free_space(uint64_t bytes) const {
   if (device.f_bavail * device.f_frsize >= options_.min_free_bytes + kFreeSpaceMargin + bytes)
     return absl::OkStatus();
   return absl::UnavailableError(
-      fmt::format("the device of recorder_dir has less free space than min_free_mb + {} MiB",
+      fmt::format("the recorder_dir volume has less free space than min_free_mb + {} MiB",
                   kFreeSpaceMargin >> 20));
 }
 
@@ -90,7 +90,7 @@ void FlightRecorder::append(std::string_view record) {
 bool FlightRecorder::prepare_call() {
   if (!inputs_) return false;
   if (calls_.is_replying()) {
-    stop(absl::InternalError("the shard was called while it delivered a response"));
+    stop(absl::InternalError("the shard was re-entered while delivering a response"));
   } else {
     poll();
   }

@@ -69,8 +69,9 @@ absl::Status replace_current(const fs::path& path, spdlog::logger& log) {
     const fs::path crash = next_entry(path, kCrashPrefix);
     fs::rename(current, crash, error);
     if (error) return path_error("rename", current, error);
-    log.warn("flight recorder: the previous process did not shut down; its recording is in {}",
-             crash.string());
+    log.warn(
+        "flight recorder: the previous process did not shut down cleanly; its recording is in {}",
+        crash.string());
     const std::set<uint64_t> crashes = entry_numbers(path, kCrashPrefix);
     for (const uint64_t number : crashes) {
       if (number != *crashes.begin() && number != *crashes.rbegin())

@@ -117,7 +117,7 @@ void DiskWatchdog::run() {
       lock.unlock();
       return on_timeout_(absl::StrCat(
           "the disk is stalled: ", kDiskOperationNames[kind], " has made no progress for ",
-          stuck_us / 1000, " ms (see disk_stall_timeout_ms); check the device of data_dir"));
+          stuck_us / 1000, " ms (see disk_stall_timeout_ms); check the data_dir volume"));
     }
   }
 }

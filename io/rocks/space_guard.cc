@@ -45,7 +45,7 @@ class SpaceGuard::CompactionOutputFile : public rocksdb::FSWritableFileOwnerWrap
       return target()->Append(data, options, debug);
     // Unlike NoSpace, this status does not stop the database.
     return rocksdb::status_to_io_status(rocksdb::Status::CompactionTooLarge(
-        "not enough free space for the compaction's output; delete data or enlarge the device"));
+        "not enough free space for the compaction's output; delete data or enlarge the volume"));
   }
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            const rocksdb::DataVerificationInfo&,

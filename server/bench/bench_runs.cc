@@ -160,7 +160,7 @@ BalanceRow key_balance(uint64_t keys, uint32_t partitions) {
 
 const std::vector<BenchRun>& bench_runs() {
   static const std::vector<BenchRun> runs = {
-      {"load", "run one load, as specified by the flags", run_load_once, false},
+      {"load", "run one workload, as specified by the flags", run_load_once, false},
       {"crdt", "compare registers, sets of 100 elements and counters at 50% reads", run_crdt},
       {"sets", "measure adds to sets of 10 to 1,000,000 elements", run_sets},
       {"sizes", "compare values of 100 bytes to 1 MB at 50% reads", run_sizes},

@@ -415,7 +415,7 @@ void declare_cluster_commands(CLI::App& app, Cli& cli) {
   CLI::App* recorder = app.add_subcommand("recorder", "Manage the flight recorder");
   recorder->require_subcommand(1);
   recorder->fallthrough();
-  add_show(*recorder, cli, "keep", "Set the node's current flight recording aside", "POST",
+  add_show(*recorder, cli, "keep", "Save the node's current flight recording", "POST",
            "/admin/keep-recording");
   CLI::App* cluster = app.add_subcommand("cluster", "Manage cluster membership");
   cluster->require_subcommand(1);

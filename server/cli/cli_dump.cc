@@ -280,13 +280,13 @@ int dump(Cli& cli, DumpArguments arguments) {
   const auto existing = std::filesystem::symlink_status(arguments.output, ignored);
   if (exists(existing) && !is_regular_file(existing))
     fail_usage(arguments.output + " is not a regular file",
-               "Pass a file name, or redirect the standard output instead.");
+               "Pass a file name, or redirect standard output instead.");
   if (arguments.output.empty() && cli.json)
     fail_usage("--json would mix messages into the dump",
                "Pass --output FILE, or use --format jsonl for a dump in JSON.");
   if (arguments.output.empty() && cli.out_is_terminal && arguments.format != "jsonl")
     fail_usage("a binary dump cannot be written to a terminal",
-               "Pass --output FILE, or redirect the standard output.");
+               "Pass --output FILE, or redirect standard output.");
   if (arguments.resume && (arguments.output.empty() || arguments.format == "jsonl"))
     fail_usage("only a binary dump to a file can be resumed", "Start again without --resume.");
   if (const std::string partial = StagedFile::partial_path(arguments.output);
@@ -304,7 +304,7 @@ void declare_dump_command(CLI::App& app, Cli& cli) {
   command->add_option("bucket", arguments->buckets, "Buckets to dump; default: all");
   command
       ->add_option("-o,--output", arguments->output,
-                   "Write to this file instead of the standard output")
+                   "Write to this file instead of standard output")
       ->check(reject_empty);
   command
       ->add_option("--format", arguments->format,

@@ -279,7 +279,7 @@ void declare_import_redis_command(CLI::App& app, Cli& cli) {
       ->required();
   command->add_option("--into", arguments->into, "Write to this bucket; default: redis-DATABASE")
       ->check(reject_empty);
-  command->add_flag("--replace", arguments->replace, "Delete the existing keys of the bucket");
+  command->add_flag("--replace", arguments->replace, "Delete the bucket's existing keys");
   command
       ->add_option("--source-password-file", arguments->password_file,
                    "Read the Redis password from this file; the URL is then redis://[USER@]HOST")

@@ -339,7 +339,7 @@ class Loader {
 
 void check_arguments(const Cli& cli, const LoadArguments& arguments) {
   if (arguments.file == "-" && cli.in_is_terminal)
-    fail_usage("no dump was given", "Pass a file name, or redirect the standard input.");
+    fail_usage("no dump was given", "Pass a file name, or redirect standard input.");
   if (!arguments.into.empty() && arguments.buckets.size() != 1)
     fail_usage("--into needs exactly one --bucket", "Load each bucket separately.");
   if (!arguments.quorums.empty() &&
@@ -383,7 +383,7 @@ int load(Cli& cli, LoadArguments arguments) {
 void declare_load_command(CLI::App& app, Cli& cli) {
   const auto arguments = std::make_shared<LoadArguments>();
   CLI::App* const command = app.add_subcommand("load", "Restore a dump into a running cluster");
-  command->add_option("file", arguments->file, "The dump, or - for the standard input")
+  command->add_option("file", arguments->file, "Dump file, or - for standard input")
       ->check(reject_empty);
   command->add_option("--bucket", arguments->buckets, "Load only this bucket; may be repeated")
       ->allow_extra_args(false);

@@ -86,15 +86,15 @@ const char* read_record_field(std::string name, const Json& json, pb::DumpData& 
     }
   };
   if (name == "elements") {
-    if (!json.is_array()) return "must be a list of strings";
+    if (!json.is_array()) return "must be an array of strings";
     for (const Json& element : json)
-      decode(element, record.add_elements(), "must be a list of strings");
+      decode(element, record.add_elements(), "must be an array of strings");
   } else if (name == "fields") {
-    if (!json.is_object()) return "must be an object of strings";
+    if (!json.is_object()) return "must be an object with string values";
     for (const auto& item : json.items()) {
       pb::DumpField& field = *record.add_fields();
       decode(item.key(), field.mutable_name(), "");
-      decode(item.value(), field.mutable_value(), "must be an object of strings");
+      decode(item.value(), field.mutable_value(), "must be an object with string values");
     }
   } else if (name == "value") {
     if (record.has_value()) return "conflicts with the other value field";

@@ -159,7 +159,7 @@ void LoadTarget::check_users(const pb::DumpHeader& header) {
                          "Run the command as admin.");
     if (replace_) continue;
     throw CommandError(kCliRejected, "CONFLICT",
-                       "the user " + user.name() + " exists with other grants or secrets",
+                       "the user " + user.name() + " exists with different grants or secrets",
                        "Delete the user, pass --replace, or omit --users.");
   }
 }

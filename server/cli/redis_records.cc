@@ -26,7 +26,7 @@ bool is_type_mismatch(const redisReply& reply) {
   return reply.type == REDIS_REPLY_ERROR && reply_text(reply).starts_with("WRONGTYPE");
 }
 
-constexpr const char* kChangedType = "changed its type while it was read";
+constexpr const char* kChangedType = "changed type while being read";
 
 }  // namespace
 

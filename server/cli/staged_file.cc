@@ -22,7 +22,7 @@ StagedFile::StagedFile(std::string path)
   if (::flock(fd_, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
     ::close(fd_);
     fail_usage("another process is writing " + partial_path(path_),
-               "Wait until it ends, or use another file name.");
+               "Wait for it to finish, or use another file name.");
   }
 }
 

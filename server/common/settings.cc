@@ -159,7 +159,7 @@ const Setting kTable[] = {
      .max = kTebibyteMb,
      .default_text = "2 x column_families x cf_write_buffer_size_mb + 64",
      .description =
-         "Disk space to keep free on the device of `data_dir`, in MiB. Below this, writes that add "
+         "Disk space to keep free on the `data_dir` volume, in MiB. Below this, writes that add "
          "data are rejected with `disk_full`; below half of it, removals are also rejected."},
     {.name = "disk_stall_timeout_ms",
      .group = "Storage",
@@ -427,7 +427,7 @@ std::string range_text(const Setting& setting) {
   if (setting.is_number_or_auto)
     return absl::StrCat("auto or an integer from ", setting.min, " to ", setting.max);
   if (setting.is_flag()) return "true or false";
-  if (setting.is_list()) return "a list of strings";
+  if (setting.is_list()) return "an array of strings";
   if (setting.choices)
     return absl::StrCat(
         "one of ", boost::algorithm::replace_all_copy(std::string(setting.choices), "|", ", "));

@@ -236,7 +236,7 @@ void read_flags(Config& config, CLI::App& app, Flags& flags,
   app.add_flag("--print-config-docs", flags.print_config_docs,
                "Print the settings reference as Markdown and exit.");
   app.add_flag("--print-redis-docs", flags.print_redis_docs,
-               "Print the reference of the Redis commands as Markdown and exit.");
+               "Print the Redis command reference as Markdown and exit.");
   app.add_flag("--fresh-start,--fresh_start", config.fresh_start,
                "Delete all data in data_dir before starting. Pass it for a single start only.");
   app.add_flag("--accept-log-loss", config.accept_log_loss,

@@ -174,7 +174,7 @@ TEST_CASE("a value of the wrong type is reported with its origin and the expecte
   CHECK(only_error(load_text("insecure = \"yes\"\n")) ==
         "file.toml:1:12: insecure must be true or false");
   CHECK(only_error(load_text("seed_nodes = \"a:7001\"\n")) ==
-        "file.toml:1:14: seed_nodes must be a list of strings");
+        "file.toml:1:14: seed_nodes must be an array of strings");
   CHECK(only_error(load_text("[http_port]\n")) ==
         "file.toml:1:1: http_port must be an integer from 1 to 65535");
   for (const char* text : {"", "4e3", "0x10", "+5", " 5", "5 ", "5.0", "18446744073709551616"}) {

@@ -59,8 +59,8 @@ ExposureCheck check_exposure(const Settings& settings, AddressScope scope, bool 
         "unset accept_plaintext once all connections are encrypted");
   if (remedies.empty()) return exposure;
   exposure.message = fmt::format(
-      "host = \"{}\" {} this node to other machines without full security: {}{}; see "
-      "docs/operations/security.md",
+      "host = \"{}\" {} this node to the network, but it is not fully secured: {}{}; "
+      "see docs/operations/security.md",
       settings.host, exposure.blocks_startup ? "would expose" : "exposes",
       fmt::join(remedies, ", "),
       exposure.blocks_startup ? "; or set insecure = true to allow this" : "");

@@ -472,7 +472,7 @@ TEST_CASE("recorder: one report merges three nodes, with a stop and lost message
   run("report", {"-o", file});
   for (const char* format : {"perfetto", "sqlite"}) run("export", {"--as", format, "-o", file});
   CHECK(has_substring(run_program("vordb-sim", {"shrink", recordings[0], "-o", file}).err,
-                      "needs the recording file of a simulation"));
+                      "needs a simulation recording file"));
 }
 
 }  // namespace vordb::server::process_recorder_test

@@ -167,7 +167,7 @@ TEST_CASE("security: a new node will not start unprotected, and an upgraded node
     CHECK(node.http("GET", "/kv/k").status == 200);
     node.kill_hard();
   }
-  CHECK(has_substring(node.log(), "machines without full security: set cluster_secret_file"));
+  CHECK(has_substring(node.log(), "it is not fully secured: set cluster_secret_file"));
   node.start();
   node.reload("SIGHUP");
   CHECK(fails_to_start(exposed));

@@ -19,7 +19,7 @@ void ConfigurationOracle::on_configuration(uint32_t machine, uint64_t previous_e
         prefix + " that differs from the one used by n" + std::to_string(at->second.machine));
   if (configuration.epoch < previous_epoch)
     findings_->record_violation(Property::kConfigurationAgreement,
-                                prefix + " after one of epoch " + std::to_string(previous_epoch));
+                                prefix + " after using epoch " + std::to_string(previous_epoch));
 }
 
 }  // namespace vordb::sim

@@ -75,7 +75,7 @@ TEST_CASE("configuration oracle: detects a return to an earlier epoch") {
   o.oracle.on_configuration(0, second.epoch, first);
   REQUIRE(o.findings.violations().size() == 1);
   CHECK(o.findings.violations()[0].text ==
-        "n0 uses a configuration of epoch 16 after one of epoch 17");
+        "n0 uses a configuration of epoch 16 after using epoch 17");
 }
 
 TEST_CASE("configuration oracle: a node forced to continue alone forms a separate cluster") {

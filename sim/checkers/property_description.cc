@@ -37,7 +37,7 @@ const char* description_of(Property property) {
     case Property::kCounterDurability:
       return "An acknowledged increment is not lost in a crash.";
     case Property::kCounterNoResurrection:
-      return "Increments that a counter delete observed never reappear.";
+      return "Increments observed by a counter delete never reappear.";
     case Property::kCounterExpiry:
       return "An expired counter is never returned.";
     case Property::kRetryIdempotent:
@@ -140,16 +140,15 @@ const char* description_of(Property property) {
     case Property::kCpuCostBounded:
       return "After recovery, a write costs at most twice the CPU time that it did before.";
     case Property::kRedisNoLostWrites:
-      return "A Redis key that receives only increments or only additions reflects every "
-             "acknowledged one.";
+      return "No acknowledged write is lost on an increment-only or add-only Redis key.";
     case Property::kRedisSequential:
-      return "With W+R > N, the only client of a Redis key gets the replies of a single server.";
+      return "With W+R > N, a Redis key with one client behaves as it would on a single server.";
     case Property::kRedisSummaries:
-      return "The stored summary and due time of a Redis key agree with its entries.";
+      return "A Redis key's stored summary and garbage collection time match its entries.";
     case Property::kTimelineExpectations:
-      return "Each request of the scenario's timeline returns the result that its step expects.";
+      return "Each request in the scenario's timeline returns its expected result.";
     case Property::kTimelineStepsRun:
-      return "Each step of the scenario's timeline can run at its time.";
+      return "Each step in the scenario's timeline can run at its scheduled time.";
     case Property::kCanary:
       return "Tests failure reporting: in a scenario with a canary, one run in 100 fails on "
              "purpose.";

@@ -65,7 +65,7 @@ const char* text_of(CheckedProperty property) {
     case CheckedProperty::kReadYourWrites:
       return "a read returns every element acknowledged or observed before it started";
     case CheckedProperty::kConvergence:
-      return "the cluster quiesces with byte-identical owners, and all members return all data";
+      return "the cluster quiesces with identical replicas, and every member returns all data";
     case CheckedProperty::kOneConfiguration:
       return "each epoch has exactly one configuration";
     case CheckedProperty::kAdminCompletion:

@@ -340,7 +340,7 @@ absl::StatusOr<Timeline> build_flight_timeline(const std::vector<ShardRecording>
       continue;
     return absl::InvalidArgumentError(absl::StrCat(
         "two recordings of ", earlier.node_id,
-        " overlap; give only one of them. The recordings cover:", describe_spans(processes)));
+        " overlap; specify only one of them. The recordings cover:", describe_spans(processes)));
   }
   const CallSelection selection = select_calls(recordings, processes, options);
   TimelineMerger merger(processes, selection);

@@ -42,7 +42,7 @@ absl::StatusOr<RecordedSegment> parse_segment(SegmentBytes files) {
   std::string_view frames = bytes.substr(std::min(bytes.size(), recorder::kInputsPrefixBytes));
   const std::optional<std::string_view> header = recorder::read_frame(frames);
   if (!bytes.starts_with(recorder::kInputsMagic) || !header)
-    return absl::DataLossError(file + " is missing, or its header is damaged");
+    return absl::DataLossError(file + " is missing, or its header is corrupt");
   RecordedSegment segment{std::move(files)};
   ByteReader in(*header);
   decode_fields(in, segment.header);

@@ -137,7 +137,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
     const auto kind = decode_as<RecordKind>(record);
     if (!recorder::is_call(kind)) {
       throw ReplayMismatch{absl::StrCat("call ", position_.calls, " (", to_string(kind_),
-                                        ") did not ask for the recorded result of ",
+                                        ") did not consume the recorded result of ",
                                         to_string(kind))};
     }
     CallPosition next = position_;
@@ -204,8 +204,8 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
     ByteReader record(*bytes);
     if (decode_as<RecordKind>(record) != kind) {
       throw ReplayMismatch{absl::StrCat("call ", position_.calls, " (", to_string(kind_),
-                                        ") asked for a result of ", to_string(kind),
-                                        " that the node did not ask for")};
+                                        ") requested a result of ", to_string(kind),
+                                        " that the recorded call did not request")};
     }
     return decode_as<T>(record);
   }

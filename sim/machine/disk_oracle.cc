@@ -141,7 +141,7 @@ void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
         const std::string row =
             vnode::gc_queue_name(*due, name + std::string(crdt::kSummarySubkey));
         if (!disk.records().find(family, vnode::record_key(id, vnode::Table::kGcQueue, row)))
-          problem = "it has garbage, but no row in the due index";
+          problem = "it has garbage, but no row in the GC queue";
       }
       if (problem.empty()) continue;
       findings_->record_violation(Property::kRedisSummaries,

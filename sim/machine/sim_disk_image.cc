@@ -361,7 +361,7 @@ void SimDiskImage::crash(CrashKind kind) {
 
 void SimDiskImage::crash_with_outcome(CrashKind kind, size_t surviving_groups, bool is_torn) {
   const size_t at_risk = groups_at_risk(kind);
-  VORDB_ASSERT(surviving_groups <= at_risk, "more groups kept than were at risk");
+  VORDB_ASSERT(surviving_groups <= at_risk, "more groups survived the crash than were at risk");
   VORDB_ASSERT(!is_torn || surviving_groups < at_risk,
                "a torn group requires at least one lost group");
   const size_t unsynced = at_risk - (is_writing() ? 1 : 0);

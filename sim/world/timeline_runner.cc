@@ -171,7 +171,7 @@ void TimelineRunner::record_response(TimelineHost& host, uint32_t client, std::s
   const std::optional<DecodedResponse> response = decode_client_response(bytes);
   if (!response || pending_requests_.erase(index) == 0)
     return host.findings().record_violation(Property::kExactlyOneResponse,
-                                            "a response matches no request of the timeline");
+                                            "a response matches no timeline request");
   check_response(host, index, response->reply);
 }
 

@@ -238,7 +238,7 @@ absl::StatusOr<Configuration> flush_bucket(const Configuration& current,
   const Bucket* bucket = current.bucket(std::string_view(config.name));
   const bool has_settings = config.replication_n != 0;
   if (config.type != BucketType::kRedis || (bucket && !bucket->is_redis()))
-    return absl::InvalidArgumentError("the bucket does not have the type redis");
+    return absl::InvalidArgumentError("the bucket is not of type redis");
   if (!bucket && has_settings) return create_bucket(current, config);
   if (!bucket) return absl::AlreadyExistsError("the database is already empty");
   Configuration next = successor(current);

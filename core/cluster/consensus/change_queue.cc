@@ -203,7 +203,7 @@ void ChangeQueue::check() const {
   VORDB_ASSERT(queue_.size() < 2 || queue_[1].proposed_epoch == 0,
                "more than one change is being proposed");
   VORDB_ASSERT(decided_changes_.empty() || decided_changes_.front().epoch > min_shard_epoch(),
-               "a change that all shards use has no response");
+               "a change was applied on all shards, but no response was sent");
   VORDB_ASSERT(pending_leaves_.empty() ||
                    pending_leaves_.front().requester.kind == Requester::Kind::kOperator,
                "a pending leave was not requested by an operator");

@@ -100,7 +100,7 @@ bool FailureDetector::update_suspects(const Configuration& current, NodeNumber s
 
 void FailureDetector::check() const {
   VORDB_ASSERT(started_us_ != 0 || next_heartbeat_us_ == 0,
-               "heartbeats were scheduled before the start");
+               "heartbeats were scheduled before the failure detector started");
   VORDB_ASSERT(std::is_sorted(suspected_nodes().begin(), suspected_nodes().end()),
                "the suspected members are not sorted");
 }

@@ -154,7 +154,7 @@ JoinEffects JoinAttempt::receive(const pb::JoinReply& reply, const NodeState& no
 
 void JoinAttempt::check() const {
   VORDB_ASSERT(request_.has_value() == (deadline_us_ != 0),
-               "a join must have a deadline exactly if an operator requested it");
+               "a join must have a deadline if and only if an operator requested it");
   VORDB_ASSERT(phase_ != Phase::kPausing || empty_reports_.size() == options_.shards,
                "the number of report counters differs from the number of shards");
   VORDB_ASSERT(phase_ != Phase::kConfirming || !is_rejoin_,

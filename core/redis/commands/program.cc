@@ -103,7 +103,7 @@ std::string size_error(const Command& command, Arguments arguments) {
 
 ClientError too_large_error() {
   return {ErrorCode::kTooLarge, Outcome::kRejected, "the command involves too much data",
-          "name fewer members, or use SSCAN or HSCAN"};
+          "specify fewer members, or use SSCAN or HSCAN"};
 }
 
 bool returns_data(const Command& command, Arguments arguments) {

@@ -114,8 +114,8 @@ void add_export(CommandLine& line) {
         return run_in_subprocess(arguments->recordings[0], [&] { return export_run(*arguments); });
       });
   command.required("recording", arguments->recordings,
-                   "A file from `run --record`, `explore --record` or `shrink`, or the directories "
-                   "of flight recordings");
+                   "A file from `run --record`, `explore --record` or `shrink`, or flight "
+                   "recording directories");
   command.required("--as", arguments->format,
                    "Set the output format; the value " + format_requirement());
   command.required("-o,--out", arguments->out, "Write the output to this file");

@@ -296,7 +296,7 @@ void add_mutants(CommandLine& line) {
       line.add("mutants", "Verify that the tests detect deliberately introduced defects",
                [arguments] { return run_mutants(*arguments); });
   command.option("name", arguments->names,
-                 "Select patches of scenarios/mutants/ by name, without .patch (default: all)");
+                 "Select patches in scenarios/mutants/ by name, without .patch (default: all)");
   command.option("--source", arguments->source, "Use this source tree (default: .)");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option(

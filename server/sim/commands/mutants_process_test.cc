@@ -116,7 +116,7 @@ TEST_CASE("mutants: invalid arguments are rejected") {
   for (const std::string option : {"--jobs", "--seconds", "--minutes", "--first-seed"})
     expect(project.run(option + " x", kExitUsage), option);
   expect(project.run("--keep /dev/null/golden", kExitUsage), "--keep /dev/null/golden: ");
-  expect(project.run("-o CMakePresets.json", kExitUsage), "is not a results file");
+  expect(project.run("-o CMakePresets.json", kExitUsage), "`vordb-sim mutants` results file");
   project.add_mutant("b", "Check: nothing\n");
   expect(project.run("", kExitUsage), "/b.patch: Check: invalid check");
 }

@@ -110,7 +110,7 @@ void add_promote(CommandLine& line) {
   command.option("--description", arguments->description,
                  "Add this text as a comment at the top of the script");
   command.option("--seconds", arguments->seconds,
-                 "Limit the removal of unneeded decisions to this many seconds (default: 60)");
+                 "Spend at most this many seconds removing unneeded decisions (default: 60)");
   command.option("--rewrite", arguments->rewrite,
                  "Rerun these golden scripts and update their expected output in place");
 }

@@ -188,11 +188,11 @@ void add_replay(CommandLine& line) {
                                           : run_in_subprocess(arguments->recordings[0], body);
       });
   command.required("recording", arguments->recordings,
-                   "A file from `run --record`, `explore --record` or `shrink`, or the directories "
-                   "of flight recordings");
+                   "A file from `run --record`, `explore --record` or `shrink`, or flight "
+                   "recording directories");
   command.option(
       "--until", arguments->events.until,
-      "Stop after this event, or this call of a flight recording, and print the run's status");
+      "Stop after this event (or call, in a flight recording) and print the run's status");
   command.flag("--verbose", arguments->verbose, "Print the trace of each event");
   command.option("--from-event", arguments->events.from_event,
                  "Start the --verbose output at this event");

@@ -144,8 +144,8 @@ void add_report(CommandLine& line) {
         return run_in_subprocess(arguments->recordings[0], [&] { return report(*arguments); });
       });
   command.required("recording", arguments->recordings,
-                   "A file from `run --record`, `explore --record` or `shrink`, or the directories "
-                   "of flight recordings");
+                   "A file from `run --record`, `explore --record` or `shrink`, or flight "
+                   "recording directories");
   command.option("-o,--out", arguments->out, "Write the HTML report to this file");
   command.flag("--text", arguments->text,
                "Print a text diagram with one line per event instead of HTML");

@@ -117,7 +117,7 @@ absl::Status check_shards(std::span<sim::ShardRecording> shards) {
         continue;
       return absl::InvalidArgumentError(absl::StrCat(
           shard.directory, ": ", shards[0].segments[0].files.name, " and ", segment.files.name,
-          " are from different processes; copy each recording into a directory of its own"));
+          " are from different processes; copy each recording into a separate directory"));
     }
   }
   // A process that ends before its first call may not have created all files.

@@ -43,7 +43,7 @@ absl::StatusOr<RecordingFile> load_simulation_recording(const std::string& file,
   if (is_flight_recording(file)) {
     return absl::InvalidArgumentError(absl::StrCat(
         file, " is a directory; replay, report and export support flight recordings, but ", command,
-        " needs the recording file of a simulation"));
+        " needs a simulation recording file"));
   }
   absl::StatusOr<RecordingFile> loaded = load_recording(file);
   if (!loaded.ok() || !loaded->exploration) return loaded;

@@ -93,7 +93,7 @@ absl::StatusOr<MutantReport> read_mutant_report(const std::string& path) {
     return nlohmann::json::parse(text).get<MutantReport>();
   } catch (const nlohmann::json::exception& error) {
     return absl::InvalidArgumentError(
-        absl::StrCat(path, " is not a results file of `vordb-sim mutants`: ", error.what()));
+        absl::StrCat(path, " is not a `vordb-sim mutants` results file: ", error.what()));
   }
 }
 

@@ -54,7 +54,7 @@ bool write_failure_files(const sim::Scenario& scenario, uint64_t seed, ShrinkBud
     if (write_shrunk_recording(shrunk, files.shrunk).empty()) {
       const sim::ShrinkSize size = size_of(shrunk.attempt);
       file = files.shrunk;
-      heading = absl::StrCat(shrunk.is_minimal ? "minimal: " : "shrunk until the time limit: ",
+      heading = absl::StrCat(shrunk.is_minimal ? "minimal: " : "partly shrunk (timed out): ",
                              sim::pluralize(size.events, "event"), ", ",
                              sim::pluralize(size.faults, "fault"), ", ",
                              sim::pluralize(size.operations, "call"));
