@@ -1,4 +1,4 @@
-// Generates the reference page of scenario settings from the schema.
+// Generates the scenario settings reference from the schema.
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
@@ -16,35 +16,36 @@ constexpr const char kPageHead[] =
 # Scenario settings
 
 A scenario is a JSON file ([tutorial](../testing/simulation.md)). Add `"$schema": "schema.json"` as its
-first member to get completion and validation in editors. `--set` overrides any setting by its
+first property to get completion and validation in editors. `--set` overrides any setting by its
 path: `--set duration_ms=2000`, `--set faults.swarm=false`, `--set buckets.0.keys=5`. An unknown
 setting, a wrong type or an out-of-range value is an error that names the setting.
 )";
 
 std::string code(const std::string& text) { return absl::StrCat("`", text, "`"); }
 
-std::string list_of(const OrderedJson& names) {
+std::string join_names(const OrderedJson& names) {
   return absl::StrJoin(names, ", ", [](std::string* out, const OrderedJson& name) {
     out->append(code(name.get<std::string>()));
   });
 }
 
-std::string range_of(const OrderedJson& setting) {
+std::string format_allowed_values(const OrderedJson& setting) {
   const std::string type = setting.at("type");
-  if (setting.contains("enum")) return absl::StrCat("one of ", list_of(setting["enum"]));
+  if (setting.contains("enum")) return absl::StrCat("one of ", join_names(setting["enum"]));
   if (type == "integer")
-    return absl::StrCat(setting.at("minimum").dump(), " to ", setting.at("maximum").dump());
+    return absl::StrCat("an integer from ", setting.at("minimum").dump(), " to ",
+                        setting.at("maximum").dump());
   if (type == "boolean") return "true or false";
-  if (type == "array" && !setting.at("items").contains("enum")) return "a list of texts";
-  if (type == "array") return absl::StrCat("a list of ", list_of(setting.at("items").at("enum")));
+  if (type == "array" && !setting.at("items").contains("enum")) return "an array of strings";
+  if (type == "array") return absl::StrCat("an array of ", join_names(setting["items"]["enum"]));
   if (setting.contains("maxLength"))
-    return absl::StrCat("text of ", setting.at("minLength").dump(), " to ",
+    return absl::StrCat("a string of ", setting.at("minLength").dump(), " to ",
                         setting["maxLength"].dump(), " characters");
-  return "text";
+  return "a string";
 }
 
-std::string default_of(const OrderedJson& setting, const std::string& name,
-                       const OrderedJson& object) {
+std::string format_default(const OrderedJson& setting, const std::string& name,
+                           const OrderedJson& object) {
   if (setting.contains("default")) return code(setting["default"].dump());
   const OrderedJson required = object.value("required", OrderedJson::array());
   for (const OrderedJson& needed : required) {
@@ -63,8 +64,8 @@ void add_table(const OrderedJson& object, std::string& page) {
                   "\n| Setting | Allowed values | Default | Description |\n|---|---|---|---|\n");
   for (const auto& [name, setting] : object.at("properties").items()) {
     if (has_table(setting)) continue;
-    absl::StrAppend(&page, "| ", code(name), " | ", range_of(setting), " | ",
-                    default_of(setting, name, object), " | ",
+    absl::StrAppend(&page, "| ", code(name), " | ", format_allowed_values(setting), " | ",
+                    format_default(setting, name, object), " | ",
                     setting.at("description").get<std::string>(), " |\n");
   }
 }
@@ -77,13 +78,13 @@ std::string settings_page() {
   add_table(schema, page);
   for (const auto& [name, setting] : schema.at("properties").items()) {
     if (!has_table(setting)) continue;
-    const bool is_list = setting.contains("items");
+    const bool is_array = setting.contains("items");
     absl::StrAppend(&page, "\n## ", code(name), "\n\n",
                     setting.at("description").get<std::string>(), "\n");
-    if (is_list)
-      absl::StrAppend(&page, "A list of ", setting.at("minItems").dump(), " to ",
+    if (is_array)
+      absl::StrAppend(&page, "An array of ", setting.at("minItems").dump(), " to ",
                       setting.at("maxItems").dump(), " objects.\n");
-    add_table(is_list ? setting["items"] : setting, page);
+    add_table(is_array ? setting["items"] : setting, page);
   }
   return page;
 }

@@ -106,9 +106,9 @@ absl::Status check_step_nodes(const Scenario& scenario, size_t index) {
     return step_error(index, "do", absl::StrCat(step.name(), " needs several nodes"));
   if (step.action != StepAction::kLoseDisk) return absl::OkStatus();
   for (int kind = 0; kind < kFaultKinds; ++kind) {
-    const bool takes_disks =
+    const bool can_lose_replica =
         is_membership_fault(FaultKind(kind)) || FaultKind(kind) == FaultKind::kBitRot;
-    if (takes_disks && scenario.faults.every_ms[size_t(kind)] > 0) {
+    if (can_lose_replica && scenario.faults.every_ms[size_t(kind)] > 0) {
       return step_error(index, "do",
                         absl::StrCat("lose_disk could coincide with the loss of another replica; "
                                      "remove /faults/",
@@ -140,7 +140,7 @@ absl::Status check_step_bucket(const Scenario& scenario, size_t index) {
                     absl::StrCat("\"", step.bucket, "\" is not listed in /buckets"));
 }
 
-// Follows which nodes the timeline keeps down, and whether it has a partition.
+// Checks that steps are chronological, and that each restart or heal follows a matching fault.
 absl::Status check_step_order(const Scenario& scenario) {
   std::set<std::string> stopped;
   bool is_partitioned = false;
