@@ -88,8 +88,8 @@ struct KeyMutationReply {
 };
 
 // Selects the set elements or hash fields ("members") of a Redis key that a vnode loads with a
-// range scan. The subkey at which the scan starts determines the type, set or hash. Only the first
-// four values are sent between nodes.
+// range scan. The subkey at which the scan starts determines the type, set or hash. kDeletion and
+// kPurge are never sent between nodes.
 enum class MemberScan : uint8_t {
   kNone,
   kPage,      // consecutive members of one type, including expired ones (SMEMBERS, HSCAN)

@@ -31,8 +31,7 @@ struct NodeOptions {
   uint64_t write_quorum_timeout_ms = 5000;
   uint64_t read_quorum_timeout_ms = 3000;
   uint32_t max_requests_in_flight = 512;  // per shard; further requests wait for admission
-  // Limit on the total size of the large values that this node's requests have in flight between
-  // nodes. It is a quarter of the size of a peer link's send queue.
+  // Per-node byte limit on large values in flight between nodes: 1/4 of a peer link's send queue.
   uint64_t max_bytes_in_flight = 16ull << 20;
   uint64_t sync_interval_ms = 1000;
   uint64_t ring_gossip_interval_ms = 5000;

@@ -1,4 +1,4 @@
-// A file of the source tree that is compiled into a program (cmake/embed.cmake).
+// A source tree file that is embedded in a binary (cmake/embed.cmake).
 #pragma once
 
 #include <string_view>

@@ -123,7 +123,7 @@ class Membership {
       kBootstrapRecord,  // this node's progress in creating a cluster
       kBootstrapEntry,   // the first configuration of a new cluster
       kProcessHistory,   // the state for clone detection
-      kServing           // the fact that this process is about to serve requests
+      kServing           // a marker that this process is about to serve requests
     };
     Kind kind = Kind::kOther;
     std::vector<OutgoingMessage> responses = {};            // Paxos responses to send

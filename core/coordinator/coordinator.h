@@ -323,7 +323,7 @@ std::string_view target_bucket_name(const ClientRequest& request);
 PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
                          const Configuration& configuration);
 
-// Whether the grants of the request's user allow it.
+// Whether the user's grants allow the request.
 bool is_granted(const ClientRequest& request, const Configuration& configuration);
 // Like is_granted(), but costs only one comparison when authentication is disabled.
 inline bool is_allowed(const ClientRequest& request, const Turn& turn) {

@@ -1,14 +1,11 @@
-// Combines the responses of several replicas (owners) to a read of one key. It computes the value
-// to return to the client, and reports which replicas already have that value. The coordinator uses
-// the report to update the others: in the background (read repair), or before it replies
-// (write-back).
+// Merges the replicas' responses to a quorum read, and determines which replicas are stale. The
+// coordinator updates those in the background (read repair) or before it replies (write-back).
 //
 // A key is stored as entries, such as one per set element, and each entry is merged separately. A
 // replica is up to date for an entry if both of these are true:
-// - Its copy of the entry has the same writes in effect as the merged entry. For a counter, the
-//   same increments must also have been cancelled by deletions.
-// - It knows of every write that another replica still returned but the merge dropped as removed or
-//   overwritten. Otherwise a later read that includes this replica could bring that write back.
+// - Its copy has the same live writes as the merged entry and, for a counter, the same resets.
+// - It has seen every write that the merge discarded as removed or overwritten. Otherwise a later
+//   read could resurrect that write. Registers and counters do not need this check.
 //
 // A read with W + R > N replies only when W replicas are up to date for every entry. Any later read
 // quorum includes one of them, and therefore cannot return an older value (C15).
@@ -31,8 +28,8 @@ namespace vordb::coordinator {
 struct OwnerResponse {
   OwnerMask owner = 0;                    // the bit of the replica that responded
   std::shared_ptr<const KeyState> state;  // its durable entries; null if it has none
-  // The writes that the replica has applied: for each writer, the sequence number up to which it
-  // has all of them. If an entry lacks such a write, the write was removed or overwritten (D6).
+  // For each writer, the sequence number up to which the replica has applied all writes. A write in
+  // this range that is missing from its entry was removed or overwritten (D6).
   crdt::VersionVector base;
   bool more = false;  // whether `state` is one page of a set, and further pages follow
   VORDB_FIELDS(OwnerResponse, owner, state, base, more)
@@ -54,10 +51,10 @@ struct MergedResponses {
 
 // Merges `responses`. `requested_subkeys` lists the entries that the read named, in sorted order.
 //
-// Suppose that a set element was added and then removed, and that one replica has seen both writes
-// while another has seen neither. Neither returns the element, so both normally count as up to
-// date. With `compare_clocks_if_absent`, a replica is up to date for an absent requested entry only
-// if it has seen every write that the other replicas have seen. This causes more write-backs.
+// An absent entry is ambiguous: the replica may have seen its removal, or missed its creation. By
+// default, both count as up to date. With `compare_clocks_if_absent`, a replica is up to date for
+// an absent requested entry only if it has seen every write that the others have. This causes more
+// write-backs, and is used for set_contains with W + R > N.
 MergedResponses merge_responses(std::span<const OwnerResponse> responses,
                                 std::span<const std::string> requested_subkeys,
                                 bool compare_clocks_if_absent);

@@ -96,11 +96,11 @@ struct QuorumState {
   NodeNumber mutator = 0;    // the owner that executes the mutation
   bool was_resent = false;   // if true, a rejection does not prove that nothing was applied
   bool ignore_acks = false;  // true if the owners changed after the mutation was sent
-  // The entries to write back if the mutation turns out to change nothing. For the deletion of a
+  // The entries to write back if the mutation turns out to be a no-op. For the deletion of a
   // set or counter, these are all entries that the quorum read returned. For a Redis write, they
   // are the returned entries for which fewer than W owners were up to date.
   std::vector<std::string> write_back_if_no_op;
-  // The subset of `write_back_if_no_op` to write back even if the mutation changes something,
+  // The subset of `write_back_if_no_op` to write back even if the mutation has an effect,
   // because replicating the mutation might not remove these entries from the other owners. Either
   // - the entry exists, but `mutator` was not up to date for it, or
   // - the entry was already removed, but fewer than W owners had seen the removal.

@@ -42,7 +42,7 @@ inline bool is_counter_present(const Entry& entry) {
 // timestamp up to which all owners have merged all mutations.
 bool can_drop_counter(const Entry& entry, Hlc global_stable);
 
-// The exact sum of the shares of several entries. Reads saturate at the limits of int64, and
+// The exact sum of several entries' subtotals. Reads saturate at the limits of int64, and
 // increments that would exceed them are rejected.
 class CounterSum {
  public:

@@ -1,5 +1,5 @@
 // An entry is the unit of storage, replication, merge and repair. It is a register's value, one set
-// element, one replica's share of a counter, or the "meta" entry with the expiration time of a set
+// element, one replica's counter subtotal, or the "meta" entry with the expiration time of a set
 // or counter.
 //
 // Each mutation is identified by a *dot*. An entry holds the dots that are *live* (still in effect)
@@ -28,20 +28,20 @@ enum class EntryKind : uint8_t {
   kCounter,
   kMeta,
   kString,
-  kDeadline,  // the expiration time that EXPIRE or PERSIST has set
-  kShare,     // one replica's increments of a string or hash field; merges like kCounter
+  kDeadline,  // the expiration time set by EXPIRE or PERSIST
+  kShare,     // one replica's subtotal of INCR or HINCRBY amounts; merges like kCounter
   kMember,    // a set element or the value of a hash field; merges like kElement
 };
 
-// The data that a mutation wrote. Each field applies only to the kinds of entries that its comment
-// names. Elements of non-Redis sets use none.
+// The data that a mutation wrote. Each field's comment lists the entry kinds that use it; kElement
+// uses none. Number is uint64_t, except in proofs, where it is symbolic (number.h).
 struct Payload {
-  Hlc hlc;                   // registers; Redis strings, deadlines and hash fields
-  Number expires_at_ms = 0;  // registers, meta entries, Redis strings and deadlines; 0 = never
+  Hlc hlc;                   // registers; Redis strings, expiry entries and hash fields
+  Number expires_at_ms = 0;  // registers, meta entries, Redis strings and expiry entries; 0: never
   Number counter_epoch = 0;  // counters: identifies this series of totals (D13)
-  // A Redis key that is replaced or created again is a new instance, named by its creation time.
-  // For kMember and kShare, this is the instance that the write applied to (R1). For kDeadline, the
-  // data of all instances created before this time is obsolete (R2).
+  // Redis members and subtotals: the key's creation time, which distinguishes this lifetime
+  // ("instance") of the key from those that were overwritten, deleted or have expired (R1). Redis
+  // expiry entries: a cutoff; all instances created before it are obsolete (R2).
   Hlc instance;
   CounterTotal p = 0;         // counters: cumulative increments in this counter epoch
   CounterTotal n = 0;         // counters: cumulative decrements in this counter epoch

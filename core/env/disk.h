@@ -36,7 +36,7 @@ struct ReadRequest {
   uint64_t limit_bytes = UINT64_MAX;  // stops after the record that reaches it
   SnapshotId snapshot = 0;
   bool is_background = false;     // no client waits for the result: other reads may go first
-  bool is_high_priority = false;  // high priority: the caller holds much memory until it completes
+  bool is_high_priority = false;  // the caller holds large buffers until the read completes
 
   bool is_point() const { return end.empty(); }
   VORDB_FIELDS(ReadRequest, family, begin, end, limit_records, limit_bytes, snapshot, is_background,

@@ -56,8 +56,8 @@ struct VnodeKnobs {
   // The timeout for rechecking a suspected mismatch. It is longer, because the recheck first waits
   // until all owners have merged all mutations up to a requested time.
   uint64_t scrub_recheck_timeout_us = 20'000'000;
-  // The memory limit of a vnode's index of the entries whose causal context is not compacted
-  // (stripped) yet. It fits about max_strips entries.
+  // The memory limit of UnstrippedEntries, a vnode's index of causal contexts that await compaction
+  // (stripping). It fits about max_strips entries.
   uint64_t max_unstripped_bytes() const { return max_strips * 512; }
   bool operator==(const VnodeKnobs&) const = default;
 };

@@ -66,8 +66,7 @@ struct ShardStats {
   uint64_t scrub_entries = 0;      // entries in those ranges
   uint64_t scrub_differences = 0;  // ranges that differed despite identical write histories
   uint64_t scrubs_abandoned = 0;   // comparisons that could not be completed
-  // Replication backlog: the sum over all vnodes of the mutations that the peer furthest behind has
-  // not acknowledged.
+  // Replication backlog: mutations unacknowledged by each vnode's slowest peer, summed over vnodes.
   uint64_t unacknowledged_dots = 0;
   // Replication lag: how far the slowest vnode's stable time is in the past. The stable time is the
   // timestamp up to which a vnode has merged all mutations. Vnodes that are in sync and have no

@@ -86,7 +86,7 @@ class VnodeSet {
   vnode::Vnode& add(PlacementId id, vnode::Turn& turn);
   // Replaces a vnode that has handed off and erased its data with a new, empty one.
   void replace_dropped(PlacementId id, vnode::Turn& turn);
-  // Creates the missing vnodes of the placements that this node shares with other owners.
+  // Creates any missing vnodes for placements that this node shares with other owners.
   void add_owned(vnode::Turn& turn);
   absl::Status recover_vnode(PlacementId id, const vnode::StoredVnode& stored, vnode::Turn& turn);
 

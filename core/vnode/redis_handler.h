@@ -33,7 +33,7 @@ class RedisHandler : Component {
   void charge_expansion_budget(uint64_t bytes);
   void commit(KeyTask& task, redis::KeyEditor& editor, Hlc hlc);
   void purge(KeyTask& task, redis::KeyEditor& editor);
-  // Whether drop_garbage() is safe, because no write that the deleted entries hide can arrive.
+  // Whether drop_garbage() is safe: no write that the garbage supersedes can still arrive.
   bool may_drop(const KeyTask& task) const;
   void drop_garbage(const KeyTask& task, redis::KeyEditor& editor);
 };

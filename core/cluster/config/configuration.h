@@ -85,7 +85,7 @@ struct Partition {
 inline constexpr uint8_t kMaxReplication = 9;
 inline constexpr size_t kMaxGrants = 32;  // per user
 inline constexpr size_t kRecentOperations = 32;
-// The highest member number. Every admitted disk consumes one.
+// The highest member number. Numbers are never reused, so this limits the total number of joins.
 inline constexpr NodeNumber kMaxNodes = 1 << 20;
 
 struct Configuration {
@@ -106,8 +106,7 @@ struct Configuration {
   // The IDs of the latest configuration operations, oldest first. A proposer looks for its own ID
   // here to learn that its operation was applied.
   std::vector<uint64_t> recent_operations;
-  // Every member that is not leaving or removed supports these features. A feature is never
-  // disabled.
+  // Supported by every member that is not leaving or removed. A feature is never disabled.
   Features enabled_features;
   std::vector<User> users;  // ascending by id
 
@@ -161,7 +160,7 @@ Configuration successor(const Configuration& current);
 
 // Returns the members that are neither leaving nor removed.
 std::vector<const Member*> remaining_members(const Configuration& configuration);
-// Returns the disabled features that all remaining members support.
+// Returns the features that all remaining members support but that are not enabled yet.
 Features features_to_enable(const Configuration& configuration);
 
 // Validates the settings of a new bucket. Returns InvalidArgument with the valid range.
@@ -173,8 +172,9 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
 // Returns the next configuration, or NotFound, or PermissionDenied for a default bucket.
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name);
 // Empties a Redis database by giving its name a new bucket ID. If `config.replication_n` is not 0,
-// `config` also replaces the bucket's settings, and a missing bucket is created. Returns the next
-// configuration, InvalidArgument, or AlreadyExists if there is no bucket to empty.
+// also applies `config`, creating the bucket if necessary. If it is 0, flushing a missing bucket is
+// a no-op and returns AlreadyExists ("already in effect"), which callers report as success. Returns
+// InvalidArgument for invalid settings or a non-Redis bucket.
 absl::StatusOr<Configuration> flush_bucket(const Configuration& current,
                                            const BucketConfig& config);
 

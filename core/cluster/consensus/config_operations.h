@@ -16,10 +16,10 @@
 
 namespace vordb::cluster {
 
-// Returns the number of current owners whose data a future owner must copy before it counts as
-// caught up, so that it has every acknowledged write (q in C18). The result covers all buckets of
-// the placement (a partition at one replication factor). It is capped at the number of owners that
-// have not been removed, which matters after an operator has accepted data loss.
+// Returns how many current owners a pending owner must copy from to have every acknowledged write
+// and count as caught up (q in C18). The result covers all buckets of the placement (a partition at
+// one replication factor). It is capped at the number of owners that have not been removed, which
+// matters after an operator has accepted data loss.
 size_t handoff_quorum(const Configuration& configuration, PlacementId placement);
 // Like handoff_quorum(), but without the cap.
 size_t uncapped_handoff_quorum(const Configuration& configuration, PlacementId placement);

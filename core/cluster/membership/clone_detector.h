@@ -3,10 +3,10 @@
 // itself, so it asks the other members. Each of them accepts only one process as this node
 // (PeerProcessTracker), and names that process in its handshake messages.
 //
-// A restarted process serves once all other members accept it. It does not wait for members that
-// fail to respond to a handshake within the timeout, even if their heartbeats arrive. It votes in
-// Paxos only after a majority of the voters (acceptors), including itself, has accepted it.
-// Otherwise a disk and its clone could both vote.
+// A restarted process serves once all other members accept it. It stops waiting for a member whose
+// handshake times out, even if that member's heartbeats arrive. It votes in Paxos only after a
+// majority of the voters (acceptors), including itself, has accepted it. Otherwise a disk and its
+// clone could both vote.
 //
 // Before it serves, the process also waits until its wall clock has passed every timestamp that
 // earlier processes of the node may have issued (D2).

@@ -40,7 +40,7 @@ class FailureDetector {
   // Whether live members have had enough time to send a message since this node started.
   bool is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const;
 
-  // Whether heartbeats are due. If so, also schedules the next round.
+  // If heartbeats are due, schedules the next round and returns true. The caller then sends them.
   bool should_send_heartbeats(uint64_t now_us, const Timeouts& timeouts);
   // Makes the next heartbeats due immediately.
   void schedule_heartbeats_now() { next_heartbeat_us_ = 0; }
@@ -65,15 +65,14 @@ class FailureDetector {
   // Whether a majority of the acceptors of `current` have stored it (C9).
   bool is_stored_by_majority(const Configuration& current, NodeNumber self) const;
 
-  // Rate limit for configuration updates and requests for them: returns true at most once per
-  // member and interval.
+  // Takes a permit to send or request a configuration update. Each member has one per interval.
   bool may_send_update(NodeNumber to, uint64_t now_us, uint64_t interval_us);
 
   void record_health(NodeNumber from, HealthReport report) {
     peers_[from].health = std::move(report);
   }
-  // Recomputes peer_health() from the members' last reports and from the members that this node
-  // receives no messages from. Returns true if it has changed.
+  // Recomputes peer_health() from the members' last reports and this node's own list of
+  // unresponsive members. Returns true if it has changed.
   bool update_suspects(const Configuration& current, NodeNumber self,
                        const std::vector<NodeNumber>& unresponsive_nodes);
   const PeerHealth& peer_health() const { return peer_health_; }

@@ -113,7 +113,7 @@ class JoinAttempt {
   size_t next_seed_ = 0;
   uint64_t retry_us_ = 0;
   uint64_t nonce_ = 0;
-  std::string rejection_;  // the reason that the last reply gave for rejecting the node
+  std::string rejection_;  // the rejection reason in the last reply
   std::string wait_reason_;
   uint64_t next_log_us_ = 0;  // next time to log wait_reason_
   bool is_rejoin_ = false;

@@ -1,5 +1,5 @@
 // The inputs and outputs of a command on one key, and the argument parsing that commands share.
-// Error texts are those of Redis 7.0, because clients match on them.
+// Error messages are identical to Redis 7.0's, because clients match on them.
 #pragma once
 
 #include <cstdint>

@@ -74,7 +74,7 @@ class RequestParser {
 
   // Parses the request at the start of `input`. After kIncomplete, call it again with the extended
   // input; only the new bytes are parsed. A request larger than `max_bytes` is an error.
-  // `is_unauthenticated` only selects the text of that error.
+  // `is_unauthenticated` only selects the error message.
   Status parse(std::string_view input, size_t max_bytes, bool is_unauthenticated = false);
 
   // The results after kComplete. They are valid until the next parse() or a change of the input.

@@ -3,8 +3,8 @@
 // into new entries. KeyEditor puts them into the key, records the changes for the replica to store,
 // and keeps the key's element counts (summary.h) up to date.
 //
-// A member is a set element or a hash field, and the header is the rest of the key. A share holds
-// one replica's increments of a value. See key_layout.h for details.
+// A member is a set element or a hash field, and the header is the rest of the key. A subtotal
+// holds one replica's increments of a value. See key_layout.h for details.
 // Labels such as R4 refer to rules in docs/internals/redis.md.
 #pragma once
 
@@ -76,7 +76,7 @@ class KeyWriter {
   void set_member(const KeyView& key, std::string_view member, std::string_view value);
   void remove_member(std::string_view member);
   // Increments the string (`prefix` is kStringShares) or a hash field (`prefix` is its subkey).
-  // Returns false, and changes nothing, if this replica's total would exceed kMaxCounterTotal.
+  // Returns false, with no effect, if this replica's total would exceed kMaxCounterTotal.
   bool increment(const KeyView& key, std::string_view prefix, int64_t amount);
   // Removes the string and all loaded members.
   void remove_key();

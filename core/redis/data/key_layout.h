@@ -2,10 +2,10 @@
 // each identified by a subkey. The code in core/redis/ uses these terms:
 //
 //   member    a set element or a hash field
-//   share     an entry with one replica's increments of a string or hash field (INCR, HINCRBY)
-//   deadline  the entry that EXPIRE and PERSIST write
+//   subtotal  an entry with one replica's increments of a string or hash field (INCR, HINCRBY)
+//   expiry    the entry that EXPIRE and PERSIST write
 //   header    the entries that belong to no member: the summary (summary.h), the string, the
-//             deadline and the string's shares
+//             expiry entry and the string's subtotals
 //   instance  one lifetime of a key, from its creation until it is overwritten, deleted or expires;
 //             identified by the creation timestamp
 //
@@ -50,7 +50,7 @@ inline constexpr std::string_view kMembersBegin = "\x06";
 inline constexpr std::string_view kMembersEnd = "\x08";
 inline bool is_header(std::string_view subkey) { return subkey < kMembersBegin; }
 
-// Returns the type of the data in an entry; kNone for the summary and the deadline.
+// Returns the type of the data in an entry; kNone for the summary and the expiry entry.
 Type type_of(std::string_view subkey);
 // The half-open range of the member subkeys of a set or hash. members_begin() is also their prefix.
 std::string_view members_begin(Type type);
@@ -59,15 +59,15 @@ std::string_view members_end(Type type);
 // Returns the subkey of a set element, or of a hash field's value.
 std::string member_subkey(Type type, std::string_view name);
 // member_of() returns the member_subkey() of the member that an entry belongs to, and name_of()
-// returns its name. `subkey` may also identify a share of a hash field.
+// returns its name. `subkey` may also identify a hash field's subtotal.
 std::string_view member_of(std::string_view subkey);
 std::string_view name_of(std::string_view subkey);
-// Returns the exclusive upper bound of the subkeys of one member, including its shares.
+// Returns the exclusive upper bound of the subkeys of one member, including its subtotals.
 std::string member_end(std::string_view member);
 
-// The prefix of the subkeys of a string's shares. A field's shares start with its member_subkey().
+// The subkey prefix of a string's subtotals. For a hash field, the prefix is its member_subkey().
 inline constexpr std::string_view kStringShares = "\x05";
-// Returns the subkey of a share. A replica can have several shares of a value, numbered by `index`.
+// Returns a subtotal's subkey. A replica can have several per value, numbered by `index`.
 std::string share_subkey(std::string_view prefix, const crdt::ReplicaId& replica, uint8_t index);
 
 // A position is the 32-bit hash of a member's name, and serves as the cursor of SSCAN and HSCAN.

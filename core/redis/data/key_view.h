@@ -6,8 +6,8 @@
 // is an instance, identified by its creation timestamp, and every entry records its instance. An
 // instance that was overwritten or has expired is obsolete, and its entries are invisible.
 //
-// EXPIRE and PERSIST write the deadline entry. Besides the expiration time, it stores a cutoff
-// timestamp. Instances before the cutoff stay obsolete, so a later deadline cannot revive them.
+// EXPIRE and PERSIST write the expiry entry. Besides the expiration time, it stores a cutoff
+// timestamp. Instances before the cutoff stay obsolete, so a later EXPIRE cannot revive them.
 // Labels such as R1 refer to rules in docs/internals/redis.md.
 #pragma once
 
@@ -26,7 +26,7 @@
 namespace vordb::redis {
 
 // The value of a string or hash field. It points into the stored entry, unless increments were
-// added to the value. It then owns the text of the sum.
+// added to the value. It then owns the sum as a decimal string.
 class Value {
  public:
   explicit Value(std::string_view stored) : stored_(stored) {}
@@ -68,14 +68,14 @@ class KeyView {
 
   // Whether the instance has been overwritten or has expired (R2).
   bool is_obsolete(Type type, Hlc instance) const;
-  // Instances before this timestamp are permanently obsolete, even if the deadline changes.
+  // Instances before this timestamp are permanently obsolete, even if the expiration time changes.
   Hlc replaced_before() const { return std::max(string_.hlc, deadline_.cutoff); }
   // Returns the timestamp before which all instances of sets and hashes are obsolete. Unlike
   // replaced_before(), it also accounts for an expiration time that has passed.
   Hlc obsolete_before() const;
   // Whether the key stores members of `type` (kNone: any type) from `instance` or a later one.
   bool has_members_since(Type type, Hlc instance) const;
-  // Returns the cutoff to store in a new deadline entry. It is above all obsolete instances (R4).
+  // Returns the cutoff to store in a new expiry entry. It is above all obsolete instances (R4).
   Hlc next_cutoff() const;
   // Whether the string entry, which SET writes, holds a value that is not obsolete.
   bool has_string_value() const;
@@ -83,9 +83,9 @@ class KeyView {
   // ---- garbage collection
   // Whether the key has entries that are not obsolete, but hidden because another type won (R3).
   bool has_type_conflict() const;
-  // Whether the deadline entry or its cutoff is newer than the string entry, and so applies to it.
+  // Whether the expiry entry or its cutoff is newer than the string entry, and so applies to it.
   bool deadline_applies_to_string() const;
-  // Whether the string entry, the deadline entry or the cutoff is no longer needed (R6). Call these
+  // Whether the string entry, the expiry entry or the cutoff is no longer needed (R6). Call these
   // on a view from at_stable_time(). The caller must check that no older entry can still arrive.
   bool can_drop_string() const;
   bool can_drop_deadline() const;
@@ -117,7 +117,7 @@ class KeyView {
   bool has_passed(uint64_t time_ms) const { return time_ms != 0 && time_ms <= now_ms_; }
   bool has_data_before(Hlc time) const;
   bool is_string_needed() const;
-  // Adds the increments of all replicas (`shares`) to the stored value `text`.
+  // Adds all replicas' subtotals to the stored value `text`.
   std::optional<Value> add_shares(Type type, const std::string* text,
                                   std::span<const KeyEntry> shares) const;
 
@@ -131,8 +131,7 @@ class KeyView {
   Hlc instance_;
 };
 
-// Returns the newest instance for which the entry of a member or of an increment holds a value, or
-// 0 if it holds none.
+// Returns the newest instance for which a member or subtotal entry holds a value, or 0 if none.
 Hlc latest_instance(const crdt::Entry& entry);
 
 }  // namespace vordb::redis

@@ -1,4 +1,4 @@
-// Conversions between numbers and their text, with the syntax that Redis accepts and produces.
+// Conversions between numbers and strings, with the syntax that Redis accepts and produces.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 // show the garbage collector which old instances still have data.
 //
 // Each replica derives the summary from its own data and writes both atomically. The summary is
-// never replicated, and a plain string has none. key_layout.h defines "header" and "share".
+// never replicated, and a plain string has none. key_layout.h defines "header" and "subtotal".
 // Labels such as R7 refer to rules in docs/internals/redis.md.
 #pragma once
 
@@ -26,7 +26,7 @@ struct Summary {
     bool operator==(const Row&) const = default;
   };
   absl::InlinedVector<Row, 2> rows;  // sorted by type and instance
-  // The number of stored entries that hold increments of hash fields, even cancelled ones.
+  // The number of stored hash field subtotals, including those that were reset.
   uint64_t field_shares = 0;
 
   // Decodes the summary that is stored in `state`, if any.
@@ -60,7 +60,7 @@ std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string
 uint64_t member_digest(const Summary& summary, const KeyState& state,
                        std::span<const std::string> members, bool digest_covers_all_members);
 
-// Whether the subkey identifies a share of a string or hash field.
+// Whether the subkey identifies a subtotal of a string or hash field.
 bool is_share(std::string_view subkey);
 
 // Convert between the encoded summary and its entry.

@@ -30,8 +30,8 @@ struct CatchUpState {
   bool is_active() const { return session.phase != Phase::kIdle; }
 
   Session session;
-  // For each peer, the first mutation that it had at its last report and that this vnode lacked. If
-  // the mutation is still missing at the next report, a catch-up begins.
+  // For each peer, the first mutation in its last report that this vnode lacked. If it is still
+  // missing at the next report, a catch-up begins.
   std::map<NodeNumber, crdt::Dot> first_missing;
   VORDB_FIELDS(CatchUpState, session, first_missing)
 };

@@ -20,7 +20,7 @@ struct BodyLimits {
 
   size_t max_bytes = SIZE_MAX;
   size_t max_dots = SIZE_MAX;
-  // The maximum number of dots that the message is built for, not counting their dependencies.
+  // The maximum number of requested dots, not counting their dependencies.
   size_t max_requested = SIZE_MAX;
   // The maximum number of older dots that are sent per entry and replica, besides the newest.
   uint32_t max_entry_dots = UINT32_MAX;

@@ -78,7 +78,7 @@ class CausalDelta {
 
   const std::vector<Key>& keys() const { return finished_keys_; }
   size_t bytes() const { return size_.bytes; }  // approximate size of `keys()` in a message
-  // The number of entries that have been found to be required so far, in all keys.
+  // The number of required entries found so far, across all keys.
   size_t entry_count() const;
   // The first requested dot that can only be transferred in a snapshot, because it is not in the
   // replication log (trimmed, or never logged here) or its causal delta exceeds one message.

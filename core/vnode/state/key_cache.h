@@ -96,7 +96,7 @@ class KeyCache {
 
     UnpackBuffer() = default;
     UnpackBuffer(const UnpackBuffer&) {}
-    // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): changes nothing
+    // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): a no-op
     UnpackBuffer& operator=(const UnpackBuffer&) { return *this; }
     void add_to(Fingerprint&) const {}
     bool operator==(const UnpackBuffer&) const { return true; }

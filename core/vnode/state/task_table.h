@@ -43,8 +43,8 @@ class TaskTable {
   // Returns a parked task that reads all entries of the key of `read`, or null.
   ReadTask* find_whole_key_read(const KeyRead& read);
 
-  // The number of entries that parked CollectTasks, other than those for anti-entropy, have found
-  // that they must send. CausalDeltaReader uses it to limit the total work.
+  // The total CausalDelta::entry_count() of parked CollectTasks, excluding anti-entropy tasks.
+  // CausalDeltaReader uses it to limit the total work.
   size_t parked_delta_entries() const { return parked_delta_entries_; }
 
   // Whether the task would have to wait for another task on its key.

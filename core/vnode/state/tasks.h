@@ -62,8 +62,8 @@ struct KeyLoadState {
   std::vector<KeyEntry> uncommitted_entries;
   absl::Status status;
   bool is_complete = false;  // `state` contains all entries of the key
-  // Whether `has_log_record` tells if the replication log has a purge of this key. For a Redis key,
-  // it tells if the log has any mutation of the key.
+  // Whether the replication log is probed for purges of this key (for a Redis key, for any of its
+  // mutations). The result is in `has_log_record`.
   bool is_log_checked = false;
   VORDB_FIELDS(KeyLoadState, request_token, reads_range, range_after, limit, point_subkeys, probes,
                redis, state, stored_result, has_log_record, has_more, last_subkey,
@@ -174,7 +174,7 @@ struct ListTask {
 // Reads one page of a table for the garbage collector.
 struct ScanTask {
   enum class Kind : uint8_t {
-    kDue,         // entries whose time for garbage collection has come
+    kDue,         // entries that are due for garbage collection
     kResults,     // stored results of idempotent requests
     kDotLog,      // replication log records that all owners have
     kUnstripped,  // entries that still store a causal context
