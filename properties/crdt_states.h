@@ -52,7 +52,7 @@ inline void showValue(const Entry& entry, std::ostream& out) {
 
 namespace vordb::properties {
 
-// An entry together with the base of the vnode clock that it is stored under.
+// An entry together with its vnode's clock base.
 struct EntryState {
   crdt::Entry entry;
   crdt::VersionVector base;

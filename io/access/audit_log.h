@@ -1,5 +1,5 @@
 // The audit log: records which user changed what, and which clients were rejected. Entries are
-// written to the node's log at every log level and never contain keys, values or secrets.
+// written to the node's log regardless of the log level, and never contain keys, values or secrets.
 // Thread-safe.
 #pragma once
 
@@ -25,7 +25,7 @@ struct AuditEntry {
   std::string action;
   std::string object;   // the affected bucket, user, member or file
   std::string outcome;  // "ok", or the error
-  // After a successful change of a user: all of that user's grants (permissions).
+  // The user's complete grants (permissions). Set only after a successful user change.
   std::optional<std::vector<std::string>> grants = {};
 };
 

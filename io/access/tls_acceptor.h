@@ -4,8 +4,8 @@
 // A handshake in progress uses several times the memory of an idle connection, so their number is
 // limited. Additional clients are queued rather than rejected, because all clients reconnect at
 // once after a restart. To keep stalled clients from locking others out, a slow handshake is
-// aborted when another client is queued. A free slot goes to the address with the fewest
-// connections, and among its clients to the newest. Used only by the event loop's thread.
+// aborted when another client is queued. A free slot goes to the newest client from the address
+// with the fewest connections. Used only by the event loop's thread.
 #pragma once
 
 #include <chrono>

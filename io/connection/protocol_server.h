@@ -27,7 +27,7 @@ class ProtocolServer {
   // Routes a reply to its connection. Returns false if no request with this id is in flight here.
   bool deliver(ClientId client, ClientReply&& reply);
 
-  // Stops reading. Each connection closes once its requests in flight have their responses written.
+  // Stops reading. Each connection closes after responding to its in-flight requests.
   void stop();
 
   // Like stop(), but only for connections that logged in with a secret that has been revoked.

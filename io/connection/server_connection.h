@@ -1,6 +1,6 @@
-// The protocol-independent part of a client connection: socket I/O, backpressure, limits before
-// login, the idle timeout and closing. A protocol derives from PipelinedConnection and supplies
-// parsing and responses. Used by the loop's thread only.
+// The protocol-independent part of a client connection: socket I/O, backpressure, pre-login limits,
+// the idle timeout and closing. A protocol derives from PipelinedConnection and supplies parsing
+// and responses. Used by the loop's thread only.
 #pragma once
 
 #include <algorithm>
@@ -77,7 +77,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   virtual bool complete(uint32_t number, ClientReply&& reply) = 0;
   // Calls make_progress() unless the server has been destroyed.
   void resume();
-  // Stops reading, and closes once the requests in flight have their responses written.
+  // Stops reading, and closes after responding to the in-flight requests.
   virtual void finish() = 0;
   // Calls finish() if the credentials of the connection have been revoked.
   void finish_if_revoked();
@@ -95,7 +95,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   virtual bool prepare_read() = 0;
   // Enforces a deadline on a partly received request. Returns false if the idle timeout applies.
   virtual bool check_request_timeout(uint64_t /*now_us*/) { return false; }
-  // Memory that the parser holds in addition to in_. It counts towards the limits before login.
+  // Memory that the parser holds in addition to in_. It counts towards the pre-login limits.
   virtual size_t parser_bytes() const { return 0; }
   virtual void on_sent(size_t /*bytes*/) {}
   virtual void on_closed() {}

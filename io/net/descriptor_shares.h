@@ -1,6 +1,6 @@
 // Divides the process's file descriptor limit between the store and the network connections.
 // Clients can open many connections, and the node exits if the store cannot open a table file, so
-// each consumer gets a fixed share.
+// each consumer gets a fixed budget.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ struct DescriptorShares {
   uint32_t tcp_connections = 0;
   uint32_t http_connections = 0;
   uint32_t redis_connections = 0;
-  uint64_t recommended_limit = 0;  // the lowest limit at which no share is reduced
+  uint64_t recommended_limit = 0;  // the lowest limit at which no budget is reduced
   uint64_t limit = 0;              // as in the request
   bool is_reduced = false;         // a client protocol got fewer connections than requested
 };

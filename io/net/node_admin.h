@@ -91,7 +91,7 @@ struct HandoffInfo {
   // The number of partitions that have moved, but whose former owners are still sending their
   // remaining data to the new owners.
   uint32_t draining_partitions = 0;
-  uint32_t local_draining_partitions = 0;         // those of which this node is a former owner
+  uint32_t local_draining_partitions = 0;         // the subset that this node is draining
   std::vector<std::string> joining_nodes;         // nodes that have no partitions assigned yet
   std::vector<std::string> unresponsive_members;  // members that may be blocking a move
   // This node's handoff stats, as name and value.

@@ -15,7 +15,7 @@
 namespace vordb::io {
 
 // A completion condition for async_write(). By default, Asio writes at most 64 KiB per iteration of
-// the event loop, which starves a connection with much data to send while the loop is busy.
+// the event loop, which starves a connection with a large send backlog while the loop is busy.
 inline size_t write_all_at_once(boost::system::error_code error, size_t /*written*/) {
   return error ? 0 : SIZE_MAX;
 }

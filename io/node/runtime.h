@@ -41,7 +41,7 @@ struct RuntimeOptions {
   uint64_t disk_stall_timeout_ms = 0;
   bool accept_log_loss = false;  // see RocksStoreOptions
 
-  // The disk space for the flight recordings of all shards together; 0 disables the recorder.
+  // The flight recorder's disk budget, summed over all shards; 0 disables the recorder.
   uint64_t recorder_mb = 0;
   std::string recorder_dir;
 

@@ -52,7 +52,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // with null and the reason why the connection failed or was rejected.
   using ConnectCallback = std::function<void(const pb::PeerHello* peer, const std::string& reason)>;
   void ensure_connected(ConnectCallback done);
-  // Whether the peer of the current connection can send health reports (pb::NodeReport).
+  // Whether the connected peer can send health reports (pb::NodeReport).
   bool supports_reports() const { return supports_reports_.load(std::memory_order_relaxed); }
   // Requests the peer's health report. The request bypasses the send queue. Does nothing while
   // disconnected.

@@ -1,6 +1,6 @@
 // The flight recorder logs the recent inputs of one shard (event loop thread) to disk. The shard's
 // logic is deterministic, so `vordb-sim replay` can reproduce a failure from them. Each input is a
-// call of a Shard method, together with the results that the call got from its Env (clock, disk and
+// call to a Shard method, together with the results that the call got from its Env (clock, disk and
 // random numbers).
 //
 // The recording is a sliding window of at most two segments. A segment consists of a checkpoint of

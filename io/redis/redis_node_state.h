@@ -1,5 +1,5 @@
-// The state that the Redis connections of all shards share: the list of clients and the parameters
-// of CONFIG SET. Thread-safe.
+// Node-wide state shared by all Redis connections: the client list and the CONFIG SET parameters.
+// Thread-safe.
 #pragma once
 
 #include <atomic>

@@ -63,8 +63,8 @@ class GroupCommit {
     ActorId actor;
     OpId op;
     Batch batch;
-    // Keeps the watchdog waiting until this commit completes. Among the commits of one enqueue()
-    // call, only the last has it.
+    // Keeps the watchdog waiting until this commit completes. Set only on the last commit of each
+    // enqueue() call.
     DiskWatchdog::Operation watchdog_op = nullptr;
   };
   using FatalErrorHandler = std::function<void(std::string_view)>;

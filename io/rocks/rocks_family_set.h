@@ -41,7 +41,7 @@ class RocksFamilySet {
   RocksFamilySet(const RocksFamilySet&) = delete;
   RocksFamilySet& operator=(const RocksFamilySet&) = delete;
 
-  // Whether the database has a column family that no VorDB store would have.
+  // Whether the database has a column family that VorDB does not use.
   bool has_unknown_family() const { return has_unknown_family_; }
   // RocksDB's default family, which holds the store's own metadata and has no Family number.
   Handle* default_family() const { return default_family_; }

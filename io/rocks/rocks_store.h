@@ -48,7 +48,7 @@ struct RocksStoreOptions {
   uint64_t block_cache_size_mb = 512;
   uint64_t min_free_mb = 72;
   uint32_t max_open_files = 512;     // table files that stay open; others are opened when needed
-  uint64_t cpus = 1;                 // determines the numbers of read and compaction threads
+  uint64_t cpus = 1;                 // determines the read and compaction thread counts
   bool buffered = false;             // sync periodically instead of before completing each commit
   uint64_t sync_interval_ms = 1000;  // used only if `buffered` is true
   // How often column families are checked for deleted data to compact (io/rocks/space_reclaimer.h);

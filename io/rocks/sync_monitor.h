@@ -1,4 +1,4 @@
-// Measures how long the syncs of the write-ahead log take. Thread-safe.
+// Measures the latency of write-ahead log syncs. Thread-safe.
 #pragma once
 
 #include <chrono>

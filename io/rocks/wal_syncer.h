@@ -4,7 +4,7 @@
 // detect lost writes.
 //
 // A sync starts half an interval after the oldest unsynced write. If syncs take at most the other
-// half, every write is durable within one interval. Only the thread of GroupCommit may call the
+// half, every write is durable within one interval. Only the GroupCommit thread may call the
 // methods.
 #pragma once
 

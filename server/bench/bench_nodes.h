@@ -1,5 +1,5 @@
-// Helpers with which vordb-bench inspects a running cluster through its admin endpoints and
-// /metrics, waits for it to converge, and preloads data.
+// vordb-bench helpers that inspect a running cluster through its admin endpoints and /metrics, wait
+// for it to converge, and preload data.
 #pragma once
 
 #include <cstdint>
@@ -28,10 +28,10 @@ absl::StatusOr<uint64_t> fetch_repair_stat(const BenchNode& node, const char* na
 
 // Returns the /metrics text of each node.
 absl::StatusOr<std::vector<std::string>> fetch_metrics(const std::vector<BenchNode>& nodes);
-// Returns the sum of all samples of a metric in a /metrics text; 0 if there are none.
+// Returns the sum of all samples of a metric in /metrics output; 0 if there are none.
 double metric_sum(std::string_view metrics, std::string_view name);
 absl::StatusOr<double> fetch_metric_sum(const std::vector<BenchNode>& nodes, const char* name);
-// Returns the number of partitions that are being transferred between nodes, from a /metrics text.
+// Returns the number of partitions that are being transferred between nodes, from /metrics output.
 double partitions_in_transfer(std::string_view metrics);
 
 // Waits until no partition is being transferred. Returns FailedPrecondition if a node is not

@@ -15,19 +15,19 @@
 namespace vordb::server {
 
 struct BenchOptions {
-  LoadSpec spec;  // the run `load` uses all fields; the others override some
+  LoadSpec spec;  // the `load` run uses all fields; the others override some
   std::vector<Protocol> protocols = {Protocol::kTcp};
   bool skip_preload = false;
-  uint64_t max_elements = 1000000;  // the largest set of the run `sets`
-  uint32_t ring_size = 0;           // for the run `balance`; 0 = query the node
-  // For the runs `cluster` and `join`. Defaults to the nodes of `make cluster`.
+  uint64_t max_elements = 1000000;  // the largest set in the `sets` run
+  uint32_t ring_size = 0;           // for the `balance` run; 0 = query the node
+  // For the `cluster` and `join` runs. Defaults to the nodes of `make cluster`.
   std::vector<BenchNode> nodes = {
       {"127.0.0.1", 5001, 4001}, {"127.0.0.1", 5002, 4002}, {"127.0.0.1", 5003, 4003}};
   // The process ID of the last node. The benchmark pauses it, and measures how fast it then catches
   // up. 0 skips this measurement.
   int pause_pid = 0;
   uint64_t writes_during_pause = 100'000;
-  std::optional<BenchNode> joining_node;  // for the run `join`
+  std::optional<BenchNode> joining_node;  // for the `join` run
   bool join_without_load = false;         // no client load during the join
   std::string server_path;                // the path of vordb, for runs that start nodes
   uint64_t cache_mb = 8;                  // for `soak`: total size of each node's caches

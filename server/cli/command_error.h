@@ -1,4 +1,4 @@
-// The failure of a vordb-cli command that consists of many steps. run_cli() prints it.
+// The exception thrown when a multi-step vordb-cli command fails. run_cli() prints it.
 #pragma once
 
 #include <stdexcept>

@@ -1,4 +1,4 @@
-// Converts between the frames of a dump and JSON Lines (docs/operations/backup.md).
+// Converts between dump frames and JSON Lines (docs/operations/backup.md).
 #pragma once
 
 #include <string>

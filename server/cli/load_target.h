@@ -1,4 +1,4 @@
-// Checks and prepares the buckets and users of the cluster that a dump is loaded into. All
+// Validates and prepares the target cluster's buckets and users before a dump is loaded. All
 // functions throw CommandError on failure.
 #pragma once
 
@@ -22,15 +22,15 @@ class LoadTarget {
   // Ensures that the bucket exists and is empty. Call check_buckets() first. An existing bucket
   // that is not replaced keeps its settings.
   void prepare_bucket(const pb::BucketConfig& bucket);
-  // Whether the keys of a prepared bucket can have an expiration time.
+  // Whether the bucket supports key expiration. Call prepare_bucket() first.
   bool has_ttl(const std::string& bucket) const;
 
   void check_users(const pb::DumpHeader& header);
-  // Creates the users of the header, except those that exist and are identical.
+  // Creates the users listed in the dump header. Skips a user if an identical one already exists.
   void load_users(const pb::DumpHeader& header);
 
  private:
-  // Returns the settings of the bucket if it exists and will not be deleted, or else null.
+  // Returns the existing bucket's settings, or null if the bucket is missing or will be recreated.
   const pb::BucketConfig* retained_bucket(const pb::BucketConfig& bucket) const;
   std::string find_problem(const pb::BucketConfig& bucket);
   bool is_empty(const pb::BucketConfig& bucket);

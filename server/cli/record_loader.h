@@ -1,4 +1,4 @@
-// Writes the records of a dump to a cluster. Registers and set elements can be sent again after a
+// Writes dump records to a cluster. Registers and set elements can be sent again after a
 // failure. A counter update that may or may not have been applied cannot be sent again, because it
 // could count twice. Such a counter is *unverified*: it is later read from all replicas and
 // corrected. Idempotency keys are not used, because they expire and depend on a single replica.

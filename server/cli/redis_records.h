@@ -1,4 +1,4 @@
-// Converts between Redis keys and the records of a dump, for dump, load and import-redis. All
+// Converts between Redis keys and dump records, for dump, load and import-redis. All
 // functions throw CommandError on failure.
 #pragma once
 
@@ -95,7 +95,7 @@ class RedisKeyReader {
   bool has_pexpiretime_;
 };
 
-// If the record exceeds a size limit of VorDB, returns a `reason` for skip_key(). Otherwise returns
+// If the record exceeds a VorDB size limit, returns a `reason` for skip_key(). Otherwise returns
 // an empty string.
 std::string redis_size_problem(const pb::DumpRecord& record);
 
@@ -103,7 +103,7 @@ std::string redis_size_problem(const pb::DumpRecord& record);
 void append_redis_writes(const std::string& bucket, const pb::DumpRecord& record,
                          std::vector<pb::Request>& requests);
 
-// Wrap Redis commands in a request of the binary protocol. The request carries the key, so the
+// Wrap Redis commands in a binary protocol request. The request carries the key, so the
 // server ignores the key argument of each command.
 pb::Request redis_request(const std::string& bucket, const RedisCall& call);
 pb::Request redis_request(const std::string& bucket, const std::string& key,

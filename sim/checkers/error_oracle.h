@@ -20,7 +20,7 @@ struct ErrorCauses {
   bool non_member = false;           // the target node was not a member
   bool forwarding = false;  // nodes may have used other owners instead of their local replica
   bool overload = false;    // a fixed-rate load may have exceeded the capacity
-  // A fault may have slowed down a transfer, so that the node still sheds large ones (I10).
+  // A fault may have slowed down a transfer, so the node still sheds large transfers (I10).
   bool transfer_backoff = false;
 };
 

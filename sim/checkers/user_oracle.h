@@ -40,7 +40,7 @@ class UserOracle {
     uint64_t epoch = 0;
   };
 
-  // Whether the entry of `epoch` equals its predecessor with the change applied.
+  // Whether the log entry at `epoch` equals its predecessor with the change applied.
   bool is_applied_at(const PendingChange& pending, uint64_t epoch) const;
 
   std::map<std::pair<uint64_t, uint64_t>, Accounts> log_;  // by cluster and epoch

@@ -23,7 +23,7 @@ struct WorkloadBucket {
   bool recreate_during_run = false;  // deleted and recreated during the run
   bool large_set = false;            // a set that is read in pages
   bool open_loop = false;            // used only by the fixed-rate load generator
-  bool is_scripted = false;          // used only by the timeline
+  bool is_scripted = false;          // used only by scripted steps
 
   bool has_random_clients() const { return !open_loop && !is_scripted; }
   VORDB_FIELDS(WorkloadBucket, config, keys, elements, max_value_bytes, is_default,

@@ -1,4 +1,4 @@
-// The client workload of the model checker, and its safety checks. Clients add elements to one set
+// The model checker's client workload and its safety checks. Clients add elements to one set
 // and read it. If quorums overlap, a read must return every element that was acknowledged or
 // observed before the read started. No read may return an element whose write was rejected.
 #pragma once
@@ -15,7 +15,7 @@
 
 namespace vordb::sim::explore {
 
-// Returns a request for the single key that all models use.
+// Builds a request for the workload's only key, which is the same in every model.
 ClientRequest request_of(Operation operation);
 
 class ClientWorkload {
@@ -43,7 +43,7 @@ class ClientWorkload {
   size_t acknowledged_writes() const { return acknowledged_writes_; }
   // Coverage counter: the number of successful reads.
   size_t completed_reads() const { return completed_reads_; }
-  // The number of successful reads that had to return at least one element.
+  // The number of non-vacuous reads: successful, and required to return at least one element.
   size_t checked_reads() const { return checked_reads_; }
   // The number of successful reads whose coordinator had a stale configuration.
   size_t stale_config_reads() const { return stale_config_reads_; }

@@ -1,5 +1,5 @@
 // Runs one random execution of a small cluster from paxos_models(). The seed decides when admin
-// commands are issued, which messages are delayed, when disk writes complete and who crashes.
+// commands are issued, which messages are delayed, when disk writes complete and which nodes crash.
 #pragma once
 
 #include <cstdint>

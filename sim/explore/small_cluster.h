@@ -83,8 +83,7 @@ class SmallCluster {
   // Runs `ticks` ticks and settles after each.
   void run(int ticks);
 
-  // Which order of in-flight messages distinguishes two states: the global order, the order on each
-  // link, or none.
+  // How the order of in-flight messages affects the fingerprint: globally, per link, or not at all.
   enum class PacketOrder : uint8_t { kTotal, kPerLink, kIgnored };
   // A hash of all state that affects future behavior.
   std::pair<uint64_t, uint64_t> fingerprint(PacketOrder order) const;

@@ -29,7 +29,7 @@ enum class EventKind : uint8_t {
   kOperator,      // the response to an administrative request arrives
   kCpuFree,       // a busy node takes the next event from its run queue
   kOpenLoop,      // the open-loop load sends the requests that are due
-  kScriptedStep,  // a step of the scenario's timeline is due
+  kScriptedStep,  // a scripted scenario step is due
   kRedisLoad,     // the Redis clients send their next requests
 };
 inline constexpr int kEventKinds = int(EventKind::kRedisLoad) + 1;

@@ -1,5 +1,5 @@
 // The fault kinds of the simulated disk, their random rates, and counters that show whether each
-// was injected and observed. Error rates default to zero. Crashes, lack of space and restores have
+// was injected and observed. Error rates default to zero. Crashes, full disks and restores have
 // no rate and are injected explicitly. A "group" is the atomic write of one group commit, and
 // `buffered` is the durability mode that acknowledges writes before they are synced.
 #pragma once

@@ -1,6 +1,6 @@
 // The contents, commit pipeline and fault model of a node's simulated disk; the counterpart of
 // io/rocks/rocks_store.h. There is one image per node, and it outlives the node's processes. It is
-// a value type, so that the model checker can copy it with the node.
+// a value type, so that a simulation checkpoint can copy it with the node.
 //
 // Group commit: each shard submits its batches at the end of a turn (an event loop iteration). All
 // batches submitted while a write is in flight form the next *group*, which is one atomic write
@@ -78,7 +78,7 @@ class SimDiskImage {
   // Completes all operations that are due. Returns false if a write or sync failed: the driver must
   // then call crash(kKill) immediately and discard `events`.
   [[nodiscard]] bool advance(std::vector<SimDiskEvent>& events);
-  // The model checker does not model time, so it uses these methods instead of advance().
+  // Tests that do not model time use these methods instead of advance().
   // finish_write() completes the write in flight, and has the same result as advance().
   // finish_read() completes the oldest asynchronous read.
   bool is_writing() const { return !in_flight_.empty(); }

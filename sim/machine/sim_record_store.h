@@ -1,6 +1,6 @@
 // The records of a simulated disk, by column family. Families are copy-on-write: a copy costs one
 // pointer per family, plus one per record at the first write. This keeps snapshots, backups and
-// model checker states cheap. The digest depends on the contents only, not on the order of writes.
+// simulation checkpoints cheap. The digest depends only on the contents, not the write order.
 #pragma once
 
 #include <cstdint>

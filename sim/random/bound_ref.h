@@ -17,7 +17,7 @@ class BoundRef {
   // A move stays within one simulation, so it keeps the target.
   BoundRef(BoundRef&& other) noexcept : target_(other.target_) {}
   // Keeps the current target.
-  // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): changes nothing
+  // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): a no-op
   BoundRef& operator=(const BoundRef&) { return *this; }
   BoundRef& operator=(BoundRef&& other) noexcept {
     target_ = other.target_;

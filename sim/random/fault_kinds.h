@@ -119,7 +119,7 @@ struct FaultPlan {
   uint32_t targeted_crash_per_million = 0;
   // The maximum number of knobs (tuning constants) with non-default values in each process.
   uint32_t max_random_knobs = 0;
-  // The share of fault points (rare-behavior hooks, core/env/buggify.h) that a run enables.
+  // The fraction of fault points (rare-behavior hooks, core/env/buggify.h) that a run enables.
   uint32_t fault_points_per_million = 0;
   // Swarm testing: each fault kind, knob randomization, and the fault points as a whole are
   // independently disabled in half of the runs.

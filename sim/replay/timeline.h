@@ -1,7 +1,7 @@
 // The timeline is a readable history of a simulation run, or of flight recordings (the logged
-// inputs of production nodes). It has each event with its location, input, effects and cause, plus
-// lost messages, faults and node downtime. Reports and exports are generated from it. Building a
-// timeline does not affect the run.
+// inputs of production nodes). It lists each event's location, input, effects and cause, plus lost
+// messages, faults and node downtime, and is the source of reports and exports. Building it does
+// not affect the run. It is unrelated to the scenario key `timeline` (see ScriptedStep).
 #pragma once
 
 #include <array>
@@ -55,7 +55,7 @@ struct TimelineEvent {
   uint64_t time_us = 0;
   uint64_t draws = 0;   // number of random decisions made before this event
   uint64_t digest = 0;  // hash of the event's payload
-  uint64_t call = 0;    // in a flight recording: the number of the call on its shard
+  uint64_t call = 0;    // in a flight recording: the per-shard call number
   Lane lane;
   uint32_t start_id = 0;  // identifies the node's process; changes with each restart
   uint16_t shard = 0;
@@ -63,7 +63,7 @@ struct TimelineEvent {
   std::string phase;                               // such as "load"
   std::string input;                               // description of the node's input; may be empty
   std::vector<TimelineMessage> received_messages;  // at most one, and only for kPeerMessage
-  std::vector<TimelineMessage> lost_messages;  // messages that this event sent and that were lost
+  std::vector<TimelineMessage> lost_messages;      // messages dropped when this event sent them
   std::vector<TimelineNote> notes;
 };
 
@@ -105,7 +105,7 @@ struct Timeline {
   uint64_t origin_us = 0;                // the Unix time at which `time_us` is 0
 
   bool is_flight_recording() const { return !directories.empty(); }
-  // Such as "partitions seed 5".
+  // Returns a title such as "partitions seed 5".
   std::string title() const;
   std::string name_of(const Lane& lane) const;
   std::string name_of(const EventSource& source) const;
@@ -134,7 +134,7 @@ class TimelineWriter : public TraceListener {
                        std::vector<StateChange> changes) override;
   bool wants_field_values() const override { return bounds_.include_values && in_bounds_; }
 
-  // Sets the starting point when the run continues from a world that has handled `events` events.
+  // Sets the starting position for a run that resumes from a checkpoint after `events` events.
   void begin_at(uint64_t events, uint64_t now_us);
 
  private:

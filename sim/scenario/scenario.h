@@ -29,7 +29,7 @@ struct OpenLoopPlan {
 
   uint64_t rate = 0;  // writes per second; 0: no open-loop load
   uint32_t connections = 64;
-  uint32_t hot_key_per_million = 0;  // share of the writes that go to the first key
+  uint32_t hot_key_per_million = 0;  // fraction of writes that go to the first key
   std::vector<Trigger> triggers;
   uint64_t trigger_ms = 3'000;   // duration of a spike or an outage
   uint64_t spike_factor = 5;     // the rate during a spike, as a multiple of `rate`

@@ -1,5 +1,5 @@
-// One step of a scenario's `timeline`: a fault, or a request with its expected result. The fields
-// are described in scenarios/schema.json.
+// One scripted step (an element of a scenario's `timeline` array): a fault, or a request with its
+// expected result. The fields are described in scenarios/schema.json.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Checks the steps of a scenario's `timeline` against each other and against the other settings.
+// Checks a scenario's scripted steps against each other and against the other settings.
 #pragma once
 
 #include "absl/status/status.h"

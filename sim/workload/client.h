@@ -36,7 +36,7 @@ class ClientHost {
   virtual bool send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) = 0;
   // Chooses the user for a generated call.
   virtual UserId pick_user(const ChoiceStream& choices) const = 0;
-  // Schedules a call of the client's on_wakeup().
+  // Schedules a call to the client's on_wakeup().
   virtual void schedule_wakeup(uint32_t client, uint64_t delay_us) = 0;
   virtual uint64_t next_call_id() = 0;
   virtual Step step() const = 0;
@@ -80,7 +80,7 @@ struct ClientStats {
   std::array<uint64_t, kOperations> by_operation{};
 };
 
-// Upper bound on the time until which a client may idle. Longer than any run.
+// The latest wake-up time of an idle client. It is after the end of any run.
 inline constexpr uint64_t kMaxIdleUs = uint64_t{1} << 37;
 
 class SimClient {

@@ -31,7 +31,7 @@ struct WorkloadPlan {
   // Acknowledged calls with an idempotency key that are resent.
   uint32_t resend_per_million = 50'000;
   uint64_t response_deadline_ms = 13'000;  // a slower response is a violation
-  // Clusters only: the share of clients that stay with one node.
+  // Clusters only: the fraction of clients that stay with one node.
   uint32_t sticky_per_million = 400'000;
   uint32_t switch_node_per_million = 100'000;  // calls of other clients that switch nodes
   uint32_t timeout_per_million = 100'000;      // calls that are abandoned after timeout_ms

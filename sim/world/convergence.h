@@ -26,8 +26,8 @@ std::string why_not_connected(const std::vector<const SimNode*>& nodes);
 std::string why_not_converged(const std::vector<const SimNode*>& nodes,
                               const Configuration& configuration);
 
-// Returns the highest timestamp stored on the disk as an upper bound of the node's hybrid logical
-// clock. After a restart, the clock resumes from that bound.
+// Returns the highest hybrid logical clock (HLC) upper bound stored on the disk. After a restart,
+// the clock resumes from that bound.
 uint64_t highest_upper_bound_ms(const SimDiskImage& disk);
 
 }  // namespace vordb::sim

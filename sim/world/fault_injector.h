@@ -119,7 +119,7 @@ class FaultInjector {
            stalled_until_us_ >= time_us;
   }
   bool is_running() const { return is_running_; }
-  // The number of calls of stop(). Fault events scheduled in an earlier period are ignored.
+  // The number of calls to stop(). Fault events scheduled in an earlier period are ignored.
   uint64_t period() const { return period_; }
 
  private:

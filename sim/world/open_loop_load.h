@@ -24,7 +24,7 @@ namespace vordb::sim {
 
 class OpenLoopLoad {
  public:
-  // The interval between two calls of step().
+  // The interval between calls to step().
   static constexpr uint64_t kStepUs = 1'000;
 
   // `scenario` and `keyspace` must outlive the object.

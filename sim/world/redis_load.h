@@ -5,7 +5,7 @@
 // - A *private* key is used by one client, and only if read and write quorums overlap. Every reply
 //   must equal the reply of a sequential model.
 // - A *shared* key receives commands of all types from all clients, with short TTLs. Replies are
-//   not checked; the conflicts exercise the checks of convergence and of stored data.
+//   not checked; the conflicts exercise the convergence and storage checks.
 // An additional database has only shared keys and is occasionally flushed.
 #pragma once
 
@@ -25,7 +25,7 @@ namespace vordb::sim {
 
 class RedisLoad {
  public:
-  // The interval between two calls of step().
+  // The interval between calls to step().
   static constexpr uint64_t kStepUs = 5'000;
 
   // `scenario` must outlive the object.

@@ -33,7 +33,7 @@ struct RunResult {
   uint64_t uptime_us = 0;       // the longest uptime of any machine during the load
   bool is_buffered = false;     // nodes acknowledged writes before fsync
   bool is_node_lost = false;    // unrecoverable disk corruption ended the run early
-  bool is_interrupted = false;  // the caller ended the run early, and `outcome` means nothing
+  bool is_interrupted = false;  // the caller ended the run early, and `outcome` is not valid
   ClientStats clients;
   FaultStats faults;
   FaultPointStats fault_points;

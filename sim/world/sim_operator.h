@@ -2,8 +2,8 @@
 // by step, and checks the cluster's responses to its requests.
 //
 // A disk or machine is lost only while the cluster is healthy and no membership change is in
-// progress, so that two replicas are never lost at once, and at least the scenario's minimum number
-// of nodes keep serving. A request is retried until it has taken effect, regardless of crashes.
+// progress, so that two replicas are never lost at once. At least `min_serving` nodes (see
+// Scenario) keep serving. A request is retried until it has taken effect, regardless of crashes.
 #pragma once
 
 #include <cstdint>
@@ -100,7 +100,7 @@ class SimOperator {
     uint64_t clone_until_us = 0;  // kClone only: when the clone is shut down
     uint64_t boots_at_clone = 0;  // boots_in_service() when the clone was made
   };
-  // One change in progress. Each step is requested from some node until it succeeds.
+  // One change in progress. Each step is an admin request that is retried until it succeeds.
   struct Job {
     FaultKind kind;
     uint32_t target_machine;
@@ -129,8 +129,7 @@ class SimOperator {
     return from[size_t(choices_of(kind).below(Decision::kMachine, from.size()))];
   }
   std::vector<uint32_t> with_role(MachineRole role) const;
-  // Serving machines, except those with a pending join command, which may still be separate
-  // clusters.
+  // Serving machines, excluding those with a pending join command (see accepts_clients()).
   std::vector<uint32_t> members() const;
   void send_request(Job& job);
   bool is_done(const Job& job) const;

@@ -1,8 +1,8 @@
-// Executes the `timeline` of a scenario: faults and requests at fixed times of the load phase. Each
+// Executes a scenario's scripted steps: faults and requests at fixed times in the load phase. Each
 // step begins at its own time, whether or not earlier requests have completed.
 //
-// The random clients do not use the timeline's buckets, because the consistency checkers would not
-// know about the scripted writes. Only the expectations of the steps check those buckets.
+// The random clients do not use the scripted buckets, because the consistency checkers would not
+// know about the scripted writes. Only the steps' expectations check those buckets.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@
 
 namespace vordb::sim {
 
-// The services that the simulation provides to the timeline.
+// The services that the simulation provides to scripted steps.
 class TimelineHost {
  public:
   virtual ~TimelineHost() = default;
@@ -28,7 +28,7 @@ class TimelineHost {
   virtual FaultInjector& faults() = 0;
   // Whether the machine is a member that clients may use, even if it is down at the moment.
   virtual bool is_serving_member(uint32_t machine) const = 0;
-  // Schedules a call of TimelineRunner::run_step().
+  // Schedules a call to TimelineRunner::run_step().
   virtual void schedule_step(uint32_t step, uint64_t time_us) = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;

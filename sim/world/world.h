@@ -190,7 +190,7 @@ class World : public ClientHost,
   void advance_phase();
   void enter_phase(Phase phase);
   void assign_scripts(std::vector<Call> calls);
-  // Each why_*() method returns the reason why its condition does not hold yet, or an empty string.
+  // Each why_*() method returns the unmet condition, or an empty string if there is none.
   std::string why_membership_unsettled() const;
   std::string why_not_quiescent() const;  // no membership change may be pending
   std::string why_not_done() const;       // additionally, clients and nodes must be idle

@@ -19,7 +19,7 @@ namespace vordb::server {
 bool is_flight_recording(const std::string& path);
 
 struct FlightRecordings {
-  // Keeps the memory-mapped files alive that `shards` points into.
+  // Owns the memory-mapped files that `shards` points into.
   std::vector<std::shared_ptr<const char>> mappings;
   std::vector<sim::ShardRecording> shards;
 };

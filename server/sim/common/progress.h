@@ -27,7 +27,7 @@ class ProgressPrinter {
   ProgressPrinter& operator=(const ProgressPrinter&) = delete;
 
   void show(const ProgressStats& stats);
-  // Shows a status text, on a terminal only.
+  // Shows a status message, on a terminal only.
   void show(const std::string& text);
   void clear();
 

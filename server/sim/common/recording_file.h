@@ -15,7 +15,7 @@ namespace vordb::server {
 struct RecordingFile {
   sim::Recording recording;
   sim::Scenario scenario;  // parsed from the recording
-  // Set instead of `scenario` if the recording is a counterexample of the model checker.
+  // Set instead of `scenario` if the recording is a model checker counterexample.
   std::optional<sim::explore::Exploration> exploration;
 
   sim::Timeline timeline(const sim::TimelineBounds& bounds) const;
@@ -23,7 +23,7 @@ struct RecordingFile {
 
 // Returns InvalidArgument, with the file name in the message, for any failure.
 absl::StatusOr<RecordingFile> load_recording(const std::string& file);
-// Like load_recording(), but rejects a counterexample of the model checker. `command` is the name
+// Like load_recording(), but rejects a model checker counterexample. `command` is the name
 // of the subcommand, for the error message.
 absl::StatusOr<RecordingFile> load_simulation_recording(const std::string& file,
                                                         const std::string& command);

@@ -18,8 +18,8 @@ struct ShrinkBudget {
   uint64_t jobs = 1;  // concurrent processes
 };
 
-// Returns the smallest run found whose first violation is of the same property as that of
-// `original`, which must have a violation. `on_progress` may be null.
+// Returns the smallest run found that violates the same property as `original`, comparing only
+// first violations. `original` must have a violation. `on_progress` may be null.
 sim::ShrinkResult shrink_with_budget(sim::CandidateRun original, ShrinkBudget budget,
                                      const ShrinkProgress& on_progress);
 

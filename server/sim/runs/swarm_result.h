@@ -16,7 +16,7 @@
 
 namespace vordb::server {
 
-// Whether `operation` is a write of the workload. Excludes bucket creation, which every run
+// Whether `operation` is a workload write. Excludes bucket creation, which every run
 // performs during its setup.
 constexpr bool is_workload_write(Operation operation) {
   return mutates(operation) && operation != Operation::kCreateBucket;
@@ -62,7 +62,7 @@ struct SwarmResult {
   uint64_t acknowledged_writes = 0;
   uint64_t workload_writes = 0;  // sent, whether or not acknowledged
   uint64_t unknown_outcomes = 0;
-  uint64_t nodes_lost = 0;  // runs that unrecoverable disk corruption ended early
+  uint64_t nodes_lost = 0;  // runs ended early by unrecoverable disk corruption
   uint64_t real_ms = 0;
   std::vector<sim::PropertyCount> properties = std::vector<sim::PropertyCount>(sim::kPropertyCount);
   std::vector<FaultTotals> faults = std::vector<FaultTotals>(sim::kFaultKinds);
