@@ -174,7 +174,8 @@ TEST_CASE("architecture: the symbol rule detects violations") {
 // Slim LTO objects have no symbol table. The other build types check the same sources.
 #ifndef VORDB_LTO
 TEST_CASE("architecture: libvordb_core.a accesses the system only through env.h") {
-  std::istringstream symbols(output_of("nm -C '" VORDB_LIB_DIR "/libvordb_core.a' 2>/dev/null"));
+  std::istringstream symbols(
+      capture_output("nm -C '" VORDB_LIB_DIR "/libvordb_core.a' 2>/dev/null"));
   REQUIRE_MESSAGE(contains(symbols.str(), " T vordb::"),
                   "the output of nm contains no vordb function");
   for (const std::string& text : symbol_violations("libvordb_core.a", symbols)) FAIL_CHECK(text);
@@ -182,12 +183,12 @@ TEST_CASE("architecture: libvordb_core.a accesses the system only through env.h"
 #endif
 
 TEST_CASE("architecture: vordb-sim links no real I/O libraries") {
-  const std::string needed = output_of("readelf -d '" VORDB_BIN_DIR "/vordb-sim' 2>/dev/null");
+  const std::string needed = capture_output("readelf -d '" VORDB_BIN_DIR "/vordb-sim' 2>/dev/null");
   REQUIRE(contains(needed, "libsqlite3"));  // checks that the output has the expected format
   for (const std::string_view library : {"librocksdb", "libspdlog", "libssl", "libprometheus"}) {
     CHECK_MESSAGE(!contains(needed, library), "vordb-sim needs " << library);
   }
-  const std::string symbols = output_of("nm -C '" VORDB_BIN_DIR "/vordb-sim' 2>/dev/null");
+  const std::string symbols = capture_output("nm -C '" VORDB_BIN_DIR "/vordb-sim' 2>/dev/null");
   REQUIRE(contains(symbols, "google::protobuf::"));
   CHECK(!contains(symbols, " rocksdb::"));
 }

@@ -10,7 +10,7 @@
 namespace vordb::properties {
 
 // Returns the standard output of a shell command. Fails the test if the command fails.
-inline std::string output_of(const std::string& command) {
+inline std::string capture_output(const std::string& command) {
   const io::TempDir dir;
   const std::string out = dir.path() + "/out", err = dir.path() + "/err";
   const server::CommandResult end = server::execute({{"sh", "-c", command}, out, err});

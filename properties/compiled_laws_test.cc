@@ -25,8 +25,9 @@ std::string compile(const std::string& source, const std::string& header,
   const std::filesystem::path copy = directory.path() + "/" + header;
   std::filesystem::create_directories(copy.parent_path());
   std::ofstream(copy) << text;
-  return output_of("cd / && echo '#include \"" + source + "\"' | g++ -I'" + directory.path() +
-                   "' -I'" VORDB_SOURCE_DIR "' -std=c++20 -fsyntax-only -x c++ - 2>&1 || true");
+  return capture_output("cd / && echo '#include \"" + source + "\"' | g++ -I'" + directory.path() +
+                        "' -I'" VORDB_SOURCE_DIR
+                        "' -std=c++20 -fsyntax-only -x c++ - 2>&1 || true");
 }
 
 }  // namespace

@@ -97,10 +97,10 @@ class StateGenerator {
   }
 
   // Returns an arbitrary state in canonical form: the context covers all merged mutations.
-  crdt::Entry entry() const { return entry_of(kNoReplica); }
+  crdt::Entry entry() const { return entry_at_replica(kNoReplica); }
 
   // Like entry(), but the state includes all mutations of `replica`, as on that replica itself.
-  crdt::Entry entry_of(size_t replica) const {
+  crdt::Entry entry_at_replica(size_t replica) const {
     return kind_ == crdt::EntryKind::kCounter    ? counter_entry(replica)
            : kind_ == crdt::EntryKind::kRegister ? register_entry(replica)
                                                  : element_entry(replica);

@@ -17,8 +17,8 @@ using server::MutantCheck;
 
 bool matches_test_case(const MutantCheck& check) {
   const std::string count =
-      output_of("'" VORDB_BIN_DIR "/" + check.target +
-                "' --count --no-skip \"--test-case=" + check.test_filter + "\"");
+      capture_output("'" VORDB_BIN_DIR "/" + check.target +
+                     "' --count --no-skip \"--test-case=" + check.test_filter + "\"");
   return !count.ends_with(": 0\n");
 }
 
@@ -28,7 +28,7 @@ bool has_name(const std::vector<Named>& all, const std::string& name) {
 }
 
 bool exists(const MutantCheck& check) {
-  static const std::string laws = "\n" + output_of("'" VORDB_BIN_DIR "/vordb-proofs' --list");
+  static const std::string laws = "\n" + capture_output("'" VORDB_BIN_DIR "/vordb-proofs' --list");
   switch (check.kind) {
     case MutantCheck::Kind::kUnitTest:
     case MutantCheck::Kind::kRandomWalks:

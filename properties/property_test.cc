@@ -15,8 +15,8 @@ TEST_CASE("failing property: it's run by other tests, as a child" * doctest::ski
 }
 
 std::string run_failing(const std::string& command) {
-  return output_of("unset VORDB_PROPERTY_SEED VORDB_PROPERTY_CASES; ! " + command +
-                   " --no-skip 2>&1");
+  return capture_output("unset VORDB_PROPERTY_SEED VORDB_PROPERTY_CASES; ! " + command +
+                        " --no-skip 2>&1");
 }
 
 std::string run_with(const std::string& environment) {

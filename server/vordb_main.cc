@@ -63,7 +63,7 @@ uint64_t raise_descriptor_limit() {
 
 // Divides the open file limit between the store and connections. Logs a warning if it allows fewer
 // connections than the settings do.
-absl::StatusOr<io::DescriptorShares> share_descriptors(const Settings& settings,
+absl::StatusOr<io::DescriptorBudget> share_descriptors(const Settings& settings,
                                                        spdlog::logger& log) {
   io::DescriptorRequest request;
   request.limit = raise_descriptor_limit();
@@ -71,8 +71,8 @@ absl::StatusOr<io::DescriptorShares> share_descriptors(const Settings& settings,
   request.tcp_connections = uint32_t(settings.tcp_max_connections);
   request.http_connections = uint32_t(std::max(settings.tcp_max_connections, kMinHttpConnections));
   if (settings.redis_port != "0") request.redis_connections = request.tcp_connections;
-  absl::StatusOr<io::DescriptorShares> shares = io::allocate_descriptors(request);
-  if (shares.ok() && shares->is_reduced) {
+  absl::StatusOr<io::DescriptorBudget> shares = io::allocate_descriptors(request);
+  if (shares.ok() && shares->has_reduced_connections) {
     log.warn(
         "the open file limit is {}, which allows only {} TCP and {} HTTP connections instead of {} "
         "and {}; raise it to {} (ulimit -n, or LimitNOFILE= in systemd)",
@@ -126,7 +126,7 @@ std::vector<uint16_t> redis_ports(const Settings& settings) {
 }
 
 io::RuntimeOptions runtime_options(const Settings& settings, const std::string& store_path,
-                                   const io::DescriptorShares& descriptors) {
+                                   const io::DescriptorBudget& descriptors) {
   io::RuntimeOptions options;
   options.node = node_options(settings);
   options.version = version();
@@ -273,7 +273,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     return 2;
   }
   if (!exposure.missing_protections.empty()) log->warn("{}", exposure.message);
-  const absl::StatusOr<io::DescriptorShares> descriptors = share_descriptors(settings, *log);
+  const absl::StatusOr<io::DescriptorBudget> descriptors = share_descriptors(settings, *log);
   if (!descriptors.ok()) {
     log->error("cannot start: {}", std::string(descriptors.status().message()));
     return 1;

@@ -11,8 +11,8 @@ namespace vordb {
 // No code checks "calls" or "short-replicas". They stay in the list because stored configurations
 // have them enabled, and a node that lacks an enabled feature does not start.
 Features supported_features() {
-  return {"calls",          std::string(kExpiresAt),  std::string(kRedisBuckets),
-          "short-replicas", std::string(kSizedReads), std::string(kUsers)};
+  return {"calls",          std::string(kExpiresAtFeature),  std::string(kRedisBucketsFeature),
+          "short-replicas", std::string(kSizedReadsFeature), std::string(kUsersFeature)};
 }
 
 Features previous_version_features() { return {"calls", "short-replicas"}; }

@@ -14,13 +14,13 @@ namespace vordb {
 using Features = std::vector<std::string>;  // sorted
 
 // The configuration holds users (core/cluster/access/user_changes.h).
-inline constexpr std::string_view kUsers = "users";
+inline constexpr std::string_view kUsersFeature = "users";
 // Reads between nodes limit the size of their response (KeyRead::max_bytes).
-inline constexpr std::string_view kSizedReads = "sized-reads";
+inline constexpr std::string_view kSizedReadsFeature = "sized-reads";
 // Mutations between nodes can carry an expiration time (KeyMutation::expires_at_ms).
-inline constexpr std::string_view kExpiresAt = "expires-at";
+inline constexpr std::string_view kExpiresAtFeature = "expires-at";
 // Buckets of type `redis` can be created.
-inline constexpr std::string_view kRedisBuckets = "redis";
+inline constexpr std::string_view kRedisBucketsFeature = "redis";
 
 // The features of this binary.
 Features supported_features();

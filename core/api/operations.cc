@@ -32,11 +32,13 @@ std::vector<std::string> names_of(const Table& table) {
 }  // namespace
 
 const BucketTypeRow* find_bucket_type(std::string_view name) { return find(kBucketTypes, name); }
-const Consistency* find_consistency(std::string_view name) { return find(kConsistencies, name); }
+const Consistency* find_consistency(std::string_view name) {
+  return find(kConsistencyLevels, name);
+}
 std::vector<std::string> bucket_type_names(std::span<const BucketTypeRow> types) {
   return names_of(types);
 }
-std::vector<std::string> consistency_names() { return names_of(kConsistencies); }
+std::vector<std::string> consistency_names() { return names_of(kConsistencyLevels); }
 
 std::string must_be_one_of(const std::vector<std::string>& names) {
   std::string text = "must be ";

@@ -40,7 +40,7 @@ enum class Operation : uint8_t {
   kRedisOpen,  // creates the bucket of a numbered database on first use
   kRedisFlush,
 };
-inline constexpr int kOperations = 21;
+inline constexpr int kOperationCount = 21;
 
 struct BucketTypeRow {
   BucketType type;
@@ -76,7 +76,7 @@ struct OperationRow {
   const char* help = nullptr;     // help text of the command
 };
 
-inline constexpr OperationRow kOperationTable[kOperations] = {
+inline constexpr OperationRow kOperationTable[kOperationCount] = {
     {Operation::kPut, "put", Permission::kWrite, true, true, BucketType::kLww, nullptr, "put",
      "Write a register"},
     {Operation::kGet, "get", Permission::kRead, true, false, BucketType::kLww, nullptr, "get",
@@ -118,7 +118,7 @@ struct Consistency {
   uint8_t write_quorum, read_quorum;
 };
 
-inline constexpr Consistency kConsistencies[] = {
+inline constexpr Consistency kConsistencyLevels[] = {
     {"eventual", 1, 1}, {"session", 2, 1}, {"consistent", 2, 2}, {"paranoid", 3, 3}};
 
 constexpr const BucketTypeRow& row_of(BucketType type) { return kBucketTypes[size_t(type)]; }

@@ -9,7 +9,7 @@ namespace {
 
 TEST_CASE("operations: rows are found by their exact name only") {
   for (const BucketTypeRow& row : kBucketTypes) CHECK(find_bucket_type(row.name) == &row);
-  for (const Consistency& row : kConsistencies) CHECK(find_consistency(row.name) == &row);
+  for (const Consistency& row : kConsistencyLevels) CHECK(find_consistency(row.name) == &row);
   for (const char* name : {"", "LWW", "lww ", "set"}) CHECK(find_bucket_type(name) == nullptr);
   CHECK(find_consistency("strong") == nullptr);
 }
@@ -26,7 +26,7 @@ TEST_CASE("operations: the read and write operations of a bucket type belong to 
 TEST_CASE("operations: names are unique") {
   std::set<std::string> names;
   for (const OperationRow& row : kOperationTable) names.insert(row.name);
-  CHECK(names.size() == size_t(kOperations));
+  CHECK(names.size() == size_t(kOperationCount));
 }
 
 TEST_CASE("operations: must_be_one_of lists the allowed values") {

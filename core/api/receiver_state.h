@@ -67,7 +67,7 @@ enum class ReceiverState : uint8_t {
   kDown,
   kRemoved,
 };
-inline constexpr size_t kReceiverStates = size_t(ReceiverState::kRemoved) + 1;
+inline constexpr size_t kReceiverStateCount = size_t(ReceiverState::kRemoved) + 1;
 
 // Returns a name such as "retired sender".
 const char* to_string(ReceiverState state);

@@ -30,7 +30,7 @@ struct PlacementId {
 };
 
 enum class ActorKind : uint8_t { kMembership, kCoordinator, kVnode };
-inline constexpr int kActorKinds = 3;
+inline constexpr int kActorKindCount = 3;
 
 // Identifies an actor within a node. A coordinator is identified by `shard`, and a vnode by
 // `placement`, whose partition determines its shard.

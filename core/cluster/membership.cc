@@ -202,7 +202,7 @@ void Membership::deliver_to_self(Turn& turn) {
 void Membership::install(std::shared_ptr<const Configuration> chosen, bool is_chosen_locally,
                          Turn& turn) {
   if (installing_configuration_ || chosen->epoch <= current_->epoch) return;
-  if (lacks_features(*chosen, turn)) return;
+  if (report_missing_features(*chosen, turn)) return;
   installing_configuration_ = std::move(chosen);
   paxos_->abandon();
   Batch batch;
@@ -213,7 +213,7 @@ void Membership::install(std::shared_ptr<const Configuration> chosen, bool is_ch
 
 // A downgraded binary may lack features that the cluster has enabled since this member last ran.
 // The node then keeps its current configuration, as if it had received no update.
-bool Membership::lacks_features(const Configuration& chosen, Turn& turn) {
+bool Membership::report_missing_features(const Configuration& chosen, Turn& turn) {
   const Member* own = chosen.member(self_);
   const Features missing = missing_features(chosen.enabled_features, options_.features);
   const bool stays = own && own->status != MemberStatus::kLeaving && chosen.is_member(self_);
@@ -331,7 +331,7 @@ void Membership::tick(Turn& turn) {
   check_for_pause(turn);
   if (clone_detector_.service() == ServiceLevel::kNoData && !join_) begin_rejoin(turn);
   if (clone_detector_.service() == ServiceLevel::kClone &&
-      clone_detector_.is_restored_backup(options_.address, now_us, timeouts(turn)))
+      clone_detector_.detect_restored_backup(options_.address, now_us, timeouts(turn)))
     discard_disk("this disk is a stale backup that replaced the member's current disk", turn);
   if (join_) tick_join(turn);
   tick_bootstrap(turn);
@@ -341,7 +341,7 @@ void Membership::tick(Turn& turn) {
   tick_rebuild(turn);
   send_heartbeats(turn);
   run_clone_check(turn);
-  find_suspects(turn);
+  publish_suspects(turn);
   if (!is_waiting_to_serve(clone_detector_.service())) check_clock(turn);
   if (turn.env.buggify(MembershipFaultPoint::kAbandonBallot)) paxos_->abandon();
   if (paxos_->is_proposing()) {

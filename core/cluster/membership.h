@@ -144,7 +144,7 @@ class Membership {
   void deliver_to_self(Turn& turn);
   // Persists a configuration that Paxos has chosen. on_installed() then puts it into use.
   void install(std::shared_ptr<const Configuration> chosen, bool is_chosen_locally, Turn& turn);
-  bool lacks_features(const Configuration& chosen, Turn& turn);
+  bool report_missing_features(const Configuration& chosen, Turn& turn);
   void log_removal(Turn& turn);
   void on_installed(bool is_chosen_locally, Turn& turn);
   // Makes this node a single-node cluster, after the permanent loss of a majority (C10).
@@ -165,7 +165,7 @@ class Membership {
   void send_to(const std::string& address, pb::ClusterMessage body, Turn& turn);
   pb::PeerMessage with_header(pb::ClusterMessage body) const;
   pb::ClusterMessage make_config_update(bool is_request) const;
-  bool may_send_update(NodeNumber to, Turn& turn);
+  bool try_acquire_update_permit(NodeNumber to, Turn& turn);
   void receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
   void receive_config_update(const pb::ConfigurationUpdate& update, uint64_t epoch, NodeNumber from,
                              Turn& turn);
@@ -174,7 +174,7 @@ class Membership {
   void send_heartbeat(NodeNumber to, Turn& turn);
   void send_heartbeats(Turn& turn);
   void check_own_health(Turn& turn);
-  void find_suspects(Turn& turn);
+  void publish_suspects(Turn& turn);
   void record_clock(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
   void record_clock_before_joining(const pb::PeerMessage& message, Turn& turn);
   // Compares the local clocks with those of the peers. A node whose timestamps are too far ahead is

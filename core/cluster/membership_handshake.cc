@@ -127,7 +127,7 @@ void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
   } else if (next.step <= kLastStep) {
     send_handshake(next, turn);
   }
-  if (is_known && message.epoch() < current_->epoch && may_send_update(from, turn))
+  if (is_known && message.epoch() < current_->epoch && try_acquire_update_permit(from, turn))
     send_to(handshake.address(), make_config_update(false), turn);
   if (!is_waiting_to_serve(clone_detector_.service()) &&
       clock_monitor_.verdict() != ClockMonitor::Verdict::kConfirmed)

@@ -93,7 +93,7 @@ void Membership::propose_features(Turn& turn) {
 
 // Logs the silent members that block moves, and fails the leave requests that are waiting.
 void Membership::report_blocked_moves(Turn& turn) {
-  const std::vector<NodeNumber> unresponsive_nodes = move_tracker_.blockers_to_report(
+  const std::vector<NodeNumber> unresponsive_nodes = move_tracker_.poll_blocking_members(
       *current_, failure_detector_.suspected_nodes(), turn.env.clock.monotonic_us());
   if (unresponsive_nodes.empty()) return;
   std::vector<std::string> names;

@@ -172,20 +172,20 @@ void Membership::record_message(const Addressing& addressing, NodeNumber from, u
       addressing.to == self_ && peer_processes_.accepts(from, addressing.start_id);
   failure_detector_.record_message(from, epoch, is_verified, turn.env.clock.monotonic_us());
   if (epoch > current_->epoch) {
-    if (!installing_configuration_ && may_send_update(from, turn))
+    if (!installing_configuration_ && try_acquire_update_permit(from, turn))
       send(from, make_config_update(true), turn);
   } else if (epoch < current_->epoch) {
-    if (may_send_update(from, turn)) send(from, make_config_update(false), turn);
-  } else if (!current_->is_member(from) && may_send_update(from, turn)) {
+    if (try_acquire_update_permit(from, turn)) send(from, make_config_update(false), turn);
+  } else if (!current_->is_member(from) && try_acquire_update_permit(from, turn)) {
     // The sender was removed, and is waiting for confirmation that the others have stored that
     // (C9).
     send_heartbeat(from, turn);
   }
 }
 
-bool Membership::may_send_update(NodeNumber to, Turn& turn) {
-  return failure_detector_.may_send_update(to, turn.env.clock.monotonic_us(),
-                                           turn.env.knobs.membership.config_update_us);
+bool Membership::try_acquire_update_permit(NodeNumber to, Turn& turn) {
+  return failure_detector_.try_acquire_update_permit(to, turn.env.clock.monotonic_us(),
+                                                     turn.env.knobs.membership.config_update_us);
 }
 
 pb::ClusterMessage Membership::make_config_update(bool is_request) const {
@@ -234,7 +234,7 @@ void Membership::receive_paxos_message(NodeNumber from, const pb::ClusterMessage
     return;
   }
   if (installing_configuration_) return;
-  if (is_request && epoch <= current_->epoch && may_send_update(from, turn)) {
+  if (is_request && epoch <= current_->epoch && try_acquire_update_permit(from, turn)) {
     send(from, make_config_update(false), turn);
   }
   if (epoch != current_->epoch + 1 || !current_->is_member(from)) return;
@@ -282,7 +282,7 @@ void Membership::send_heartbeat(NodeNumber to, Turn& turn) {
 }
 
 void Membership::send_heartbeats(Turn& turn) {
-  if (!failure_detector_.should_send_heartbeats(turn.env.clock.monotonic_us(), timeouts(turn)))
+  if (!failure_detector_.try_begin_heartbeat_round(turn.env.clock.monotonic_us(), timeouts(turn)))
     return;
   if (!is_member() && !change_queue_.has_pending_leaves()) return;
   // A heartbeat would make other members wait for this node to accept their processes.
@@ -290,7 +290,8 @@ void Membership::send_heartbeats(Turn& turn) {
   for (const Member& m : current_->members) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved) continue;
     // A silent member may have been down for so long that all members known to it are gone.
-    const bool send_update = is_unresponsive(m.node, turn) && may_send_update(m.node, turn);
+    const bool send_update =
+        is_unresponsive(m.node, turn) && try_acquire_update_permit(m.node, turn);
     if (send_update || turn.env.buggify(MembershipFaultPoint::kSendExtraConfigUpdate))
       send(m.node, make_config_update(false), turn);
     if (turn.env.buggify(MembershipFaultPoint::kRequestExtraConfigUpdate))
@@ -331,7 +332,7 @@ void Membership::check_own_health(Turn& turn) {
   failure_detector_.schedule_heartbeats_now();
 }
 
-void Membership::find_suspects(Turn& turn) {
+void Membership::publish_suspects(Turn& turn) {
   if (failure_detector_.update_suspects(*current_, self_, health_.unresponsive_nodes))
     notify_shards(failure_detector_.peer_health(), turn);
 }

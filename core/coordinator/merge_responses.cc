@@ -80,7 +80,7 @@ struct EntryVersions {
   }
 
   // Whether owner `i` has seen every dot that the merge removed. Registers and counters keep only
-  // their highest dot, so this matters only for elements and deadlines.
+  // their highest dot, so this matters only for elements, meta entries and Redis members.
   bool has_seen_removed(size_t i, const Entry& result) const {
     if (!crdt::keeps_all_dots(kind)) return true;
     for (const SharedEntry& other : entries) {

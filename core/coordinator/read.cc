@@ -134,7 +134,7 @@ void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
   QuorumState& quorum = *pending.quorum;
   const bool is_local = quorum.read.single_replica && to == quorum.sets.bit(turn.node);
   quorum.read.max_bytes = 0;
-  if (is_local || has_feature(turn.configuration.enabled_features, kSizedReads)) {
+  if (is_local || has_feature(turn.configuration.enabled_features, kSizedReadsFeature)) {
     const uint64_t initial = shard_byte_budget(turn) / kInitialReads;
     const uint64_t expected = response_sizes_.estimate(quorum.read, initial);
     if (expected > pending.reserved_bytes) return wait_for_bytes(op, expected, turn);

@@ -37,7 +37,7 @@ Entry counter_reset(const Entry& current, Hlc hlc) {
   return delta;
 }
 
-CounterShare counter_share(const Entry& entry) {
+CounterSubtotal counter_subtotal(const Entry& entry) {
   const LiveDot* last = newest(entry);
   if (!last) return {};
   const Payload& totals = last->payload;
@@ -54,8 +54,8 @@ bool can_drop_counter(const Entry& entry, Hlc global_stable) {
 }
 
 void CounterSum::add(const Entry& entry) {
-  const CounterShare share = counter_share(entry);
-  add(share.p, share.n);
+  const CounterSubtotal subtotal = counter_subtotal(entry);
+  add(subtotal.p, subtotal.n);
 }
 
 int64_t CounterSum::saturated_value() const {

@@ -26,16 +26,16 @@ Entry counter_add(const Entry& current, const Dot& dot, Number p, Number n);
 Entry counter_reset(const Entry& current, Hlc hlc);
 
 // An entry's contribution to the counter: its totals minus its baseline.
-struct CounterShare {
+struct CounterSubtotal {
   CounterTotal p = 0;
   CounterTotal n = 0;
 };
-CounterShare counter_share(const Entry& entry);
+CounterSubtotal counter_subtotal(const Entry& entry);
 
 // Whether the entry has increments or decrements that no reset has observed.
 inline bool is_counter_present(const Entry& entry) {
-  const CounterShare share = counter_share(entry);
-  return share.p != 0 || share.n != 0;
+  const CounterSubtotal subtotal = counter_subtotal(entry);
+  return subtotal.p != 0 || subtotal.n != 0;
 }
 
 // Whether the entry is fully reset and every owner has merged the reset. `global_stable` is the

@@ -40,7 +40,7 @@ TEST_CASE("counter: totals are cumulative, and a vacant entry starts a counter e
 TEST_CASE("counter: applying a delta twice counts it once") {
   const Entry one = raise({}, 1, 5, 0);
   const Entry delta = counter_add(one, {kA, 2}, 3, 0);
-  CHECK(counter_share(apply(apply(one, delta), delta)).p == 8);
+  CHECK(counter_subtotal(apply(apply(one, delta), delta)).p == 8);
 }
 
 TEST_CASE("counter: a reset removes observed increments and keeps a concurrent one") {
@@ -48,10 +48,10 @@ TEST_CASE("counter: a reset removes observed increments and keeps a concurrent o
   const Entry reset = apply(ten, counter_reset(ten, Hlc{5}));
   CHECK_FALSE(is_counter_present(reset));
   const Entry eleven = raise(ten, 2, 1, 0);
-  CHECK(counter_share(apply(eleven, reset)).p == 1);
-  CHECK(counter_share(apply(reset, eleven)).p == 1);
-  CHECK(counter_share(apply(reset, eleven)).n == 0);
-  CHECK(counter_share(raise(reset, 2, 4, 0)).p == 4);
+  CHECK(counter_subtotal(apply(eleven, reset)).p == 1);
+  CHECK(counter_subtotal(apply(reset, eleven)).p == 1);
+  CHECK(counter_subtotal(apply(reset, eleven)).n == 0);
+  CHECK(counter_subtotal(raise(reset, 2, 4, 0)).p == 4);
 }
 
 TEST_CASE("counter: resetting a reset or empty entry is a no-op") {
@@ -72,9 +72,9 @@ TEST_CASE("counter: a counter whose value returns to zero still exists") {
 TEST_CASE("counter: a baseline of another counter epoch is ignored") {
   Entry entry = raise({}, 4, 3, 0);
   entry.baseline = {1, 3, 0, Hlc{5}};
-  CHECK(counter_share(entry).p == 3);
+  CHECK(counter_subtotal(entry).p == 3);
   entry.baseline = {4, 9, 0, Hlc{5}};  // observed a newer state than these totals
-  CHECK(counter_share(entry).p == 0);
+  CHECK(counter_subtotal(entry).p == 0);
 }
 
 TEST_CASE("counter: a reset entry can be dropped only once the reset is globally stable") {
@@ -93,7 +93,7 @@ TEST_CASE("counter: totals may exceed 64 bits while the value fits") {
     entry = raise(entry, c + 1, 0, INT64_MAX);
   }
   entry = raise(entry, 9, 2, 0);
-  CHECK(counter_share(entry).p > UINT64_MAX);
+  CHECK(counter_subtotal(entry).p > UINT64_MAX);
   CounterSum sum;
   sum.add(entry);
   CHECK(sum.fits_int64());

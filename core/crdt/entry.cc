@@ -16,15 +16,15 @@ constexpr char kMetaTag = 0;
 constexpr char kElementTag = 1;
 constexpr char kCounterTag = 2;
 
-constexpr size_t kShareSuffixBytes = kReplicaKeyBytes + 1;
+constexpr size_t kSubtotalSuffixBytes = kReplicaKeyBytes + 1;
 
 bool parse_member_kind(std::string_view subkey, EntryKind* kind) {
   if (subkey.size() < kMemberPrefixBytes) return false;
   const size_t member_bytes =
       kMemberPrefixBytes + read_big_endian<uint32_t>(subkey.substr(kMemberPrefixBytes - 4));
-  *kind = subkey.size() == member_bytes ? EntryKind::kMember : EntryKind::kShare;
+  *kind = subkey.size() == member_bytes ? EntryKind::kRedisMember : EntryKind::kRedisCounter;
   return subkey.size() == member_bytes ||
-         (subkey[0] == kHashFieldTag && subkey.size() == member_bytes + kShareSuffixBytes);
+         (subkey[0] == kHashFieldTag && subkey.size() == member_bytes + kSubtotalSuffixBytes);
 }
 
 }  // namespace
@@ -79,14 +79,14 @@ bool parse_kind(std::string_view subkey, EntryKind* kind) {
       *kind = EntryKind::kCounter;
       return subkey.size() == 1 + kReplicaKeyBytes;
     case kStringSubkey[0]:
-      *kind = EntryKind::kString;
+      *kind = EntryKind::kRedisString;
       return subkey.size() == 1;
-    case kDeadlineSubkey[0]:
-      *kind = EntryKind::kDeadline;
+    case kExpirySubkey[0]:
+      *kind = EntryKind::kRedisExpiry;
       return subkey.size() == 1;
-    case kStringShareTag:
-      *kind = EntryKind::kShare;
-      return subkey.size() == 1 + kShareSuffixBytes;
+    case kStringSubtotalTag:
+      *kind = EntryKind::kRedisCounter;
+      return subkey.size() == 1 + kSubtotalSuffixBytes;
     case kSetMemberTag:
     case kHashFieldTag:
       return parse_member_kind(subkey, kind);

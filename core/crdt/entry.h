@@ -27,10 +27,10 @@ enum class EntryKind : uint8_t {
   kElement,
   kCounter,
   kMeta,
-  kString,
-  kDeadline,  // the expiration time set by EXPIRE or PERSIST
-  kShare,     // one replica's subtotal of INCR or HINCRBY amounts; merges like kCounter
-  kMember,    // a set element or the value of a hash field; merges like kElement
+  kRedisString,
+  kRedisExpiry,   // the expiration time set by EXPIRE or PERSIST
+  kRedisCounter,  // one replica's subtotal of INCR or HINCRBY amounts; merges like kCounter
+  kRedisMember,   // a set element or the value of a hash field; merges like kElement
 };
 
 // The data that a mutation wrote. Each field's comment lists the entry kinds that use it; kElement
@@ -97,16 +97,16 @@ std::string counter_subkey(const ReplicaId& replica);
 // so parse_kind() rejects its subkey. Tags from 8 on are reserved.
 inline constexpr std::string_view kSummarySubkey = "\x02";
 inline constexpr std::string_view kStringSubkey = "\x03";
-inline constexpr std::string_view kDeadlineSubkey = "\x04";
-inline constexpr char kStringShareTag = 5;
+inline constexpr std::string_view kExpirySubkey = "\x04";
+inline constexpr char kStringSubtotalTag = 5;
 inline constexpr char kSetMemberTag = 6;
 inline constexpr char kHashFieldTag = 7;
 inline constexpr size_t kMemberPrefixBytes = 1 + 4 + 4;  // the tag, a hash and the name's length
 
-constexpr bool is_redis(EntryKind kind) { return kind >= EntryKind::kString; }
+constexpr bool is_redis(EntryKind kind) { return kind >= EntryKind::kRedisString; }
 // Whether concurrent live dots are all kept. Otherwise only the highest one is.
 constexpr bool keeps_all_dots(EntryKind kind) {
-  return kind == EntryKind::kElement || kind == EntryKind::kMeta || kind == EntryKind::kMember;
+  return kind == EntryKind::kElement || kind == EntryKind::kMeta || kind == EntryKind::kRedisMember;
 }
 // Whether the entry is a register or a Redis string. Its live dot then supersedes all other writes
 // to the entry that the replica has seen.

@@ -71,7 +71,7 @@ bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,
                      uint64_t later_ms) {
   if (subkey == crdt::meta_subkey() || subkey == crdt::kStringSubkey ||
-      subkey == crdt::kDeadlineSubkey) {
+      subkey == crdt::kExpirySubkey) {
     return crdt::is_expired_at(entry, later_ms) && !crdt::is_expired_at(entry, earlier_ms);
   }
   return subkey == crdt::kRegisterSubkey && !crdt::register_read(entry, later_ms) &&

@@ -13,8 +13,8 @@ void keep_highest(EntryKind kind, Entry& entry) {
   if (entry.live.size() < 2 || keeps_all_dots(kind)) return;
   const auto highest = std::max_element(
       entry.live.begin(), entry.live.end(), [&](const LiveDot& a, const LiveDot& b) {
-        if (kind == EntryKind::kCounter || kind == EntryKind::kShare) return a.dot < b.dot;
-        if (kind == EntryKind::kString && a.payload.hlc == b.payload.hlc &&
+        if (kind == EntryKind::kCounter || kind == EntryKind::kRedisCounter) return a.dot < b.dot;
+        if (kind == EntryKind::kRedisString && a.payload.hlc == b.payload.hlc &&
             a.payload.is_tombstone != b.payload.is_tombstone)
           return b.payload.is_tombstone;
         return std::tie(a.payload.hlc, a.dot) < std::tie(b.payload.hlc, b.dot);
@@ -24,7 +24,7 @@ void keep_highest(EntryKind kind, Entry& entry) {
   entry.live.push_back(std::move(kept));
 }
 
-// An instance that one deadline has cut off stays obsolete, whichever deadline wins.
+// An instance that one expiry has cut off stays obsolete, whichever expiry wins.
 void raise_cutoff(const Entry& side, Entry& merged) {
   for (LiveDot& kept : merged.live) {
     for (const LiveDot& other : side.live)
@@ -69,7 +69,7 @@ Entry merge(EntryKind kind, const EntryWithBase& local, const EntryWithBase& rem
     }
   }
   keep_highest(kind, merged);
-  if (kind == EntryKind::kDeadline) {
+  if (kind == EntryKind::kRedisExpiry) {
     raise_cutoff(local.entry, merged);
     raise_cutoff(remote.entry, merged);
   }

@@ -75,12 +75,13 @@ void DigestSender::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vno
     message.set_from_node(self);
     message.set_cluster(turn.configuration.cluster_hash());
     message.set_epoch(turn.configuration.epoch);
-    if (is_due(to, message, draft.is_converged, turn)) turn.env.network.send(to.first, message);
+    if (try_begin_send(to, message, draft.is_converged, turn))
+      turn.env.network.send(to.first, message);
   }
 }
 
-bool DigestSender::is_due(const Peer& to, const pb::PeerMessage& message, bool is_converged,
-                          const vnode::Turn& turn) {
+bool DigestSender::try_begin_send(const Peer& to, const pb::PeerMessage& message, bool is_converged,
+                                  const vnode::Turn& turn) {
   Fingerprint fingerprint;
   fingerprint.add(message.SerializeAsString());
   SentDigest& last = last_sent_[to];

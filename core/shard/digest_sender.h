@@ -37,8 +37,8 @@ class DigestSender {
     VORDB_FIELDS(SentDigest, hash, skipped_intervals)
   };
 
-  bool is_due(const Peer& to, const pb::PeerMessage& message, bool is_converged,
-              const vnode::Turn& turn);
+  bool try_begin_send(const Peer& to, const pb::PeerMessage& message, bool is_converged,
+                      const vnode::Turn& turn);
 
   std::map<Peer, SentDigest> last_sent_;
   VORDB_FIELDS(DigestSender, last_sent_)

@@ -166,7 +166,7 @@ void DeltaSender::begin_delta_with_dependencies(std::span<const Delta* const> de
     if (contains(turn.suspected_peers, to)) continue;
     vnode.tasks.start(
         CollectTask{DeltaWithDependencies{to, origins},
-                    CausalDelta::of_dots(CausalDeltaReader(*this).begin({&to, 1}), dots)});
+                    CausalDelta::from_dots(CausalDeltaReader(*this).begin({&to, 1}), dots)});
   }
 }
 
@@ -206,8 +206,8 @@ void DeltaSender::begin_push(KeyPush push) {
   std::erase(others, vnode.self.node);
   const CausalDelta::Bounds bounds = CausalDeltaReader(*this).begin(others);
   CausalDelta causal_delta =
-      by_dot ? CausalDelta::of_dots(bounds, {push.dot})
-             : CausalDelta::of_entries(bounds, push.bucket, push.key, push.subkeys);
+      by_dot ? CausalDelta::from_dots(bounds, {push.dot})
+             : CausalDelta::from_entries(bounds, push.bucket, push.key, push.subkeys);
   vnode.tasks.start(CollectTask{std::move(push), std::move(causal_delta)});
 }
 

@@ -326,7 +326,7 @@ void GarbageCollector::begin_strips() {
   const uint64_t limit =
       turn.env.buggify(VnodeFaultPoint::kStripSingleEntry) ? 1 : turn.env.knobs.vnode.max_strips;
   if (!vnode.scan_cursors.in_progress(ScanTask::Kind::kUnstripped) &&
-      vnode.unstripped_entries.should_scan_spilled(vnode.durable.clock.base()))
+      vnode.unstripped_entries.try_begin_spill_scan(vnode.durable.clock.base()))
     begin_scan(ScanTask::Kind::kUnstripped);
   start_strips(vnode.unstripped_entries.find_strippable(vnode.clock.base(), limit));
 }

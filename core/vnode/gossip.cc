@@ -67,7 +67,7 @@ void Gossip::begin(NodeNumber to, bool is_requested,
   if (wanted.size() == limit) round.last = wanted.back();
   vnode.progress.begin_round(to, is_requested);
   CausalDelta causal_delta =
-      CausalDelta::of_dots(CausalDeltaReader(*this).begin({&to, 1}), std::move(wanted));
+      CausalDelta::from_dots(CausalDeltaReader(*this).begin({&to, 1}), std::move(wanted));
   vnode.tasks.start(CollectTask{round, std::move(causal_delta)});
 }
 

@@ -237,12 +237,12 @@ void RedisHandler::drop_garbage(const KeyTask& task, redis::KeyEditor& editor) {
   };
   const redis::KeyView key = redis::KeyView::at_stable_time(state, vnode.stable_time.local);
   if (key.can_drop_string() && is_under_base(crdt::kStringSubkey)) drop(crdt::kStringSubkey);
-  if (key.can_drop_deadline() && is_under_base(crdt::kDeadlineSubkey)) {
-    drop(crdt::kDeadlineSubkey);
+  if (key.can_drop_expiry() && is_under_base(crdt::kExpirySubkey)) {
+    drop(crdt::kExpirySubkey);
   } else if (key.can_clear_cutoff()) {
-    crdt::Entry deadline = *state.find(crdt::kDeadlineSubkey);
-    deadline.live.back().payload.instance = {};
-    editor.put(crdt::kDeadlineSubkey, std::move(deadline));
+    crdt::Entry expiry = *state.find(crdt::kExpirySubkey);
+    expiry.live.back().payload.instance = {};
+    editor.put(crdt::kExpirySubkey, std::move(expiry));
   }
   if (!editor.has_changes()) return;
   ChangeWriter(*this).write_redis_changes(task, editor);

@@ -35,7 +35,7 @@ void add_sorted(List& entries, std::vector<KeyEntry>&& more) {
 // An entry without live dots may still suppress those of another owner in a quorum read.
 bool is_wanted(const Fetch& fetch, const KeyEntry& e) {
   if (e.entry->live.empty()) return !e.entry->is_empty() && !fetch.is_sample;
-  if (fetch.is_sample && redis::is_share(e.subkey) && !crdt::is_counter_present(*e.entry))
+  if (fetch.is_sample && redis::is_subtotal(e.subkey) && !crdt::is_counter_present(*e.entry))
     return false;
   return redis::latest_instance(*e.entry) >= fetch.since;
 }
@@ -169,9 +169,9 @@ void RedisLoader::end_header(const Target& target) {
   const std::vector<std::string>& members = load.selection.members;
   for (auto member = members.rbegin(); member != members.rend(); ++member) {
     if (redis::is_header(*member)) continue;
-    const bool may_have_shares =
-        key.summary().field_shares != 0 && redis::type_of(*member) == redis::Type::kHash;
-    load.fetches.push_back({*member, may_have_shares ? redis::member_end(*member) : ""});
+    const bool may_have_subtotals =
+        key.summary().field_subtotals != 0 && redis::type_of(*member) == redis::Type::kHash;
+    load.fetches.push_back({*member, may_have_subtotals ? redis::member_end(*member) : ""});
   }
 }
 
@@ -191,7 +191,7 @@ void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key) const {
     if (key.has_members_since(redis::Type::kNone, key.replaced_before()))
       load.fetches.push_back({begin, all_end, turn.env.knobs.vnode.max_step_entries});
   } else if (selection.scan == MemberScan::kPage) {
-    // Expired members are included, because another owner may know of a later deadline.
+    // Expired members are included, because another owner may know of a later expiry.
     if (key.has_members_since(type, key.replaced_before()))
       load.fetches.push_back({begin, type_end, selection.limit, key.replaced_before()});
   } else if (key.type() == type) {

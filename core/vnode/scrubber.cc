@@ -31,17 +31,17 @@ uint64_t spread(PlacementId id, NodeNumber node) {
 }
 
 // Whether an owner may have dropped or changed the entry by `time`, without a mutation. For a Redis
-// deadline, that depends on the rest of the key, which a range may not include.
+// expiry, that depends on the rest of the key, which a range may not include.
 bool is_dropped_locally(crdt::EntryKind kind, const Entry& entry, Hlc time) {
   switch (kind) {
     case crdt::EntryKind::kRegister:
-    case crdt::EntryKind::kString:
+    case crdt::EntryKind::kRedisString:
       return crdt::can_drop_register(entry, time);
     case crdt::EntryKind::kCounter:
-    case crdt::EntryKind::kShare:
+    case crdt::EntryKind::kRedisCounter:
       return crdt::can_drop_counter(entry, time);
     default:
-      return kind == crdt::EntryKind::kDeadline;
+      return kind == crdt::EntryKind::kRedisExpiry;
   }
 }
 
@@ -61,7 +61,7 @@ void Scrubber::tick() {
     return;
   }
   if (interval_us() == 0) return;
-  if (vnode.scrub.is_due(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
+  if (vnode.scrub.poll_schedule(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
       turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
     begin(false);
 }

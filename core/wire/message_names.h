@@ -39,6 +39,6 @@ inline constexpr std::array<const char*, kLoopEventCount + std::variant_size_v<M
 static_assert(kEventNames.back() != nullptr, "kEventNames must have an entry for every message");
 
 inline constexpr const char* kActorNames[] = {"membership", "coordinator", "vnode"};
-static_assert(std::size(kActorNames) == kActorKinds);
+static_assert(std::size(kActorNames) == kActorKindCount);
 
 }  // namespace vordb

@@ -97,7 +97,7 @@ constexpr MessageRow bootstrap_message(Inner body) {
                                   S::kUp, S::kLeaving, S::kDown, S::kRemoved}});
 }
 
-constexpr std::array<MessageRow, kMessageRows> kTable = {
+constexpr std::array<MessageRow, kMessageRowCount> kTable = {
     // ---- between the owners of a placement
     updates(Body::kDelta),
     updates(Body::kGossip),
@@ -209,53 +209,53 @@ constexpr std::array<MessageRow, kMessageRows> kTable = {
          {S::kStoring, S::kSwitchingCluster, S::kRejoining, S::kRemoved}}),
 };
 
-constexpr std::array<const char*, kReceiverStates> kNames = {"ill-formed",
-                                                             "from itself",
-                                                             "misplaced",
-                                                             "held",
-                                                             "no cluster",
-                                                             "foreign",
-                                                             "misaddressed",
-                                                             "non-member",
-                                                             "unknown sender",
-                                                             "unaccepted sender",
-                                                             "unrelated sender",
-                                                             "retired sender",
-                                                             "future dots",
-                                                             "absent",
-                                                             "not created",
-                                                             "dropped",
-                                                             "dropping",
-                                                             "corrupt",
-                                                             "superseded",
-                                                             "unfenced",
-                                                             "draining",
-                                                             "former owner",
-                                                             "receiving",
-                                                             "caught up",
-                                                             "incomplete",
-                                                             "owner",
-                                                             "shard",
-                                                             "no operation",
-                                                             "local",
-                                                             "listing",
-                                                             "reading one",
-                                                             "reading quorum",
-                                                             "repairing an owner",
-                                                             "waiting",
-                                                             "mutating",
-                                                             "collecting",
-                                                             "writing back",
-                                                             "requesting join",
-                                                             "bootstrapping",
-                                                             "storing",
-                                                             "switching cluster",
-                                                             "rejoining",
-                                                             "joining",
-                                                             "up",
-                                                             "leaving",
-                                                             "down",
-                                                             "removed"};
+constexpr std::array<const char*, kReceiverStateCount> kNames = {"ill-formed",
+                                                                 "from itself",
+                                                                 "misplaced",
+                                                                 "held",
+                                                                 "no cluster",
+                                                                 "foreign",
+                                                                 "misaddressed",
+                                                                 "non-member",
+                                                                 "unknown sender",
+                                                                 "unaccepted sender",
+                                                                 "unrelated sender",
+                                                                 "retired sender",
+                                                                 "future dots",
+                                                                 "absent",
+                                                                 "not created",
+                                                                 "dropped",
+                                                                 "dropping",
+                                                                 "corrupt",
+                                                                 "superseded",
+                                                                 "unfenced",
+                                                                 "draining",
+                                                                 "former owner",
+                                                                 "receiving",
+                                                                 "caught up",
+                                                                 "incomplete",
+                                                                 "owner",
+                                                                 "shard",
+                                                                 "no operation",
+                                                                 "local",
+                                                                 "listing",
+                                                                 "reading one",
+                                                                 "reading quorum",
+                                                                 "repairing an owner",
+                                                                 "waiting",
+                                                                 "mutating",
+                                                                 "collecting",
+                                                                 "writing back",
+                                                                 "requesting join",
+                                                                 "bootstrapping",
+                                                                 "storing",
+                                                                 "switching cluster",
+                                                                 "rejoining",
+                                                                 "joining",
+                                                                 "up",
+                                                                 "leaving",
+                                                                 "down",
+                                                                 "removed"};
 static_assert(kNames.back() != nullptr, "kNames must have an entry for every state");
 
 }  // namespace
@@ -267,13 +267,13 @@ const std::string& MessageRow::name() const {
   return type->FindFieldByNumber(body)->name();
 }
 
-std::span<const MessageRow, kMessageRows> message_table() { return kTable; }
+std::span<const MessageRow, kMessageRowCount> message_table() { return kTable; }
 
 size_t message_row(const pb::PeerMessage& message) {
   const bool is_cluster = message.has_cluster_message();
   const int body =
       is_cluster ? int(message.cluster_message().body_case()) : int(message.body_case());
-  for (size_t row = 0; row < kMessageRows; ++row) {
+  for (size_t row = 0; row < kMessageRowCount; ++row) {
     if (kTable[row].is_cluster == is_cluster && kTable[row].body == body) return row;
   }
   VORDB_ASSERT(false, "the message body has no row in the message table");

@@ -32,7 +32,7 @@ struct MessageRow {
   int body = 0;             // field number in the oneof
   ActorKind from = ActorKind::kVnode;
   ActorKind to = ActorKind::kVnode;
-  std::array<Handling, kReceiverStates> handling_by_state{};
+  std::array<Handling, kReceiverStateCount> handling_by_state{};
 
   constexpr Handling handling(ReceiverState state) const {
     return handling_by_state[size_t(state)];
@@ -44,8 +44,8 @@ struct MessageRow {
   const std::string& name() const;
 };
 
-inline constexpr size_t kMessageRows = 32;
-std::span<const MessageRow, kMessageRows> message_table();
+inline constexpr size_t kMessageRowCount = 32;
+std::span<const MessageRow, kMessageRowCount> message_table();
 
 // Returns the index of the message's row. The message must have a body.
 size_t message_row(const pb::PeerMessage& message);

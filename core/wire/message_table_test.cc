@@ -18,8 +18,8 @@ using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 using vordb::ActorKind;
 using vordb::Handling;
-using vordb::kMessageRows;
-using vordb::kReceiverStates;
+using vordb::kMessageRowCount;
+using vordb::kReceiverStateCount;
 using vordb::MessageRow;
 using vordb::ReceiverState;
 namespace pb = vordb::pb;
@@ -59,7 +59,7 @@ TEST_CASE("message table: every body of the schema has one row") {
     }
   }
   CHECK_MESSAGE(rows.empty(), "a row matches no body in the schema");
-  for (size_t row = 0; row < kMessageRows; ++row) {
+  for (size_t row = 0; row < kMessageRowCount; ++row) {
     CHECK(vordb::message_row(with_body(vordb::message_table()[row])) == row);
   }
 }
@@ -95,7 +95,7 @@ TEST_CASE("message table: a row lists only states of its receiving actor") {
   };
   for (const MessageRow& row : vordb::message_table()) {
     bool handled = false;
-    for (size_t s = 0; s < kReceiverStates; ++s) {
+    for (size_t s = 0; s < kReceiverStateCount; ++s) {
       const ReceiverState state{uint8_t(s)};
       handled = handled || row.handling(state) == Handling::kHandled;
       if (state < ReceiverState::kAbsent || kind_of(state) == row.to) continue;
@@ -159,8 +159,8 @@ TEST_CASE("message table: a non-member can send only join, bootstrap and discove
 
 TEST_CASE("message table: state names are unique") {
   std::set<std::string> names;
-  for (size_t s = 0; s < kReceiverStates; ++s) names.insert(to_string(ReceiverState(s)));
-  CHECK(names.size() == kReceiverStates);
+  for (size_t s = 0; s < kReceiverStateCount; ++s) names.insert(to_string(ReceiverState(s)));
+  CHECK(names.size() == kReceiverStateCount);
 }
 
 }  // namespace message_table_test

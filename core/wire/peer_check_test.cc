@@ -111,8 +111,8 @@ TEST_CASE("peer check: ranges in the schema match the constants in the code") {
   CHECK(max_of(pb::PeerError::descriptor(), "code") == int64_t(ErrorCode::kUndecodable));
   CHECK(max_of(pb::PeerError::descriptor(), "outcome") == int64_t(Outcome::kUnknown));
   CHECK(max_of(pb::MemberRecord::descriptor(), "status") == int64_t(MemberStatus::kRemoved));
-  CHECK(max_of(pb::MemberRecord::descriptor(), "node") == kMaxNodes);
-  CHECK(max_of(pb::Configuration::descriptor(), "last_node") == kMaxNodes);
+  CHECK(max_of(pb::MemberRecord::descriptor(), "node") == kMaxNodeNumber);
+  CHECK(max_of(pb::Configuration::descriptor(), "last_node") == kMaxNodeNumber);
   CHECK(max_of(pb::PeerMessage::descriptor(), "replication_n") == kMaxReplication);
   CHECK(max_of(pb::AnnouncementDigest::descriptor(), "replication_n") == kMaxReplication);
   CHECK(max_of(pb::CausalToken::descriptor(), "replication_n") == kMaxReplication);

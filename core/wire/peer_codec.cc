@@ -208,7 +208,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   to->placement = placement_of(message);
   to->bucket = from.bucket_id();
   to->key_hash = cluster::ring_hash(from.bucket_id(), from.key());
-  const bool known = from.operation() < uint32_t(kOperations);
+  const bool known = from.operation() < uint32_t(kOperationCount);
   to->operation = known ? Operation(from.operation()) : Operation::kPing;
   if (!row_of(to->operation).is_key_op || !mutates(to->operation))
     return malformed("MutateRequest.operation: must be a mutation of a key");

@@ -305,7 +305,7 @@ TEST_CASE("peer codec: malformed messages are rejected") {
     return !check_and_decode(out).ok();
   };
   const Message mutation = sample_mutation();
-  CHECK(rejected([](auto& m) { m.mutable_mutate()->set_operation(kOperations); }, mutation,
+  CHECK(rejected([](auto& m) { m.mutable_mutate()->set_operation(kOperationCount); }, mutation,
                  kVnodeActor));
   CHECK(rejected([](auto& m) { m.mutable_mutate()->set_operation(int(Operation::kGet)); }, mutation,
                  kVnodeActor));

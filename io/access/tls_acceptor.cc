@@ -48,7 +48,7 @@ void TlsAcceptor::set_deadline(const ClientPointer& client, std::chrono::millise
 }
 
 void TlsAcceptor::begin_handshakes() {
-  while (!queued_clients_.empty() && free_handshake_slot()) {
+  while (!queued_clients_.empty() && try_free_handshake_slot()) {
     const ClientPointer client = handshaking_clients_.emplace_back(dequeue_next());
     client->started_at = std::chrono::steady_clock::now();
     client->socket.encrypt(context_, TlsRole::kServer);
@@ -76,7 +76,7 @@ TlsAcceptor::ClientPointer TlsAcceptor::dequeue_next() {
 
 // Returns true if another handshake can start, aborting a slow one if necessary. Otherwise
 // schedules a retry of begin_handshakes().
-bool TlsAcceptor::free_handshake_slot() {
+bool TlsAcceptor::try_free_handshake_slot() {
   if (handshaking_clients_.size() < options_.max_handshakes) return true;
   const auto slow_at = handshaking_clients_.front()->started_at + options_.slow_threshold;
   if (slow_at <= std::chrono::steady_clock::now()) {

@@ -56,7 +56,7 @@ class TlsAcceptor {
 
   void set_deadline(const ClientPointer& client, std::chrono::milliseconds timeout);
   void begin_handshakes();
-  bool free_handshake_slot();
+  bool try_free_handshake_slot();
   ClientPointer dequeue_next();
   void pass_to_server(const ClientPointer& client);
   void drop(ClientPointer client, const std::string& reason);

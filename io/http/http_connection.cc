@@ -269,7 +269,7 @@ bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
     const HttpEcho& echo = pending.echo;
     shared_->metrics.record_request(
         operation_for_metrics(echo.operation, echo.by_bucket_type, reply), Protocol::kHttp,
-        status_of(reply), steady_us() - pending.start_us);
+        classify_reply(reply), steady_us() - pending.start_us);
   }
   last_active_us_ = steady_us();
   respond(number, is_closed_ ? HttpResponse{} : to_http(pending.echo, std::move(reply)));
@@ -432,8 +432,8 @@ void HttpConnection::start_admin_call() {
       return admin.change_cluster(routed.change, audited_callback(""));
     case AdminCall::kStartScrub:
       return admin.start_scrub(audited_callback("full_sync_triggered"));
-    case AdminCall::kKeepRecording:
-      return admin.keep_recording(audited_callback("recording_kept"));
+    case AdminCall::kSaveRecording:
+      return admin.save_recording(audited_callback("recording_kept"));
     case AdminCall::kMetrics:
       break;
   }

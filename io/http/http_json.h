@@ -25,7 +25,7 @@ class JsonObjectWriter {
   void add(std::string_view name, std::string_view text) {
     text_.reserve(text_.size() + name.size() + text.size() + 16);
     begin_field(name);
-    if (needs_escapes(text)) {
+    if (needs_escaping(text)) {
       text_ += to_text(text);
       return;
     }
@@ -45,7 +45,7 @@ class JsonObjectWriter {
 
  private:
   // Also true for non-ASCII bytes. The loop has no early exit so that compilers can vectorize it.
-  static bool needs_escapes(std::string_view text) {
+  static bool needs_escaping(std::string_view text) {
     bool found = false;
     for (const char byte : text) {
       found |= uint8_t(byte) < 0x20 || uint8_t(byte) >= 0x80 || byte == '"' || byte == '\\';

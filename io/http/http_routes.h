@@ -25,7 +25,7 @@ enum class AdminCall : uint8_t {
   kRepairStatus,
   kListUsers,
   kStartScrub,     // compares this node's data with the other replicas
-  kKeepRecording,  // saves the current flight recording
+  kSaveRecording,  // saves the current flight recording
   kPlanChange,     // previews a membership change
   kChangeCluster
 };

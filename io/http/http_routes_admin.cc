@@ -120,7 +120,7 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
   }
   const JsonFieldParser::Field* grants = fields.find("grants");
   if (!grants) return routed;
-  if (grants->kind != JsonFieldParser::Kind::kStrings)
+  if (grants->kind != JsonFieldParser::Kind::kStringArray)
     return bad_request("grants must be an array of strings");
   for (const std::string& text : grants->strings) {
     const absl::StatusOr<Grant> grant = parse_grant(text);
@@ -163,7 +163,7 @@ constexpr AdminPath kAdminPaths[] = {
     {"admin", "repair", "GET", AdminCall::kRepairStatus},
     {"admin", "users", "GET", AdminCall::kListUsers},
     {"admin", "full-sync", "POST", AdminCall::kStartScrub},
-    {"admin", "keep-recording", "POST", AdminCall::kKeepRecording}};
+    {"admin", "keep-recording", "POST", AdminCall::kSaveRecording}};
 
 }  // namespace
 
@@ -185,7 +185,7 @@ Permission required_permission(AdminCall call) {
       return Permission::kMonitor;
     case AdminCall::kListUsers:
     case AdminCall::kStartScrub:
-    case AdminCall::kKeepRecording:
+    case AdminCall::kSaveRecording:
     case AdminCall::kChangeCluster:
       break;
   }

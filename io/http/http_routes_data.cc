@@ -107,7 +107,7 @@ Problem read_elements(const HttpRequest& request, Body* body) {
     body->set_element(std::move(one->text));
     return {};
   }
-  if (many->kind != JsonFieldParser::Kind::kStrings || many->strings.empty()) {
+  if (many->kind != JsonFieldParser::Kind::kStringArray || many->strings.empty()) {
     return "elements must be a nonempty array of strings";
   }
   for (std::string& element : many->strings) body->add_elements(std::move(element));

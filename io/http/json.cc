@@ -84,7 +84,7 @@ struct FieldReader {
     }
     if (depth == 1) {
       in_list = array;
-      if (array && current != nullptr) current->kind = JsonFieldParser::Kind::kStrings;
+      if (array && current != nullptr) current->kind = JsonFieldParser::Kind::kStringArray;
     } else if (depth == 2 && in_list && current != nullptr) {
       current->kind = JsonFieldParser::Kind::kOther;
     }

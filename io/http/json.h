@@ -16,7 +16,7 @@ class JsonFieldParser {
   // Deeper nesting is rejected.
   static constexpr int kMaxDepth = 128;
 
-  enum class Kind : uint8_t { kString, kInteger, kBool, kStrings, kOther };
+  enum class Kind : uint8_t { kString, kInteger, kBool, kStringArray, kOther };
 
   struct Field {
     std::string name;

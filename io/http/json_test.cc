@@ -40,8 +40,8 @@ TEST_CASE("json: field kinds") {
     CHECK(kind_of_a(std::string("{\"a\":") + other + "}") == Kind::kOther);
   }
   CHECK(kind_of_a(R"({"a":true})") == Kind::kBool);
-  CHECK(kind_of_a(R"({"a":["x","y"]})") == Kind::kStrings);
-  CHECK(kind_of_a(R"({"a":[]})") == Kind::kStrings);
+  CHECK(kind_of_a(R"({"a":["x","y"]})") == Kind::kStringArray);
+  CHECK(kind_of_a(R"({"a":[]})") == Kind::kStringArray);
   CHECK(!kind_of_a(R"({"c":{"a":"x"},"b":["a"]})"));
 }
 

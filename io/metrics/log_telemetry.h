@@ -22,8 +22,8 @@ namespace vordb::io {
 struct TelemetryCounts {
   static constexpr int kTags = 32;
 
-  std::array<std::array<uint64_t, kTags>, kActorKinds> events_received{};
-  std::array<std::array<uint64_t, kTags>, kActorKinds> messages_sent{};
+  std::array<std::array<uint64_t, kTags>, kActorKindCount> events_received{};
+  std::array<std::array<uint64_t, kTags>, kActorKindCount> messages_sent{};
   uint64_t constraint_violations = 0;
 };
 
@@ -45,7 +45,7 @@ class LogTelemetry final : public Telemetry {
   const TelemetryCounts& counts() const { return counts_; }
 
  private:
-  using Table = std::array<std::array<uint64_t, TelemetryCounts::kTags>, kActorKinds>;
+  using Table = std::array<std::array<uint64_t, TelemetryCounts::kTags>, kActorKindCount>;
   static void count(Table& table, ActorKind actor, uint8_t tag) {
     ++table[size_t(actor)][tag % TelemetryCounts::kTags];
   }

@@ -8,7 +8,7 @@
 
 namespace vordb::io {
 
-RequestStatus status_of(const ClientReply& reply) {
+RequestStatus classify_reply(const ClientReply& reply) {
   if (reply.kind == ClientReply::Kind::kNotFound) return RequestStatus::kNotFound;
   if (reply.kind != ClientReply::Kind::kError) return RequestStatus::kOk;
   return http_status(reply.error, reply.operation) == 503 ? RequestStatus::kUnavailable
@@ -50,7 +50,7 @@ void ShardMetrics::on_connection_closed(Protocol protocol, bool is_plaintext) {
 }
 
 void ShardMetrics::add(const ShardMetrics& other) {
-  for (int operation = 0; operation < kOperations; ++operation) {
+  for (int operation = 0; operation < kOperationCount; ++operation) {
     for (int protocol = 0; protocol < kProtocols; ++protocol) {
       for (int status = 0; status < kRequestStatuses; ++status) {
         requests_[operation][protocol][status] += other.requests_[operation][protocol][status];

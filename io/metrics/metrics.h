@@ -25,7 +25,7 @@ namespace vordb::io {
 enum class RequestStatus : uint8_t { kOk, kNotFound, kError, kUnavailable };
 inline constexpr int kRequestStatuses = 3;
 
-RequestStatus status_of(const ClientReply& reply);
+RequestStatus classify_reply(const ClientReply& reply);
 
 // Returns the operation label for a request's metrics. For a generic read (`by_bucket_type`), this
 // is the read operation of the bucket's data type.
@@ -71,8 +71,8 @@ class ShardMetrics {
   void add(const ShardMetrics& other);
 
  private:
-  uint64_t requests_[kOperations][kProtocols][kRequestStatuses] = {};
-  LatencyHistogram durations_[kOperations][kProtocols] = {};
+  uint64_t requests_[kOperationCount][kProtocols][kRequestStatuses] = {};
+  LatencyHistogram durations_[kOperationCount][kProtocols] = {};
   ConnectionCounts connections_[kProtocols] = {};
   uint64_t unavailable_responses_ = 0;
   uint64_t last_unavailable_us_ = 0;

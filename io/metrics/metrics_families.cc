@@ -138,7 +138,7 @@ MetricFamily event_counts(const char* name, const char* help,
                           const std::vector<ShardSample>& samples,
                           decltype(TelemetryCounts::events_received) TelemetryCounts::*table) {
   MetricFamily result = family(name, help, MetricType::Counter);
-  for (size_t actor = 0; actor < size_t(kActorKinds); ++actor) {
+  for (size_t actor = 0; actor < size_t(kActorKindCount); ++actor) {
     for (size_t tag = 0; tag < kEventNames.size(); ++tag) {
       uint64_t sum = 0;
       for (const ShardSample& sample : samples) sum += (sample.telemetry.*table)[actor][tag];

@@ -88,7 +88,7 @@ TEST_CASE("metrics: a read that uses the bucket's type is counted as the resolve
   CHECK(operation_for_metrics(Operation::kGet, true, reply) == Operation::kGet);
   reply.operation = Operation::kSetMembers;
   CHECK(operation_for_metrics(Operation::kGet, true, reply) == Operation::kSetMembers);
-  CHECK(status_of(reply) == RequestStatus::kNotFound);
+  CHECK(classify_reply(reply) == RequestStatus::kNotFound);
 }
 
 TEST_CASE("metrics: a scrape visits the shards one at a time through their task queues") {

@@ -53,7 +53,7 @@ MetricFamily request_durations(const ShardMetrics& sum) {
   MetricFamily result =
       family("vordb_request_duration_seconds",
              "Request latency from arrival to response, in seconds.", MetricType::Histogram);
-  for (int operation = 0; operation < kOperations; ++operation) {
+  for (int operation = 0; operation < kOperationCount; ++operation) {
     for (int protocol = 0; protocol < kProtocols; ++protocol) {
       ClientMetric metric;
       metric.label = {{"operation", to_string(Operation(operation))},

@@ -14,7 +14,7 @@
 namespace vordb::io {
 
 // The number of lingering sockets allowed for a server with this connection limit
-// (io/net/descriptor_shares.h).
+// (io/net/descriptor_budget.h).
 inline size_t max_lingering(uint32_t connections) {
   return std::clamp<size_t>(connections / 8, 2, 256);
 }

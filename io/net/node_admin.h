@@ -134,7 +134,7 @@ struct AdminOutcome {
   // For a successful user change: all users after the change.
   std::vector<User> users = {};
   std::vector<std::string> warnings = {};
-  // For keep_recording(): the directory in which the recording was saved.
+  // For save_recording(): the directory in which the recording was saved.
   std::string directory = {};
 };
 
@@ -156,7 +156,7 @@ class NodeAdmin {
   virtual void start_scrub(AdminCallback<AdminOutcome> done) = 0;
   // Saves the flight recording (the node's recent inputs, for replay) in a new directory, where it
   // is never overwritten.
-  virtual void keep_recording(AdminCallback<AdminOutcome> done) = 0;
+  virtual void save_recording(AdminCallback<AdminOutcome> done) = 0;
 
   // Produces the body of /metrics (MetricsCollector::scrape).
   virtual void metrics(AdminCallback<std::string> done) = 0;

@@ -93,8 +93,8 @@ class ReplyRing {
 
 // Clears `text`, keeping its capacity unless it is unusually large.
 inline void clear_for_reuse(std::string& text) {
-  constexpr size_t kKeptBytes = 1024;
-  if (text.capacity() > kKeptBytes) {
+  constexpr size_t kMaxRetainedBytes = 1024;
+  if (text.capacity() > kMaxRetainedBytes) {
     std::string().swap(text);
   } else {
     text.clear();

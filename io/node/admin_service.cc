@@ -62,7 +62,7 @@ ClientError unreachable_error(const std::string& address, const std::string& rea
 
 AdminOutcome keep_error(const absl::Status& status) {
   return {ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
-                      "cannot keep the recording: " + std::string(status.message()),
+                      "cannot save the recording: " + std::string(status.message()),
                       "check recorder_dir and the node's log"}};
 }
 
@@ -117,7 +117,7 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   const Member* own = local_member(*configuration);
   if (own) stats.partitions_owned = partitions_of(*configuration, own->node);
   std::set<NodeNumber> available;
-  stats.is_ready = status_of(samples).is_serving;
+  stats.is_ready = build_status(samples).is_serving;
   if (own && stats.is_ready) available.insert(own->node);
   for (const Member* member : other_members(*configuration)) {
     const LinkStats link = peers_.stats(member->address);
@@ -195,7 +195,7 @@ std::string AdminService::not_serving_reason(const std::string& state,
              : "this node has not yet been admitted by any of the seed_nodes";
 }
 
-NodeStatus AdminService::status_of(const std::vector<ShardSample>& samples) const {
+NodeStatus AdminService::build_status(const std::vector<ShardSample>& samples) const {
   const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
   NodeStatus status = membership_status(*configuration);
   uint32_t vnodes = 0;
@@ -221,7 +221,7 @@ NodeStatus AdminService::status_of(const std::vector<ShardSample>& samples) cons
 
 void AdminService::status(AdminCallback<NodeStatus> done) {
   collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
-    done(status_of(samples));
+    done(build_status(samples));
   });
 }
 
@@ -232,7 +232,7 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
   report.set_node_id(options_.node_id);
   report.set_version(process_.version);
   report.set_uptime_ms((now_us - start_us_) / 1000);
-  const NodeStatus status = status_of(samples);
+  const NodeStatus status = build_status(samples);
   report.set_state(status.state);
   report.set_is_serving(status.is_serving);
   report.set_reason(status.reason);
@@ -250,9 +250,10 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
   report.set_disk_reserve_bytes(store.reserve_bytes);
   report.set_disk_pending_ms(first.disk.age_us / 1000);
 
-  const DescriptorShares& limits = process_.descriptors;
+  const DescriptorBudget& limits = process_.descriptors;
   report.set_open_file_limit(limits.limit);
-  if (limits.is_reduced) report.set_recommended_open_file_limit(limits.recommended_limit);
+  if (limits.has_reduced_connections)
+    report.set_recommended_open_file_limit(limits.recommended_limit);
   const ShardMetrics metrics = sum_metrics(samples);
   const auto percent = [&](Protocol protocol, uint32_t limit) {
     return uint32_t(100 * metrics.connections(protocol).open / std::max(limit, 1u));
@@ -510,7 +511,7 @@ void AdminService::start_scrub(AdminCallback<AdminOutcome> done) {
   done({});
 }
 
-void AdminService::keep_recording(AdminCallback<AdminOutcome> done) {
+void AdminService::save_recording(AdminCallback<AdminOutcome> done) {
   if (recordings_ == nullptr) {
     return done({ClientError{ErrorCode::kConflict, Outcome::kRejected,
                              "the flight recorder is not running on this node",
@@ -534,7 +535,7 @@ void AdminService::save_shard_recordings(size_t shard, AdminOutcome outcome,
           "the recording of shard " + std::to_string(shard) +
           " ends early, because the recorder has stopped: " + recorder.stop_reason());
     }
-    const absl::Status status = recorder.keep(outcome.directory);
+    const absl::Status status = recorder.save(outcome.directory);
     if (status.ok()) return save_shard_recordings(shard + 1, std::move(outcome), done);
     RecorderDirectory::remove_recording(outcome.directory);
     done(keep_error(status));

@@ -14,7 +14,7 @@
 #include "core/cluster/config/configuration.h"
 #include "io/metrics/metrics.h"
 #include "io/net/asio.h"
-#include "io/net/descriptor_shares.h"
+#include "io/net/descriptor_budget.h"
 #include "io/net/node_admin.h"
 #include "io/net/steady_time.h"
 
@@ -29,7 +29,7 @@ class ShardLoop;
 struct ProcessInfo {
   std::string version;
   std::vector<std::string> missing_protections;  // see NodeStatus
-  DescriptorShares descriptors;
+  DescriptorBudget descriptors;
   uint16_t redis_port = 0;  // 0: none
 };
 
@@ -65,7 +65,7 @@ class AdminService final : public NodeAdmin {
   void preview_change(PlanRequest request, AdminCallback<PlanInfo> done) override;
   void change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) override;
   void start_scrub(AdminCallback<AdminOutcome> done) override;
-  void keep_recording(AdminCallback<AdminOutcome> done) override;
+  void save_recording(AdminCallback<AdminOutcome> done) override;
   void metrics(AdminCallback<std::string> done) override;
 
  private:
@@ -101,7 +101,7 @@ class AdminService final : public NodeAdmin {
   bool is_reachable(const Member& member, const ShardStats& first_shard) const;
   NodeStats stats(const std::vector<ShardSample>& samples);
   NodeStatus membership_status(const Configuration& configuration) const;
-  NodeStatus status_of(const std::vector<ShardSample>& samples) const;
+  NodeStatus build_status(const std::vector<ShardSample>& samples) const;
   pb::NodeReport build_report(const std::vector<ShardSample>& samples) const;
   ClusterHealth build_health(const std::vector<ShardSample>& samples,
                              uint64_t reports_since_us) const;

@@ -13,7 +13,7 @@
 #include "absl/status/status.h"
 #include "core/api/node_options.h"
 #include "io/http/web_page_guard.h"
-#include "io/net/descriptor_shares.h"
+#include "io/net/descriptor_budget.h"
 #include "io/node/security_file_loader.h"
 
 namespace spdlog {
@@ -45,7 +45,7 @@ struct RuntimeOptions {
   uint64_t recorder_mb = 0;
   std::string recorder_dir;
 
-  DescriptorShares descriptors;  // total for all shards
+  DescriptorBudget descriptors;  // total for all shards
   // The memory limit for client connections, summed over all shards. The binary protocol and the
   // Redis protocol each have a limit of this size.
   uint64_t max_held_bytes = 256ull << 20;

@@ -169,9 +169,9 @@ void ShardLoop::post_disk_events(std::vector<DiskEvent> events, ReadPool& read_p
   });
 }
 
-void ShardLoop::drain(std::function<void()> on_no_longer_queued) {
-  boost::asio::post(loop_, [this, on_no_longer_queued = std::move(on_no_longer_queued)]() mutable {
-    on_drained_ = std::move(on_no_longer_queued);
+void ShardLoop::drain(std::function<void()> on_drained) {
+  boost::asio::post(loop_, [this, on_drained = std::move(on_drained)]() mutable {
+    on_drained_ = std::move(on_drained);
     for (const auto& each : servers_) each->stop();
     open_turn();
   });

@@ -79,9 +79,9 @@ class ShardLoop final : public Backend {
   void deliver(std::vector<Envelope> messages);
   void deliver_peer_messages(std::vector<ReceivedMessage> messages);
 
-  // Stops accepting requests, and calls `on_no_longer_queued` on the loop's thread once nothing is
+  // Stops accepting requests, and calls `on_drained` on the loop's thread once nothing is
   // in flight. Thread-safe.
-  void drain(std::function<void()> on_no_longer_queued);
+  void drain(std::function<void()> on_drained);
 
   boost::asio::io_context& loop() { return loop_; }
 

@@ -36,12 +36,13 @@ FlightRecorder::FlightRecorder(Options options, const Shard& shard, Env& env,
 
 FlightRecorder::~FlightRecorder() = default;
 
-std::string FlightRecorder::path_of(const std::string& segment, std::string_view suffix) const {
+std::string FlightRecorder::segment_path(const std::string& segment,
+                                         std::string_view suffix) const {
   return options_.directory->current() / (segment + std::string(suffix));
 }
 
 void FlightRecorder::remove_files(const std::string& segment) const {
-  for (const std::string_view suffix : kSuffixes) unlink(path_of(segment, suffix).c_str());
+  for (const std::string_view suffix : kSuffixes) unlink(segment_path(segment, suffix).c_str());
 }
 
 absl::Status FlightRecorder::check_free_space(uint64_t bytes) const {
@@ -74,7 +75,7 @@ absl::Status FlightRecorder::reserve(uint64_t bytes) {
 absl::Status FlightRecorder::reserve_inputs(uint64_t bytes) {
   absl::Status status = reserve(bytes);
   if (!absl::IsResourceExhausted(status) || !previous_ ||
-      access(path_of(current_, recorder::kCheckpointSuffix).c_str(), F_OK) != 0)
+      access(segment_path(current_, recorder::kCheckpointSuffix).c_str(), F_OK) != 0)
     return status;
   remove_files(previous_->name);
   window_bytes_ -= previous_->bytes;
@@ -146,9 +147,9 @@ void FlightRecorder::begin_segment(bool continues_window) {
                                        .start = calls_.call_position()};
   segment_bytes_ = options_.max_bytes / 4;
   current_ = recorder::segment_name(header.shard, header.segment);
-  absl::StatusOr<std::unique_ptr<InputsFile>> inputs =
-      InputsFile::create(path_of(current_, recorder::kInputsSuffix), header, options_.max_bytes,
-                         [this](uint64_t bytes) { return reserve_inputs(bytes); });
+  absl::StatusOr<std::unique_ptr<InputsFile>> inputs = InputsFile::create(
+      segment_path(current_, recorder::kInputsSuffix), header, options_.max_bytes,
+      [this](uint64_t bytes) { return reserve_inputs(bytes); });
   absl::Status status = inputs.status();
   if (status.ok()) {
     inputs_ = *std::move(inputs);
@@ -164,7 +165,7 @@ absl::Status FlightRecorder::start_checkpoint(const std::vector<std::string>& ob
   try {
     checkpoint_writer_ = std::async(
         std::launch::async,
-        [this, obsolete_segments, path = path_of(current_, recorder::kCheckpointSuffix)] {
+        [this, obsolete_segments, path = segment_path(current_, recorder::kCheckpointSuffix)] {
           for (const std::string& segment : obsolete_segments) remove_files(segment);
           return write_checkpoint(path, *checkpoint_,
                                   [this](uint64_t bytes) { return reserve(bytes); });
@@ -186,12 +187,12 @@ void FlightRecorder::stop(const absl::Status& error) {
                 options_.shard, kRetryUs / 1'000'000, stop_reason_);
 }
 
-absl::Status FlightRecorder::keep(const std::string& directory) {
+absl::Status FlightRecorder::save(const std::string& directory) {
   bool has_checkpoint = false;
   for (const std::string& segment : {previous_ ? previous_->name : current_, current_}) {
     for (const std::string_view suffix : kSuffixes) {
       const std::string target = fmt::format("{}/{}{}", directory, segment, suffix);
-      if (link(path_of(segment, suffix).c_str(), target.c_str()) == 0) {
+      if (link(segment_path(segment, suffix).c_str(), target.c_str()) == 0) {
         has_checkpoint |= suffix == recorder::kCheckpointSuffix;
       } else if (errno != ENOENT && errno != EEXIST) {
         return absl::UnavailableError(

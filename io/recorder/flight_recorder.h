@@ -62,7 +62,7 @@ class FlightRecorder final : private recorder::RecordSink {
 
   // Saves the current recording by hard-linking its files into `directory`. Must not be called
   // during a call into the shard.
-  absl::Status keep(const std::string& directory);
+  absl::Status save(const std::string& directory);
 
   // Why the recorder is stopped; empty while it records.
   const std::string& stop_reason() const { return stop_reason_; }
@@ -82,7 +82,7 @@ class FlightRecorder final : private recorder::RecordSink {
   absl::Status reserve(uint64_t bytes);
   absl::Status reserve_inputs(uint64_t bytes);
   void remove_files(const std::string& segment) const;
-  std::string path_of(const std::string& segment, std::string_view suffix) const;
+  std::string segment_path(const std::string& segment, std::string_view suffix) const;
   void stop(const absl::Status& error);
 
   const Options options_;

@@ -107,7 +107,7 @@ void SpaceReclaimer::run_round() {
     FamilyState& state = states_[family];
     const uint64_t start_us = steady_us();
     const bool paused = interval_us > 0 && start_us < state.paused_until_us;
-    if (!is_due(family, start_us) || (paused && !state.has_range_deletion)) continue;
+    if (!poll_due(family, start_us) || (paused && !state.has_range_deletion)) continue;
     const bool has_recent_writes = start_us < state.last_change_us + interval_us;
     const Outcome outcome = reclaim(family, paused, has_recent_writes);
     const uint64_t end_us = steady_us();
@@ -128,7 +128,7 @@ void SpaceReclaimer::run_round() {
 }
 
 // A changed family is due once it has been idle for an interval, or at its deadline.
-bool SpaceReclaimer::is_due(Family family, uint64_t now_us) {
+bool SpaceReclaimer::poll_due(Family family, uint64_t now_us) {
   using Properties = rocksdb::DB::Properties;
   FamilyState& state = states_[family];
   const uint64_t interval_us = options_.interval_ms * 1000;

@@ -67,7 +67,7 @@ class SpaceReclaimer {
     uint64_t paused_until_us = 0;  // backoff after an attempt that freed no space
   };
 
-  bool is_due(Family family, uint64_t now_us);
+  bool poll_due(Family family, uint64_t now_us);
   Outcome reclaim(Family family, bool ranges_only, bool has_recent_writes);
   void run();
 

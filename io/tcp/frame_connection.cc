@@ -178,7 +178,7 @@ void FrameConnection::write_response(const FrameRequest& pending, ClientReply&& 
   if (pending.count_in_metrics) {
     shared_->metrics.record_request(
         operation_for_metrics(pending.operation, pending.by_bucket_type, reply), Protocol::kTcp,
-        status_of(reply), steady_us() - pending.start_us);
+        classify_reply(reply), steady_us() - pending.start_us);
   }
   in_flight_bytes_ -= pending.bytes;
   adjust_held_bytes(-int64_t(pending.bytes));

@@ -52,7 +52,7 @@ class FakeNodeAdmin : public NodeAdmin {
     last_change = std::move(change);
     done(outcome);
   }
-  void keep_recording(AdminCallback<AdminOutcome> done) override { done(outcome); }
+  void save_recording(AdminCallback<AdminOutcome> done) override { done(outcome); }
   void start_scrub(AdminCallback<AdminOutcome> done) override { done(outcome); }
   // Responds from another thread, as a real scrape of several shards does.
   void metrics(AdminCallback<std::string> done) override {

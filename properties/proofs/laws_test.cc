@@ -23,7 +23,7 @@ bool is_property(const std::string& name) {
 }  // namespace
 
 TEST_CASE("proofs: the merge, read and clock laws hold for all values") {
-  const auto laws = nlohmann::json::parse(output_of(kProofs + " --json || true"));
+  const auto laws = nlohmann::json::parse(capture_output(kProofs + " --json || true"));
   CHECK(laws.size() >= 35);
   for (const auto& law : laws) {
     CHECK_MESSAGE(law["holds"].get<bool>(), law.dump(1));
@@ -33,7 +33,7 @@ TEST_CASE("proofs: the merge, read and clock laws hold for all values") {
 }
 
 TEST_CASE("proofs: the merge is compiled with symbolic numbers only") {
-  const std::string symbols = output_of("nm -C " + kProofs + " | grep ' vordb::crdt::'");
+  const std::string symbols = capture_output("nm -C " + kProofs + " | grep ' vordb::crdt::'");
   const std::string raise = "VersionVector::raise(vordb::crdt::ReplicaId const&, ";
   CHECK(contains(symbols, raise + "vordb::proofs::Symbolic<64>)"));
   CHECK(!contains(symbols, raise + "unsigned long)"));

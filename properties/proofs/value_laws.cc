@@ -38,7 +38,7 @@ struct Write {
       : value(std::move(written)),
         deletes(SymbolicDraw::boolean()),
         dot(generator.next_dot(replica)),
-        before(generator.entry_of(replica)) {
+        before(generator.entry_at_replica(replica)) {
     hlc = Hlc{SymbolicDraw::above(before.highest_hlc().word)};
     const Entry delta = deletes ? crdt::register_delete(before, dot, hlc)
                                 : crdt::register_put(before, dot, hlc, value, 0);
@@ -61,7 +61,7 @@ bool later_write_wins() {
 
 bool expired_value_is_hidden() {
   const StateGenerator generator(EntryKind::kRegister, 1, 1);
-  const Entry before = generator.entry_of(0);
+  const Entry before = generator.entry_at_replica(0);
   const Dot dot = generator.next_dot(0);
   const Number deadline = any_symbolic();
   const Number now = any_symbolic();
@@ -75,10 +75,10 @@ bool expired_value_is_hidden() {
 
 bool unseen_addition_survives() {
   const StateGenerator generator(EntryKind::kElement, 2, 1);
-  const Entry adder = generator.entry_of(0);
+  const Entry adder = generator.entry_at_replica(0);
   const Dot dot = generator.next_dot(0);
   const Entry added = applied(EntryKind::kElement, adder, crdt::element_add(adder, dot), dot);
-  const Entry remover = generator.entry_of(1);
+  const Entry remover = generator.entry_at_replica(1);
   const Entry removed = merge_entries(EntryKind::kElement, remover, crdt::element_remove(remover));
   show("after the addition", added);
   show("after the removal", removed);
@@ -114,7 +114,7 @@ bool removal_deletes_observed_dots() {
 
 bool deadline_is_never_shortened() {
   const StateGenerator generator(EntryKind::kMeta, 2, 1);
-  const Entry before = generator.entry_of(0);
+  const Entry before = generator.entry_at_replica(0);
   const Dot dot = generator.next_dot(0);
   const Number requested = any_symbolic();
   const Entry renewed =
@@ -144,23 +144,24 @@ struct Increment {
 
 bool increment_is_counted_once() {
   const StateGenerator generator(EntryKind::kCounter, 1, 2);
-  const Entry before = generator.entry_of(0);
+  const Entry before = generator.entry_at_replica(0);
   const Increment increment(generator, before);
-  const crdt::CounterShare old_share = crdt::counter_share(before);
-  const crdt::CounterShare new_share = crdt::counter_share(increment.after);
-  return new_share.p == old_share.p + increment.p && new_share.n == old_share.n + increment.n;
+  const crdt::CounterSubtotal old_subtotal = crdt::counter_subtotal(before);
+  const crdt::CounterSubtotal new_subtotal = crdt::counter_subtotal(increment.after);
+  return new_subtotal.p == old_subtotal.p + increment.p &&
+         new_subtotal.n == old_subtotal.n + increment.n;
 }
 
 bool reset_clears_observed_increments() {
   const StateGenerator generator(EntryKind::kCounter, 1, 2);
-  const Entry before = generator.entry_of(0);
+  const Entry before = generator.entry_at_replica(0);
   const Increment increment(generator, before);
   const Entry reset = merge_entries(EntryKind::kCounter, before,
                                     crdt::counter_reset(before, Hlc{SymbolicDraw::above(0)}));
   show("after the reset", reset);
   const Entry both = merge_entries(EntryKind::kCounter, increment.after, reset);
   show("merged", both);
-  const crdt::CounterShare remaining = crdt::counter_share(both);
+  const crdt::CounterSubtotal remaining = crdt::counter_subtotal(both);
   return remaining.p == increment.p && remaining.n == increment.n;
 }
 
@@ -178,7 +179,7 @@ bool write_is_inflationary() {
 
 bool set_update_is_inflationary() {
   const StateGenerator generator(EntryKind::kElement, 2, 1);
-  const Entry before = generator.entry_of(0);
+  const Entry before = generator.entry_at_replica(0);
   if (SymbolicDraw::boolean()) {
     return includes(EntryKind::kElement,
                     merge_entries(EntryKind::kElement, before, crdt::element_remove(before)),
@@ -192,7 +193,7 @@ bool set_update_is_inflationary() {
 
 bool counter_update_is_inflationary() {
   const StateGenerator generator(EntryKind::kCounter, 1, 2);
-  const Entry before = generator.entry_of(0);
+  const Entry before = generator.entry_at_replica(0);
   if (SymbolicDraw::boolean()) {
     const Entry reset = crdt::counter_reset(before, Hlc{SymbolicDraw::above(0)});
     return includes(EntryKind::kCounter, merge_entries(EntryKind::kCounter, before, reset), before);

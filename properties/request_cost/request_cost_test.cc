@@ -29,8 +29,9 @@ constexpr bool kIsRecorded = false;
 double instructions_per_request(const std::string& arguments, const std::string& function) {
   const io::TempDir directory;
   const std::string profile = directory.path() + "/profile";
-  output_of("valgrind --tool=callgrind --toggle-collect=" + function + " --callgrind-out-file='" +
-            profile + "' '" VORDB_BIN_DIR "/vordb-request-cost' " + arguments + " 2>&1");
+  capture_output("valgrind --tool=callgrind --toggle-collect=" + function +
+                 " --callgrind-out-file='" + profile + "' '" VORDB_BIN_DIR "/vordb-request-cost' " +
+                 arguments + " 2>&1");
   std::smatch found;
   const std::string text = io::read_file(profile);
   REQUIRE(std::regex_search(text, found, std::regex("\ntotals: ([0-9]+)")));

@@ -244,7 +244,7 @@ void RequestWriter::append_http(std::string& out, const BenchRequest& request) {
     body_ = "{\"amount\":1}";
   }
   fmt::format_to(std::back_inserter(out), "{} {}{} HTTP/1.1\r\nHost: vordb\r\n{}", method,
-                 path_of(request), suffix, authorization_);
+                 request_path(request), suffix, authorization_);
   if (!body_.empty())
     fmt::format_to(std::back_inserter(out), "Content-Length: {}\r\n", body_.size());
   out += "\r\n";
@@ -257,13 +257,13 @@ void RequestWriter::append_redis(std::string& out, const BenchRequest& request) 
   fmt::format_to(std::back_inserter(out), "*{}\r\n", 2 + (puts ? 1 : 0) + elements);
   append_bulk(out, redis_command(request.operation));
   // Redis has no buckets, so the path prefix keeps keys of different types distinct.
-  append_bulk(out, path_of(request));
+  append_bulk(out, request_path(request));
   if (puts) append_bulk(out, request.value);
   for (uint32_t i = 0; i < elements; ++i)
     append_bulk(out, bench_element(request.first_element + i));
 }
 
-std::string RequestWriter::path_of(const BenchRequest& request) const {
+std::string RequestWriter::request_path(const BenchRequest& request) const {
   std::string path =
       bucket_.empty() ? default_bucket_path(request.operation) : "/bucket/" + bucket_ + "/";
   path += request.key;

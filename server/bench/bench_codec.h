@@ -48,7 +48,7 @@ class RequestWriter {
   void append_frame(std::string& out, const BenchRequest& request);
   void append_http(std::string& out, const BenchRequest& request);
   void append_redis(std::string& out, const BenchRequest& request);
-  std::string path_of(const BenchRequest& request) const;
+  std::string request_path(const BenchRequest& request) const;
 
   Protocol protocol_;
   std::string bucket_;

@@ -201,16 +201,16 @@ class Dumper final : RedisKeyReader {
     } else {
       return false;
     }
-    return take_record(std::move(record));
+    return consume_record(std::move(record));
   }
 
-  bool take_record(pb::DumpRecord&& record) override {
+  bool consume_record(pb::DumpRecord&& record) override {
     progress_.advance(bucket(), item_count(record), fraction_);
     writer_->add(bucket(), std::move(record));
     return true;
   }
 
-  void run(const std::vector<RedisCall>& calls, const TakeReplies& take) override {
+  void run(const std::vector<RedisCall>& calls, const ReplyCallback& take) override {
     std::vector<pb::Request> requests;
     for (const RedisCall& call : calls)
       requests.emplace_back(redis_request(bucket(), call)).mutable_redis()->set_all_replicas(true);

@@ -156,7 +156,7 @@ class RedisImporter final : RedisKeyReader {
     }
   }
 
-  void run(const std::vector<RedisCall>& calls, const TakeReplies& take) override {
+  void run(const std::vector<RedisCall>& calls, const ReplyCallback& take) override {
     std::string commands;
     for (const RedisCall& each : calls) commands += each.commands;
     send(commands);
@@ -180,8 +180,8 @@ class RedisImporter final : RedisKeyReader {
                            : "Check the user, password and database in the URL.");
   }
 
-  bool take_record(pb::DumpRecord&& record) override {
-    if (const std::string problem = redis_size_problem(record); !problem.empty()) {
+  bool consume_record(pb::DumpRecord&& record) override {
+    if (const std::string problem = check_redis_size_limits(record); !problem.empty()) {
       skip_key(record.key(), problem);
       return false;
     }
@@ -259,7 +259,7 @@ int import_redis(Cli& cli, ImportArguments arguments) {
     fail_usage("--source-ca-file was given, but a redis:// URL does not use TLS",
                "Use rediss://, or omit the option.");
   if (arguments.into.empty()) {
-    if (url.database >= redis::kDatabases)
+    if (url.database >= redis::kDatabaseCount)
       fail_usage(fmt::format("VorDB has no database {}", url.database),
                  "Pass --into with a bucket from redis-0 to redis-14, or with another name.");
     arguments.into = redis::database_name(url.database);

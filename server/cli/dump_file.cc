@@ -26,7 +26,7 @@ namespace {
 
 constexpr std::string_view kMagic = "VORDUMP\n";
 constexpr size_t kFramePrefixBytes = sizeof(uint32_t) + sizeof(uint64_t);
-// These limit the memory that damaged input can claim. JSON can escape one byte as six.
+// These limit the memory that corrupt input can claim. JSON can escape one byte as six.
 constexpr size_t kMaxFrameBytes = 16 << 20;
 constexpr size_t kMaxLineBytes = 6 * kMaxFrameBytes;
 
@@ -309,7 +309,7 @@ void DumpReader::validate(const std::string& bucket_name, const pb::DumpRecord& 
                      to_string(type_of(bucket)), to_string(type)));
   }
   if (is_redis(bucket)) {
-    if (const std::string problem = redis_size_problem(record); !problem.empty())
+    if (const std::string problem = check_redis_size_limits(record); !problem.empty())
       fail("a Redis key " + problem);
   } else if (record.key().empty() || !is_utf8(record.key()) ||
              !std::all_of(record.elements().begin(), record.elements().end(), is_utf8)) {

@@ -62,7 +62,7 @@ bool LoadTarget::is_empty(const pb::BucketConfig& bucket) {
   return page.keys().keys().empty();
 }
 
-std::string LoadTarget::find_problem(const pb::BucketConfig& bucket) {
+std::string LoadTarget::check_bucket(const pb::BucketConfig& bucket) {
   const pb::BucketConfig* retained = retained_bucket(bucket);
   const pb::BucketConfig& effective = retained ? *retained : bucket;
   if (type_of(effective) != type_of(bucket))
@@ -79,7 +79,7 @@ void LoadTarget::check_buckets(const std::vector<pb::BucketConfig>& buckets,
                                const std::string& remedy) {
   std::vector<std::string> problems;
   for (const pb::BucketConfig& bucket : buckets) {
-    if (const std::string problem = find_problem(bucket); !problem.empty())
+    if (const std::string problem = check_bucket(bucket); !problem.empty())
       problems.push_back(fmt::format("the bucket {} {}", bucket.name(), problem));
   }
   if (problems.empty()) return;

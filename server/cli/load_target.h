@@ -32,7 +32,7 @@ class LoadTarget {
  private:
   // Returns the existing bucket's settings, or null if the bucket is missing or will be recreated.
   const pb::BucketConfig* retained_bucket(const pb::BucketConfig& bucket) const;
-  std::string find_problem(const pb::BucketConfig& bucket);
+  std::string check_bucket(const pb::BucketConfig& bucket);
   bool is_empty(const pb::BucketConfig& bucket);
   void delete_keys(const pb::BucketConfig& bucket);
   void change_user(const char* verb, const pb::DumpUser& user, int secret_index);

@@ -73,11 +73,11 @@ size_t RedisKeyReader::read(const std::vector<std::string>& keys) {
   for (const Collection& collection : collections) calls.push_back(collection.scan("0"));
   std::vector<size_t> large;
   run(calls, [&](size_t index, const std::vector<RedisReply>& replies) {
-    if (!is_page(collections[index], *replies[0])) return;
+    if (!validate_scan_reply(collections[index], *replies[0])) return;
     if (const ScanPage page(*replies[0]); !page.is_last()) {
       large.push_back(index);  // read again below, so that its records are consecutive
     } else if (!page.items.empty()) {
-      count += take_page(collections[index], page);
+      count += consume_page(collections[index], page);
     }
   });
   for (const size_t index : large) count += read_large_collection(collections[index]);
@@ -109,7 +109,7 @@ size_t RedisKeyReader::read_headers(const std::vector<std::string>& keys,
     if (!is_type_mismatch(*replies[2])) {
       require_type(*replies[2], REDIS_REPLY_STRING);
       record.set_value(std::string(reply_text(*replies[2])));
-      strings += take_record(std::move(record));
+      strings += consume_record(std::move(record));
     } else if (type == "set" || type == "hash") {
       collections->push_back({std::move(record), type == "hash"});
     } else {
@@ -120,12 +120,12 @@ size_t RedisKeyReader::read_headers(const std::vector<std::string>& keys,
   return strings;
 }
 
-bool RedisKeyReader::is_page(const Collection& collection, const redisReply& reply) {
+bool RedisKeyReader::validate_scan_reply(const Collection& collection, const redisReply& reply) {
   if (is_type_mismatch(reply)) skip_key(collection.header.key(), kChangedType);
   return !is_type_mismatch(reply);
 }
 
-bool RedisKeyReader::take_page(const Collection& collection, const ScanPage& page) {
+bool RedisKeyReader::consume_page(const Collection& collection, const ScanPage& page) {
   pb::DumpRecord record = collection.header;
   if (collection.is_hash && page.items.size() % 2 != 0) fail_reply("a field has no value");
   for (size_t i = 0; i < page.items.size(); ++i) {
@@ -137,7 +137,7 @@ bool RedisKeyReader::take_page(const Collection& collection, const ScanPage& pag
       record.add_elements(std::string(page.items[i]));
     }
   }
-  return take_record(std::move(record));
+  return consume_record(std::move(record));
 }
 
 bool RedisKeyReader::read_large_collection(const Collection& collection) {
@@ -147,18 +147,18 @@ bool RedisKeyReader::read_large_collection(const Collection& collection) {
   do {
     run({collection.scan(std::exchange(cursor, "0"))},
         [&](size_t, const std::vector<RedisReply>& replies) {
-          has_failed = !is_page(collection, *replies[0]);
+          has_failed = !validate_scan_reply(collection, *replies[0]);
           if (has_failed) return;
           const ScanPage page(*replies[0]);
           cursor = page.cursor;
           has_members |= !page.items.empty();
-          has_failed = !page.items.empty() && !take_page(collection, page);
+          has_failed = !page.items.empty() && !consume_page(collection, page);
         });
   } while (cursor != "0" && !has_failed);
   return has_members && !has_failed;
 }
 
-std::string redis_size_problem(const pb::DumpRecord& record) {
+std::string check_redis_size_limits(const pb::DumpRecord& record) {
   std::string problem;
   const auto check = [&](const char* what, const std::string& bytes, size_t limit) {
     if (bytes.size() > limit) problem = fmt::format("has {} of more than {} bytes", what, limit);

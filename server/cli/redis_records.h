@@ -58,11 +58,11 @@ struct RedisCall {
 // Redis, and consumes the records. The reader holds at most one page of each key in memory.
 class RedisKeyReader {
  public:
-  using TakeReplies = std::function<void(size_t index, const std::vector<RedisReply>& replies)>;
+  using ReplyCallback = std::function<void(size_t index, const std::vector<RedisReply>& replies)>;
 
   virtual ~RedisKeyReader() = default;
 
-  // Reads `keys` and passes their records to take_record(). Returns the number of keys that were
+  // Reads `keys` and passes their records to consume_record(). Returns the number of keys that were
   // read and accepted. Keys that no longer exist are omitted.
   size_t read(const std::vector<std::string>& keys);
 
@@ -72,10 +72,10 @@ class RedisKeyReader {
   explicit RedisKeyReader(bool has_pexpiretime) : has_pexpiretime_(has_pexpiretime) {}
 
   // Runs the calls in any order, and passes the replies of each to `take`.
-  virtual void run(const std::vector<RedisCall>& calls, const TakeReplies& take) = 0;
+  virtual void run(const std::vector<RedisCall>& calls, const ReplyCallback& take) = 0;
   // Consumes a record. A large key yields several consecutive records. Returns false to skip the
   // rest of the key.
-  virtual bool take_record(pb::DumpRecord&& record) = 0;
+  virtual bool consume_record(pb::DumpRecord&& record) = 0;
   // Reports a key that cannot be copied. `reason` completes the phrase "the key ...".
   virtual void skip_key(const std::string& key, const std::string& reason) = 0;
 
@@ -88,8 +88,8 @@ class RedisKeyReader {
   };
 
   size_t read_headers(const std::vector<std::string>& keys, std::vector<Collection>* collections);
-  bool take_page(const Collection& collection, const ScanPage& page);
-  bool is_page(const Collection& collection, const redisReply& reply);
+  bool consume_page(const Collection& collection, const ScanPage& page);
+  bool validate_scan_reply(const Collection& collection, const redisReply& reply);
   bool read_large_collection(const Collection& collection);
 
   bool has_pexpiretime_;
@@ -97,7 +97,7 @@ class RedisKeyReader {
 
 // If the record exceeds a VorDB size limit, returns a `reason` for skip_key(). Otherwise returns
 // an empty string.
-std::string redis_size_problem(const pb::DumpRecord& record);
+std::string check_redis_size_limits(const pb::DumpRecord& record);
 
 // Appends the requests that write a record. They may be repeated, and may run in any order.
 void append_redis_writes(const std::string& bucket, const pb::DumpRecord& record,

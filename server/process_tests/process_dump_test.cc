@@ -117,7 +117,7 @@ TEST_CASE("dump: all types, expiration times and settings survive a move to a sm
   CHECK(contents_of(target.node()) == records_of(lines));
 }
 
-TEST_CASE("dump: a damaged file causes no write, and a truncated pipe can be resumed") {
+TEST_CASE("dump: a corrupt file causes no write, and a truncated pipe can be resumed") {
   Fixture f(1);
   const std::string lines = counter_lines(3000);
   succeed(f.node(), f.load(f.write("in.jsonl", lines)));

@@ -147,7 +147,7 @@ Json replay(const std::string& path, int expected_status) {
   return Json::parse(result.out)["shards"][0];
 }
 
-std::string keep_recording(NodeProcess& node) {
+std::string save_recording(NodeProcess& node) {
   const io::HttpClientResponse response = node.http("POST", "/admin/keep-recording");
   REQUIRE_MESSAGE(response.status == 200, response.body);
   return Json::parse(response.body)["directory"];
@@ -222,7 +222,8 @@ TEST_CASE("recorder: the replay names a stale read and the write that it missed"
   CHECK(has_substring(result["wrong_read_examples"][0], "the write of call"));
 }
 
-TEST_CASE("recorder: a damaged recording replays up to the damage, and from the next checkpoint") {
+TEST_CASE(
+    "recorder: a corrupt recording replays up to the corruption, and from the next checkpoint") {
   const TempDir dir;
   const std::string current = dir.path() + "/current";
   {
@@ -243,7 +244,7 @@ TEST_CASE("recorder: a damaged recording replays up to the damage, and from the 
       CAPTURE(file);
       CAPTURE(at);
       const Json result = replay(current, 2);
-      CHECK(has_substring(result["damage"][0], fs::path(file).filename()));
+      CHECK(has_substring(result["corruption"][0], fs::path(file).filename()));
       CHECK(result["last_call"] == intact["last_call"]);
       CHECK(result["divergence"] == "");
     }
@@ -348,7 +349,7 @@ TEST_CASE("recorder: the oldest and the newest crash are retained, and a shutdow
   const std::string inputs = "/shard-1.0.inputs";
   fs::remove(kept + inputs);
   fs::remove(kept + "/shard-1.0.checkpoint");
-  CHECK(has_substring(replay(kept, 2)["damage"][0], "shard 1 is missing"));
+  CHECK(has_substring(replay(kept, 2)["corruption"][0], "shard 1 is missing"));
   fs::copy(node.recorder_dir() + "/crash-1" + inputs, kept + inputs);
   CHECK(has_substring(run_program("vordb-sim", {"replay", kept}).err, "different processes"));
 }
@@ -448,8 +449,8 @@ TEST_CASE("recorder: one report merges three nodes, with a stop and lost message
   put("unrelated");
   cluster.start(3);
   const std::vector<std::string> recordings = {
-      keep_recording(cluster.node(1)), keep_recording(cluster.node(2)),
-      cluster.node(3).recorder_dir() + "/crash-1", keep_recording(cluster.node(3))};
+      save_recording(cluster.node(1)), save_recording(cluster.node(2)),
+      cluster.node(3).recorder_dir() + "/crash-1", save_recording(cluster.node(3))};
   const auto run = [&](const std::string& command, const std::vector<std::string>& options) {
     std::vector<std::string> arguments = {command};
     arguments.insert(arguments.end(), recordings.begin(), recordings.end());

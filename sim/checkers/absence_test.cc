@@ -16,7 +16,7 @@ using Kind = ClientReply::Kind;
 
 namespace {
 
-ClientRequest request_of(Operation operation, std::vector<std::string> elements = {}) {
+ClientRequest make_request(Operation operation, std::vector<std::string> elements = {}) {
   ClientRequest request;
   request.operation = operation;
   request.key = "k";
@@ -26,7 +26,7 @@ ClientRequest request_of(Operation operation, std::vector<std::string> elements 
 }
 
 ClientRequest deletion_in(const char* bucket) {
-  ClientRequest request = request_of(Operation::kDelete);
+  ClientRequest request = make_request(Operation::kDelete);
   request.bucket = bucket;
   return request;
 }
@@ -68,12 +68,12 @@ struct StrictCluster {
 TEST_CASE("absence: an acknowledged removal covers elements that its owner had already removed") {
   for (const bool deletes : {false, true}) {
     StrictCluster cluster;
-    cluster.write(0, request_of(Operation::kSetAdd, {"a", "b"}));
+    cluster.write(0, make_request(Operation::kSetAdd, {"a", "b"}));
     cluster.harness.run_for(2'000);
-    cluster.write_unreplicated(request_of(Operation::kSetRemove, {"a"}));
+    cluster.write_unreplicated(make_request(Operation::kSetRemove, {"a"}));
     cluster.write(0, deletes ? deletion_in("__default_set__")
-                             : request_of(Operation::kSetRemove, {"a", "b"}));
-    const ClientReply* members = cluster.read_from_others(request_of(Operation::kSetMembers));
+                             : make_request(Operation::kSetRemove, {"a", "b"}));
+    const ClientReply* members = cluster.read_from_others(make_request(Operation::kSetMembers));
     REQUIRE(members != nullptr);
     CHECK(members->items.empty());
   }
@@ -82,14 +82,14 @@ TEST_CASE("absence: an acknowledged removal covers elements that its owner had a
 TEST_CASE(
     "absence: an acknowledged delete covers a counter share that its owner had already reset") {
   StrictCluster cluster;
-  cluster.write(0, request_of(Operation::kCounterIncrement));
-  cluster.write(1, request_of(Operation::kCounterIncrement));
+  cluster.write(0, make_request(Operation::kCounterIncrement));
+  cluster.write(1, make_request(Operation::kCounterIncrement));
   cluster.harness.run_for(2'000);
   const ClientRequest reset = deletion_in("__default_counter__");
   cluster.write_unreplicated(reset);
-  cluster.write(0, request_of(Operation::kCounterIncrement));
+  cluster.write(0, make_request(Operation::kCounterIncrement));
   cluster.write(0, reset);
-  const ClientReply* value = cluster.read_from_others(request_of(Operation::kCounterValue));
+  const ClientReply* value = cluster.read_from_others(make_request(Operation::kCounterValue));
   REQUIRE(value != nullptr);
   CHECK(value->kind == Kind::kNotFound);
 }
@@ -101,7 +101,7 @@ TEST_CASE("absence: an acknowledged delete covers all of its batches") {
     std::vector<std::string> elements;
     elements.reserve(1000);
     for (int i = 0; i < 1000; ++i) elements.push_back(first + std::to_string(i));
-    cluster.write(0, request_of(Operation::kSetAdd, elements));
+    cluster.write(0, make_request(Operation::kSetAdd, elements));
   }
   cluster.harness.run_for(2'000);
   int deltas = 0;
@@ -110,7 +110,7 @@ TEST_CASE("absence: an acknowledged delete covers all of its batches") {
   };
   cluster.write(0, deletion_in("__default_set__"));
   CHECK(deltas > 2);
-  const ClientReply* members = cluster.read_from_others(request_of(Operation::kSetMembers));
+  const ClientReply* members = cluster.read_from_others(make_request(Operation::kSetMembers));
   REQUIRE(members != nullptr);
   CHECK(members->items.empty());
 }

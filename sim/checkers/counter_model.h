@@ -7,8 +7,8 @@
 // *optional* increments. An increment is optional if it is concurrent with the base or the read, or
 // if its outcome is unknown.
 //
-// A reset clears each replica's counter shard separately. In a cluster, a concurrent read may
-// therefore see some shards before the reset and others after it, so any subset of the affected
+// A reset clears each replica's subtotal separately. In a cluster, a concurrent read may
+// therefore see some subtotals before the reset and others after it, so any subset of the affected
 // increments may be missing.
 //
 // If a read's value cannot be reached without a given increment, the increment must have taken

@@ -158,7 +158,7 @@ class HistoryBuilder {
     reply.timestamp_ms = now_ms_;
     call.context = "token";
     call.context_origin = after->span;
-    call.guarantee = oracles_.guarantee_of(*after, reply);
+    call.guarantee = oracles_.implied_guarantee(*after, reply);
     return call;
   }
 

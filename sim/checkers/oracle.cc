@@ -180,9 +180,9 @@ void OracleDispatcher::on_no_longer_queued(const Call& call, Step end) {
     impl_->oracle_for(call.bucket).on_no_longer_queued(call, end);
 }
 
-std::shared_ptr<const SessionGuarantee> OracleDispatcher::guarantee_of(const Call& call,
-                                                                       const ClientReply& reply) {
-  return impl_->oracle_for(call.bucket).guarantee_of(call, reply);
+std::shared_ptr<const SessionGuarantee> OracleDispatcher::implied_guarantee(
+    const Call& call, const ClientReply& reply) {
+  return impl_->oracle_for(call.bucket).implied_guarantee(call, reply);
 }
 
 void OracleDispatcher::on_disks_lost(Step step, uint32_t disks) {

@@ -81,9 +81,9 @@ struct OracleContext {
   }
   // Whether the call's effect may have been lost with a dropped bucket or a lost disk.
   bool may_be_lost(const Call& call) const {
-    const BucketLossState& of_bucket = losses[call.bucket];
-    return call.span.begin <= of_bucket.drop_propagation_step ||
-           call.span.begin <= of_bucket.last_disk_loss;
+    const BucketLossState& loss_state = losses[call.bucket];
+    return call.span.begin <= loss_state.drop_propagation_step ||
+           call.span.begin <= loss_state.last_disk_loss;
   }
 };
 
@@ -106,7 +106,8 @@ class Oracle {
 
   // Returns the guarantee implied by the response's causal context, including `call.guarantee`.
   // Returns null if the oracle's other checks already imply the guarantee.
-  virtual std::shared_ptr<const SessionGuarantee> guarantee_of(const Call&, const ClientReply&) {
+  virtual std::shared_ptr<const SessionGuarantee> implied_guarantee(const Call&,
+                                                                    const ClientReply&) {
     return nullptr;
   }
   // The writes acknowledged so far in the bucket with this index may have been lost.
@@ -142,7 +143,8 @@ class OracleDispatcher {
 
   void on_indeterminate(const Call& call, Step end);
   void on_no_longer_queued(const Call& call, Step end);
-  std::shared_ptr<const SessionGuarantee> guarantee_of(const Call& call, const ClientReply& reply);
+  std::shared_ptr<const SessionGuarantee> implied_guarantee(const Call& call,
+                                                            const ClientReply& reply);
   // `disks` disks were lost at once. Writes with W <= `disks` may have been lost.
   void on_disks_lost(Step step, uint32_t disks);
 

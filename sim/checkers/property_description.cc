@@ -3,7 +3,7 @@
 namespace vordb::sim {
 
 // NOLINTNEXTLINE(readability-function-size): one switch, so that a missing property is a warning
-const char* description_of(Property property) {
+const char* describe_property(Property property) {
   switch (property) {
     case Property::kRegisterNoPhantomValues:
       return "A read returns only a value that was written to this key, byte for byte.";

@@ -5,6 +5,6 @@
 
 namespace vordb::sim {
 
-const char* description_of(Property property);
+const char* describe_property(Property property);
 
 }  // namespace vordb::sim

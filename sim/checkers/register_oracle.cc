@@ -9,8 +9,8 @@ RegisterOracle::RegisterOracle(OracleContext& context) : context_(context) {
     keys_.emplace_back(plan.config.type == BucketType::kLww ? plan.keys : 0);
 }
 
-RegisterModel::ExpiryBounds RegisterOracle::expiry_of(const Call& call,
-                                                      const ClientReply* reply) const {
+RegisterModel::ExpiryBounds RegisterOracle::expiry_bounds(const Call& call,
+                                                          const ClientReply* reply) const {
   const uint64_t ttl_ms = context_->keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
   if (ttl_ms == 0) return {};
   if (reply != nullptr)
@@ -24,7 +24,7 @@ RegisterModel::ExpiryBounds RegisterOracle::expiry_of(const Call& call,
 
 void RegisterOracle::on_begin(const Call& call) {
   if (call.operation == Operation::kPut)
-    key_of(call).model.on_put_begin(call.id, call.span.begin, expiry_of(call, nullptr));
+    key_of(call).model.on_put_begin(call.id, call.span.begin, expiry_bounds(call, nullptr));
   if (call.operation == Operation::kDelete)
     key_of(call).model.on_delete_begin(call.id, call.span.begin);
 }
@@ -34,7 +34,7 @@ void RegisterOracle::on_response(const Call& call, const ClientReply& reply) {
   switch (call.operation) {
     case Operation::kPut:
     case Operation::kDelete:
-      key_of(call).model.on_acknowledged(call.id, call.span, expiry_of(call, &reply));
+      key_of(call).model.on_acknowledged(call.id, call.span, expiry_bounds(call, &reply));
       key_of(call).last_write = call.span.end;
       key_of(call).last_node = call.node;
       break;
@@ -133,14 +133,14 @@ void RegisterOracle::on_rejected(const Call& call) {
 
 void RegisterOracle::on_no_longer_queued(const Call& call, Step) {
   if (call.operation == Operation::kPut)
-    key_of(call).model.on_no_longer_queued(call.id, expiry_of(call, nullptr));
+    key_of(call).model.on_no_longer_queued(call.id, expiry_bounds(call, nullptr));
 }
 
 void RegisterOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Call ended = call;
   ended.span.end = end;
-  key_of(call).model.on_indeterminate(call.id, end, expiry_of(ended, nullptr));
+  key_of(call).model.on_indeterminate(call.id, end, expiry_bounds(ended, nullptr));
 }
 
 void RegisterOracle::on_bucket_drop_begin(const Call& call) {

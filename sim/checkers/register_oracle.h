@@ -37,7 +37,7 @@ class RegisterOracle : public Oracle {
   };
 
   Key& key_of(const Call& call) { return keys_[call.bucket][call.key]; }
-  RegisterModel::ExpiryBounds expiry_of(const Call& call, const ClientReply* reply) const;
+  RegisterModel::ExpiryBounds expiry_bounds(const Call& call, const ClientReply* reply) const;
   // Returns the property that a wrong result violates: kQuorumReadYourWrites if the latest write
   // went through another node, otherwise `fallback`.
   Property violated_property(const Call& call, const Key& key, Property fallback) const;

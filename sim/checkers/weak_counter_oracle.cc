@@ -145,8 +145,8 @@ void WeakCounterOracle::on_no_longer_queued(const Call& call, Step end) {
 }
 
 // A session must see its own increments until it resets the counter.
-std::shared_ptr<const SessionGuarantee> WeakCounterOracle::guarantee_of(const Call& call,
-                                                                        const ClientReply& reply) {
+std::shared_ptr<const SessionGuarantee> WeakCounterOracle::implied_guarantee(
+    const Call& call, const ClientReply& reply) {
   auto guarantee = std::make_shared<SessionGuarantee>();
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   if (!call.is_mutation()) return guarantee;

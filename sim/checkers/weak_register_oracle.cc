@@ -113,8 +113,8 @@ void WeakRegisterOracle::on_no_longer_queued(const Call& call, Step) {
   if (call.is_mutation()) key_of(call).model.on_indeterminate(call.id, call.clock_bounds.high_ms);
 }
 
-std::shared_ptr<const SessionGuarantee> WeakRegisterOracle::guarantee_of(const Call& call,
-                                                                         const ClientReply& reply) {
+std::shared_ptr<const SessionGuarantee> WeakRegisterOracle::implied_guarantee(
+    const Call& call, const ClientReply& reply) {
   auto guarantee = std::make_shared<SessionGuarantee>();
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   uint64_t seen = call.is_mutation() ? reply.timestamp_ms : 0;

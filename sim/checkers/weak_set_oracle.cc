@@ -141,8 +141,8 @@ void WeakSetOracle::on_no_longer_queued(const Call& call, Step end) {
 }
 
 // A session must see its own adds until it removes them.
-std::shared_ptr<const SessionGuarantee> WeakSetOracle::guarantee_of(const Call& call,
-                                                                    const ClientReply& reply) {
+std::shared_ptr<const SessionGuarantee> WeakSetOracle::implied_guarantee(const Call& call,
+                                                                         const ClientReply& reply) {
   auto guarantee = std::make_shared<SessionGuarantee>();
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   if (!call.is_mutation()) return guarantee;

@@ -17,7 +17,7 @@ size_t index_of(const std::string& element) { return size_t(element[0] - 'a'); }
 
 }  // namespace
 
-ClientRequest request_of(Operation operation) {
+ClientRequest make_request(Operation operation) {
   ClientRequest request;
   request.operation = operation;
   request.bucket = kBucket;
@@ -27,7 +27,7 @@ ClientRequest request_of(Operation operation) {
 
 void ClientWorkload::write(size_t node, SmallCluster& cluster, PathReport& report) {
   VORDB_ASSERT(writes_ < 32, "a model supports at most 32 writes");
-  ClientRequest request = request_of(Operation::kSetAdd);
+  ClientRequest request = make_request(Operation::kSetAdd);
   request.elements = {element(writes_)};
   report.log("client adds '" + element(writes_) + "' via " + SmallCluster::name(node));
   const ClientId client = cluster.submit(node, std::move(request));
@@ -37,12 +37,12 @@ void ClientWorkload::write(size_t node, SmallCluster& cluster, PathReport& repor
 void ClientWorkload::read(size_t node, SmallCluster& cluster, PathReport& report) {
   ++reads_;
   report.log("client reads the set via " + SmallCluster::name(node));
-  const ClientId client = cluster.submit(node, request_of(Operation::kSetMembers));
+  const ClientId client = cluster.submit(node, make_request(Operation::kSetMembers));
   pending_.push_back({client, node, is_strict_ ? required_elements_ : 0, false});
 }
 
 void ClientWorkload::final_read(size_t node, SmallCluster& cluster, PathReport& report) {
-  const PendingRequest last{cluster.submit(node, request_of(Operation::kSetMembers)), node,
+  const PendingRequest last{cluster.submit(node, make_request(Operation::kSetMembers)), node,
                             required_elements_, false};
   const ClientReply* reply = cluster.await(last.client, kReplyTimeoutTicks);
   if (reply && reply->kind != ClientReply::Kind::kError)

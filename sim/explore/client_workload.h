@@ -16,7 +16,7 @@
 namespace vordb::sim::explore {
 
 // Builds a request for the workload's only key, which is the same in every model.
-ClientRequest request_of(Operation operation);
+ClientRequest make_request(Operation operation);
 
 class ClientWorkload {
  public:

@@ -174,7 +174,7 @@ void CounterexampleReplay::trace_changes(size_t node, const SmallCluster& before
   const Shard* const old_shard = before.shard(node);
   const Shard* const new_shard = state_.system().cluster().shard(node);
   if (!old_shard || !new_shard || !trace_.has_observers()) return;
-  for (auto& [actor, changes] : changes_of(*old_shard, *new_shard))
+  for (auto& [actor, changes] : diff_shards(*old_shard, *new_shard))
     trace_.report_state_change(now_us_, uint32_t(node), sim::name_of(actor), std::move(changes));
 }
 

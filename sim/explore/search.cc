@@ -82,7 +82,7 @@ bool Search::expand(const FrontierState& from, std::vector<FrontierState>& next)
     ++stats_.step_counts[size_t(steps[choice].kind)];
     stats_.relevant_checks[size_t(CheckedProperty::kReadYourWrites)] +=
         state.system().clients().checked_reads() > from.state.system().clients().checked_reads();
-    stats_.relevant_checks[size_t(CheckedProperty::kOneConfiguration)] +=
+    stats_.relevant_checks[size_t(CheckedProperty::kConfigurationAgreement)] +=
         state.system().admin_workload().comparisons() >
         from.state.system().admin_workload().comparisons();
     if (!report.violation.empty()) {

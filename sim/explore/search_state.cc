@@ -66,7 +66,7 @@ const char* text_of(CheckedProperty property) {
       return "a read returns every element acknowledged or observed before it started";
     case CheckedProperty::kConvergence:
       return "the cluster quiesces with identical replicas, and every member returns all data";
-    case CheckedProperty::kOneConfiguration:
+    case CheckedProperty::kConfigurationAgreement:
       return "each epoch has exactly one configuration";
     case CheckedProperty::kAdminCompletion:
       return "admin commands finish, successful ones take effect, and all members agree";
@@ -141,7 +141,7 @@ std::vector<CheckedProperty> checked_properties(const Exploration& exploration,
   // Even without writes, reads must return the initial element.
   if (model.reads > 0 && model.has_strict_reads())
     properties.push_back(CheckedProperty::kReadYourWrites);
-  if (!model.commands.empty()) properties.push_back(CheckedProperty::kOneConfiguration);
+  if (!model.commands.empty()) properties.push_back(CheckedProperty::kConfigurationAgreement);
   if (check_termination || !exploration.exhaustive)
     properties.push_back(terminal_property(exploration));
   return properties;

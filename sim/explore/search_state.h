@@ -16,10 +16,10 @@ namespace vordb::sim::explore {
 
 // The safety and liveness properties that the model checker verifies.
 enum class CheckedProperty : uint8_t {
-  kReadYourWrites,    // with overlapping quorums, reads see acknowledged or observed writes
-  kConvergence,       // the cluster quiesces, owners are identical, and all members return the data
-  kOneConfiguration,  // each epoch has exactly one configuration
-  kAdminCompletion,   // admin commands finish and take effect; members converge
+  kReadYourWrites,  // with overlapping quorums, reads see acknowledged or observed writes
+  kConvergence,     // the cluster quiesces, owners are identical, and all members return the data
+  kConfigurationAgreement,  // each epoch has exactly one configuration
+  kAdminCompletion,         // admin commands finish and take effect; members converge
 };
 inline constexpr size_t kCheckedProperties = size_t(CheckedProperty::kAdminCompletion) + 1;
 const char* text_of(CheckedProperty property);

@@ -56,14 +56,14 @@ TEST_CASE(
   for (const size_t node : {3, 4}) cluster.send_config(node, config_log.newest());
   settle_among(cluster, {3, 4});
 
-  ClientRequest add = request_of(Operation::kSetAdd);
+  ClientRequest add = make_request(Operation::kSetAdd);
   add.elements = {"a"};
   const ClientId write = cluster.submit(3, std::move(add));
   settle_among(cluster, {3, 4});
   REQUIRE(cluster.reply(write));
   REQUIRE(cluster.reply(write)->kind == ClientReply::Kind::kOk);
 
-  const ClientId read = cluster.submit(1, request_of(Operation::kSetMembers));
+  const ClientId read = cluster.submit(1, make_request(Operation::kSetMembers));
   settle_among(cluster, {1, 2});
   CHECK(cluster.reply(read) == nullptr);  // n1 and n2 lack the element
   for (const size_t node : {0, 1, 2, 5}) cluster.send_config(node, config_log.newest());

@@ -178,7 +178,7 @@ void SystemState::poll(PathReport& report) {
 std::string SystemState::describe(const Step& step) const {
   const auto packet = [&] {
     const SmallCluster::Packet& packet = cluster_.packets()[step.arg];
-    return "the " + name_of_message(packet.message->SerializeAsString()) + " from " +
+    return "the " + peer_message_name(packet.message->SerializeAsString()) + " from " +
            SmallCluster::name(packet.from) + " to " + SmallCluster::name(packet.to);
   };
   switch (step.kind) {

@@ -31,7 +31,8 @@ std::string escaped(std::string_view text) {
 
 class Diagram {
  public:
-  explicit Diagram(const Timeline& timeline) : timeline_(timeline), arrows_(arrows_of(timeline)) {
+  explicit Diagram(const Timeline& timeline)
+      : timeline_(timeline), arrows_(collect_arrows(timeline)) {
     for (const Arrow& arrow : arrows_) {
       if (arrow.kind == Arrow::Kind::kRequest)
         arrow_labels_.emplace(arrow.send_event->number, arrow.label);
@@ -43,7 +44,7 @@ class Diagram {
   size_t arrows() const { return arrows_.size(); }
 
   std::string text() {
-    absl::StrAppend(&text_, "sequenceDiagram\n    title ", escaped(title_of(timeline_)), "\n");
+    absl::StrAppend(&text_, "sequenceDiagram\n    title ", escaped(format_title(timeline_)), "\n");
     if (!provenance().text().empty())
       absl::StrAppend(&text_, "    %% ", to_single_line(provenance().text()), "\n");
     name_participants();

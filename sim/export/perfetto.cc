@@ -117,7 +117,7 @@ class Document {
  public:
   explicit Document(const Timeline& timeline)
       : timeline_(timeline),
-        arrows_(arrows_of(timeline)),
+        arrows_(collect_arrows(timeline)),
         sent_(timeline.events.size()),
         ended_(timeline.events.size()) {
     for (const Arrow& arrow : arrows_) {
@@ -129,7 +129,7 @@ class Document {
 
   std::string text() {
     name_tracks();
-    for (const TimelinePhase& phase : phases_of(timeline_))
+    for (const TimelinePhase& phase : collect_phases(timeline_))
       add_slice({phase.first_event->time_us * kNsPerUs,
                  (phase.end_us - phase.first_event->time_us) * kNsPerUs},
                 kPhases, {{"cat", "phase"}, {"name", phase.name}});
@@ -142,7 +142,7 @@ class Document {
            {"name", absl::StrCat("violated ", to_string(violation.property))},
            {"s", "g"},
            {"args", {{"event", violation.step}, {"text", violation.text}}}});
-    Json about = {{"run", title_of(timeline_)},
+    Json about = {{"run", format_title(timeline_)},
                   {"beginning", notes_of(timeline_, timeline_.initial_notes)}};
     if (!provenance().text().empty()) about["provenance"] = provenance().text();
     return absl::StrCat("{\"traceEvents\":[\n", lines_, "\n],\n\"displayTimeUnit\":\"ns\",\n",

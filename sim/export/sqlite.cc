@@ -119,7 +119,7 @@ bool write_all(sqlite3* database, const Timeline& timeline) {
     write_event(events, timeline, event);
     write_notes(notes, timeline, event.notes, event.number);
   }
-  for (const Arrow& arrow : arrows_of(timeline)) write_arrow(messages, timeline, arrow);
+  for (const Arrow& arrow : collect_arrows(timeline)) write_arrow(messages, timeline, arrow);
   for (const TimelineFault& fault : timeline.faults) {
     faults.bind_null().bind_text(fault.kind).bind_text(fault.text).bind_number(fault.event);
     faults.bind_number(fault.begin_us).bind_number(fault.end_us).write();

@@ -87,7 +87,7 @@ const char* to_string(Arrow::Kind kind) {
   return kNames[int(kind)];
 }
 
-std::vector<Arrow> arrows_of(const Timeline& timeline) {
+std::vector<Arrow> collect_arrows(const Timeline& timeline) {
   const std::vector<Consequence> consequences = consequences_of(timeline);
   std::vector<Arrow> arrows;
   for (const TimelineEvent& event : timeline.events) {
@@ -114,7 +114,7 @@ std::vector<const TimelineFault*> faults_within(const Timeline& timeline) {
   return faults;
 }
 
-std::vector<TimelinePhase> phases_of(const Timeline& timeline) {
+std::vector<TimelinePhase> collect_phases(const Timeline& timeline) {
   std::vector<TimelinePhase> phases;
   for (const TimelineEvent& event : timeline.events) {
     if (phases.empty() || phases.back().name != event.phase)
@@ -125,7 +125,7 @@ std::vector<TimelinePhase> phases_of(const Timeline& timeline) {
   return phases;
 }
 
-std::string title_of(const Timeline& timeline) {
+std::string format_title(const Timeline& timeline) {
   std::string title = timeline.title();
   if (!timeline.events.empty())
     absl::StrAppend(&title, ", events ", timeline.events.front().number, " to ",

@@ -28,7 +28,7 @@ const char* to_string(Arrow::Kind kind);
 
 // Returns the arrows in the order in which they ended. Requests and responses sent before the
 // timeline starts are omitted, because their sender is unknown.
-std::vector<Arrow> arrows_of(const Timeline& timeline);
+std::vector<Arrow> collect_arrows(const Timeline& timeline);
 
 // Returns the faults that are active at some time during the timeline.
 std::vector<const TimelineFault*> faults_within(const Timeline& timeline);
@@ -38,7 +38,7 @@ struct TimelinePhase {
   const TimelineEvent* first_event = nullptr;
   uint64_t end_us = 0;  // the start of the next phase, or the end of the timeline
 };
-std::vector<TimelinePhase> phases_of(const Timeline& timeline);
+std::vector<TimelinePhase> collect_phases(const Timeline& timeline);
 
 // Returns the event's index in `timeline.events`.
 inline size_t index_of(const Timeline& timeline, const TimelineEvent& event) {
@@ -47,7 +47,7 @@ inline size_t index_of(const Timeline& timeline, const TimelineEvent& event) {
 
 // Returns a title such as "partitions seed 1, events 1 to 297: VIOLATION". The outcome is omitted
 // if the run continues after the timeline.
-std::string title_of(const Timeline& timeline);
+std::string format_title(const Timeline& timeline);
 
 // Formats a time such as "12.000345 s".
 std::string format_seconds(uint64_t time_us);

@@ -10,7 +10,7 @@ namespace {
 
 TEST_CASE("export: arrows have their senders and are ordered by their end") {
   const Timeline timeline = sample_timeline();
-  const std::vector<Arrow> arrows = arrows_of(timeline);
+  const std::vector<Arrow> arrows = collect_arrows(timeline);
   REQUIRE(arrows.size() == 4);
   CHECK(arrows[0].kind == Arrow::Kind::kRequest);
   CHECK(arrows[0].send_event->number == 2);
@@ -33,7 +33,7 @@ TEST_CASE("export: a request deferred by a paused machine arrives once, from its
   later.time_us = 3000;
   timeline.events[2].input.clear();
   timeline.events.push_back(later);
-  const std::vector<Arrow> arrows = arrows_of(timeline);
+  const std::vector<Arrow> arrows = collect_arrows(timeline);
   REQUIRE(arrows.size() == 4);
   CHECK(arrows[3].kind == Arrow::Kind::kRequest);
   CHECK(arrows[3].send_event->number == 2);
@@ -45,7 +45,7 @@ TEST_CASE("export: a request that the node does not process counts as lost") {
   Timeline timeline = sample_timeline();
   timeline.events[2].input.clear();
   timeline.events[3].cause = 0;
-  CHECK(arrows_of(timeline)[0].result == DeliveryResult::kReceiverDown);
+  CHECK(collect_arrows(timeline)[0].result == DeliveryResult::kReceiverDown);
 }
 
 TEST_CASE("export: a fault belongs to every timeline that it overlaps") {
@@ -59,7 +59,7 @@ TEST_CASE("export: a fault belongs to every timeline that it overlaps") {
 
 TEST_CASE("export: phases are contiguous") {
   const Timeline timeline = sample_timeline();
-  const std::vector<TimelinePhase> phases = phases_of(timeline);
+  const std::vector<TimelinePhase> phases = collect_phases(timeline);
   REQUIRE(phases.size() == 3);
   CHECK(phases[1].name == "load");
   CHECK(phases[1].first_event->number == 2);

@@ -26,7 +26,7 @@ Transfer transfer_of(const T&... identity) {
 
 Transfer peer_transfer(NodeNumber to, std::string peer, const pb::PeerMessage& message) {
   const std::string bytes = message.SerializeAsString();
-  return {digest_of(bytes), to, std::move(peer), message_of({.bytes = bytes})};
+  return {digest_of(bytes), to, std::move(peer), make_timeline_message({.bytes = bytes})};
 }
 
 EventKind event_kind(RecordKind kind) {
@@ -141,7 +141,7 @@ void CallCollector::describe_input(const RecordedCall& call) {
 
 void CallCollector::after_call(const Shard& shard) {
   if (before_) {
-    for (auto& [actor, changes] : changes_of(*before_, shard)) {
+    for (auto& [actor, changes] : diff_shards(*before_, shard)) {
       add_note(text_of(name_of(actor), changes));
       current_->event.notes.back().changes = std::move(changes);
     }

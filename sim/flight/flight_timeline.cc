@@ -113,7 +113,7 @@ class TimelineMerger {
       stream.failure = result.failure;
       failed_processes_.insert(process);
     }
-    std::vector<std::string> problems = result.damage;
+    std::vector<std::string> problems = result.corruption;
     if (!result.divergence.empty()) problems.push_back(result.divergence);
     for (const std::string& problem : problems) {
       absl::StrAppend(&timeline_.divergence, timeline_.divergence.empty() ? "" : "; ",

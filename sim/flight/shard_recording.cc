@@ -13,7 +13,7 @@ namespace {
 using recorder::CallPosition;
 using recorder::RecordKind;
 
-// Calls visit() after advancing `position` to each call. Leaves the damaged rest in `frames`.
+// Calls visit() after advancing `position` to each call. Leaves the corrupt rest in `frames`.
 template <typename Visit>
 void scan_calls(std::string_view& frames, CallPosition& position, const Visit& visit) {
   while (const std::optional<std::string_view> payload = recorder::read_frame(frames)) {
@@ -64,7 +64,7 @@ absl::StatusOr<RecordedSegment> parse_segment(SegmentBytes files) {
   segment.records = frames.substr(0, frames.size() - rest.size());
   const size_t intact = start + segment.records.size();
   if (length != intact) {
-    segment.damage =
+    segment.corruption =
         absl::StrCat(file, length && *length > bytes.size() ? " is truncated" : " is corrupt",
                      "; it is readable up to byte ", intact, " and call ", segment.end.calls);
   }

@@ -32,7 +32,7 @@ struct RecordedSegment {
   uint64_t begin_ms = 0;     // the wall time of the first call
   // The position after the last intact call. Its `output_hash` is not valid.
   recorder::CallPosition end;
-  std::string damage;  // describes a corrupt or truncated inputs file; otherwise empty
+  std::string corruption;  // describes a corrupt or truncated inputs file; otherwise empty
 
   // Requires `files.checkpoint`. Returns DataLoss if the checkpoint is corrupt or truncated.
   absl::StatusOr<Shard> load_checkpoint() const;
@@ -41,7 +41,7 @@ struct RecordedSegment {
 struct ShardRecording {
   std::string directory;
   std::vector<RecordedSegment> segments;  // in order; not empty
-  std::vector<std::string> damage;        // one error message per unusable file
+  std::vector<std::string> corruption;    // one error message per unusable file
 
   const recorder::SegmentHeader& header() const { return segments.front().header; }
   const recorder::CallPosition& end() const { return segments.back().end; }

@@ -37,11 +37,11 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
   ShardReplayResult run() {
     std::optional<ScopedThrowOnAssert> throw_on_assert;
     if (options_.catch_assertions) throw_on_assert.emplace();
-    result_.damage = recording_.damage;
+    result_.corruption = recording_.corruption;
     try {
       for (size_t index = first_segment(); index < recording_.segments.size(); ++index) {
         const RecordedSegment& segment = recording_.segments[index];
-        if (!segment.damage.empty()) result_.damage.push_back(segment.damage);
+        if (!segment.corruption.empty()) result_.corruption.push_back(segment.corruption);
         if (enter(segment) && !replay_calls(segment)) break;
       }
     } catch (const AssertionFailure& failure) {
@@ -75,7 +75,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
       if (loaded.ok()) {
         recorded = *std::move(loaded);
       } else {
-        result_.damage.emplace_back(loaded.status().message());
+        result_.corruption.emplace_back(loaded.status().message());
       }
     }
     if (shard_ && position_.calls == start.calls) {
@@ -93,7 +93,8 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
     const bool is_expected = &segment == &recording_.segments.front() &&
                              (recording_.segments.size() > 1 || segment.records.empty());
     if (!segment.files.checkpoint && !is_expected)
-      result_.damage.push_back(segment.files.name + " has no checkpoint from which to replay it");
+      result_.corruption.push_back(segment.files.name +
+                                   " has no checkpoint from which to replay it");
     return shard_.has_value();
   }
 
@@ -117,8 +118,8 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
       try {
         dispatch(call);
       } catch (const EndOfRecords&) {
-        if (is_last || !segment.damage.empty()) {
-          result_.last_call_interrupted = segment.damage.empty();
+        if (is_last || !segment.corruption.empty()) {
+          result_.last_call_interrupted = segment.corruption.empty();
           shard_.reset();
           return true;
         }
@@ -127,8 +128,8 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
       }
       observer_->after_call(*shard_);
     }
-    // The last call before the damage may have had further results.
-    if (!segment.damage.empty()) shard_.reset();
+    // The last call before the corruption may have had further results.
+    if (!segment.corruption.empty()) shard_.reset();
     return true;
   }
 

@@ -57,7 +57,7 @@ struct ShardReplayResult {
   std::string failure;                 // how the last call failed, such as the text of an assertion
   std::string divergence;              // the first difference from the recording
   bool last_call_interrupted = false;  // the node was stopped during the last call
-  std::vector<std::string> damage;     // one message per corrupt, truncated or missing file
+  std::vector<std::string> corruption;  // one message per corrupt, truncated or missing file
   DiskContractResult disk;
 };
 

@@ -333,7 +333,7 @@ class AbstractCluster {
         if (effects_[i].bucket == call.bucket && effects_[i].key == call.key) seen.insert(i);
       }
       if (pending.effect != SIZE_MAX) seen.insert(pending.effect);
-      tokens_.push_back({call, seen, oracles_.guarantee_of(call, pending.reply)});
+      tokens_.push_back({call, seen, oracles_.implied_guarantee(call, pending.reply)});
     }
     Step horizon = step_;
     for (const PendingCall& other : pending_) horizon = std::min(horizon, other.call.span.begin);

@@ -21,7 +21,7 @@ namespace {
 
 constexpr int kKeys = 40;
 
-ClientRequest request_of(Operation operation, int key) {
+ClientRequest make_request(Operation operation, int key) {
   ClientRequest request;
   request.operation = operation;
   request.key = "k" + std::to_string(key);
@@ -49,7 +49,7 @@ struct Takeover {
     for (int key = 0; key < kKeys; ++key) {
       if (before->idempotency_owner(placement_of(bucket, key, *before)) != harness.number(0))
         continue;
-      const ClientReply* done = harness.execute(0, request_of(operation, key));
+      const ClientReply* done = harness.execute(0, make_request(operation, key));
       REQUIRE(done != nullptr);
       REQUIRE(done->kind == Kind::kOk);
       here.push_back(key);
@@ -67,7 +67,7 @@ struct Takeover {
 
   // Retries the original request, which another owner now handles.
   const ClientReply* retry(int key) {
-    const ClientId client = harness.submit(1, request_of(request, key));
+    const ClientId client = harness.submit(1, make_request(request, key));
     harness.run_for(12'000);
     return harness.reply(client);
   }
@@ -94,7 +94,7 @@ TEST_CASE("idempotency keys: a new owner serves retries only after it has the ea
     REQUIRE(late != nullptr);
     CHECK(late->kind == Kind::kOk);
     const ClientReply* value =
-        takeover.harness.execute(2, request_of(Operation::kCounterValue, key));
+        takeover.harness.execute(2, make_request(Operation::kCounterValue, key));
     REQUIRE(value != nullptr);
     CHECK(value->counter == 1);
   }
@@ -112,12 +112,13 @@ TEST_CASE("idempotency keys: the coordinator recovers a lost reply by resending 
   harness.drop_filter = [&](const pb::PeerMessage& message) {
     return message.has_mutate_reply() && ++replies == 1;
   };
-  const ClientId client = harness.submit(coordinator, request_of(Operation::kCounterIncrement, 0));
+  const ClientId client =
+      harness.submit(coordinator, make_request(Operation::kCounterIncrement, 0));
   harness.run_for(1'000);
   CHECK(replies == 2);
   REQUIRE(harness.reply(client) != nullptr);
   CHECK(harness.reply(client)->kind == Kind::kOk);
-  const ClientReply* value = harness.execute(2, request_of(Operation::kCounterValue, 0));
+  const ClientReply* value = harness.execute(2, make_request(Operation::kCounterValue, 0));
   REQUIRE(value != nullptr);
   CHECK(value->counter == 1);
 }
@@ -128,14 +129,14 @@ TEST_CASE("idempotency keys: a request without effect is still deduplicated afte
   takeover.harness.drop_filter = nullptr;
   takeover.harness.run_for(10'000);
   for (const int key : takeover.keys) {
-    ClientRequest add = request_of(Operation::kSetAdd, key);
+    ClientRequest add = make_request(Operation::kSetAdd, key);
     add.request_token.clear();
     REQUIRE(takeover.harness.execute(1, add) != nullptr);
     const ClientReply* retried = takeover.retry(key);
     REQUIRE(retried != nullptr);
     CHECK(retried->kind == Kind::kOk);
     const ClientReply* members =
-        takeover.harness.execute(2, request_of(Operation::kSetMembers, key));
+        takeover.harness.execute(2, make_request(Operation::kSetMembers, key));
     REQUIRE(members != nullptr);
     CHECK(members->items == std::vector<std::string>{"e"});
   }

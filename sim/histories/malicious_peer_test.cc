@@ -44,7 +44,7 @@ constexpr int kRounds = kSanitized ? 1 : 4;
 constexpr int kMutations = 2500;    // per round
 constexpr int kCheckInterval = 25;  // mutations between two checks of the victim
 
-ClientRequest request_of(Operation operation, const std::string& bucket, const std::string& key) {
+ClientRequest make_request(Operation operation, const std::string& bucket, const std::string& key) {
   ClientRequest request;
   request.operation = operation;
   request.bucket = bucket;
@@ -161,13 +161,13 @@ class Cluster {
                  {Operation::kGet, "one"},
                  {Operation::kGet, "strict"},
                  {Operation::kSetMembers, "pair"}}) {
-          ClientRequest request = request_of(operation, bucket, key);
+          ClientRequest request = make_request(operation, bucket, key);
           if (operation == Operation::kPut) request.request_token = "token " + bucket + key;
           harness.submit(node, request);
         }
         harness.run_for(50);
       }
-      harness.submit(node, request_of(Operation::kListKeys, "one", ""));
+      harness.submit(node, make_request(Operation::kListKeys, "one", ""));
       harness.run_for(300);
     }
   }
@@ -277,8 +277,8 @@ std::string own_key(const Cluster& cluster, int count) {
 void check_service(Cluster& cluster, Forgery forgery, int count, FuzzStats& stats) {
   ClusterHarness& harness = cluster.harness;
   const std::string key = own_key(cluster, count);
-  const ClientReply* put = harness.execute(kVictim, request_of(Operation::kPut, "", key));
-  const ClientReply* got = harness.execute(kVictim, request_of(Operation::kGet, "", key));
+  const ClientReply* put = harness.execute(kVictim, make_request(Operation::kPut, "", key));
+  const ClientReply* got = harness.execute(kVictim, make_request(Operation::kGet, "", key));
   const bool done = put && put->kind == Kind::kOk && got && got->kind == Kind::kValue &&
                     got->value == "value of " + key && put->timestamp_ms <= Hlc::kMaxMs;
   ++(done ? stats.served : stats.failed);
@@ -328,7 +328,7 @@ FuzzStats run_fuzzer(uint64_t seed, Forgery forgery, int mutations) {
                                                         {Operation::kListKeys, "one"},
                                                         {Operation::kGet, "pair"},
                                                         {Operation::kGet, "strict"}}) {
-      waiting.push_back(harness.submit(kVictim, request_of(operation, bucket, "w")));
+      waiting.push_back(harness.submit(kVictim, make_request(operation, bucket, "w")));
     }
     for (const ClusterHarness::SentMessage& sent : harness.sent_messages) {
       pb::PeerMessage request;

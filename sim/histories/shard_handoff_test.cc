@@ -23,7 +23,7 @@ namespace {
 
 constexpr int kKeys = 40;
 
-ClientRequest request_of(Operation operation, int key) {
+ClientRequest make_request(Operation operation, int key) {
   ClientRequest request;
   request.operation = operation;
   request.key = "k" + std::to_string(key);
@@ -60,7 +60,7 @@ struct Unreplicated {
     REQUIRE(harness.shard(0).configuration()->members.size() == 3);
     harness.drop_data_from(0);
     for (int key = 0; key < kKeys; ++key) {
-      const ClientReply* put = harness.execute(0, request_of(Operation::kPut, key));
+      const ClientReply* put = harness.execute(0, make_request(Operation::kPut, key));
       REQUIRE(put != nullptr);
       REQUIRE(put->kind == Kind::kOk);
     }
@@ -69,7 +69,7 @@ struct Unreplicated {
   int readable_via(size_t node) {
     int known = 0;
     for (int key = 0; key < kKeys; ++key) {
-      const ClientReply* read = harness.execute(node, request_of(Operation::kGet, key));
+      const ClientReply* read = harness.execute(node, make_request(Operation::kGet, key));
       known += read != nullptr && read->kind == Kind::kValue;
     }
     return known;
@@ -140,7 +140,7 @@ TEST_CASE("handoff: an owner that was never complete hands off the writes that o
   SUBCASE("with a rate limit") { harness.options.handoff_bytes_per_s = 10'000; }
   for (int i = 0; i < 3; ++i) harness.add_node();
   harness.run_for(20'000);
-  for (int key = 0; key < kKeys; ++key) harness.execute(0, request_of(Operation::kPut, key));
+  for (int key = 0; key < kKeys; ++key) harness.execute(0, make_request(Operation::kPut, key));
   harness.run_for(5'000);
   harness.drop_filter = [](const pb::PeerMessage& message) {
     return message.has_delta() || message.has_gossip() || message.has_push() ||
@@ -149,7 +149,7 @@ TEST_CASE("handoff: an owner that was never complete hands off the writes that o
   harness.add_node();
   harness.run_for(40'000);  // the other owners suffice for the cutover
   for (int key = kKeys; key < 2 * kKeys; ++key) {
-    const ClientReply* put = harness.execute(3, request_of(Operation::kPut, key));
+    const ClientReply* put = harness.execute(3, make_request(Operation::kPut, key));
     REQUIRE(put != nullptr);
     REQUIRE(put->kind == Kind::kOk);
   }
@@ -164,7 +164,7 @@ TEST_CASE("handoff: an owner that was never complete hands off the writes that o
   CHECK(draining(harness, 3) == 0);
   CHECK_FALSE(harness.shard(0).configuration()->is_member(4));
   for (int key = 0; key < 2 * kKeys; ++key) {
-    const ClientReply* read = harness.execute(0, request_of(Operation::kGet, key));
+    const ClientReply* read = harness.execute(0, make_request(Operation::kGet, key));
     REQUIRE(read != nullptr);
     CHECK(read->kind == Kind::kValue);
   }
@@ -176,7 +176,7 @@ TEST_CASE("handoff: an old owner finishes as soon as the new owner reports that 
   ClusterHarness harness;
   for (int i = 0; i < 3; ++i) harness.add_node();
   harness.run_for(20'000);
-  for (int key = 0; key < kKeys; ++key) harness.execute(0, request_of(Operation::kPut, key));
+  for (int key = 0; key < kKeys; ++key) harness.execute(0, make_request(Operation::kPut, key));
   harness.run_for(5'000);
   harness.add_node();
   bool handoff_started = false;
@@ -199,7 +199,7 @@ TEST_CASE("handoff: a partition that returns to a node starts a higher generatio
   ClusterHarness harness;
   for (int i = 0; i < 3; ++i) harness.add_node();
   harness.run_for(20'000);
-  for (int key = 0; key < kKeys; ++key) harness.execute(0, request_of(Operation::kPut, key));
+  for (int key = 0; key < kKeys; ++key) harness.execute(0, make_request(Operation::kPut, key));
   const auto before = generations(harness, 0);
   REQUIRE(before.size() == 8);
   harness.add_node();
@@ -228,7 +228,7 @@ TEST_CASE("handoff: a W=1 write completes without delay while partitions move") 
   ClusterHarness harness;
   for (int i = 0; i < 3; ++i) harness.add_node();
   harness.run_for(20'000);
-  for (int key = 0; key < kKeys; ++key) harness.execute(0, request_of(Operation::kPut, key));
+  for (int key = 0; key < kKeys; ++key) harness.execute(0, make_request(Operation::kPut, key));
   harness.run_for(20'000);  // the dot logs are truncated, so data moves in snapshots
   harness.options.handoff_bytes_per_s = 200;
   harness.add_node();
@@ -243,7 +243,7 @@ TEST_CASE("handoff: a W=1 write completes without delay while partitions move") 
   int completed = 0;
   for (size_t node = 0; node < 3; ++node) {
     for (int key = 0; key < kKeys; ++key)
-      completed += harness.execute(node, request_of(Operation::kPut, key)) != nullptr;
+      completed += harness.execute(node, make_request(Operation::kPut, key)) != nullptr;
   }
   CHECK(completed == 3 * kKeys);
 }
@@ -284,7 +284,7 @@ TEST_CASE("corruption: if writes need all owners, only an operator can discard u
     harness.run_for(20'000);
     if (alone) harness.drop_data_from(0);
     for (int key = 0; key < kKeys; ++key)
-      CHECK((harness.execute(0, request_of(Operation::kPut, key)) == nullptr) == alone);
+      CHECK((harness.execute(0, make_request(Operation::kPut, key)) == nullptr) == alone);
     REQUIRE(corrupt_one_entry(harness, 0) > 0);
     REQUIRE(harness.restart(0).ok());
     harness.run_for(1'000);  // until it serves

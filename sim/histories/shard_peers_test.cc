@@ -19,7 +19,7 @@ using Kind = ClientReply::Kind;
 
 namespace {
 
-ClientRequest request_of(Operation operation, const std::string& key, const std::string& value) {
+ClientRequest make_request(Operation operation, const std::string& key, const std::string& value) {
   ClientRequest request;
   request.operation = operation;
   request.key = key;
@@ -118,7 +118,7 @@ TEST_CASE("shard: requests from a non-member create no vnode") {
   const auto rejected = single.harness.shard(0, 0).stats(0).rejected_messages;
   CHECK(rejected.at(ReceiverState::kNonMember) == 12);
   CHECK(rejected.at(ReceiverState::kFromSelf) == 4);
-  CHECK(has_kind(single.harness, single.harness.execute(0, request_of(Operation::kPut, "k", "v")),
+  CHECK(has_kind(single.harness, single.harness.execute(0, make_request(Operation::kPut, "k", "v")),
                  Kind::kOk));
   CHECK(vnodes(single.harness, 0) == 1);
 }
@@ -141,7 +141,7 @@ TEST_CASE("shard: a message from another cluster has no effect and gets no respo
     harness.sent_messages.clear();
     harness.inject(0, put);
     harness.settle();
-    return harness.execute(0, request_of(Operation::kGet, "k", ""));
+    return harness.execute(0, make_request(Operation::kGet, "k", ""));
   };
   CHECK(has_kind(harness, inject_put(true), Kind::kNotFound));
   CHECK(harness.sent_messages.empty());
@@ -230,7 +230,7 @@ TEST_CASE("shard: a response addressed to a nonexistent shard is dropped") {
   read.mutable_read()->set_key("k");
   harness.inject(0, read);
   harness.settle();
-  CHECK(has_kind(harness, harness.execute(0, request_of(Operation::kPut, "k", "v")), Kind::kOk));
+  CHECK(has_kind(harness, harness.execute(0, make_request(Operation::kPut, "k", "v")), Kind::kOk));
 }
 
 }  // namespace shard_peers_test

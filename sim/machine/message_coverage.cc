@@ -7,8 +7,8 @@
 namespace vordb::sim {
 
 void MessageCoverage::add(const MessageCoverage& other) {
-  for (size_t row = 0; row < kMessageRows; ++row) {
-    for (size_t state = 0; state < kReceiverStates; ++state) {
+  for (size_t row = 0; row < kMessageRowCount; ++row) {
+    for (size_t state = 0; state < kReceiverStateCount; ++state) {
       counts_[row][state] += other.counts_[row][state];
     }
   }
@@ -22,7 +22,7 @@ uint64_t MessageCoverage::deliveries(size_t row) const {
 
 MessageCoverage::RowCoverage MessageCoverage::row_coverage(size_t row) const {
   RowCoverage cells;
-  for (size_t state = 0; state < kReceiverStates; ++state) {
+  for (size_t state = 0; state < kReceiverStateCount; ++state) {
     if (!message_table()[row].is_possible(ReceiverState(state))) continue;
     ++cells.possible_states;
     cells.covered_states += counts_[row][state] > 0;
@@ -39,7 +39,7 @@ ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState
   return is_between_vnodes(message) ? ReceiverState::kFutureDots : ReceiverState::kIllFormed;
 }
 
-std::string name_of_message(std::string_view bytes) {
+std::string peer_message_name(std::string_view bytes) {
   pb::PeerMessage message;
   if (!message.ParseFromArray(bytes.data(), int(bytes.size()))) return "bytes";
   return message_table()[message_row(message)].name();

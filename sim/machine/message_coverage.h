@@ -31,11 +31,11 @@ class MessageCoverage {
   RowCoverage row_coverage(size_t row) const;
 
  private:
-  std::array<std::array<uint64_t, kReceiverStates>, kMessageRows> counts_{};
+  std::array<std::array<uint64_t, kReceiverStateCount>, kMessageRowCount> counts_{};
 };
 
 // The name of a serialized peer message in the table, or "bytes" if it cannot be parsed.
-std::string name_of_message(std::string_view bytes);
+std::string peer_message_name(std::string_view bytes);
 
 // Classifies a delivered message. `before` is the receiver's state before the delivery, and
 // `was_rejected` is true if the shard reported a constraint violation.

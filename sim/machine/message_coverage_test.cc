@@ -21,7 +21,7 @@ namespace {
 using S = ReceiverState;
 
 size_t row_of(const std::string& name) {
-  for (size_t row = 0; row < kMessageRows; ++row) {
+  for (size_t row = 0; row < kMessageRowCount; ++row) {
     if (message_table()[row].name() == name) return row;
   }
   FAIL("unknown message name: " << name);
@@ -100,8 +100,8 @@ TEST_CASE("messages: a few runs cover the important receiver states" *
                   " was never received in state ", std::string(to_string(cell.state)));
   }
   // No impossible cell was reached.
-  for (size_t row = 0; row < kMessageRows; ++row) {
-    for (size_t state = 0; state < kReceiverStates; ++state) {
+  for (size_t row = 0; row < kMessageRowCount; ++row) {
+    for (size_t state = 0; state < kReceiverStateCount; ++state) {
       if (message_table()[row].is_possible(S(state))) continue;
       CHECK_MESSAGE(all.deliveries(row, S(state)) == 0, message_table()[row].name(), " in ",
                     to_string(S(state)));

@@ -142,8 +142,8 @@ void SimNode::boot() {
   knobs_ = host_->knobs_at_start(number_);
   for (uint16_t shard = 0; shard < options_.shards; ++shard) {
     interfaces_.push_back(
-        {SimClock(time_), SimNetwork(*this, options_.shards, stream_of(shard)),
-         SimDisk(disk_, shard), SimRandom(host_->chooser(), stream_of(shard)),
+        {SimClock(time_), SimNetwork(*this, options_.shards, stream_index(shard)),
+         SimDisk(disk_, shard), SimRandom(host_->chooser(), stream_index(shard)),
          SimTelemetry(host_->trace(), telemetry_stats_, host_->now_us(), number_)});
   }
   is_up_ = true;
@@ -298,7 +298,7 @@ void SimNode::trace_changes(uint16_t shard, const Shard& before) {
     interfaces_[shard].telemetry.record_transition(actor.kind, index);
     changed[actor].push_back({std::string(field), "", ""});
   });
-  if (host_->trace().wants_field_values()) changed = changes_of(before, shards_[shard]);
+  if (host_->trace().wants_field_values()) changed = diff_shards(before, shards_[shard]);
   for (auto& [actor, changes] : changed)
     host_->trace().report_state_change(host_->now_us(), number_, name_of(actor),
                                        std::move(changes));

@@ -164,9 +164,9 @@ class SimNode : public SimNetworkHost, private Buggify {
 
   // ---- SimNetworkHost
   Chooser& chooser() override { return host_->chooser(); }
-  uint32_t stream_of(uint16_t shard) const { return number_ * options_.shards + shard; }
+  uint32_t stream_index(uint16_t shard) const { return number_ * options_.shards + shard; }
   ChoiceStream shard_choices(uint16_t shard) {
-    return host_->chooser().stream(StreamKind::kShard, stream_of(shard));
+    return host_->chooser().stream(StreamKind::kShard, stream_index(shard));
   }
   const uint64_t& now_us() const override { return host_->now_us(); }
   void deliver_local(Envelope&& envelope, uint64_t at_us) override;

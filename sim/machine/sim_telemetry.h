@@ -13,8 +13,8 @@ namespace vordb::sim {
 
 struct TelemetryStats {
   static constexpr size_t kTags = 64;  // a tag identifies a message type
-  std::array<std::array<uint64_t, kTags>, kActorKinds> received{};
-  std::array<std::array<uint64_t, kTags>, kActorKinds> sent{};
+  std::array<std::array<uint64_t, kTags>, kActorKindCount> received{};
+  std::array<std::array<uint64_t, kTags>, kActorKindCount> sent{};
   uint64_t transitions = 0;
   uint64_t violations = 0;
   std::array<uint64_t, 4> log_lines{};  // by level

@@ -36,7 +36,7 @@ void trim_to_difference(std::string& before, std::string& after, size_t context_
   }
 }
 
-std::map<ActorId, std::vector<StateChange>> changes_of(const Shard& before, const Shard& after) {
+std::map<ActorId, std::vector<StateChange>> diff_shards(const Shard& before, const Shard& after) {
   std::map<ActorId, std::vector<StateChange>> changed;
   bool truncated = false;
   const auto add = [&](ActorId actor, std::string_view field, const std::string& old_value,

@@ -27,6 +27,6 @@ void trim_to_difference(std::string& before, std::string& after, size_t context_
                         size_t max_bytes);
 
 // The fields that differ between two states of a shard, by actor.
-std::map<ActorId, std::vector<StateChange>> changes_of(const Shard& before, const Shard& after);
+std::map<ActorId, std::vector<StateChange>> diff_shards(const Shard& before, const Shard& after);
 
 }  // namespace vordb::sim

@@ -30,7 +30,7 @@ TraceHash read_hash(ContentReader& reader) {
 template <typename Kind>
 void append_names(std::string& out, size_t count) {
   append_number(out, count);
-  for (size_t i = 0; i < count; ++i) append_text(out, to_string(Kind(i)));
+  for (size_t i = 0; i < count; ++i) append_string(out, to_string(Kind(i)));
 }
 
 class Reader {
@@ -80,21 +80,21 @@ class Reader {
   }
 
   std::string read_run(ContentReader& reader) {
-    recording_.run.scenario = reader.read_text();
+    recording_.run.scenario = reader.read_string();
     recording_.run.seed = reader.read_number();
     for (uint64_t count = reader.read_count(); count > 0; --count) {
-      const std::string name = reader.read_text();
+      const std::string name = reader.read_string();
       const std::optional<StreamKind> kind = parse_stream_kind_name(name);
       if (!kind) return "unknown stream kind " + name;
       kinds_.push_back(*kind);
     }
     for (uint64_t count = reader.read_count(); count > 0; --count) {
-      const std::string name = reader.read_text();
+      const std::string name = reader.read_string();
       const std::optional<Decision> decision = parse_decision_name(name);
       if (!decision) return "unknown decision " + name;
       names_.push_back(*decision);
     }
-    if (!reader.at_end()) recording_.run.version = reader.read_text();
+    if (!reader.at_end()) recording_.run.version = reader.read_string();
     return "";
   }
 
@@ -160,11 +160,11 @@ class Reader {
 
 RecordingWriter::RecordingWriter(const RecordedRun& run, FrameSink out) : out_(std::move(out)) {
   std::string content;
-  append_text(content, run.scenario);
+  append_string(content, run.scenario);
   append_number(content, run.seed);
   append_names<StreamKind>(content, kStreamKinds);
   append_names<Decision>(content, kDecisions);
-  append_text(content, provenance().version);
+  append_string(content, provenance().version);
   out_(recording_header() + pack_frame(FrameKind::kRun, content));
 }
 
@@ -173,7 +173,7 @@ void RecordingWriter::on_draw(const Draw& draw) {
   if (buffered_draws_.size() == kDecisionsInBlock) flush();
 }
 
-uint64_t RecordingWriter::slot_of(Stream stream, std::vector<Stream>& new_streams) {
+uint64_t RecordingWriter::intern_stream(Stream stream, std::vector<Stream>& new_streams) {
   std::vector<uint32_t>& slots = slots_[size_t(stream.kind)];
   if (stream.index >= slots.size()) slots.resize(stream.index + 1, 0);
   if (slots[stream.index] == 0) {
@@ -187,7 +187,8 @@ void RecordingWriter::flush() {
   if (buffered_draws_.empty() && marks_.empty()) return;
   std::vector<Stream> added;
   std::string slots;
-  for (const Draw& drawn : buffered_draws_) append_number(slots, slot_of(drawn.stream, added));
+  for (const Draw& drawn : buffered_draws_)
+    append_number(slots, intern_stream(drawn.stream, added));
   std::string content;
   append_number(content, added.size());
   for (const Stream stream : added) {

@@ -71,7 +71,7 @@ class RecordingWriter : public DecisionSink {
  private:
   // Returns the number of a random stream in this recording. Appends it to `new_streams` on first
   // use.
-  uint64_t slot_of(Stream stream, std::vector<Stream>& new_streams);
+  uint64_t intern_stream(Stream stream, std::vector<Stream>& new_streams);
 
   FrameSink out_;
   std::array<std::vector<uint32_t>, kStreamKinds> slots_;  // slot + 1 by stream index; 0: none

@@ -96,7 +96,7 @@ void append_number(std::string& out, uint64_t number) {
   out.push_back(char(number));
 }
 
-void append_text(std::string& out, std::string_view text) {
+void append_string(std::string& out, std::string_view text) {
   append_number(out, text.size());
   out.append(text);
 }
@@ -114,7 +114,7 @@ uint64_t ContentReader::read_number() {
   return 0;
 }
 
-std::string ContentReader::read_text() {
+std::string ContentReader::read_string() {
   const uint64_t size = read_count();
   std::string text(remaining_.substr(0, size));
   remaining_.remove_prefix(size);

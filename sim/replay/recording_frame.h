@@ -41,16 +41,16 @@ class FrameReader {
 };
 
 void append_number(std::string& out, uint64_t number);
-void append_text(std::string& out, std::string_view text);
+void append_string(std::string& out, std::string_view text);
 
-// Decodes the output of append_number() and append_text(). After an error, all reads return 0 or an
-// empty string, and ok() returns false.
+// Decodes the output of append_number() and append_string(). After an error, all reads return 0 or
+// an empty string, and ok() returns false.
 class ContentReader {
  public:
   explicit ContentReader(std::string_view content) : remaining_(content) {}
 
   uint64_t read_number();
-  std::string read_text();
+  std::string read_string();
   // Reads an element count. Fails if it exceeds the number of remaining bytes.
   uint64_t read_count();
   bool ok() const { return ok_; }

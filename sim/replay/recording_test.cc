@@ -155,22 +155,22 @@ TEST_CASE("recording: invalid content is rejected even if its checksums match") 
 
   // A recording from a build with other stream kinds.
   std::string other;
-  append_text(other, "{}");
+  append_string(other, "{}");
   for (const uint64_t number : {1, 1}) append_number(other, number);
-  append_text(other, "luck");
+  append_string(other, "luck");
   CHECK(contains(read_error(header + pack_frame(FrameKind::kRun, other)),
                  "unknown stream kind luck"));
 }
 
 TEST_CASE("recording: stream kinds and decisions are resolved by name, not by number") {
   std::string run;
-  append_text(run, "{}");
+  append_string(run, "{}");
   append_number(run, 1);
   append_number(run, 1);
-  append_text(run, "disk");
+  append_string(run, "disk");
   append_number(run, 2);
-  append_text(run, "key");
-  append_text(run, "corrupt_record");
+  append_string(run, "key");
+  append_string(run, "corrupt_record");
   std::string block;
   for (const uint64_t number : {1, 0, 7, 1, 40, 0, 1, 2, 1, 0, 0}) append_number(block, number);
   const auto recording = read_recording(recording_header() + pack_frame(FrameKind::kRun, run) +

@@ -31,7 +31,7 @@ constexpr uint64_t kLastChoice = 720'719;
 // Alternative targets for the faults of a removed machine: the first or the last machine.
 constexpr uint64_t kAlternativeTargets[] = {0, kLastChoice};
 
-uint64_t calls_of(const CandidateRun& attempt) { return size_of(attempt).operations; }
+uint64_t calls_of(const CandidateRun& attempt) { return measure_size(attempt).operations; }
 
 }  // namespace
 
@@ -45,7 +45,7 @@ ShrinkResult shrink(CandidateRun original, const ShrinkOptions& options) {
 Shrinker::Shrinker(CandidateRun original, const ShrinkOptions& options)
     : options_(options),
       best_(std::move(original)),
-      size_(size_of(best_)),
+      size_(measure_size(best_)),
       min_events_(size_.events) {}
 
 // The stages that remove the most run first, so that later runs are short.
@@ -56,7 +56,7 @@ bool Shrinker::run_all() {
     if (!remove_fault_kinds()) return false;
     // Other seeds may fail for other reasons, so try them only with the fault kinds that this
     // failure needs.
-    const bool needs_faults = !fault_settings_of(best_.scenario).empty();
+    const bool needs_faults = !enabled_fault_settings(best_.scenario).empty();
     if (i == 0 && needs_faults && !try_smaller_scenarios(false)) return false;
     if (!run_round()) return false;
     if (!made_progress_) return true;
@@ -77,7 +77,7 @@ void Shrinker::begin_stage(const char* stage) {
 
 bool Shrinker::is_smaller(const CandidateRun& attempt, const SizeMetric& measure) const {
   if (!options_.has_failure(attempt.result)) return false;
-  const ShrinkSize size = size_of(attempt);
+  const ShrinkSize size = measure_size(attempt);
   return size.faults <= size_.faults && size.operations <= size_.operations &&
          size.machines <= size_.machines && measure(attempt) < measure(best_);
 }
@@ -101,7 +101,7 @@ size_t Shrinker::accept_one_of(std::span<const MaybeCandidate> candidates,
     CandidateRun attempt = run(*candidates[i]);
     if (!is_smaller(attempt, measure)) continue;
     best_ = std::move(attempt);
-    size_ = size_of(best_);
+    size_ = measure_size(best_);
     min_events_ = std::min(min_events_, size_.events);
     made_progress_ = true;
     return i;
@@ -110,13 +110,13 @@ size_t Shrinker::accept_one_of(std::span<const MaybeCandidate> candidates,
 }
 
 size_t Shrinker::accept_first(size_t count,
-                              const std::function<MaybeCandidate(size_t)>& candidate_of,
+                              const std::function<MaybeCandidate(size_t)>& make_candidate,
                               const SizeMetric& measure) {
   std::vector<MaybeCandidate> batch;
   for (size_t first = 0; first < count && options_.has_time(); first += batch.size()) {
     batch.clear();
     for (size_t i = first; i < std::min(first + options_.parallelism, count); ++i)
-      batch.push_back(candidate_of(i));
+      batch.push_back(make_candidate(i));
     const size_t accepted = accept_one_of(batch, measure);
     if (accepted < batch.size()) return first + accepted;
   }
@@ -160,20 +160,23 @@ Shrinker::MaybeCandidate Shrinker::with_settings(const Overrides& overrides,
 bool Shrinker::remove_fault_kinds() {
   begin_stage("fault kinds");
   const auto kinds = [&](const CandidateRun& attempt) {
-    return uint64_t(fault_settings_of(attempt.scenario).size());
+    return uint64_t(enabled_fault_settings(attempt.scenario).size());
   };
   const auto without = [&](size_t begin, size_t end) {
-    const std::vector<std::string> names = fault_settings_of(best_.scenario);
+    const std::vector<std::string> names = enabled_fault_settings(best_.scenario);
     Overrides overrides;
     for (size_t i = begin; i < end; ++i) overrides.emplace_back(names[i], "0");
     return with_settings(overrides);
   };
-  return minimize_list([&] { return fault_settings_of(best_.scenario).size(); }, without, kinds);
+  return minimize_list([&] { return enabled_fault_settings(best_.scenario).size(); }, without,
+                       kinds);
 }
 
 bool Shrinker::remove_faults() {
   begin_stage("faults");
-  const SizeMetric faults = [](const CandidateRun& attempt) { return size_of(attempt).faults; };
+  const SizeMetric faults = [](const CandidateRun& attempt) {
+    return measure_size(attempt).faults;
+  };
   const auto without = [&](size_t begin, size_t end) {
     const std::vector<DecisionRef> all = find_decisions(best_.script(), kFaultDecisions);
     return without_faults(std::span(all).subspan(begin, end - begin));
@@ -481,9 +484,9 @@ constexpr uint64_t kSeedsOnceFound = 150;
 // The load phase is shortened by this factor.
 constexpr uint64_t kDurationDivisor = 4;
 
-std::string signature_of(const RunResult& result) {
+std::string violation_signature(const RunResult& result) {
   const Violation& violation = result.findings.violations()[0];
-  return signature_of(violation.property, violation.text);
+  return violation_signature(violation.property, violation.text);
 }
 
 }  // namespace
@@ -509,13 +512,13 @@ bool Shrinker::try_seeds(const Scenario& scenario, uint64_t seeds, const SizeMet
 bool Shrinker::try_smaller_scenarios(bool without_faults) {
   begin_stage("smaller scenarios");
   const Scenario original = best_.scenario;
-  const std::string signature = signature_of(best_.result);
+  const std::string signature = violation_signature(best_.result);
   const SizeMetric events = [&](const CandidateRun& attempt) {
-    return signature_of(attempt.result) == signature ? attempt.result.events : UINT64_MAX;
+    return violation_signature(attempt.result) == signature ? attempt.result.events : UINT64_MAX;
   };
   Overrides base_settings = {{"/faults/swarm", "false"}};
   if (without_faults) {
-    for (const std::string& name : fault_settings_of(original))
+    for (const std::string& name : enabled_fault_settings(original))
       base_settings.emplace_back(name, "0");
   }
   for (uint32_t nodes = 1; nodes <= original.nodes.count; ++nodes) {

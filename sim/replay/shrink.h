@@ -87,7 +87,7 @@ class Shrinker {
   size_t accept_one_of(std::span<const MaybeCandidate> candidates, const SizeMetric& measure);
   // Like accept_one_of(), but generates `count` candidates in batches. Returns `count` if none is
   // accepted or time runs out.
-  size_t accept_first(size_t count, const std::function<MaybeCandidate(size_t)>& candidate_of,
+  size_t accept_first(size_t count, const std::function<MaybeCandidate(size_t)>& make_candidate,
                       const SizeMetric& measure);
   bool accept_if_smaller(const MaybeCandidate& candidate, const SizeMetric& measure);
   // Applies delta debugging to a list. `build_without(begin, end)` builds the candidate that lacks

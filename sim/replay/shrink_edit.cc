@@ -86,7 +86,7 @@ void drop_draws(std::vector<Draw>& drawn, const std::vector<CallSpan>& spans) {
 
 }  // namespace
 
-std::vector<std::string> fault_settings_of(const Scenario& scenario) {
+std::vector<std::string> enabled_fault_settings(const Scenario& scenario) {
   std::vector<std::string> names;
   for (int number = 0; number < kFaultKinds; ++number) {
     const FaultKind kind = FaultKind(number);

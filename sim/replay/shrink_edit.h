@@ -17,7 +17,7 @@ namespace vordb::sim {
 
 // Returns the JSON pointers of the enabled fault settings, including the randomization of tuning
 // constants and the fault injection points in the code. Setting one to 0 disables it.
-std::vector<std::string> fault_settings_of(const Scenario& scenario);
+std::vector<std::string> enabled_fault_settings(const Scenario& scenario);
 
 // Each nonzero decision of these kinds is a fault that can be removed.
 inline constexpr Decision kFaultDecisions[] = {

@@ -40,7 +40,7 @@ CandidateRun run_candidate(const Candidate& candidate, uint64_t max_events) {
   return attempt;
 }
 
-ShrinkSize size_of(const CandidateRun& attempt) {
+ShrinkSize measure_size(const CandidateRun& attempt) {
   ShrinkSize size;
   size.events = attempt.result.events;
   size.decisions = attempt.result.random_draws;

@@ -36,7 +36,7 @@ struct ShrinkSize {
   uint32_t machines = 0;
   uint32_t clients = 0;
 };
-ShrinkSize size_of(const CandidateRun& attempt);
+ShrinkSize measure_size(const CandidateRun& attempt);
 
 // Runs until the first violation, the end of the run, or `max_events` events.
 CandidateRun run_candidate(const Candidate& candidate, uint64_t max_events);

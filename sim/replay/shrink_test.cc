@@ -38,8 +38,8 @@ CandidateRun failing(const Scenario& scenario, Property property, uint64_t min_f
                      uint64_t min_events = 0) {
   for (uint64_t seed = 1; seed < 200; ++seed) {
     CandidateRun attempt = run_candidate({scenario, seed, nullptr}, UINT64_MAX);
-    if (violates(attempt.result, property) && size_of(attempt).faults >= min_faults &&
-        size_of(attempt).events >= min_events)
+    if (violates(attempt.result, property) && measure_size(attempt).faults >= min_faults &&
+        measure_size(attempt).events >= min_events)
       return recorded(scenario, seed);
   }
   FAIL("no seed fails");
@@ -86,11 +86,11 @@ TEST_CASE("shrink: a failing run keeps a tenth of its faults and calls, and stil
           doctest::test_suite("long")) {
   constexpr Property kProperty = Property::kResponseWithinDeadline;
   const CandidateRun first = failing(short_timeout_scenario(), kProperty, 40, 30'000);
-  const ShrinkSize before = size_of(first);
+  const ShrinkSize before = measure_size(first);
   REQUIRE(before.operations > 100);
   const ShrinkOptions options = options_for(kProperty);
   const ShrinkResult shrunk = shrink(first, options);
-  const ShrinkSize after = size_of(shrunk.attempt);
+  const ShrinkSize after = measure_size(shrunk.attempt);
   CHECK(shrunk.is_minimal);
   CHECK(violates(shrunk.attempt.result, kProperty));
   CHECK(after.faults >= 1);
@@ -113,8 +113,8 @@ TEST_CASE("shrink: faults are removed until each remaining one is required") {
   const ShrinkOptions options = options_for(kProperty);
   Shrinker shrinker(first, options);
   CHECK(shrinker.remove_faults());
-  CHECK(size_of(shrinker.best()).faults >= 1);
-  CHECK(size_of(shrinker.best()).faults * 4 <= size_of(first).faults);
+  CHECK(measure_size(shrinker.best()).faults >= 1);
+  CHECK(measure_size(shrinker.best()).faults * 4 <= measure_size(first).faults);
   check_faults_are_minimal(shrinker.best(), options);
   check_replay(shrinker.best(), kProperty);
 }
@@ -126,7 +126,7 @@ TEST_CASE("shrink: an unconditional failure shrinks to no faults and no calls") 
                                                                {"/canary", "true"}});
   const CandidateRun first = failing(scenario, Property::kCanary);
   const ShrinkResult shrunk = shrink(first, options_for(Property::kCanary));
-  const ShrinkSize after = size_of(shrunk.attempt);
+  const ShrinkSize after = measure_size(shrunk.attempt);
   CHECK(shrunk.is_minimal);
   CHECK(after.faults == 0);
   CHECK(after.operations == 0);
@@ -148,7 +148,7 @@ TEST_CASE("shrink: a smaller scenario with the same failure replaces the run") {
   REQUIRE(best.recording.run.seed != first.recording.run.seed);
   CHECK(best.result.nodes < first.result.nodes);
   CHECK(best.result.events < first.result.events);
-  CHECK(size_of(best).faults == 0);
+  CHECK(measure_size(best).faults == 0);
   check_replay(best, kProperty);
 }
 
@@ -163,10 +163,10 @@ TEST_CASE("shrink: all calls on one key can be removed together") {
   const auto before = calls_by_key(first);
   REQUIRE(before.size() > 2);
   const auto& [key_id, removed] = *before.begin();
-  REQUIRE(removed.size() < size_of(first).operations);
+  REQUIRE(removed.size() < measure_size(first).operations);
   const auto script = without_calls(first.script(), removed);
   const CandidateRun fewer = run_candidate({first.scenario, 3, script}, UINT64_MAX);
-  CHECK(size_of(fewer).operations > 0);
+  CHECK(measure_size(fewer).operations > 0);
   CHECK_FALSE(calls_by_key(fewer).contains(key_id));
 }
 
@@ -178,14 +178,14 @@ TEST_CASE("shrink: returns a valid, non-minimal result when time runs out" *
   uint64_t runs = 0;
   options.progress = [&](const char*, const ShrinkSize&, uint64_t so_far) { runs = so_far; };
   options.has_time = [&] { return runs < max_runs; };
-  uint64_t calls = size_of(first).operations;
+  uint64_t calls = measure_size(first).operations;
   for (max_runs = 0; max_runs < 20; max_runs += 6) {
     runs = 0;
     const ShrinkResult shrunk = shrink(first, options);
     CHECK_FALSE(shrunk.is_minimal);
     CHECK(shrunk.runs == max_runs);
-    CHECK(size_of(shrunk.attempt).operations <= calls);
-    calls = size_of(shrunk.attempt).operations;
+    CHECK(measure_size(shrunk.attempt).operations <= calls);
+    calls = measure_size(shrunk.attempt).operations;
     check_replay(shrunk.attempt, Property::kResponseWithinDeadline);
   }
 }
@@ -227,7 +227,7 @@ TEST_CASE("shrink: removing calls preserves the start times of the others") {
   REQUIRE(kept_at_us.size() > 5);
   const auto script = without_calls(first.script(), calls);
   const CandidateRun fewer = run_candidate({first.scenario, 3, script}, UINT64_MAX);
-  CHECK(size_of(fewer).operations < size_of(first).operations);
+  CHECK(measure_size(fewer).operations < measure_size(first).operations);
   std::vector<uint64_t> at_us;
   for (const auto& calls_made : call_times(fewer)) at_us.push_back(calls_made.first);
   REQUIRE(at_us.size() == kept_at_us.size());

@@ -72,7 +72,7 @@ std::string normalize_failure_text(std::string_view text) {
   return result;
 }
 
-std::string signature_of(Property property, std::string_view text) {
+std::string violation_signature(Property property, std::string_view text) {
   return make_signature(to_string(property), normalize_failure_text(text));
 }
 
@@ -96,7 +96,7 @@ std::string abort_reason(std::string_view stderr_text) {
   return "";
 }
 
-std::string signature_of_abort(std::string_view stderr_text, std::string_view exit_description) {
+std::string abort_signature(std::string_view stderr_text, std::string_view exit_description) {
   const std::string reason = abort_reason(stderr_text);
   return make_signature("abort", normalize_failure_text(reason.empty() ? exit_description
                                                                        : std::string_view(reason)));

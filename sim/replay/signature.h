@@ -9,12 +9,12 @@
 
 namespace vordb::sim {
 
-std::string signature_of(Property property, std::string_view text);
+std::string violation_signature(Property property, std::string_view text);
 
 // Returns the signature of an aborted run, given its standard error output. A failed assertion is
 // identified by its file and message, not its line number. `exit_description` states how the
 // process ended, and is used only if the output has no abort reason.
-std::string signature_of_abort(std::string_view stderr_text, std::string_view exit_description);
+std::string abort_signature(std::string_view stderr_text, std::string_view exit_description);
 
 // Extracts the reason for an abort: a failed assertion without its directory and line number, or a
 // message of a sanitizer or the C++ runtime. Returns an empty string if there is none.

@@ -13,7 +13,7 @@ namespace vordb::sim::signature_test {
 
 namespace {
 
-std::string signature(const char* text) { return signature_of(Property::kConverged, text); }
+std::string signature(const char* text) { return violation_signature(Property::kConverged, text); }
 
 }  // namespace
 
@@ -42,7 +42,7 @@ TEST_CASE("signature: differs for different failures") {
                                      signature("n0 isn't there, n1's is"),
                                      signature("")};
   CHECK(all.size() == 8);
-  CHECK(signature_of(Property::kRestarts, "n0 is down") != signature("n0 is down"));
+  CHECK(violation_signature(Property::kRestarts, "n0 is down") != signature("n0 is down"));
 }
 
 TEST_CASE("signature: is a property name and eight platform-independent hex digits") {
@@ -55,24 +55,24 @@ TEST_CASE("signature: a failed assertion is identified by its file and message")
   const std::string one =
       "a line before\n/work/a/core/vnode/log.cc:117: assertion failed: it rises (a < b)\nmore\n";
   CHECK(abort_reason(one) == "log.cc: assertion failed: it rises (a < b)");
-  CHECK(signature_of_abort(one, "signal 6") ==
-        signature_of_abort("log.cc:4: assertion failed: it rises (a < b)", "signal 11"));
-  CHECK(signature_of_abort(one, "signal 6") !=
-        signature_of_abort("log.cc:4: assertion failed: it rises (b < a)", "signal 6"));
-  CHECK(signature_of_abort(one, "signal 6") !=
-        signature_of_abort("disk.cc:4: assertion failed: it rises (a < b)", "signal 6"));
-  CHECK(signature_of_abort("", "signal 6 (Aborted)") !=
-        signature_of_abort("", "signal 11 (Segmentation fault)"));
+  CHECK(abort_signature(one, "signal 6") ==
+        abort_signature("log.cc:4: assertion failed: it rises (a < b)", "signal 11"));
+  CHECK(abort_signature(one, "signal 6") !=
+        abort_signature("log.cc:4: assertion failed: it rises (b < a)", "signal 6"));
+  CHECK(abort_signature(one, "signal 6") !=
+        abort_signature("disk.cc:4: assertion failed: it rises (a < b)", "signal 6"));
+  CHECK(abort_signature("", "signal 6 (Aborted)") !=
+        abort_signature("", "signal 11 (Segmentation fault)"));
   CHECK(abort_reason("==4==ERROR: AddressSanitizer: heap-use-after-free on 0x1") ==
         "ERROR: AddressSanitizer: heap-use-after-free on 0x1");
   CHECK(abort_reason("all is well\n") == "");
-  CHECK(signature_of_abort(one, "").starts_with("abort-"));
+  CHECK(abort_signature(one, "").starts_with("abort-"));
 }
 
 TEST_CASE("properties: each has a unique one-sentence description") {
   std::set<std::string> all;
   for (int property = 0; property < kPropertyCount; ++property) {
-    const std::string description = description_of(Property(property));
+    const std::string description = describe_property(Property(property));
     CAPTURE(to_string(Property(property)));
     CHECK(description.size() > 10);
     CHECK(description.back() == '.');

@@ -10,14 +10,14 @@
 
 namespace vordb::sim {
 
-TimelineMessage message_of(const PeerDelivery& delivery) {
+TimelineMessage make_timeline_message(const PeerDelivery& delivery) {
   constexpr size_t kMaxBody = 400;
   TimelineMessage message;
   message.from = delivery.from;
   message.to = delivery.to;
   message.result = delivery.result;
   message.bytes = delivery.bytes.size();
-  message.name = name_of_message(delivery.bytes);
+  message.name = peer_message_name(delivery.bytes);
   pb::PeerMessage parsed;
   if (!parsed.ParseFromArray(delivery.bytes.data(), int(delivery.bytes.size()))) return message;
   message.body = parsed.ShortDebugString();
@@ -73,7 +73,8 @@ void TimelineWriter::on_delivery(const PeerDelivery& delivery) {
   TimelineEvent& event = timeline_.events.back();
   const bool is_arrival = event.kind == EventKind::kPeerMessage &&
                           event.received_messages.empty() && delivery.to == event.lane.index;
-  (is_arrival ? event.received_messages : event.lost_messages).push_back(message_of(delivery));
+  (is_arrival ? event.received_messages : event.lost_messages)
+      .push_back(make_timeline_message(delivery));
   if (is_arrival) event.input = event.received_messages[0].name;
 }
 

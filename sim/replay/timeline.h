@@ -47,7 +47,7 @@ struct TimelineMessage {
   uint64_t bytes = 0;
 };
 
-TimelineMessage message_of(const PeerDelivery& delivery);
+TimelineMessage make_timeline_message(const PeerDelivery& delivery);
 
 struct TimelineEvent {
   uint64_t number = 0;  // starts at 1, as in `replay --until`

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/membership/bootstrap.h"
-#include "sim/scenario/timeline_check.h"
+#include "sim/scenario/scripted_step_check.h"
 
 namespace vordb::sim {
 
@@ -168,7 +168,7 @@ absl::Status check_scenario(const Scenario& scenario) {
   }
   if (absl::Status status = check_faults(scenario); !status.ok()) return status;
   if (absl::Status status = check_open_loop(scenario); !status.ok()) return status;
-  if (absl::Status status = check_timeline(scenario); !status.ok()) return status;
+  if (absl::Status status = check_scripted_steps(scenario); !status.ok()) return status;
   if (scenario.workload.malicious_clients > scenario.workload.clients)
     return setting_error("/clients/malicious_clients", "must be at most /clients/count");
   if (scenario.permanent_faults_ms > 0 && scenario.nodes.count < 3)

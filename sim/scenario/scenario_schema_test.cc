@@ -100,7 +100,7 @@ TEST_CASE("schema: each setting is read into its own field, up to its maximum") 
   std::vector<std::pair<std::string, Scenario>> changed;
   for (const Setting& setting : settings()) {
     if (setting.pointer == "/$schema" || setting.pointer == "/description") continue;
-    if (setting.pointer == "/timeline") continue;  // see sim/world/timeline_runner_test.cc
+    if (setting.pointer == "/timeline") continue;  // see sim/world/scripted_step_runner_test.cc
     std::vector<std::string> values = {"true", "false",           "changed",
                                        "2",    "[\"converged\"]", "[\"spike\"]"};
     for (const char* bound : {"maximum", "minimum"}) {

@@ -590,7 +590,7 @@ void SimClient::save_context(const Call& call, const ClientReply& reply) {
     }
   }
   contexts_.push_back({call.bucket, call.key, reply.context, call.span, covers_whole_key,
-                       std::move(elements), oracles_->guarantee_of(call, reply)});
+                       std::move(elements), oracles_->implied_guarantee(call, reply)});
 }
 
 }  // namespace vordb::sim

@@ -77,7 +77,7 @@ struct ClientStats {
   uint64_t contexts_sent = 0;   // calls with a causal context
   uint64_t timeouts = 0;        // calls abandoned after a client timeout
   uint64_t node_switches = 0;
-  std::array<uint64_t, kOperations> by_operation{};
+  std::array<uint64_t, kOperationCount> by_operation{};
 };
 
 // The latest wake-up time of an idle client. It is after the end of any run.

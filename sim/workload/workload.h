@@ -16,7 +16,7 @@ namespace vordb::sim {
 // The client settings of a scenario. Each `*_per_million` field is a probability.
 struct WorkloadPlan {
   std::vector<WorkloadBucket> buckets;
-  std::array<uint32_t, kOperations> weights{};  // by Operation; relative within a bucket's type
+  std::array<uint32_t, kOperationCount> weights{};  // by Operation; relative within a bucket's type
   uint32_t clients = 8;
   uint32_t max_think_us = 2000;            // pause between two calls of one client
   uint32_t hot_key_per_million = 800'000;  // calls that go to the first hot_keys of a bucket

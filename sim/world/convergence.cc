@@ -182,7 +182,7 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
   return "";
 }
 
-uint64_t highest_upper_bound_ms(const SimDiskImage& disk) {
+uint64_t max_hlc_upper_bound_ms(const SimDiskImage& disk) {
   const SimRecordStore::RecordSet& records = disk.records().family(kMetaFamily);
   Hlc highest;
   for (auto at = records.lower_bound(vnode::hlc_upper_bounds_begin());

@@ -28,6 +28,6 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
 
 // Returns the highest hybrid logical clock (HLC) upper bound stored on the disk. After a restart,
 // the clock resumes from that bound.
-uint64_t highest_upper_bound_ms(const SimDiskImage& disk);
+uint64_t max_hlc_upper_bound_ms(const SimDiskImage& disk);
 
 }  // namespace vordb::sim

@@ -91,7 +91,7 @@ TEST_CASE("determinism: writing a trace does not change the run" * doctest::test
   }
 }
 
-std::string output_of(const std::string& command) {
+std::string capture_output(const std::string& command) {
   std::string output;
   FILE* pipe = popen(command.c_str(), "r");
   REQUIRE(pipe != nullptr);
@@ -112,7 +112,7 @@ void check_gcc(const Subject& subject) {
                         std::to_string(first + subject.gcc_seeds - 1) + " --jobs 2 --json";
   for (const auto& [pointer, value] : subject.overrides)
     command += " --set " + pointer + "=" + value;
-  const auto json = nlohmann::json::parse(output_of(command), nullptr, false);
+  const auto json = nlohmann::json::parse(capture_output(command), nullptr, false);
   REQUIRE_FALSE(json.is_discarded());
   REQUIRE(json["seeds"].size() == subject.gcc_seeds);
   const Scenario scenario = load(subject);

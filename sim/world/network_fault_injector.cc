@@ -69,7 +69,7 @@ std::string NetworkFaultInjector::degrade_links(FaultKind kind,
   const uint32_t highest = kind == FaultKind::kDelay   ? kMaxSlowLinkUs
                            : kind == FaultKind::kReset ? kMaxResetChance
                                                        : kMaxChance;
-  const ChoiceStream choices = choices_of(kind);
+  const ChoiceStream choices = choice_stream(kind);
   const uint32_t rate = 1 + uint32_t(choices.below(Decision::kRate, highest));
   const bool everywhere = choices.chance(Decision::kAffectAllLinks, 500'000);
   const uint32_t center = machines[0];
@@ -86,7 +86,7 @@ std::string NetworkFaultInjector::degrade_links(FaultKind kind,
 std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> machines,
                                         uint64_t until_us) {
   if (machines.size() < 2) return "";
-  const ChoiceStream choices = choices_of(kind);
+  const ChoiceStream choices = choice_stream(kind);
   shuffle(machines, choices);
   Cut cut{cause_of(kind), 0};
   const bool cuts = kind >= FaultKind::kSplit && kind <= FaultKind::kRing;

@@ -37,7 +37,7 @@ class NetworkFaultInjector {
   void cut_all_but_neighbors(const Cut& cut, const std::vector<uint32_t>& ring);
   void cut_between_groups(const Cut& cut, const std::vector<uint32_t>& first,
                           const std::vector<uint32_t>& second);
-  ChoiceStream choices_of(FaultKind kind) {
+  ChoiceStream choice_stream(FaultKind kind) {
     return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
   }
   std::string degrade_links(FaultKind kind, const std::vector<uint32_t>& machines);

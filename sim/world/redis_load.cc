@@ -70,7 +70,7 @@ RedisLoad::RedisLoad(const Scenario& scenario)
 
 // The databases are eventual, session, consistent and eventual.
 BucketConfig RedisLoad::config_of(size_t database) const {
-  const Consistency& level = kConsistencies[database % kCheckedDatabases];
+  const Consistency& level = kConsistencyLevels[database % kCheckedDatabases];
   const uint8_t replicas = scenario_.node.replication_n;
   const uint8_t limit = uint8_t(std::min<uint32_t>(replicas, scenario_.nodes.min_serving));
   return {redis::database_name(int(database)),
@@ -180,7 +180,7 @@ ClientRequest RedisLoad::to_client_request(const Request& request, uint32_t clie
           ? absl::StrCat("private", client, ".", clients_[client].private_key_number)
           : absl::StrCat("tally", request.tally);
   out.key = redis::stored_key(key);
-  out.value = encode_words(absl::StrReplaceAll(request.commands, {{" k", " " + key}}));
+  out.value = encode_inline_commands(absl::StrReplaceAll(request.commands, {{" k", " " + key}}));
   out.operation = redis::Program(out.value).has(redis::Command::kWrites) ? Operation::kRedisWrite
                                                                          : Operation::kRedisRead;
   return out;
@@ -206,7 +206,8 @@ void RedisLoad::end_request(Client& client, const ClientReply& reply, Findings& 
     ++client.private_key_number;
     client.model = {};
   } else if (request.action == Action::kPrivate) {
-    const std::string expected = client.model.execute(encode_words(request.commands), kModelTimeMs);
+    const std::string expected =
+        client.model.execute(encode_inline_commands(request.commands), kModelTimeMs);
     findings.record_check(Property::kRedisSequential, true);
     if (reply.value == expected) return;
     findings.record_violation(

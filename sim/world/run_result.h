@@ -42,8 +42,8 @@ struct RunResult {
   DiskFaultCounts disk;
   MessageCoverage messages;
   Findings findings;
-  std::vector<std::string> timeline_results;  // one line per finished step
-  std::vector<std::string> coverage_gaps;     // the coverage thresholds that were missed
+  std::vector<std::string> scripted_step_results;  // one line per finished step
+  std::vector<std::string> coverage_gaps;          // the coverage thresholds that were missed
 };
 
 // Sets `outcome` and `coverage_gaps` of a finished run from its findings (property checks and

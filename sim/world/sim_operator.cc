@@ -119,11 +119,11 @@ bool SimOperator::begin_join() {
   const std::vector<uint32_t> spares = with_role(MachineRole::kSpare);
   if (spares.empty()) return false;
   const uint32_t machine = pick(FaultKind::kJoin, spares);
-  const bool by_seeds = choices_of(FaultKind::kJoin).chance(Decision::kJoinViaSeeds, 500'000);
+  const bool by_seeds = choice_stream(FaultKind::kJoin).chance(Decision::kJoinViaSeeds, 500'000);
   host_->machine(machine).set_seeds(by_seeds ? addresses_except(machine)
                                              : std::vector<std::string>{});
   host_->schedule_boot(
-      machine, 1 + choices_of(FaultKind::kJoin).below(Decision::kNewMachineBootDelay, 50'000));
+      machine, 1 + choice_stream(FaultKind::kJoin).below(Decision::kNewMachineBootDelay, 50'000));
   machines_[machine].role = MachineRole::kServing;
   host_->trace_operator(machine_name(machine) + (by_seeds ? " joins through its seed nodes"
                                                           : " is added with a join command"));
@@ -157,11 +157,12 @@ bool SimOperator::begin_removal(FaultKind kind) {
   host_->change_disk(machine, nullptr, true);
   jobs_.push_back({kind, machine});
   jobs_.back().not_before_us =
-      host_->now_us() + choices_of(kind).below(Decision::kAdminReactionTime, 1'000'000);
+      host_->now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
   if (!replaced) return true;
   const uint32_t spare = pick(kind, spares);
   host_->machine(spare).set_seeds(addresses_except(spare));
-  host_->schedule_boot(spare, 1 + choices_of(kind).below(Decision::kNewMachineBootDelay, 500'000));
+  host_->schedule_boot(spare,
+                       1 + choice_stream(kind).below(Decision::kNewMachineBootDelay, 500'000));
   machines_[spare].role = MachineRole::kServing;
   host_->trace_operator(machine_name(spare) + " replaces " + machine_name(machine));
   return true;
@@ -173,7 +174,7 @@ bool SimOperator::begin_disk_loss(FaultKind kind) {
   const uint32_t machine = pick(kind, serving);
   std::optional<SimRecordStore>& backup = machines_[machine].backup;
   if (kind == FaultKind::kRestore &&
-      (!backup.has_value() || choices_of(kind).chance(Decision::kTakeBackup, 300'000))) {
+      (!backup.has_value() || choice_stream(kind).chance(Decision::kTakeBackup, 300'000))) {
     backup = host_->machine(machine).disk().copy();
     host_->trace_operator("the disk of " + machine_name(machine) + " is backed up");
     return false;
@@ -200,14 +201,14 @@ bool SimOperator::begin_corruption() {
   const std::vector<uint32_t> serving = with_role(MachineRole::kServing);
   if (serving.size() < 2 || !jobs_.empty() || !host_->is_settled()) return false;
   const uint32_t machine = pick(kind, serving);
-  const bool detected = choices_of(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
+  const bool detected = choice_stream(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
   if (!host_->machine(machine).disk().inject_corruption(detected, kMetaFamily + 1)) return false;
   host_->set_disk_corrupt(machine, true);
   host_->trace_operator("data of " + machine_name(machine) + " is corrupted" +
                         (detected ? "" : " silently"));
   jobs_.push_back({kind, machine});
   jobs_.back().not_before_us =
-      host_->now_us() + choices_of(kind).below(Decision::kAdminReactionTime, 1'000'000);
+      host_->now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
   return true;
 }
 
@@ -216,7 +217,7 @@ bool SimOperator::begin_corruption() {
 bool SimOperator::begin_address_change(FaultKind kind) {
   std::vector<uint32_t> moving = with_role(MachineRole::kServing);
   if (moving.size() < 2 || !jobs_.empty() || !host_->is_settled()) return false;
-  const ChoiceStream choices = choices_of(kind);
+  const ChoiceStream choices = choice_stream(kind);
   if (kind == FaultKind::kAddressChange) {
     const size_t most =
         moving.size() > 2 && choices.chance(Decision::kChangeTwoAddresses, 500'000) ? 2 : 1;
@@ -306,7 +307,7 @@ void SimOperator::send_request(Job& job) {
       const std::vector<std::string> seeds = addresses_except(job.target_machine);
       if (seeds.empty()) return;
       change.kind = ClusterChange::Kind::kJoin;
-      change.node = seeds[size_t(choices_of(job.kind).below(Decision::kMachine, seeds.size()))];
+      change.node = seeds[size_t(choice_stream(job.kind).below(Decision::kMachine, seeds.size()))];
       job.contact_machine = job.target_machine;
       break;
     }
@@ -425,7 +426,7 @@ namespace {
 constexpr uint64_t kMaxCloneUs = 4'000'000;
 }
 
-uint64_t SimOperator::boots_in_service() const {
+uint64_t SimOperator::total_member_boot_count() const {
   uint64_t boots = 0;
   for (const uint32_t machine : machines_in_service())
     boots += host_->machine(machine).boot_count();
@@ -442,7 +443,7 @@ bool SimOperator::begin_clone() {
   const uint32_t machine = pick(kind, serving);
   const uint32_t spare = pick(kind, spares);
   std::optional<SimRecordStore>& backup = machines_[machine].backup;
-  const bool is_old = backup && choices_of(kind).chance(Decision::kCloneFromBackup, 500'000);
+  const bool is_old = backup && choice_stream(kind).chance(Decision::kCloneFromBackup, 500'000);
   const SimRecordStore copy = is_old ? *backup : host_->machine(machine).disk().copy();
   host_->trace_operator((is_old ? "an older clone of the disk of " : "a clone of the disk of ") +
                         machine_name(machine) + " is started on " + machine_name(spare));
@@ -452,8 +453,8 @@ bool SimOperator::begin_clone() {
   host_->schedule_boot(spare, 1);
   machines_[spare].role = MachineRole::kClone;
   machines_[spare].clone_until_us =
-      host_->now_us() + choices_of(kind).below(Decision::kDuration, kMaxCloneUs);
-  machines_[spare].boots_at_clone = boots_in_service();
+      host_->now_us() + choice_stream(kind).below(Decision::kDuration, kMaxCloneUs);
+  machines_[spare].boot_count_at_clone = total_member_boot_count();
   return true;
 }
 
@@ -469,7 +470,8 @@ void SimOperator::check_clones() {
       findings_->record_violation(Property::kCloneRejected,
                                   machine_name(clone) + " is serving from a clone of the disk of " +
                                       node.options().node_id);
-    const bool stable = healthy && machines_[clone].boots_at_clone == boots_in_service();
+    const bool stable =
+        healthy && machines_[clone].boot_count_at_clone == total_member_boot_count();
     if (stable && host_->now_us() < machines_[clone].clone_until_us) continue;
     machines_[clone].role = MachineRole::kSpare;
     host_->crash(clone, SimDiskImage::CrashKind::kKill, "shutdown of the clone");

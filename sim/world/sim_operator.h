@@ -96,9 +96,9 @@ class SimOperator {
   struct Machine {
     MachineRole role = MachineRole::kSpare;
     std::optional<SimRecordStore> backup;
-    bool is_restored = false;     // restored from `backup`, and not yet serving again
-    uint64_t clone_until_us = 0;  // kClone only: when the clone is shut down
-    uint64_t boots_at_clone = 0;  // boots_in_service() when the clone was made
+    bool is_restored = false;          // restored from `backup`, and not yet serving again
+    uint64_t clone_until_us = 0;       // kClone only: when the clone is shut down
+    uint64_t boot_count_at_clone = 0;  // total_member_boot_count() when the clone was made
   };
   // One change in progress. Each step is an admin request that is retried until it succeeds.
   struct Job {
@@ -117,16 +117,16 @@ class SimOperator {
   bool begin_disk_loss(FaultKind kind);
   bool begin_corruption();
   bool begin_address_change(FaultKind kind);
-  uint64_t boots_in_service() const;
+  uint64_t total_member_boot_count() const;
   bool begin_clone();
   void check_clones();
   void check_false_clone_detection();
   void poll_corruption(Job& job);
-  ChoiceStream choices_of(FaultKind kind) {
+  ChoiceStream choice_stream(FaultKind kind) {
     return chooser_->stream(StreamKind::kOperator, uint32_t(kind));
   }
   uint32_t pick(FaultKind kind, const std::vector<uint32_t>& from) {
-    return from[size_t(choices_of(kind).below(Decision::kMachine, from.size()))];
+    return from[size_t(choice_stream(kind).below(Decision::kMachine, from.size()))];
   }
   std::vector<uint32_t> with_role(MachineRole role) const;
   // Serving machines, excluding those with a pending join command (see accepts_clients()).

@@ -88,7 +88,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
       redis_load_(scenario),
-      timeline_(scenario),
+      scripted_steps_(scenario),
       fault_points_(scenario.faults, chooser_),
       has_random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
 
@@ -132,7 +132,7 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
 }
 
 World::World(const World& other)
-    : ClientHost(), NodeHost(), FaultHost(), OperatorHost(), TimelineHost(), WorldState(other) {
+    : ClientHost(), NodeHost(), FaultHost(), OperatorHost(), ScriptedStepHost(), WorldState(other) {
   trace_.set_sink(nullptr);
   trace_.set_listener(nullptr);
   chooser_.record_to(nullptr);
@@ -194,7 +194,7 @@ std::string World::describe_payload(const Event& event) const {
   switch (event.kind) {
     case EventKind::kPeerMessage: {
       const InFlightMessage& message = in_flight_.peek(event.payload);
-      return name_of_message(message.message.bytes) + " from n" + std::to_string(message.sender);
+      return peer_message_name(message.message.bytes) + " from n" + std::to_string(message.sender);
     }
     case EventKind::kFault:
       return to_string(FaultKind(event.payload & 0xff));
@@ -248,7 +248,7 @@ void World::handle(const Event& event) {
                        findings_);
       return schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
     case EventKind::kScriptedStep:
-      return timeline_.run_step(*this, uint32_t(event.payload));
+      return scripted_steps_.run_step(*this, uint32_t(event.payload));
     case EventKind::kOperator: {
       const ClusterChangeReply reply = operator_replies_.take(event.payload);
       if (event.start_id == machines_[event.actor].node->start_id())
@@ -369,7 +369,7 @@ bool World::send_request(uint32_t client, uint32_t node, UserId user, std::strin
 void World::send_to_client(uint32_t node, uint32_t client, std::string bytes) {
   if (client >= clients_.size()) {
     return scenario_.timeline.empty() ? open_loop_.record_response(client, bytes, findings_)
-                                      : timeline_.record_response(*this, client, bytes);
+                                      : scripted_steps_.record_response(*this, client, bytes);
   }
   if (clients_[client].needs_immediate_delivery(bytes))
     return clients_[client].on_response(bytes, false);
@@ -539,10 +539,10 @@ void World::boot(uint32_t index) {
   const MachineRole duty = sim_operator_->role(index);
   if (node.is_up() || duty == MachineRole::kSpare || duty == MachineRole::kDead ||
       permanent_faults_.is_dead(index) || open_loop_.blocks_restart(index, now_us_) ||
-      timeline_.blocks_restart(index))
+      scripted_steps_.blocks_restart(index))
     return;
   // A process starts its HLC at the upper bound stored on its disk.
-  record_clock_lead(int64_t(highest_upper_bound_ms(node.disk())) -
+  record_clock_lead(int64_t(max_hlc_upper_bound_ms(node.disk())) -
                     int64_t(NodeTime::true_ms(now_us_)));
   machine.last_boot_us = now_us_;
   const uint32_t failed = machine.failed_boots;
@@ -594,7 +594,7 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   disk_oracle_.inspect(index, machine.node->disk());
   oracles_->on_crash(step());
   sim_operator_->on_crash(index);
-  timeline_.record_crash(*this, index);
+  scripted_steps_.record_crash(*this, index);
   for (uint32_t client = 0; client < clients_.size(); ++client) {
     clients_[client].on_node_crash(index);
     if (is_single_node()) clients_[client].on_settled();
@@ -730,7 +730,7 @@ void World::enter_phase(Phase phase) {
   } else if (phase == Phase::kLoad) {
     mode = load_mode;
     faults_->start(now_us_);
-    timeline_.start(*this);
+    scripted_steps_.start(*this);
     if (scenario_.redis.clients > 0) schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
     if (scenario_.open_loop.rate > 0) {
       open_loop_.start(chooser_.stream(StreamKind::kOpenLoop), now_us_);
@@ -746,7 +746,7 @@ void World::enter_phase(Phase phase) {
       if (permanent_faults_.is_dead(machine)) schedule_boot(machine, 0);
     }
     permanent_faults_.stop(*this);
-    timeline_.stop(*this);
+    scripted_steps_.stop(*this);
     if (scenario_.enable_canary) check_canary();
     fault_delays_end_us_ = std::max({links_->last_arrival_us(), faults_->stalled_until_us(),
                                      permanent_faults_.disks_drained_us()});
@@ -832,7 +832,7 @@ void World::advance_phase() {
       if (reason.empty()) return enter_phase(Phase::kLoad);
       break;
     case Phase::kLoad:
-      if (elapsed_us < scenario_.duration_ms * 1000 || !timeline_.is_done()) return;
+      if (elapsed_us < scenario_.duration_ms * 1000 || !scripted_steps_.is_done()) return;
       return enter_phase(scenario_.permanent_faults_ms > 0 ? Phase::kRecover : Phase::kSettle);
     case Phase::kRecover:
       if (now_us_ < fault_delays_end_us_) return;
@@ -925,7 +925,7 @@ void World::run_periodic_checks() {
   track_quiescence();
   check_single_cluster();
   check_scrubs();
-  timeline_.check_deadlines(*this);
+  scripted_steps_.check_deadlines(*this);
   const uint64_t timeout_us = scenario_.workload.response_deadline_ms * 1000;
   for (uint32_t client = 0; client < clients_.size(); ++client) {
     clients_[client].on_tick();
@@ -992,7 +992,7 @@ RunResult World::result() {
     result.messages.add(machine.node->message_coverage());
   }
   result.findings = findings_;
-  result.timeline_results = timeline_.results();
+  result.scripted_step_results = scripted_steps_.results();
   evaluate_outcome(scenario_, result);
   return result;
 }

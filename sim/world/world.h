@@ -36,7 +36,7 @@ class World : public ClientHost,
               public NodeHost,
               public FaultHost,
               public OperatorHost,
-              public TimelineHost,
+              public ScriptedStepHost,
               private WorldState {
  public:
   // `scenario` must outlive the world.
@@ -165,7 +165,7 @@ class World : public ClientHost,
   void set_disk_corrupt(uint32_t machine, bool corrupt) override;
   void trace_operator(const std::string& text) override;
 
-  // ---- TimelineHost
+  // ---- ScriptedStepHost
   FaultInjector& faults() override { return *faults_; }
   bool is_serving_member(uint32_t machine) const override {
     return sim_operator_->role(machine) == MachineRole::kServing &&

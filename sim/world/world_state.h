@@ -28,8 +28,8 @@
 #include "sim/world/open_loop_load.h"
 #include "sim/world/permanent_fault_injector.h"
 #include "sim/world/redis_load.h"
+#include "sim/world/scripted_step_runner.h"
 #include "sim/world/sim_operator.h"
-#include "sim/world/timeline_runner.h"
 
 namespace vordb::sim {
 
@@ -85,7 +85,7 @@ struct WorldState {
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
   RedisLoad redis_load_;
-  TimelineRunner timeline_;
+  ScriptedStepRunner scripted_steps_;
   FaultPointInjector fault_points_;
   const bool has_random_knobs_;
   Box<OracleDispatcher> oracles_;

@@ -15,11 +15,11 @@ namespace {
 // version without the feature would drop the users from them.
 absl::Status check_users_enabled(const Configuration& current) {
   for (const Member& m : current.members) {
-    if (m.status == MemberStatus::kRemoved || has_feature(m.features, kUsers)) continue;
+    if (m.status == MemberStatus::kRemoved || has_feature(m.features, kUsersFeature)) continue;
     return absl::FailedPreconditionError(absl::StrCat(
         "member ", m.node_id, " does not support the feature 'users'; upgrade all members"));
   }
-  if (has_feature(current.enabled_features, kUsers)) return absl::OkStatus();
+  if (has_feature(current.enabled_features, kUsersFeature)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the feature 'users' is not enabled yet; retry once all members are up");
 }

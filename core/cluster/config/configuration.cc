@@ -187,7 +187,8 @@ absl::Status check_bucket_config(const BucketConfig& config) {
     return absl::InvalidArgumentError(
         "a bucket of type redis cannot have ttl_seconds; use EXPIRE on its keys instead");
   }
-  if (config.type == BucketType::kRedis && config.name == redis::database_name(redis::kDatabases))
+  if (config.type == BucketType::kRedis &&
+      config.name == redis::database_name(redis::kDatabaseCount))
     return absl::InvalidArgumentError("the name redis-15 is reserved; choose another one");
   if (config.replication_n < 1 || config.replication_n > kMaxReplication) {
     return absl::InvalidArgumentError("replication_n must be between 1 and 9");
@@ -214,7 +215,8 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
   if (current.bucket(std::string_view(config.name))) {
     return absl::AlreadyExistsError("a bucket with this name already exists");
   }
-  if (config.type == BucketType::kRedis && !has_feature(current.enabled_features, kRedisBuckets)) {
+  if (config.type == BucketType::kRedis &&
+      !has_feature(current.enabled_features, kRedisBucketsFeature)) {
     return absl::UnavailableError(
         "the feature 'redis' is not enabled yet; upgrade all members, and retry once all are up");
   }
@@ -298,7 +300,7 @@ absl::Status check_features(const Configuration& configuration) {
 }
 
 absl::Status check_users(const Configuration& configuration) {
-  if (!configuration.users.empty() && !has_feature(configuration.enabled_features, kUsers))
+  if (!configuration.users.empty() && !has_feature(configuration.enabled_features, kUsersFeature))
     return absl::DataLossError("invalid configuration: users exist, but the feature is disabled");
   UserId previous = kFirstEpoch;
   std::set<std::string_view> names;

@@ -84,9 +84,9 @@ struct Partition {
 
 inline constexpr uint8_t kMaxReplication = 9;
 inline constexpr size_t kMaxGrants = 32;  // per user
-inline constexpr size_t kRecentOperations = 32;
+inline constexpr size_t kMaxRecentOperations = 32;
 // The highest member number. Numbers are never reused, so this limits the total number of joins.
-inline constexpr NodeNumber kMaxNodes = 1 << 20;
+inline constexpr NodeNumber kMaxNodeNumber = 1 << 20;
 
 struct Configuration {
   uint64_t epoch = 0;  // 0: the node is not in a cluster
@@ -131,7 +131,8 @@ struct Configuration {
   // The owner that handles requests with idempotency keys: the first that has not been removed, or
   // 0 if there is none (D17).
   NodeNumber idempotency_owner(PlacementId placement) const;
-  // Whether the operation with this ID produced one of the last kRecentOperations configurations.
+  // Whether the operation with this ID produced one of the last kMaxRecentOperations
+  // configurations.
   bool has_applied(uint64_t operation) const;
   uint64_t cluster_hash() const;  // hash of cluster_id, sent in every peer message
 

@@ -53,7 +53,7 @@ ChangeEffects ChangeQueue::advance(const Configuration& current, uint64_t now_us
     finish_first(absl::OkStatus(), current.epoch, now_us, effects);
     return effects;
   }
-  if (first.proposed_epoch != 0 && first.proposed_epoch + kRecentOperations <= current.epoch) {
+  if (first.proposed_epoch != 0 && first.proposed_epoch + kMaxRecentOperations <= current.epoch) {
     // The operation may have been chosen and since dropped from recent_operations.
     effects.responses.push_back({std::move(first.requester), timeout_error(false)});
     queue_.pop_front();

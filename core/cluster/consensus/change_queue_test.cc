@@ -137,7 +137,7 @@ TEST_CASE("changes: the outcome is unknown once the proposal predates the recent
   Queue queue;
   queue.changes.add(bucket("a", 1), kClient, 0);
   REQUIRE(queue.changes.advance(queue.current, 0).successor);
-  queue.current.epoch += kRecentOperations + 1;
+  queue.current.epoch += kMaxRecentOperations + 1;
   const ChangeEffects effects = queue.changes.advance(queue.current, 0);
   CHECK_FALSE(effects.successor);
   REQUIRE(effects.responses.size() == 1);

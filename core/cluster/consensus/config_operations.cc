@@ -42,7 +42,7 @@ Result admit(const Joiner& joiner, const Configuration& current) {
     }
     return absl::FailedPreconditionError("this disk was removed from the cluster");
   }
-  if (current.last_node >= kMaxNodes) {
+  if (current.last_node >= kMaxNodeNumber) {
     return absl::FailedPreconditionError("the cluster has run out of member numbers");
   }
   if (const Features missing = missing_features(current.enabled_features, joiner.features);
@@ -321,7 +321,7 @@ absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
   update_idempotency_owners(current, *next);
   std::vector<uint64_t>& recent = next->recent_operations;
   recent.push_back(operation.id);
-  if (recent.size() > kRecentOperations) recent.erase(recent.begin());
+  if (recent.size() > kMaxRecentOperations) recent.erase(recent.begin());
   return next;
 }
 

@@ -154,8 +154,8 @@ const CloneDetector::PeerReport* CloneDetector::find_conflict(uint64_t now_us,
   return latest;
 }
 
-bool CloneDetector::is_restored_backup(const std::string& address, uint64_t now_us,
-                                       const Timeouts& timeouts) {
+bool CloneDetector::detect_restored_backup(const std::string& address, uint64_t now_us,
+                                           const Timeouts& timeouts) {
   // A member that was down at the time may not know the last process and its address.
   uint64_t last_boot = 0;
   for (const auto& [node, peer] : peers_) {

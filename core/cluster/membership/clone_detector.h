@@ -117,7 +117,8 @@ class CloneDetector {
   // Called periodically on a clone. Returns true if the disk is a backup that was restored in place
   // of the original: all members that know the last serving process report that it ran at
   // `address`, and that process has not been seen for `timeouts.wait_us`.
-  bool is_restored_backup(const std::string& address, uint64_t now_us, const Timeouts& timeouts);
+  bool detect_restored_backup(const std::string& address, uint64_t now_us,
+                              const Timeouts& timeouts);
   // Records a handshake from another process with this node's member number.
   void record_duplicate(uint64_t now_us) { duplicate_seen_us_ = now_us; }
 

@@ -86,13 +86,13 @@ TEST_CASE(
 
 TEST_CASE("clone detector: a clone at the address of a vanished start is a restored backup") {
   Fixture fixture(3);
-  CHECK_FALSE(fixture.clone_detector.is_restored_backup("h:1", 110, kLimits));
+  CHECK_FALSE(fixture.clone_detector.detect_restored_backup("h:1", 110, kLimits));
   fixture.receive_report(2, kConflictingReport, 110);
-  CHECK_FALSE(fixture.clone_detector.is_restored_backup("h:1", 110, kLimits));
-  CHECK_FALSE(fixture.clone_detector.is_restored_backup("h:1", 199, kLimits));
-  CHECK(fixture.clone_detector.is_restored_backup("h:1", 200, kLimits));
-  CHECK_FALSE(fixture.clone_detector.is_restored_backup("elsewhere:1", 200, kLimits));
-  CHECK_FALSE(fixture.clone_detector.is_restored_backup("h:1", 201, kLimits));
+  CHECK_FALSE(fixture.clone_detector.detect_restored_backup("h:1", 110, kLimits));
+  CHECK_FALSE(fixture.clone_detector.detect_restored_backup("h:1", 199, kLimits));
+  CHECK(fixture.clone_detector.detect_restored_backup("h:1", 200, kLimits));
+  CHECK_FALSE(fixture.clone_detector.detect_restored_backup("elsewhere:1", 200, kLimits));
+  CHECK_FALSE(fixture.clone_detector.detect_restored_backup("h:1", 201, kLimits));
 }
 
 // Found by seed 130 of membership-churn: one member was down while this node returned to its
@@ -102,9 +102,9 @@ TEST_CASE("clone detector: the latest reported start determines the address of a
   fixture.receive_report(2, kConflictingReport, 105);
   fixture.receive_report(
       3, {.accepted_id = 30, .last_serving = {30, 3, 94}, .serving_address = "before:1"}, 105);
-  CHECK_FALSE(fixture.clone_detector.is_restored_backup("h:1", 110, kLimits));
-  CHECK(fixture.clone_detector.is_restored_backup("h:1", 200, kLimits));
-  CHECK_FALSE(fixture.clone_detector.is_restored_backup("before:1", 200, kLimits));
+  CHECK_FALSE(fixture.clone_detector.detect_restored_backup("h:1", 110, kLimits));
+  CHECK(fixture.clone_detector.detect_restored_backup("h:1", 200, kLimits));
+  CHECK_FALSE(fixture.clone_detector.detect_restored_backup("before:1", 200, kLimits));
   CHECK(fixture.clone_detector.find_conflict(110, kLimits)->serving_address == "h:1");
 }
 

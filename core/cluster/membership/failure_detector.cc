@@ -24,7 +24,7 @@ bool FailureDetector::is_past_grace_period(uint64_t now_us, const Timeouts& time
   return started_us_ != 0 && now_us > started_us_ + timeouts.unresponsive_us;
 }
 
-bool FailureDetector::should_send_heartbeats(uint64_t now_us, const Timeouts& timeouts) {
+bool FailureDetector::try_begin_heartbeat_round(uint64_t now_us, const Timeouts& timeouts) {
   if (now_us < next_heartbeat_us_) return false;
   next_heartbeat_us_ = now_us + timeouts.heartbeat_us;
   return true;
@@ -65,7 +65,8 @@ bool FailureDetector::is_stored_by_majority(const Configuration& current, NodeNu
   return is_majority(size_t(stored), voters.size());
 }
 
-bool FailureDetector::may_send_update(NodeNumber to, uint64_t now_us, uint64_t interval_us) {
+bool FailureDetector::try_acquire_update_permit(NodeNumber to, uint64_t now_us,
+                                                uint64_t interval_us) {
   Peer& peer = peers_[to];
   if (peer.last_update_us != 0 && now_us < peer.last_update_us + interval_us) return false;
   peer.last_update_us = std::max<uint64_t>(now_us, 1);

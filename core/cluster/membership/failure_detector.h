@@ -41,7 +41,7 @@ class FailureDetector {
   bool is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const;
 
   // If heartbeats are due, schedules the next round and returns true. The caller then sends them.
-  bool should_send_heartbeats(uint64_t now_us, const Timeouts& timeouts);
+  bool try_begin_heartbeat_round(uint64_t now_us, const Timeouts& timeouts);
   // Makes the next heartbeats due immediately.
   void schedule_heartbeats_now() { next_heartbeat_us_ = 0; }
 
@@ -66,7 +66,7 @@ class FailureDetector {
   bool is_stored_by_majority(const Configuration& current, NodeNumber self) const;
 
   // Takes a permit to send or request a configuration update. Each member has one per interval.
-  bool may_send_update(NodeNumber to, uint64_t now_us, uint64_t interval_us);
+  bool try_acquire_update_permit(NodeNumber to, uint64_t now_us, uint64_t interval_us);
 
   void record_health(NodeNumber from, HealthReport report) {
     peers_[from].health = std::move(report);

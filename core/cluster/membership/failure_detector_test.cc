@@ -45,11 +45,11 @@ TEST_CASE("failure detector: a member is silent after a timeout, but not during 
 
 TEST_CASE("failure detector: heartbeats are due once per interval, or immediately on demand") {
   FailureDetector detector = started();
-  CHECK(detector.should_send_heartbeats(100, kLimits));
-  CHECK_FALSE(detector.should_send_heartbeats(109, kLimits));
-  CHECK(detector.should_send_heartbeats(110, kLimits));
+  CHECK(detector.try_begin_heartbeat_round(100, kLimits));
+  CHECK_FALSE(detector.try_begin_heartbeat_round(109, kLimits));
+  CHECK(detector.try_begin_heartbeat_round(110, kLimits));
   detector.schedule_heartbeats_now();
-  CHECK(detector.should_send_heartbeats(111, kLimits));
+  CHECK(detector.try_begin_heartbeat_round(111, kLimits));
 }
 
 TEST_CASE("failure detector: a member can be replaced once none of its starts was seen recently") {
@@ -75,15 +75,15 @@ TEST_CASE("failure detector: two of three acceptors at the current epoch are a m
 
 TEST_CASE("failure detector: configuration updates are rate-limited per member") {
   FailureDetector detector = started();
-  CHECK(detector.may_send_update(2, 100, 20));
-  CHECK_FALSE(detector.may_send_update(2, 119, 20));
-  CHECK(detector.may_send_update(3, 119, 20));
-  CHECK(detector.may_send_update(2, 120, 20));
+  CHECK(detector.try_acquire_update_permit(2, 100, 20));
+  CHECK_FALSE(detector.try_acquire_update_permit(2, 119, 20));
+  CHECK(detector.try_acquire_update_permit(3, 119, 20));
+  CHECK(detector.try_acquire_update_permit(2, 120, 20));
 }
 
 TEST_CASE("failure detector: a reset forgets all peers") {
   FailureDetector detector = started();
-  CHECK(detector.should_send_heartbeats(200, kLimits));
+  CHECK(detector.try_begin_heartbeat_round(200, kLimits));
   detector.record_message(2, 5, true, 200);
   CHECK(detector.update_suspects(members(3), 1, {3}));
   CHECK_FALSE(detector.update_suspects(members(3), 1, {3}));
@@ -91,7 +91,7 @@ TEST_CASE("failure detector: a reset forgets all peers") {
   CHECK(detector.suspected_nodes().empty());
   CHECK_FALSE(detector.is_reachable(2, 205, kLimits));
   CHECK(detector.started_us() == 205);
-  CHECK_MESSAGE(!detector.should_send_heartbeats(205, kLimits), "heartbeats were sent recently");
+  CHECK_MESSAGE(!detector.try_begin_heartbeat_round(205, kLimits), "heartbeats were sent recently");
 }
 
 TEST_CASE("failure detector: a member that is not silent may still be unable to serve (C34)") {

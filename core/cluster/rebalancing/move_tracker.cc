@@ -110,7 +110,7 @@ bool MoveTracker::is_caught_up(NodeNumber node, PlacementId placement, uint64_t 
 
 // Once a cutover quorum is caught up (C20), the other pending owners get a grace period, because an
 // additional replica is worth the wait.
-bool MoveTracker::may_cut_over(const Configuration& current, uint16_t partition,
+bool MoveTracker::poll_cutover(const Configuration& current, uint16_t partition,
                                const std::vector<NodeNumber>& unresponsive_nodes,
                                const Inputs& inputs) {
   const uint64_t move = current.partitions[partition].move_epoch;
@@ -139,7 +139,7 @@ ConfigOperation MoveTracker::propose(const Configuration& current,
   operation.kind = ConfigOperation::Kind::kProgress;
   for (uint32_t p = 0; p < current.ring_size; ++p) {
     const uint64_t move = current.partitions[p].move_epoch;
-    if (move != 0 && may_cut_over(current, uint16_t(p), unresponsive_nodes, inputs))
+    if (move != 0 && poll_cutover(current, uint16_t(p), unresponsive_nodes, inputs))
       operation.completed_moves.push_back({uint16_t(p), move});
   }
   for (const auto& [node, progress] : member_reports_) {
@@ -154,7 +154,7 @@ ConfigOperation MoveTracker::propose(const Configuration& current,
   return operation;
 }
 
-std::vector<NodeNumber> MoveTracker::blockers_to_report(
+std::vector<NodeNumber> MoveTracker::poll_blocking_members(
     const Configuration& current, const std::vector<NodeNumber>& unresponsive_nodes,
     uint64_t now_us) {
   std::vector<NodeNumber> nodes = blocking_members(current, unresponsive_nodes);

@@ -55,9 +55,9 @@ class MoveTracker {
 
   // Returns the unresponsive members that block moves, once moves have been blocked for 30 s.
   // Returns a non-empty list at most once a minute.
-  std::vector<NodeNumber> blockers_to_report(const Configuration& current,
-                                             const std::vector<NodeNumber>& unresponsive_nodes,
-                                             uint64_t now_us);
+  std::vector<NodeNumber> poll_blocking_members(const Configuration& current,
+                                                const std::vector<NodeNumber>& unresponsive_nodes,
+                                                uint64_t now_us);
 
   void check() const;  // asserts the invariants
 
@@ -78,7 +78,7 @@ class MoveTracker {
 
   MemberReport own_progress() const;
   bool is_caught_up(NodeNumber node, PlacementId placement, uint64_t move) const;
-  bool may_cut_over(const Configuration& current, uint16_t partition,
+  bool poll_cutover(const Configuration& current, uint16_t partition,
                     const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs);
 
   NodeNumber self_;

@@ -133,7 +133,8 @@ TEST_CASE("moves: silent members that block a move are reported periodically") {
   Tracker tracker;
   constexpr uint64_t kSecondUs = 1'000'000;
   const auto reports = [&](uint64_t second, const std::vector<NodeNumber>& silent) {
-    return !tracker.moves.blockers_to_report(tracker.current, silent, second * kSecondUs).empty();
+    return !tracker.moves.poll_blocking_members(tracker.current, silent, second * kSecondUs)
+                .empty();
   };
   CHECK_FALSE(reports(100, {}));
   CHECK_FALSE(reports(129, {4}));

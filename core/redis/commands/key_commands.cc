@@ -67,7 +67,7 @@ void expire(KeyCall& call) {
     return call.out.error(call.expire_time_error());
   const bool applies = call.key.exists() && conditions->allow(call.key.expires_at_ms(), time_ms);
   call.out.integer(applies ? 1 : 0);
-  if (applies) call.writer->set_deadline(call.key, uint64_t(std::max<int64_t>(time_ms, 1)));
+  if (applies) call.writer->set_expiry(call.key, uint64_t(std::max<int64_t>(time_ms, 1)));
 }
 
 void ttl(KeyCall& call) {
@@ -80,7 +80,7 @@ void ttl(KeyCall& call) {
 void persist(KeyCall& call) {
   const bool expires = call.key.expires_at_ms() != 0;
   call.out.integer(expires ? 1 : 0);
-  if (expires) call.writer->set_deadline(call.key, 0);
+  if (expires) call.writer->set_expiry(call.key, 0);
 }
 
 // The summary does not record the sizes of members, so each counts as one typical record.

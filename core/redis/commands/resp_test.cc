@@ -41,7 +41,7 @@ TEST_CASE("resp: an oversized request is rejected before its content arrives") {
   CHECK(parse_in_pieces(std::string(1001, 'x'), 100).starts_with("ERR Protocol error"));
 }
 
-TEST_CASE("resp: the result for damaged input does not depend on how it is split") {
+TEST_CASE("resp: the result for corrupt input does not depend on how it is split") {
   constexpr std::string_view kBytes = "*$\r\n-019\"'\\ x";
   std::mt19937 random(1);
   for (int round = 0; round < 5000; ++round) {

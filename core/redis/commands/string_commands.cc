@@ -118,7 +118,7 @@ void getex(KeyCall& call) {
   if (!expires_at_ms) return;
   call.reply_value(call.key.string());
   if (*expires_at_ms != 0 || (options->expiry == "persist" && call.key.expires_at_ms() != 0))
-    call.writer->set_deadline(call.key, *expires_at_ms);
+    call.writer->set_expiry(call.key, *expires_at_ms);
 }
 
 void strlen(KeyCall& call) {
@@ -176,7 +176,7 @@ void incr(KeyCall& call) {
   if (!value) return call.out.error(kIntegerError);
   int64_t sum = 0;
   if (__builtin_add_overflow(*value, *amount, &sum) ||
-      !call.writer->increment(call.key, kStringShares, *amount))
+      !call.writer->increment(call.key, kStringSubtotalPrefix, *amount))
     return call.out.error(kOverflowError);
   call.out.integer(sum);
 }

@@ -55,12 +55,12 @@ void KeyWriter::begin_next_command() {
 }
 
 // A purge assumes that the write which sets an expiration time precedes that time (R5).
-uint64_t KeyWriter::not_in_past(uint64_t time_ms) const {
+uint64_t KeyWriter::clamp_expiry_to_now(uint64_t time_ms) const {
   return time_ms == 0 ? 0 : std::max(time_ms, hlc_.ms());
 }
 
 // Returns an entry that has seen, and does not hold, the live dots of the current one.
-Entry KeyWriter::without_dots(std::string_view subkey) const {
+Entry KeyWriter::make_superseding_entry(std::string_view subkey) const {
   Entry entry;
   const Entry* current = state().find(subkey);
   if (!current) return entry;
@@ -73,7 +73,7 @@ Entry KeyWriter::without_dots(std::string_view subkey) const {
 }
 
 void KeyWriter::replace(std::string_view subkey, crdt::Payload payload) {
-  Entry entry = without_dots(subkey);
+  Entry entry = make_superseding_entry(subkey);
   entry.live.push_back({dot_, std::move(payload)});
   editor_.put(subkey, std::move(entry));
 }
@@ -81,7 +81,7 @@ void KeyWriter::replace(std::string_view subkey, crdt::Payload payload) {
 void KeyWriter::set_string(std::string_view value, uint64_t expires_at_ms) {
   crdt::Payload payload;
   payload.hlc = hlc_;
-  payload.expires_at_ms = not_in_past(expires_at_ms);
+  payload.expires_at_ms = clamp_expiry_to_now(expires_at_ms);
   payload.value = value;
   replace(crdt::kStringSubkey, std::move(payload));
 }
@@ -93,13 +93,13 @@ void KeyWriter::replace_with_tombstone() {
   replace(crdt::kStringSubkey, std::move(payload));
 }
 
-void KeyWriter::set_deadline(const KeyView& key, uint64_t expires_at_ms) {
+void KeyWriter::set_expiry(const KeyView& key, uint64_t expires_at_ms) {
   crdt::Payload payload;
   payload.hlc = hlc_;
-  payload.expires_at_ms = not_in_past(expires_at_ms);
+  payload.expires_at_ms = clamp_expiry_to_now(expires_at_ms);
   payload.instance = key.next_cutoff();
-  replace(crdt::kDeadlineSubkey, std::move(payload));
-  // Another owner may still hold an expired string that this one has dropped. The new deadline
+  replace(crdt::kExpirySubkey, std::move(payload));
+  // Another owner may still hold an expired string that this one has dropped. The new expiry
   // would revive it there.
   if (!key.has_string_value()) editor_.attach(crdt::kStringSubkey);
 }
@@ -110,17 +110,17 @@ void KeyWriter::set_member(const KeyView& key, std::string_view member, std::str
   if (type_of(member) == Type::kHash) payload.hlc = hlc_;
   payload.value = value;
   replace(member, std::move(payload));
-  reset_shares(member);
+  reset_subtotals(member);
 }
 
 void KeyWriter::remove_member(std::string_view member) {
-  editor_.put(member, without_dots(member));
-  reset_shares(member);
+  editor_.put(member, make_superseding_entry(member));
+  reset_subtotals(member);
 }
 
-// Shares that are already reset are attached too. Otherwise this write could overtake their reset,
-// and an owner would add them to the new value.
-void KeyWriter::reset_shares(std::string_view field) {
+// Subtotals that are already reset are attached too. Otherwise this write could overtake their
+// reset, and an owner would add them to the new value.
+void KeyWriter::reset_subtotals(std::string_view field) {
   const std::span<const KeyEntry> entries = entries_with_prefix(state(), field);
   for (const KeyEntry& e : std::vector(entries.begin(), entries.end())) {
     if (e.subkey == field) continue;
@@ -130,11 +130,11 @@ void KeyWriter::reset_shares(std::string_view field) {
 }
 
 bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t amount) {
-  const Type type = prefix == kStringShares ? Type::kString : Type::kHash;
+  const Type type = prefix == kStringSubtotalPrefix ? Type::kString : Type::kHash;
   const Hlc instance = instance_for(key);
-  std::string subkey = share_subkey(prefix, dot_.replica, 0);
+  std::string subkey = subtotal_subkey(prefix, dot_.replica, 0);
   const Entry* continued = nullptr;
-  // The first own share that is absent, reset or obsolete, unless one belongs to this instance.
+  // The first own subtotal that is absent, reset or obsolete, unless one belongs to this instance.
   unsigned index = 0;
   const std::string_view own(subkey.data(), subkey.size() - 1);
   for (const KeyEntry& e : entries_with_prefix(state(), own)) {
@@ -150,7 +150,7 @@ bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t a
     if (is_next && is_used) ++index;
   }
   subkey.back() = char(index);
-  Entry entry = without_dots(subkey);
+  Entry entry = make_superseding_entry(subkey);
   crdt::Payload totals;
   totals.counter_epoch = dot_.counter;
   totals.instance = instance;
@@ -168,7 +168,7 @@ bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t a
 }
 
 // Removes what this replica has seen of one entry. The string keeps its timestamp, so that the
-// removal does not hide a concurrent write, and its expiration time, which its shares depend on.
+// removal does not hide a concurrent write, and its expiration time, which its subtotals depend on.
 void KeyWriter::remove(const KeyEntry& e) {
   if (e.entry->live.empty()) return;
   if (e.subkey == crdt::kStringSubkey) {
@@ -179,8 +179,8 @@ void KeyWriter::remove(const KeyEntry& e) {
     tombstone.expires_at_ms = current.expires_at_ms;
     tombstone.is_tombstone = true;
     replace(e.subkey, std::move(tombstone));
-  } else if (!is_share(e.subkey)) {
-    editor_.put(e.subkey, without_dots(e.subkey));
+  } else if (!is_subtotal(e.subkey)) {
+    editor_.put(e.subkey, make_superseding_entry(e.subkey));
   } else if (crdt::is_counter_present(*e.entry)) {
     editor_.put(e.subkey, crdt::counter_reset(*e.entry, hlc_));
   }
@@ -200,15 +200,15 @@ void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable,
   const Type type = type_of(e.subkey);
   if (is_hidden_by_other_type) return remove(e);
   if (e.subkey == crdt::kStringSubkey) {
-    if (!stable.has_string_value() && stable.deadline_applies_to_string()) remove(e);
+    if (!stable.has_string_value() && stable.expiry_applies_to_string()) remove(e);
     return;
   }
-  Entry kept = without_dots(e.subkey);
+  Entry kept = make_superseding_entry(e.subkey);
   for (const crdt::LiveDot& live : e.entry->live) {
     if (!stable.is_obsolete(type, live.payload.instance)) kept.live.push_back(live);
   }
   if (kept.live.size() == e.entry->live.size()) return;
-  if (is_share(e.subkey)) return remove(e);
+  if (is_subtotal(e.subkey)) return remove(e);
   editor_.put(e.subkey, std::move(kept));
 }
 
@@ -223,7 +223,7 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
   for (const KeyEntry& e : state().entries) {
     if (now.has_type_conflict() && type_of(e.subkey) == now.type() &&
         instance_of(e) == now.instance() &&
-        (!is_share(e.subkey) || crdt::is_counter_present(*e.entry)))
+        (!is_subtotal(e.subkey) || crdt::is_counter_present(*e.entry)))
       winner = e.subkey;
   }
   for (size_t i = state().entries.size(); i-- > 0;) {
@@ -234,7 +234,7 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
     purge_entry(e, stable, winner && type != now.type() && !now.is_obsolete(type, instance_of(e)));
   }
   if (!editor_.has_changes()) return;
-  for (const std::string_view reason : {crdt::kStringSubkey, crdt::kDeadlineSubkey}) {
+  for (const std::string_view reason : {crdt::kStringSubkey, crdt::kExpirySubkey}) {
     if (state().find(reason)) editor_.attach(reason);
   }
   if (winner) editor_.attach(*winner);

@@ -69,14 +69,14 @@ class KeyWriter {
   void begin_next_command();
 
   // Both functions take the expiration time as a Unix time, or 0 for none. A time in the past takes
-  // effect now. set_deadline() changes only the expiration time, as EXPIRE and PERSIST do.
+  // effect now. set_expiry() changes only the expiration time, as EXPIRE and PERSIST do.
   void set_string(std::string_view value, uint64_t expires_at_ms);
-  void set_deadline(const KeyView& key, uint64_t expires_at_ms);
+  void set_expiry(const KeyView& key, uint64_t expires_at_ms);
   // `member` is a member_subkey(). `value` is empty for a set element.
   void set_member(const KeyView& key, std::string_view member, std::string_view value);
   void remove_member(std::string_view member);
-  // Increments the string (`prefix` is kStringShares) or a hash field (`prefix` is its subkey).
-  // Returns false, with no effect, if this replica's total would exceed kMaxCounterTotal.
+  // Increments the string (`prefix` is kStringSubtotalPrefix) or a hash field (`prefix` is its
+  // subkey). Returns false, with no effect, if this replica's total would exceed kMaxCounterTotal.
   bool increment(const KeyView& key, std::string_view prefix, int64_t amount);
   // Removes the string and all loaded members.
   void remove_key();
@@ -93,12 +93,12 @@ class KeyWriter {
 
  private:
   Hlc instance_for(const KeyView& key) const { return key.exists() ? key.instance() : hlc_; }
-  uint64_t not_in_past(uint64_t time_ms) const;
+  uint64_t clamp_expiry_to_now(uint64_t time_ms) const;
   // Returns an empty entry that supersedes all writes in the current entry at `subkey`.
-  crdt::Entry without_dots(std::string_view subkey) const;
+  crdt::Entry make_superseding_entry(std::string_view subkey) const;
   void replace(std::string_view subkey, crdt::Payload payload);
   void remove(const KeyEntry& e);
-  void reset_shares(std::string_view field);
+  void reset_subtotals(std::string_view field);
   void purge_entry(const KeyEntry& e, const KeyView& stable, bool is_hidden_by_other_type);
 
   KeyEditor& editor_;

@@ -61,7 +61,8 @@ uint16_t slot_of(std::string_view key) {
 }
 
 Type type_of(std::string_view subkey) {
-  if (subkey == crdt::kStringSubkey || subkey.starts_with(kStringShares)) return Type::kString;
+  if (subkey == crdt::kStringSubkey || subkey.starts_with(kStringSubtotalPrefix))
+    return Type::kString;
   if (is_header(subkey)) return Type::kNone;
   return subkey[0] == crdt::kSetMemberTag ? Type::kSet : Type::kHash;
 }
@@ -88,7 +89,8 @@ std::string_view name_of(std::string_view subkey) {
 
 std::string member_end(std::string_view member) { return vnode::prefix_end(std::string(member)); }
 
-std::string share_subkey(std::string_view prefix, const crdt::ReplicaId& replica, uint8_t index) {
+std::string subtotal_subkey(std::string_view prefix, const crdt::ReplicaId& replica,
+                            uint8_t index) {
   std::string subkey(prefix);
   crdt::append_replica(subkey, replica);
   subkey.push_back(char(index));

@@ -66,9 +66,9 @@ std::string_view name_of(std::string_view subkey);
 std::string member_end(std::string_view member);
 
 // The subkey prefix of a string's subtotals. For a hash field, the prefix is its member_subkey().
-inline constexpr std::string_view kStringShares = "\x05";
+inline constexpr std::string_view kStringSubtotalPrefix = "\x05";
 // Returns a subtotal's subkey. A replica can have several per value, numbered by `index`.
-std::string share_subkey(std::string_view prefix, const crdt::ReplicaId& replica, uint8_t index);
+std::string subtotal_subkey(std::string_view prefix, const crdt::ReplicaId& replica, uint8_t index);
 
 // A position is the 32-bit hash of a member's name, and serves as the cursor of SSCAN and HSCAN.
 // Members with the same position are always on the same page. Returns the inclusive lower bound of

@@ -8,7 +8,7 @@
 
 namespace vordb::redis {
 
-Value::Value(__int128 sum) : sum_(integer_text(sum)) {}
+Value::Value(__int128 sum) : sum_(format_integer(sum)) {}
 
 Hlc latest_instance(const crdt::Entry& entry) {
   Hlc latest;
@@ -25,9 +25,9 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
     if (e.subkey == crdt::kStringSubkey) {
       string_ = {true, !payload.is_tombstone, payload.hlc, payload.expires_at_ms};
       if (string_.has_value) instances_.push_back({Type::kString, payload.hlc, true});
-    } else if (e.subkey == crdt::kDeadlineSubkey) {
-      deadline_ = {true, payload.hlc, payload.instance, payload.expires_at_ms};
-    } else if (is_share(e.subkey) && crdt::is_counter_present(*e.entry)) {
+    } else if (e.subkey == crdt::kExpirySubkey) {
+      expiry_ = {true, payload.hlc, payload.instance, payload.expires_at_ms};
+    } else if (is_subtotal(e.subkey) && crdt::is_counter_present(*e.entry)) {
       instances_.push_back({Type::kString, payload.instance});
     }
   }
@@ -42,7 +42,7 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
 }
 
 uint64_t KeyView::expiry_of(Type type, Hlc instance) const {
-  if (instance < deadline_.hlc) return deadline_.expires_at_ms;
+  if (instance < expiry_.hlc) return expiry_.expires_at_ms;
   return type == Type::kString && instance == string_.hlc ? string_.expires_at_ms : 0;
 }
 
@@ -51,7 +51,7 @@ bool KeyView::is_obsolete(Type type, Hlc instance) const {
 }
 
 Hlc KeyView::obsolete_before() const {
-  return std::max(replaced_before(), has_passed(deadline_.expires_at_ms) ? deadline_.hlc : Hlc{});
+  return std::max(replaced_before(), has_passed(expiry_.expires_at_ms) ? expiry_.hlc : Hlc{});
 }
 
 bool KeyView::has_members_since(Type type, Hlc instance) const {
@@ -78,19 +78,19 @@ uint64_t KeyView::size() const {
 }
 
 // Concurrent increments can take the sum out of the range of int64. It is still shown exactly.
-std::optional<Value> KeyView::add_shares(Type type, const std::string* text,
-                                         std::span<const KeyEntry> shares) const {
-  bool has_shares = false;
+std::optional<Value> KeyView::add_subtotals(Type type, const std::string* text,
+                                            std::span<const KeyEntry> subtotals) const {
+  bool has_subtotals = false;
   __int128 sum = 0;
-  for (const KeyEntry& e : shares) {
+  for (const KeyEntry& e : subtotals) {
     if (!crdt::is_counter_present(*e.entry) || is_obsolete(type, latest_instance(*e.entry)))
       continue;
-    const crdt::CounterShare share = crdt::counter_share(*e.entry);
-    sum += static_cast<__int128>(share.p) - static_cast<__int128>(share.n);
-    has_shares = true;
+    const crdt::CounterSubtotal subtotal = crdt::counter_subtotal(*e.entry);
+    sum += static_cast<__int128>(subtotal.p) - static_cast<__int128>(subtotal.n);
+    has_subtotals = true;
   }
-  if (!text) return has_shares ? std::optional(Value(sum)) : std::nullopt;
-  const std::optional<int64_t> base = has_shares ? parse_integer(*text) : std::nullopt;
+  if (!text) return has_subtotals ? std::optional(Value(sum)) : std::nullopt;
+  const std::optional<int64_t> base = has_subtotals ? parse_integer(*text) : std::nullopt;
   return base ? Value(sum + *base) : Value(*text);
 }
 
@@ -98,7 +98,7 @@ std::optional<Value> KeyView::string() const {
   if (type_ != Type::kString) return std::nullopt;
   const std::string* text =
       has_string_value() ? &state_.find(crdt::kStringSubkey)->live.back().payload.value : nullptr;
-  return add_shares(Type::kString, text, entries_with_prefix(state_, kStringShares));
+  return add_subtotals(Type::kString, text, entries_with_prefix(state_, kStringSubtotalPrefix));
 }
 
 std::optional<Value> KeyView::member(std::string_view member) const {
@@ -113,7 +113,7 @@ std::optional<Value> KeyView::member(std::string_view member) const {
     }
     entries = entries.subspan(1);
   }
-  return add_shares(type, latest ? &latest->value : nullptr, entries);
+  return add_subtotals(type, latest ? &latest->value : nullptr, entries);
 }
 
 std::vector<std::string_view> KeyView::members(std::string_view begin) const {
@@ -121,7 +121,7 @@ std::vector<std::string_view> KeyView::members(std::string_view begin) const {
   if (type_ != Type::kSet && type_ != Type::kHash) return found;
   for (const KeyEntry& e : entries_with_prefix(state_, members_begin(type_))) {
     const bool is_present =
-        is_share(e.subkey) ? crdt::is_counter_present(*e.entry) : !e.entry->live.empty();
+        is_subtotal(e.subkey) ? crdt::is_counter_present(*e.entry) : !e.entry->live.empty();
     if (!is_present || e.subkey < begin || is_obsolete(type_, latest_instance(*e.entry))) continue;
     const std::string_view subkey = member_of(e.subkey);
     if (found.empty() || found.back() != subkey) found.push_back(subkey);
@@ -137,8 +137,8 @@ bool KeyView::has_type_conflict() const {
   });
 }
 
-bool KeyView::deadline_applies_to_string() const {
-  return string_.hlc < std::max(deadline_.hlc, deadline_.cutoff);
+bool KeyView::expiry_applies_to_string() const {
+  return string_.hlc < std::max(expiry_.hlc, expiry_.cutoff);
 }
 
 bool KeyView::has_data_before(Hlc time) const {
@@ -146,7 +146,7 @@ bool KeyView::has_data_before(Hlc time) const {
                      [&](const Instance& each) { return each.created < time; });
 }
 
-// The string entry hides earlier instances, and holds the expiration time of its own shares.
+// The string entry hides earlier instances, and holds the expiration time of its own subtotals.
 bool KeyView::is_string_needed() const {
   return std::any_of(instances_.begin(), instances_.end(), [&](const Instance& each) {
     return each.created < string_.hlc ||
@@ -156,15 +156,13 @@ bool KeyView::is_string_needed() const {
 
 bool KeyView::can_drop_string() const {
   if (!string_.exists || is_string_needed()) return false;
-  return !string_.has_value || (has_passed(string_.expires_at_ms) && !deadline_applies_to_string());
+  return !string_.has_value || (has_passed(string_.expires_at_ms) && !expiry_applies_to_string());
 }
 
-bool KeyView::can_drop_deadline() const {
-  return deadline_.exists && !has_data_before(deadline_.hlc);
-}
+bool KeyView::can_drop_expiry() const { return expiry_.exists && !has_data_before(expiry_.hlc); }
 
 bool KeyView::can_clear_cutoff() const {
-  return deadline_.cutoff != Hlc{} && !has_data_before(deadline_.cutoff);
+  return expiry_.cutoff != Hlc{} && !has_data_before(expiry_.cutoff);
 }
 
 std::optional<Hlc> KeyView::due_time() const {
@@ -183,7 +181,7 @@ std::optional<Hlc> KeyView::due_time() const {
     previous = &each;
   }
   if (!string_.has_value && can_drop_string()) lower_to(string_.hlc);
-  if (can_drop_deadline() || can_clear_cutoff()) lower_to(deadline_.hlc);
+  if (can_drop_expiry() || can_clear_cutoff()) lower_to(expiry_.hlc);
   return due;
 }
 

@@ -69,7 +69,7 @@ class KeyView {
   // Whether the instance has been overwritten or has expired (R2).
   bool is_obsolete(Type type, Hlc instance) const;
   // Instances before this timestamp are permanently obsolete, even if the expiration time changes.
-  Hlc replaced_before() const { return std::max(string_.hlc, deadline_.cutoff); }
+  Hlc replaced_before() const { return std::max(string_.hlc, expiry_.cutoff); }
   // Returns the timestamp before which all instances of sets and hashes are obsolete. Unlike
   // replaced_before(), it also accounts for an expiration time that has passed.
   Hlc obsolete_before() const;
@@ -84,11 +84,11 @@ class KeyView {
   // Whether the key has entries that are not obsolete, but hidden because another type won (R3).
   bool has_type_conflict() const;
   // Whether the expiry entry or its cutoff is newer than the string entry, and so applies to it.
-  bool deadline_applies_to_string() const;
+  bool expiry_applies_to_string() const;
   // Whether the string entry, the expiry entry or the cutoff is no longer needed (R6). Call these
   // on a view from at_stable_time(). The caller must check that no older entry can still arrive.
   bool can_drop_string() const;
-  bool can_drop_deadline() const;
+  bool can_drop_expiry() const;
   bool can_clear_cutoff() const;
   // Returns the earliest time at which one of the key's entries can be garbage-collected, or
   // nullopt if there is none. The result does not depend on the view's time.
@@ -101,7 +101,7 @@ class KeyView {
     Hlc hlc;
     uint64_t expires_at_ms = 0;
   };
-  struct DeadlineEntry {
+  struct ExpiryEntry {
     bool exists = false;
     Hlc hlc;
     Hlc cutoff;
@@ -118,14 +118,14 @@ class KeyView {
   bool has_data_before(Hlc time) const;
   bool is_string_needed() const;
   // Adds all replicas' subtotals to the stored value `text`.
-  std::optional<Value> add_shares(Type type, const std::string* text,
-                                  std::span<const KeyEntry> shares) const;
+  std::optional<Value> add_subtotals(Type type, const std::string* text,
+                                     std::span<const KeyEntry> subtotals) const;
 
   const KeyState& state_;
   const uint64_t now_ms_;
   const Summary summary_;
   StringEntry string_;
-  DeadlineEntry deadline_;
+  ExpiryEntry expiry_;
   absl::InlinedVector<Instance, 4> instances_;  // all stored instances, even obsolete ones
   Type type_ = Type::kNone;
   Hlc instance_;

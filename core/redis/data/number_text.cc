@@ -43,7 +43,7 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   return value;
 }
 
-std::string integer_text(__int128 value) {
+std::string format_integer(__int128 value) {
   if (value >= INT64_MIN && value <= INT64_MAX) return std::to_string(int64_t(value));
   std::string text;
   for (__int128 rest = value; rest != 0; rest /= 10)

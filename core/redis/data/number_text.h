@@ -11,7 +11,7 @@ namespace vordb::redis {
 // Accepts only the canonical decimal form: no spaces, plus sign, leading zeros or "-0".
 std::optional<int64_t> parse_integer(std::string_view text);
 
-std::string integer_text(__int128 value);
+std::string format_integer(__int128 value);
 
 // Whether the text is a floating-point number. Accepts infinity, but not NaN.
 bool is_float(std::string_view text);

@@ -13,7 +13,7 @@ namespace vordb::redis {
 
 namespace {
 
-// The encoding is `field_shares`, followed by the fields of each row.
+// The encoding is `field_subtotals`, followed by the fields of each row.
 constexpr size_t kSummaryRowBytes = 1 + 3 * 8;
 
 }  // namespace
@@ -49,8 +49,8 @@ uint64_t member_digest(const Summary& summary, const KeyState& state,
   return fingerprint.digest().first;
 }
 
-bool is_share(std::string_view subkey) {
-  return is_header(subkey) ? subkey.starts_with(kStringShares)
+bool is_subtotal(std::string_view subkey) {
+  return is_header(subkey) ? subkey.starts_with(kStringSubtotalPrefix)
                            : member_of(subkey).size() != subkey.size();
 }
 
@@ -71,7 +71,7 @@ Summary Summary::stored_in(const KeyState& state) {
   if (state.entries.empty() || state.entries[0].subkey != crdt::kSummarySubkey) return summary;
   std::string_view bytes = encoded_summary(*state.entries[0].entry);
   if (bytes.size() < 8) return summary;
-  summary.field_shares = read_big_endian<uint64_t>(bytes);
+  summary.field_subtotals = read_big_endian<uint64_t>(bytes);
   for (bytes.remove_prefix(8); bytes.size() >= kSummaryRowBytes;
        bytes.remove_prefix(kSummaryRowBytes)) {
     summary.rows.push_back({bytes[0] == crdt::kSetMemberTag ? Type::kSet : Type::kHash,
@@ -98,11 +98,11 @@ Summary Summary::recount(const KeyState& state) {
 }
 
 void Summary::store_in(KeyState& state) const {
-  if (rows.empty() && field_shares == 0 && !state.find(crdt::kDeadlineSubkey) &&
-      entries_with_prefix(state, kStringShares).empty())
+  if (rows.empty() && field_subtotals == 0 && !state.find(crdt::kExpirySubkey) &&
+      entries_with_prefix(state, kStringSubtotalPrefix).empty())
     return state.set(crdt::kSummarySubkey, nullptr);
   std::string bytes;
-  append_big_endian(bytes, field_shares);
+  append_big_endian(bytes, field_subtotals);
   for (const Row& each : rows) {
     bytes.append(members_begin(each.type));
     for (const uint64_t number : {each.instance.word, each.members, each.dots})
@@ -139,8 +139,8 @@ void Summary::count(std::span<const KeyEntry> member, uint64_t step) {
   const Type type = type_of(member[0].subkey);
   std::optional<Hlc> latest;
   for (const KeyEntry& e : member) {
-    if (is_share(e.subkey)) {
-      field_shares += step;
+    if (is_subtotal(e.subkey)) {
+      field_subtotals += step;
       if (!crdt::is_counter_present(*e.entry)) continue;
     }
     for (const crdt::LiveDot& live : e.entry->live) {

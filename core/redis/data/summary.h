@@ -27,7 +27,7 @@ struct Summary {
   };
   absl::InlinedVector<Row, 2> rows;  // sorted by type and instance
   // The number of stored hash field subtotals, including those that were reset.
-  uint64_t field_shares = 0;
+  uint64_t field_subtotals = 0;
 
   // Decodes the summary that is stored in `state`, if any.
   static Summary stored_in(const KeyState& state);
@@ -61,7 +61,7 @@ uint64_t member_digest(const Summary& summary, const KeyState& state,
                        std::span<const std::string> members, bool digest_covers_all_members);
 
 // Whether the subkey identifies a subtotal of a string or hash field.
-bool is_share(std::string_view subkey);
+bool is_subtotal(std::string_view subkey);
 
 // Convert between the encoded summary and its entry.
 SharedEntry summary_entry(std::string encoded);

@@ -154,7 +154,7 @@ Task flush(Job& job, Arguments args) {
     co_return job.out().error(kSyntaxError);
   std::vector<std::string> names;
   if (matches_keyword(args[0], "flushdb")) names.push_back(job.session.client.database);
-  for (int number = 0; number < kDatabases && matches_keyword(args[0], "flushall"); ++number) {
+  for (int number = 0; number < kDatabaseCount && matches_keyword(args[0], "flushall"); ++number) {
     // This node may not know yet that a database exists. Flushing one that does not has no effect.
     const Configuration& configuration = job.session.host.configuration();
     const std::string name = database_name(number);
@@ -180,10 +180,10 @@ Task flush(Job& job, Arguments args) {
 
 Task select(Job& job, Arguments args) {
   const std::optional<int64_t> number = parse_integer(args[1]);
-  if (number && (*number < 0 || *number > kDatabases))
+  if (number && (*number < 0 || *number > kDatabaseCount))
     co_return job.out().error("ERR DB index is out of range");
   const std::string name = number ? database_name(int(*number)) : std::string(args[1]);
-  if (database_number(name) == kDatabases)
+  if (database_number(name) == kDatabaseCount)
     co_return job.out().error("ERR database 15 is reserved; use a database from 0 to 14");
   if (database_number(name) < 0) {
     const Configuration& configuration = job.session.host.configuration();

@@ -24,7 +24,7 @@ std::string encode_error(std::string_view text) {
 Job::Job(Session& owner, const Command& command, std::string_view encoded)
     : session(owner),
       command_(command),
-      only_reads_(command.flags == Command::kReads),
+      is_read_only_(command.flags == Command::kReads),
       encoded_(encoded) {
   std::string_view input = encoded_;
   take_command(input, &arguments_);

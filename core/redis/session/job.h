@@ -37,7 +37,7 @@ class Job {
   bool is_ready() const { return waiting_ && missing_replies_ == 0; }
   void resume() { std::exchange(waiting_, {}).resume(); }
   bool is_done() const { return task_.is_done(); }
-  bool only_reads() const { return only_reads_; }
+  bool is_read_only() const { return is_read_only_; }
   // The approximate memory usage of the job.
   uint64_t held_bytes() const { return encoded_.size() + output.size() + buffered_bytes_; }
 
@@ -71,7 +71,7 @@ class Job {
   };
 
   const Command& command_;
-  const bool only_reads_;
+  const bool is_read_only_;
   const std::string encoded_;
   ArgumentList arguments_;
   std::vector<ClientRequest> requests_;

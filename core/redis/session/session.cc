@@ -62,7 +62,7 @@ bool Session::can_start(Arguments arguments) const {
   if (!command) return jobs_.empty();
   if (command->has(Command::kChangesSession)) return false;
   return jobs_.empty() || (command->flags == Command::kReads && jobs_.size() < kMaxActiveJobs &&
-                           jobs_.begin()->second->only_reads());
+                           jobs_.begin()->second->is_read_only());
 }
 
 bool Session::is_single_request(const Command& command, Arguments arguments) {

@@ -9,7 +9,7 @@
 
 namespace vordb::sim {
 
-std::string encode_words(std::string_view commands) {
+std::string encode_inline_commands(std::string_view commands) {
   std::string encoded;
   const std::vector<std::string> lines = absl::StrSplit(std::string(commands), ';');
   for (const std::string& line : lines) {

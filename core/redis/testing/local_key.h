@@ -12,7 +12,7 @@
 namespace vordb::sim {
 
 // Encodes text such as "SET k 1;GET k" as a sequence of RESP commands.
-std::string encode_words(std::string_view commands);
+std::string encode_inline_commands(std::string_view commands);
 
 class LocalKey {
  public:

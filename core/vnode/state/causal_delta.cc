@@ -34,15 +34,15 @@ std::optional<Dot> dot_of(const Record& row) {
 
 }  // namespace
 
-CausalDelta CausalDelta::of_dots(const Bounds& bounds, std::vector<Dot> dots) {
+CausalDelta CausalDelta::from_dots(const Bounds& bounds, std::vector<Dot> dots) {
   CausalDelta causal_delta(bounds);
   causal_delta.remaining_dots_ = std::move(dots);
   std::reverse(causal_delta.remaining_dots_.begin(), causal_delta.remaining_dots_.end());
   return causal_delta;
 }
 
-CausalDelta CausalDelta::of_entries(const Bounds& bounds, BucketId bucket, std::string key,
-                                    const std::vector<std::string>& subkeys) {
+CausalDelta CausalDelta::from_entries(const Bounds& bounds, BucketId bucket, std::string key,
+                                      const std::vector<std::string>& subkeys) {
   CausalDelta causal_delta(bounds);
   PendingKey& pending = causal_delta.pending_keys_.emplace_back();
   pending.key.bucket = bucket;

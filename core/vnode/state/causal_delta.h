@@ -63,10 +63,10 @@ class CausalDelta {
   CausalDelta() = default;  // for decoding a checkpoint
   // Starts from `dots`, which must be ascending. Collection stops early once a message body is
   // full.
-  static CausalDelta of_dots(const Bounds& bounds, std::vector<crdt::Dot> dots);
+  static CausalDelta from_dots(const Bounds& bounds, std::vector<crdt::Dot> dots);
   // Starts from the given entries of one key.
-  static CausalDelta of_entries(const Bounds& bounds, BucketId bucket, std::string key,
-                                const std::vector<std::string>& subkeys);
+  static CausalDelta from_entries(const Bounds& bounds, BucketId bucket, std::string key,
+                                  const std::vector<std::string>& subkeys);
 
   SnapshotId disk_snapshot() const { return bounds_.disk_snapshot; }
 

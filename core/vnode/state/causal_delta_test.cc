@@ -95,7 +95,7 @@ struct Fixture : vordb::vnode::VnodeRecords {
     std::vector<Dot> wanted;
     wanted.reserve(counters.size());
     for (const uint64_t counter : counters) wanted.push_back(dot(counter));
-    CausalDelta causal_delta = CausalDelta::of_dots(kBounds, std::move(wanted));
+    CausalDelta causal_delta = CausalDelta::from_dots(kBounds, std::move(wanted));
     CHECK(collect(causal_delta).ok());
     return causal_delta;
   }
@@ -207,7 +207,7 @@ TEST_CASE("causal delta: can start from entries named by a coordinator") {
   c.set_clock(2);
   c.log(1, kNoTtl, "k", elements({"a", "b"}));
   c.store(kNoTtl, "k", element_subkey("a"), 1);
-  CausalDelta causal_delta = CausalDelta::of_entries(kBounds, kNoTtl, "k", elements({"a"}));
+  CausalDelta causal_delta = CausalDelta::from_entries(kBounds, kNoTtl, "k", elements({"a"}));
   REQUIRE(c.collect(causal_delta).ok());
   REQUIRE(causal_delta.keys().size() == 1);
   CHECK(subkeys_of(causal_delta.keys()[0]) == elements({"a", "b"}));
@@ -237,7 +237,7 @@ TEST_CASE("causal delta: omits dots that the receivers already have") {
   for (uint64_t counter = 1; counter <= 4; ++counter) c.log(counter, kNoTtl, "k", elements({"a"}));
   CausalDelta::Bounds bounds = kBounds;
   bounds.receiver_dots.raise_base(kSelf, 2);
-  CausalDelta causal_delta = CausalDelta::of_dots(bounds, {dot(4)});
+  CausalDelta causal_delta = CausalDelta::from_dots(bounds, {dot(4)});
   REQUIRE(c.collect(causal_delta).ok());
   CHECK(counters_of(causal_delta.keys().at(0)) == std::vector<uint64_t>{3, 4});
 }
@@ -257,7 +257,7 @@ TEST_CASE("causal delta: dots with many entries are sent a few at a time") {
     }
     CausalDelta::Bounds bounds = kBounds;
     bounds.max_key_bytes = SIZE_MAX;
-    CausalDelta causal_delta = CausalDelta::of_dots(bounds, all);
+    CausalDelta causal_delta = CausalDelta::from_dots(bounds, all);
     REQUIRE(c.collect(causal_delta).ok());
     std::vector<uint64_t> expected{1, 2};
     if (bucket == kExpiring) expected.push_back(50);  // the newest dot of the expiry entry
@@ -295,11 +295,11 @@ TEST_CASE("causal delta: an oversized key is left to a snapshot and does not blo
 
 TEST_CASE("causal delta: a missing state record is NotFound and a corrupt one is DataLoss") {
   Fixture c;
-  CausalDelta none = CausalDelta::of_dots(kBounds, {dot(1)});
+  CausalDelta none = CausalDelta::from_dots(kBounds, {dot(1)});
   CHECK(absl::IsNotFound(c.collect(none)));
   c.set_clock(1);
   c.records.begin()->second[0] ^= 1;
-  CausalDelta corrupt = CausalDelta::of_dots(kBounds, {dot(1)});
+  CausalDelta corrupt = CausalDelta::from_dots(kBounds, {dot(1)});
   CHECK(absl::IsDataLoss(c.collect(corrupt)));
 }
 

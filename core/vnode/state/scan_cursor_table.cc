@@ -22,13 +22,13 @@ std::optional<Hlc> gc_due_time(std::string_view subkey, const crdt::Entry& entry
     case crdt::EntryKind::kMeta:
       return Hlc::from_ms(crdt::meta_expiry_ms(entry));
     case crdt::EntryKind::kCounter:
-    case crdt::EntryKind::kShare:
+    case crdt::EntryKind::kRedisCounter:
       if (crdt::is_counter_present(entry)) return std::nullopt;
       return entry.baseline.reset_hlc;
     case crdt::EntryKind::kElement:
-    case crdt::EntryKind::kString:  // the other Redis entries are due by key, not by entry
-    case crdt::EntryKind::kDeadline:
-    case crdt::EntryKind::kMember:
+    case crdt::EntryKind::kRedisString:  // the other Redis entries are due by key, not by entry
+    case crdt::EntryKind::kRedisExpiry:
+    case crdt::EntryKind::kRedisMember:
       return std::nullopt;
   }
   return std::nullopt;

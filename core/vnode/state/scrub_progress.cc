@@ -12,7 +12,7 @@ constexpr uint32_t kMaxScrubTries = 20;
 
 }  // namespace
 
-bool ScrubProgress::is_due(uint64_t now_us, uint64_t interval_us, uint64_t jitter) {
+bool ScrubProgress::poll_schedule(uint64_t now_us, uint64_t interval_us, uint64_t jitter) {
   if (due_us_ == 0) due_us_ = now_us + jitter % interval_us + 1;
   return now_us >= due_us_;
 }

@@ -26,7 +26,7 @@ class ScrubProgress {
  public:
   // Whether the next scrub is due. `jitter` is a per-vnode value that staggers the first scrubs
   // after startup over the interval.
-  bool is_due(uint64_t now_us, uint64_t interval_us, uint64_t jitter);
+  bool poll_schedule(uint64_t now_us, uint64_t interval_us, uint64_t jitter);
   // Stops the current scrub and schedules the next one.
   void reschedule(uint64_t due_us);
   // Begins a scrub. An urgent (operator-requested) scrub covers all other owners without pausing

@@ -42,12 +42,12 @@ bool compare(ScrubProgress& scrub, const std::string& end) {
 TEST_CASE(
     "scrub progress: the first scrub is staggered within the interval, later ones are periodic") {
   ScrubProgress scrub;
-  CHECK_FALSE(scrub.is_due(5000, 1000, 7300));
-  CHECK_FALSE(scrub.is_due(5300, 1000, 7300));
-  CHECK(scrub.is_due(5301, 1000, 7300));
+  CHECK_FALSE(scrub.poll_schedule(5000, 1000, 7300));
+  CHECK_FALSE(scrub.poll_schedule(5300, 1000, 7300));
+  CHECK(scrub.poll_schedule(5301, 1000, 7300));
   scrub.reschedule(6301);
-  CHECK_FALSE(scrub.is_due(6300, 1000, 7300));
-  CHECK(scrub.is_due(6301, 1000, 7300));
+  CHECK_FALSE(scrub.poll_schedule(6300, 1000, 7300));
+  CHECK(scrub.poll_schedule(6301, 1000, 7300));
 }
 
 TEST_CASE(

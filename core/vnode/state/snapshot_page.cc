@@ -128,7 +128,7 @@ void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
     if (index_rows.more || touched.contains(subkey)) subkeys.emplace_back(subkey);
   }
   if (subkeys.empty()) return end_key();
-  causal_delta_ = CausalDelta::of_entries(bounds_, first.bucket, std::string(first.key), subkeys);
+  causal_delta_ = CausalDelta::from_entries(bounds_, first.bucket, std::string(first.key), subkeys);
 }
 
 void SnapshotPage::end_causal_delta() {

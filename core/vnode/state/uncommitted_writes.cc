@@ -27,18 +27,18 @@ const SharedEntry* UncommittedWrites::find(const std::string& name) const {
 std::vector<KeyEntry> UncommittedWrites::entries_of_key(BucketId bucket,
                                                         std::string_view key) const {
   if (entries_.empty()) return {};
-  return entries_named(key_begin(bucket, key), key_end(bucket, key));
+  return entries_in_name_range(key_begin(bucket, key), key_end(bucket, key));
 }
 
 std::vector<KeyEntry> UncommittedWrites::entries_in(BucketId bucket, std::string_view key,
                                                     std::string_view begin,
                                                     std::string_view end) const {
   if (entries_.empty()) return {};
-  return entries_named(entry_name(bucket, key, begin), entry_name(bucket, key, end));
+  return entries_in_name_range(entry_name(bucket, key, begin), entry_name(bucket, key, end));
 }
 
-std::vector<KeyEntry> UncommittedWrites::entries_named(const std::string& begin,
-                                                       const std::string& end) const {
+std::vector<KeyEntry> UncommittedWrites::entries_in_name_range(const std::string& begin,
+                                                               const std::string& end) const {
   std::vector<KeyEntry> found;
   for (auto it = entries_.lower_bound(begin); it != entries_.end() && it->first < end; ++it) {
     EntryName name;

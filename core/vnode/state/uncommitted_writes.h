@@ -84,7 +84,8 @@ class UncommittedWrites {
     VORDB_FIELDS(Entry, entry, group)
   };
 
-  std::vector<KeyEntry> entries_named(const std::string& begin, const std::string& end) const;
+  std::vector<KeyEntry> entries_in_name_range(const std::string& begin,
+                                              const std::string& end) const;
 
   uint64_t open_group_number_ = 1;
   Box<CommitGroup> open_group_ = Box<CommitGroup>::make();

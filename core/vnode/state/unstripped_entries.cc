@@ -61,7 +61,7 @@ void UnstrippedEntries::clear() {
   spilled_ = {};
 }
 
-bool UnstrippedEntries::should_scan_spilled(const VersionVector& durable_base) {
+bool UnstrippedEntries::try_begin_spill_scan(const VersionVector& durable_base) {
   if (scan_covers_spilled_) spilled_ = {};
   scan_covers_spilled_ = !spilled_.empty() && durable_base.covers(spilled_);
   return scan_covers_spilled_;

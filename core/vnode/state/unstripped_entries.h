@@ -54,7 +54,7 @@ class UnstrippedEntries {
 
   // Call while no scan or strip is running. Forgets the spilled entries if the last scan has
   // stripped them all. Returns true if the caller must start a scan.
-  bool should_scan_spilled(const crdt::VersionVector& durable_base);
+  bool try_begin_spill_scan(const crdt::VersionVector& durable_base);
   // Records that a scan or strip has failed, so that the scan is repeated.
   void record_failure() { scan_covers_spilled_ = false; }
 

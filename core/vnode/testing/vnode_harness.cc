@@ -531,7 +531,7 @@ OpId VnodeHarness::redis_write(NodeNumber node, BucketId bucket, std::string_vie
   m.bucket = bucket;
   m.operation = Operation::kRedisWrite;
   m.key = redis::stored_key("k");
-  m.value = encode_words(commands);
+  m.value = encode_inline_commands(commands);
   return mutate(node, std::move(m));
 }
 

@@ -112,18 +112,18 @@ class RedisHistory {
         const bool shows = e.subkey == crdt::kStringSubkey
                                ? key.has_string_value()
                                : !key.is_obsolete(key.type(), live.payload.instance);
-        if (shows && redis::is_share(e.subkey)) add_increments(e, effects);
-        if (shows && !redis::is_share(e.subkey)) effects.insert({e.subkey, live.dot});
+        if (shows && redis::is_subtotal(e.subkey)) add_increments(e, effects);
+        if (shows && !redis::is_subtotal(e.subkey)) effects.insert({e.subkey, live.dot});
       }
     }
     return effects;
   }
 
-  // Each increment is a different power of two, so a share's amount identifies its increments.
-  void add_increments(const KeyEntry& share, std::set<Effect>& effects) const {
-    const crdt::CounterTotal amount = crdt::counter_share(*share.entry).p;
+  // Each increment is a different power of two, so a subtotal's amount identifies its increments.
+  void add_increments(const KeyEntry& subtotal, std::set<Effect>& effects) const {
+    const crdt::CounterTotal amount = crdt::counter_subtotal(*subtotal.entry).p;
     for (const auto& [bit, dot] : increments_) {
-      if ((amount >> bit & 1) != 0) effects.insert({share.subkey, dot});
+      if ((amount >> bit & 1) != 0) effects.insert({subtotal.subkey, dot});
     }
   }
 
@@ -190,7 +190,7 @@ class RedisHistory {
     }
     const Hlc limit = redis::KeyView(state, 0).replaced_before();
     for (const KeyEntry& e : state.entries) {
-      if (redis::is_header(e.subkey) || redis::is_share(e.subkey)) continue;
+      if (redis::is_header(e.subkey) || redis::is_subtotal(e.subkey)) continue;
       for (const crdt::LiveDot& live : e.entry->live) {
         if (live.payload.instance < limit && !has_lost_disk_)
           replaced_[node].insert({e.subkey, live.dot});

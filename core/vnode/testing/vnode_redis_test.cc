@@ -195,7 +195,7 @@ TEST_CASE("redis E8: the repair of a dropped deadline does not revive the string
   }
   REQUIRE(owners.harness.redis_entries(1, owners.bucket).entries.empty());
   owners.harness.begin_push(1, 3, redis::stored_key("k"), owners.bucket,
-                            std::string(crdt::kDeadlineSubkey));
+                            std::string(crdt::kExpirySubkey));
   owners.harness.deliver_all();
   CHECK(owners.shown(3) == "absent");
 }

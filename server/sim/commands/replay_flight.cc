@@ -43,7 +43,7 @@ class CallPrinter final : public sim::ReplayObserver {
   }
   void after_call(const Shard& shard) override {
     if (!before_) return;
-    for (const auto& [actor, changes] : sim::changes_of(*before_, shard)) {
+    for (const auto& [actor, changes] : sim::diff_shards(*before_, shard)) {
       for (const sim::StateChange& change : changes) {
         print_line(absl::StrCat(sim::name_of(actor), " ", change.field),
                    absl::StrCat(change.before, " -> ", change.after));
@@ -88,14 +88,14 @@ class CallPrinter final : public sim::ReplayObserver {
 };
 
 // In ascending order of precedence.
-enum class FlightVerdict : uint8_t { kMatch, kDamaged, kDiverged, kFailed };
-constexpr const char* kFlightVerdictNames[] = {"match", "damaged", "diverged", "failed"};
+enum class FlightVerdict : uint8_t { kMatch, kCorrupt, kDiverged, kFailed };
+constexpr const char* kFlightVerdictNames[] = {"match", "corrupt", "diverged", "failed"};
 constexpr int kFlightVerdictCodes[] = {kExitPass, kExitUsage, kExitDiverged, kExitViolation};
 
 FlightVerdict verdict_of(const sim::ShardReplayResult& result) {
   if (!result.failure.empty() || result.disk.wrong_reads > 0) return FlightVerdict::kFailed;
   if (!result.divergence.empty()) return FlightVerdict::kDiverged;
-  return result.damage.empty() ? FlightVerdict::kMatch : FlightVerdict::kDamaged;
+  return result.corruption.empty() ? FlightVerdict::kMatch : FlightVerdict::kCorrupt;
 }
 
 std::string debug_command(const sim::ShardRecording& shard, uint64_t call) {
@@ -115,8 +115,8 @@ std::string shard_text(const sim::ShardRecording& shard, const sim::ShardReplayR
                   "%) could be checked and ", disk.wrong_reads, " were wrong\n");
   for (const std::string& read : disk.examples)
     absl::StrAppend(&text, "  WRONG READ: ", read, "\n");
-  for (const std::string& damage : result.damage)
-    absl::StrAppend(&text, "  DAMAGED: ", damage, "\n");
+  for (const std::string& corruption : result.corruption)
+    absl::StrAppend(&text, "  CORRUPT: ", corruption, "\n");
   if (!result.divergence.empty())
     return absl::StrCat(text, "  DIVERGED: ", result.divergence, "\n");
   if (!result.failure.empty()) {
@@ -146,7 +146,7 @@ nlohmann::json shard_json(const sim::ShardRecording& shard, const sim::ShardRepl
           {"last_call_interrupted", result.last_call_interrupted},
           {"failure", result.failure},
           {"divergence", result.divergence},
-          {"damage", result.damage},
+          {"corruption", result.corruption},
           {"reads", result.disk.reads},
           {"checked_reads", result.disk.checked_reads},
           {"wrong_reads", result.disk.wrong_reads},

@@ -57,7 +57,7 @@ std::string report_of(const ShrinkJob& job, const sim::ShrinkSize& before,
   const TimelineText timeline = timeline_text(shrunk.attempt.recording, shrunk.attempt.scenario);
   const sim::Violation& violation = shrunk.attempt.result.findings.violations()[0];
   const std::string command = absl::StrCat("vordb-sim replay ", job.arguments.out, " --verbose");
-  const std::vector<SizeRow> rows = size_rows(before, sim::size_of(shrunk.attempt));
+  const std::vector<SizeRow> rows = size_rows(before, sim::measure_size(shrunk.attempt));
   if (job.arguments.json) {
     nlohmann::json json = {{"scenario", shrunk.attempt.scenario.name},
                            {"seed", shrunk.attempt.recording.run.seed},
@@ -114,7 +114,7 @@ int run_job(const ShrinkJob& job) {
       sim::run_candidate({job.file.scenario, recording.run.seed, recording.script}, UINT64_MAX);
   if (const std::string error = check_shrinkable(job, first); !error.empty())
     return usage_error(job.arguments.recording + ": " + error);
-  const sim::ShrinkSize before = size_of(first);
+  const sim::ShrinkSize before = measure_size(first);
   ProgressPrinter progress(true);
   const sim::ShrinkResult shrunk = shrink_with_budget(
       std::move(first), job.budget,

@@ -101,7 +101,7 @@ absl::Status load_segment(const std::string& name, sim::ShardRecording& shard,
   if (segment.ok()) {
     shard.segments.push_back(*std::move(segment));
   } else {
-    shard.damage.emplace_back(segment.status().message());
+    shard.corruption.emplace_back(segment.status().message());
   }
   return absl::OkStatus();
 }
@@ -124,7 +124,7 @@ absl::Status check_shards(std::span<sim::ShardRecording> shards) {
   if (shards[0].end().calls == 0) return absl::OkStatus();
   for (uint16_t shard = 0; shard < first.shards; ++shard) {
     if (!present.contains(shard))
-      shards[0].damage.push_back(absl::StrCat("the recording of shard ", shard, " is missing"));
+      shards[0].corruption.push_back(absl::StrCat("the recording of shard ", shard, " is missing"));
   }
   return absl::OkStatus();
 }
@@ -141,7 +141,7 @@ absl::Status load_directory(const std::string& directory, FlightRecordings& reco
       if (!status.ok()) return status;
     }
     if (shard.segments.empty()) {
-      lost_shards.insert(lost_shards.end(), shard.damage.begin(), shard.damage.end());
+      lost_shards.insert(lost_shards.end(), shard.corruption.begin(), shard.corruption.end());
     } else {
       recordings.shards.push_back(std::move(shard));
     }
@@ -150,7 +150,7 @@ absl::Status load_directory(const std::string& directory, FlightRecordings& reco
     return absl::InvalidArgumentError(
         absl::StrCat(directory, ": ", absl::StrJoin(lost_shards, "; ")));
   sim::ShardRecording& shard = recordings.shards[first];
-  shard.damage.insert(shard.damage.end(), lost_shards.begin(), lost_shards.end());
+  shard.corruption.insert(shard.corruption.end(), lost_shards.begin(), lost_shards.end());
   warn_about_version(directory, shard.header().version);
   return check_shards(std::span(recordings.shards).subspan(first));
 }

@@ -22,7 +22,7 @@ Property property_of(CheckedProperty checked) {
     case CheckedProperty::kConvergence:
     case CheckedProperty::kAdminCompletion:
       return Property::kClusterConvergence;
-    case CheckedProperty::kOneConfiguration:
+    case CheckedProperty::kConfigurationAgreement:
       return Property::kConfigurationAgreement;
   }
   return Property::kClusterConvergence;

@@ -97,8 +97,8 @@ void add_properties(std::string& out, const VerificationResults& evidence,
     const auto property = sim::Property(i);
     if (!is_product_property(property)) continue;
     const sim::PropertyCount& count = totals.properties[size_t(i)];
-    absl::StrAppend(&out, "| `", to_string(property), "` | ", sim::description_of(property), " | ",
-                    count.checks, " | ", count.relevant_checks, " | ",
+    absl::StrAppend(&out, "| `", to_string(property), "` | ", sim::describe_property(property),
+                    " | ", count.checks, " | ", count.relevant_checks, " | ",
                     scenarios_where(evidence.reports,
                                     [i](const SwarmResult& swarm) {
                                       return swarm.properties[size_t(i)].relevant_checks > 0;

@@ -21,7 +21,7 @@ namespace {
 constexpr size_t kMaxObserved = 300;
 
 std::string expected_behavior(const std::string& property) {
-  if (const auto named = sim::find_property(property)) return description_of(*named);
+  if (const auto named = sim::find_property(property)) return describe_property(*named);
   if (property == kRunTimeout) return "Every run finishes within its time limit.";
   return "A node never fails an assertion or crashes on its own.";
 }
@@ -68,9 +68,9 @@ Failure make_failure(const sim::RunResult& result) {
   const sim::Violation& first = result.findings.violations()[0];
   Failure failure;
   failure.property = to_string(first.property);
-  failure.expected = description_of(first.property);
+  failure.expected = describe_property(first.property);
   failure.observed = first.text;
-  failure.signature = signature_of(first.property, first.text);
+  failure.signature = violation_signature(first.property, first.text);
   failure.seed = result.seed;
   failure.events = result.events;
   return failure;

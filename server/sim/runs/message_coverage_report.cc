@@ -14,8 +14,8 @@ using Json = nlohmann::json;
 
 Json to_json(const sim::MessageCoverage& messages) {
   Json json = Json::object();
-  for (size_t row = 0; row < kMessageRows; ++row) {
-    for (size_t state = 0; state < kReceiverStates; ++state) {
+  for (size_t row = 0; row < kMessageRowCount; ++row) {
+    for (size_t state = 0; state < kReceiverStateCount; ++state) {
       const uint64_t seen = messages.deliveries(row, ReceiverState(state));
       if (seen > 0)
         json[vordb::message_table()[row].name()][to_string(ReceiverState(state))] = seen;
@@ -25,10 +25,10 @@ Json to_json(const sim::MessageCoverage& messages) {
 }
 
 void merge_coverage_json(const Json& json, sim::MessageCoverage& messages) {
-  for (size_t row = 0; row < kMessageRows; ++row) {
+  for (size_t row = 0; row < kMessageRowCount; ++row) {
     const auto it = json.find(vordb::message_table()[row].name());
     if (it == json.end()) continue;
-    for (size_t state = 0; state < kReceiverStates; ++state) {
+    for (size_t state = 0; state < kReceiverStateCount; ++state) {
       messages.record(row, ReceiverState(state),
                       it->value(to_string(ReceiverState(state)), uint64_t{0}));
     }
@@ -40,7 +40,7 @@ namespace {
 // Lists the possible receiver states in which the message was never delivered.
 std::string unseen_of(const sim::MessageCoverage& messages, size_t row) {
   std::vector<std::string> unseen;
-  for (size_t state = 0; state < kReceiverStates; ++state) {
+  for (size_t state = 0; state < kReceiverStateCount; ++state) {
     const bool possible = vordb::message_table()[row].is_possible(ReceiverState(state));
     if (possible && messages.deliveries(row, ReceiverState(state)) == 0)
       unseen.emplace_back(to_string(ReceiverState(state)));
@@ -52,7 +52,7 @@ std::string unseen_of(const sim::MessageCoverage& messages, size_t row) {
 
 std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages) {
   std::vector<std::string> uncovered;
-  for (size_t row = 0; row < kMessageRows; ++row) {
+  for (size_t row = 0; row < kMessageRowCount; ++row) {
     const std::string unseen = unseen_of(messages, row);
     if (!unseen.empty())
       uncovered.push_back(absl::StrCat("message ", vordb::message_table()[row].name(),
@@ -65,7 +65,7 @@ void append_message_table(std::string& out, const sim::MessageCoverage& messages
   absl::StrAppendFormat(&out, "\n%-20s %-11s  %-11s %9s %6s %6s  %s\n", "message", "from", "to",
                         "delivered", "states", "tested", "untested states");
   sim::MessageCoverage::RowCoverage all;
-  for (size_t row = 0; row < kMessageRows; ++row) {
+  for (size_t row = 0; row < kMessageRowCount; ++row) {
     const MessageRow& entry = vordb::message_table()[row];
     const sim::MessageCoverage::RowCoverage cells = messages.row_coverage(row);
     absl::StrAppendFormat(&out, "%-20s %-11s  %-11s %9u %6u %6u  %s\n", entry.name(),

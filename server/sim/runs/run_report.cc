@@ -30,7 +30,7 @@ std::string format_report(const sim::Scenario& scenario, const sim::RunResult& r
                           uint64_t real_ms) {
   std::string out = absl::StrCat(scenario.name, " seed ", result.seed, ": ", verdict_of(result),
                                  "\nhash ", result.hash.hex(), "\n");
-  for (const std::string& step : result.timeline_results)
+  for (const std::string& step : result.scripted_step_results)
     absl::StrAppend(&out, printable(step), "\n");
   for (const sim::Violation& violation : result.findings.violations())
     absl::StrAppend(&out, "violated ", to_string(violation.property), " at event ", violation.step,
@@ -106,16 +106,17 @@ std::string to_json(const sim::Scenario& scenario, const sim::RunResult& result,
                {"network", to_json(result.network)},
                {"operators", to_json(result.operators)},
                {"messages", to_json(result.messages)},
-               {"timeline", result.timeline_results},
+               {"timeline", result.scripted_step_results},
                {"untested", result.coverage_gaps}};
   json["violations"] = Json::array();
   for (const sim::Violation& violation : result.findings.violations())
-    json["violations"].push_back({{"property", to_string(violation.property)},
-                                  {"event", violation.step},
-                                  {"time_us", violation.time_us},
-                                  {"text", violation.text},
-                                  {"expected", sim::description_of(violation.property)},
-                                  {"signature", signature_of(violation.property, violation.text)}});
+    json["violations"].push_back(
+        {{"property", to_string(violation.property)},
+         {"event", violation.step},
+         {"time_us", violation.time_us},
+         {"text", violation.text},
+         {"expected", sim::describe_property(violation.property)},
+         {"signature", violation_signature(violation.property, violation.text)}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
@@ -150,7 +151,7 @@ std::string abort_to_json(const sim::Scenario& scenario, uint64_t seed,
   json["violations"] =
       Json::array({{{"property", "abort"},
                     {"text", text},
-                    {"signature", sim::signature_of_abort(stderr_text, exit_description)}}});
+                    {"signature", sim::abort_signature(stderr_text, exit_description)}}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

@@ -52,7 +52,7 @@ bool write_failure_files(const sim::Scenario& scenario, uint64_t seed, ShrinkBud
       !first.result.findings.has_no_violations()) {
     const sim::ShrinkResult shrunk = shrink_with_budget(std::move(first), budget, nullptr);
     if (write_shrunk_recording(shrunk, files.shrunk).empty()) {
-      const sim::ShrinkSize size = size_of(shrunk.attempt);
+      const sim::ShrinkSize size = measure_size(shrunk.attempt);
       file = files.shrunk;
       heading = absl::StrCat(shrunk.is_minimal ? "minimal: " : "partly shrunk (timed out): ",
                              sim::pluralize(size.events, "event"), ", ",

@@ -7,6 +7,6 @@
 namespace vordb::sim {
 
 // Returns InvalidArgument, with a JSON pointer, for the first error.
-absl::Status check_timeline(const Scenario& scenario);
+absl::Status check_scripted_steps(const Scenario& scenario);
 
 }  // namespace vordb::sim

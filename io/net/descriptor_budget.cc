@@ -1,4 +1,4 @@
-#include "io/net/descriptor_shares.h"
+#include "io/net/descriptor_budget.h"
 
 #include <algorithm>
 
@@ -25,13 +25,13 @@ uint64_t with_lingering(uint64_t connections) { return connections + (connection
 
 }  // namespace
 
-absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& request) {
+absl::StatusOr<DescriptorBudget> allocate_descriptors(const DescriptorRequest& request) {
   const uint64_t reserved = reserved_descriptors(request.shards);
   const uint64_t min_limit = reserved + kMinStoreFiles + with_lingering(kMinConnections);
   // The binary and Redis protocols divide one share in proportion to their requests.
   const uint64_t tcp_wanted = uint64_t{request.tcp_connections} + request.redis_connections;
   const uint64_t clients = tcp_wanted + request.http_connections;
-  DescriptorShares shares;
+  DescriptorBudget shares;
   shares.limit = request.limit;
   shares.recommended_limit = reserved + kStoreFilesShare + with_lingering(kMaxPeers + clients);
   if (request.limit < min_limit) {
@@ -57,7 +57,7 @@ absl::StatusOr<DescriptorShares> allocate_descriptors(const DescriptorRequest& r
       uint32_t(tcp * request.redis_connections / std::max<uint64_t>(tcp_wanted, 1));
   shares.tcp_connections = uint32_t(tcp) - shares.redis_connections;
   shares.http_connections = uint32_t(http);
-  shares.is_reduced = (tcp < tcp_wanted || http < request.http_connections);
+  shares.has_reduced_connections = (tcp < tcp_wanted || http < request.http_connections);
   return shares;
 }
 

@@ -6,7 +6,7 @@
 #include "sim/scenario/scenario_file_test.h"
 #include "sim/world/world.h"
 
-namespace vordb::sim::timeline_runner_test {
+namespace vordb::sim::scripted_step_runner_test {
 namespace {
 
 // `steps` use the buckets r (registers), s (sets) and c (counters).
@@ -29,7 +29,7 @@ std::string violation_of(const Scenario& scenario, uint64_t seed) {
   const RunResult result = World(scenario, seed).run();
   if (result.findings.has_no_violations()) {
     CHECK(result.outcome == RunOutcome::kPass);
-    CHECK(result.timeline_results.size() == scenario.timeline.size());
+    CHECK(result.scripted_step_results.size() == scenario.timeline.size());
     return "";
   }
   const Violation& first = result.findings.violations()[0];
@@ -133,4 +133,4 @@ TEST_CASE("timeline: an error identifies the offending step") {
   }
 }
 
-}  // namespace vordb::sim::timeline_runner_test
+}  // namespace vordb::sim::scripted_step_runner_test

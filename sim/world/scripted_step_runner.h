@@ -19,16 +19,16 @@
 namespace vordb::sim {
 
 // The services that the simulation provides to scripted steps.
-class TimelineHost {
+class ScriptedStepHost {
  public:
-  virtual ~TimelineHost() = default;
+  virtual ~ScriptedStepHost() = default;
   virtual const uint64_t& now_us() const = 0;
   virtual SimNode& machine(uint32_t index) = 0;
   virtual Findings& findings() = 0;
   virtual FaultInjector& faults() = 0;
   // Whether the machine is a member that clients may use, even if it is down at the moment.
   virtual bool is_serving_member(uint32_t machine) const = 0;
-  // Schedules a call to TimelineRunner::run_step().
+  // Schedules a call to ScriptedStepRunner::run_step().
   virtual void schedule_step(uint32_t step, uint64_t time_us) = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;
@@ -37,20 +37,20 @@ class TimelineHost {
   virtual void trace_step(const std::string& text) = 0;
 };
 
-class TimelineRunner {
+class ScriptedStepRunner {
  public:
   // `scenario` must outlive the object.
-  explicit TimelineRunner(const Scenario& scenario) : scenario_(scenario) {}
+  explicit ScriptedStepRunner(const Scenario& scenario) : scenario_(scenario) {}
 
-  void start(TimelineHost& host);
-  void run_step(TimelineHost& host, uint32_t index);
+  void start(ScriptedStepHost& host);
+  void run_step(ScriptedStepHost& host, uint32_t index);
   // The client number of a step is its index plus the number of random clients.
-  void record_response(TimelineHost& host, uint32_t client, std::string_view bytes);
-  void record_crash(TimelineHost& host, uint32_t machine);
+  void record_response(ScriptedStepHost& host, uint32_t client, std::string_view bytes);
+  void record_crash(ScriptedStepHost& host, uint32_t machine);
   // Reports requests that have waited longer than the clients' response deadline.
-  void check_deadlines(TimelineHost& host) const;
+  void check_deadlines(ScriptedStepHost& host) const;
   // Restarts the nodes that are still down at the end of the load.
-  void stop(TimelineHost& host);
+  void stop(ScriptedStepHost& host);
 
   bool blocks_restart(uint32_t machine) const { return stopped_nodes_.contains(machine); }
   bool is_done() const { return results_.size() == scenario_.timeline.size(); }
@@ -59,13 +59,13 @@ class TimelineRunner {
 
  private:
   uint32_t node_of(const std::string& name) const;
-  void inject_fault(TimelineHost& host, uint32_t index);
-  void send_request(TimelineHost& host, uint32_t index);
-  void check_response(TimelineHost& host, uint32_t index, const ClientReply& reply);
+  void inject_fault(ScriptedStepHost& host, uint32_t index);
+  void send_request(ScriptedStepHost& host, uint32_t index);
+  void check_response(ScriptedStepHost& host, uint32_t index, const ClientReply& reply);
   // Returns false if the step's `within_ms` does not allow another attempt.
-  bool schedule_retry(TimelineHost& host, uint32_t index);
-  void postpone(TimelineHost& host, uint32_t index, const std::string& reason);
-  void finish(TimelineHost& host, uint32_t index, const std::string& result);
+  bool schedule_retry(ScriptedStepHost& host, uint32_t index);
+  void postpone(ScriptedStepHost& host, uint32_t index, const std::string& reason);
+  void finish(ScriptedStepHost& host, uint32_t index, const std::string& result);
 
   const Scenario& scenario_;
   uint64_t start_us_ = 0;

@@ -1,11 +1,11 @@
 // Tests that the descriptor shares fit within any open file limit.
-#include "io/net/descriptor_shares.h"
+#include "io/net/descriptor_budget.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-namespace vordb::io::descriptor_shares_test {
+namespace vordb::io::descriptor_budget_test {
 namespace {
 
 DescriptorRequest make_request(uint64_t limit, uint16_t shards = 1) {
@@ -16,13 +16,13 @@ TEST_CASE("descriptors: the recommended limit is the lowest that satisfies every
   for (const uint16_t shards : {1, 3, 256}) {
     CAPTURE(shards);
     const uint64_t enough = allocate_descriptors(make_request(1 << 20, shards))->recommended_limit;
-    const DescriptorShares all = *allocate_descriptors(make_request(enough, shards));
-    CHECK_FALSE(all.is_reduced);
+    const DescriptorBudget all = *allocate_descriptors(make_request(enough, shards));
+    CHECK_FALSE(all.has_reduced_connections);
     CHECK(all.store_files == 512);
     CHECK(all.peer_connections == 256);
     CHECK(all.tcp_connections == 1000);
     CHECK(all.http_connections == 4096);
-    CHECK(allocate_descriptors(make_request(enough - 1, shards))->is_reduced);
+    CHECK(allocate_descriptors(make_request(enough - 1, shards))->has_reduced_connections);
   }
 }
 
@@ -30,7 +30,7 @@ TEST_CASE("descriptors: the shares and the reserve fit into every accepted limit
   for (const uint16_t shards : {1, 2, 16}) {
     for (uint64_t limit = 0; limit < 8000; ++limit) {
       CAPTURE(limit);
-      const absl::StatusOr<DescriptorShares> shares =
+      const absl::StatusOr<DescriptorBudget> shares =
           allocate_descriptors(make_request(limit, shards));
       if (!shares.ok()) {
         CHECK(limit < 196u + 16 * shards);
@@ -54,14 +54,14 @@ TEST_CASE("descriptors: the store gets the surplus, up to a maximum") {
 }
 
 TEST_CASE("descriptors: one protocol's unused share goes to the other") {
-  const DescriptorShares shares = *allocate_descriptors({1024, 1, 10, 4096});
+  const DescriptorBudget shares = *allocate_descriptors({1024, 1, 10, 4096});
   CHECK(shares.tcp_connections == 10);
   CHECK(shares.http_connections > 300);
   CHECK(allocate_descriptors({1024, 1, 4096, 10})->tcp_connections > 300);
 }
 
 TEST_CASE("descriptors: the error for a low limit states the required limit") {
-  const absl::StatusOr<DescriptorShares> shares = allocate_descriptors(make_request(64));
+  const absl::StatusOr<DescriptorBudget> shares = allocate_descriptors(make_request(64));
   REQUIRE_FALSE(shares.ok());
   const std::string message(shares.status().message());
   CHECK(message.find("the open file limit is 64") != std::string::npos);
@@ -70,4 +70,4 @@ TEST_CASE("descriptors: the error for a low limit states the required limit") {
 }
 
 }  // namespace
-}  // namespace vordb::io::descriptor_shares_test
+}  // namespace vordb::io::descriptor_budget_test

@@ -1,4 +1,4 @@
-#include "sim/scenario/timeline_check.h"
+#include "sim/scenario/scripted_step_check.h"
 
 #include <algorithm>
 #include <set>
@@ -169,7 +169,7 @@ absl::Status check_step_order(const Scenario& scenario) {
 
 }  // namespace
 
-absl::Status check_timeline(const Scenario& scenario) {
+absl::Status check_scripted_steps(const Scenario& scenario) {
   if (!scenario.timeline.empty() && scenario.open_loop.rate > 0)
     return absl::InvalidArgumentError("/timeline: cannot be combined with /open_loop/rate");
   for (size_t index = 0; index < scenario.timeline.size(); ++index) {

@@ -1,4 +1,4 @@
-#include "sim/world/timeline_runner.h"
+#include "sim/world/scripted_step_runner.h"
 
 #include <algorithm>
 #include <utility>
@@ -106,21 +106,21 @@ std::string unmet_expectation(const ScriptedStep& step, const ClientReply& reply
 
 }  // namespace
 
-uint32_t TimelineRunner::node_of(const std::string& name) const {
+uint32_t ScriptedStepRunner::node_of(const std::string& name) const {
   return parse_node_name(name, scenario_.nodes.count).value();
 }
 
-void TimelineRunner::start(TimelineHost& host) {
+void ScriptedStepRunner::start(ScriptedStepHost& host) {
   start_us_ = host.now_us();
   for (uint32_t index = 0; index < scenario_.timeline.size(); ++index)
     host.schedule_step(index, start_us_ + scenario_.timeline[index].at_ms * 1000);
 }
 
-void TimelineRunner::stop(TimelineHost& host) {
+void ScriptedStepRunner::stop(ScriptedStepHost& host) {
   for (const uint32_t machine : std::exchange(stopped_nodes_, {})) host.schedule_boot(machine, 0);
 }
 
-void TimelineRunner::run_step(TimelineHost& host, uint32_t index) {
+void ScriptedStepRunner::run_step(ScriptedStepHost& host, uint32_t index) {
   const ScriptedStep& step = scenario_.timeline[index];
   if (step.action == StepAction::kHeal) return inject_fault(host, index);
   const uint32_t node = node_of(step.node);
@@ -132,7 +132,7 @@ void TimelineRunner::run_step(TimelineHost& host, uint32_t index) {
   step.action == StepAction::kRequest ? send_request(host, index) : inject_fault(host, index);
 }
 
-void TimelineRunner::inject_fault(TimelineHost& host, uint32_t index) {
+void ScriptedStepRunner::inject_fault(ScriptedStepHost& host, uint32_t index) {
   const std::vector<ScriptedStep>& steps = scenario_.timeline;
   const ScriptedStep& step = steps[index];
   finish(host, index, "");
@@ -159,14 +159,15 @@ void TimelineRunner::inject_fault(TimelineHost& host, uint32_t index) {
   }
 }
 
-void TimelineRunner::send_request(TimelineHost& host, uint32_t index) {
+void ScriptedStepRunner::send_request(ScriptedStepHost& host, uint32_t index) {
   const ScriptedStep& step = scenario_.timeline[index];
   pending_requests_[index] = host.now_us();
   host.machine(node_of(step.node))
       .submit_request(scenario_.workload.clients + index, kAdminUser, encode_step(step, index + 1));
 }
 
-void TimelineRunner::record_response(TimelineHost& host, uint32_t client, std::string_view bytes) {
+void ScriptedStepRunner::record_response(ScriptedStepHost& host, uint32_t client,
+                                         std::string_view bytes) {
   const uint32_t index = client - scenario_.workload.clients;
   const std::optional<DecodedResponse> response = decode_client_response(bytes);
   if (!response || pending_requests_.erase(index) == 0)
@@ -175,7 +176,7 @@ void TimelineRunner::record_response(TimelineHost& host, uint32_t client, std::s
   check_response(host, index, response->reply);
 }
 
-void TimelineRunner::record_crash(TimelineHost& host, uint32_t machine) {
+void ScriptedStepRunner::record_crash(ScriptedStepHost& host, uint32_t machine) {
   for (const auto& [index, sent_us] : std::map(pending_requests_)) {
     if (node_of(scenario_.timeline[index].node) != machine) continue;
     pending_requests_.erase(index);
@@ -185,7 +186,7 @@ void TimelineRunner::record_crash(TimelineHost& host, uint32_t machine) {
   }
 }
 
-void TimelineRunner::check_deadlines(TimelineHost& host) const {
+void ScriptedStepRunner::check_deadlines(ScriptedStepHost& host) const {
   const uint64_t timeout_us = scenario_.workload.response_deadline_ms * 1000;
   for (const auto& [index, sent_us] : pending_requests_) {
     if (host.now_us() <= std::max(sent_us, host.faults().stalled_until_us()) + timeout_us) continue;
@@ -195,7 +196,8 @@ void TimelineRunner::check_deadlines(TimelineHost& host) const {
   }
 }
 
-void TimelineRunner::check_response(TimelineHost& host, uint32_t index, const ClientReply& reply) {
+void ScriptedStepRunner::check_response(ScriptedStepHost& host, uint32_t index,
+                                        const ClientReply& reply) {
   const ScriptedStep& step = scenario_.timeline[index];
   const std::string expected = unmet_expectation(step, reply);
   // A write that may have been applied must not be repeated.
@@ -212,7 +214,7 @@ void TimelineRunner::check_response(TimelineHost& host, uint32_t index, const Cl
                    describe_reply(reply), "; expected ", expected));
 }
 
-bool TimelineRunner::schedule_retry(TimelineHost& host, uint32_t index) {
+bool ScriptedStepRunner::schedule_retry(ScriptedStepHost& host, uint32_t index) {
   const ScriptedStep& step = scenario_.timeline[index];
   const uint64_t deadline_us = start_us_ + (step.at_ms + step.within_ms) * 1000;
   if (host.now_us() >= deadline_us) return false;
@@ -220,7 +222,8 @@ bool TimelineRunner::schedule_retry(TimelineHost& host, uint32_t index) {
   return true;
 }
 
-void TimelineRunner::postpone(TimelineHost& host, uint32_t index, const std::string& reason) {
+void ScriptedStepRunner::postpone(ScriptedStepHost& host, uint32_t index,
+                                  const std::string& reason) {
   if (schedule_retry(host, index)) return;
   finish(host, index, "could not run");
   host.findings().record_violation(
@@ -229,7 +232,7 @@ void TimelineRunner::postpone(TimelineHost& host, uint32_t index, const std::str
                    " could not run because ", reason, "; change at_ms, or raise within_ms"));
 }
 
-void TimelineRunner::finish(TimelineHost& host, uint32_t index, const std::string& result) {
+void ScriptedStepRunner::finish(ScriptedStepHost& host, uint32_t index, const std::string& result) {
   const std::string text =
       absl::StrCat(describe_step(scenario_.timeline[index]), result.empty() ? "" : ": ", result);
   host.findings().record_check(Property::kTimelineStepsRun, true);
