@@ -20,16 +20,26 @@ bool is_property(const std::string& name) {
   return false;
 }
 
-}  // namespace
-
-TEST_CASE("proofs: the merge, read and clock laws hold for all values") {
-  const auto laws = nlohmann::json::parse(capture_output(kProofs + " --json || true"));
-  CHECK(laws.size() >= 35);
+void check_laws(const std::string& names, size_t min_laws) {
+  const auto laws =
+      nlohmann::json::parse(capture_output(kProofs + " --json " + names + " || true"));
+  CHECK(laws.size() >= min_laws);
   for (const auto& law : laws) {
     CHECK_MESSAGE(law["holds"].get<bool>(), law.dump(1));
     CHECK_MESSAGE(law["cases"].get<int>() > 0, law.dump(1));
     CHECK_MESSAGE(is_property(law["property"].get<std::string>()), law.dump(1));
   }
+}
+
+}  // namespace
+
+TEST_CASE("proofs: one law of each data type and of the clock holds for all values") {
+  check_laws("register-commutative set-add-wins counter-idempotent clock-tick-increases", 4);
+}
+
+TEST_CASE("proofs: the merge, read and clock laws hold for all values" *
+          doctest::test_suite("long")) {
+  check_laws("", 35);
 }
 
 TEST_CASE("proofs: the merge is compiled with symbolic numbers only") {

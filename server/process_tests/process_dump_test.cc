@@ -181,7 +181,8 @@ TEST_CASE("dump: users are restored with their grants and both secrets") {
 }
 
 TEST_CASE(
-    "dump: counters are exact if the coordinating node is killed during the load and the dump") {
+    "dump: counters are exact if the coordinating node is killed during the load and the dump" *
+    doctest::test_suite("long")) {
   Fixture f(3);
   const std::string lines = counter_lines(20'000);
   const std::string input = f.write("in.jsonl", lines);

@@ -8,11 +8,11 @@
 
 namespace vordb::sim::checkpoint_test {
 
-TEST_CASE("checkpoints: reloading the shards leaves the trace of every scenario unchanged") {
+void check_reloads(const std::vector<std::string>& scenarios) {
   constexpr uint64_t kMaxEvents = 40'000;
   constexpr uint64_t kReloadInterval = 499;
   const uint64_t seed = first_fresh_seed();
-  for (const std::string& name : registered_scenarios()) {
+  for (const std::string& name : scenarios) {
     CAPTURE(name);
     const Scenario scenario = load_scenario(name, {});
     World plain(scenario, seed);
@@ -25,6 +25,15 @@ TEST_CASE("checkpoints: reloading the shards leaves the trace of every scenario 
     CHECK(reloaded.trace_hash().hex() == plain.trace_hash().hex());
     CHECK(reloaded.fingerprint() == plain.fingerprint());
   }
+}
+
+TEST_CASE("checkpoints: reloading the shards leaves the trace unchanged") {
+  check_reloads({"everything", "redis"});
+}
+
+TEST_CASE("checkpoints: reloading the shards leaves the trace of every scenario unchanged" *
+          doctest::test_suite("long")) {
+  check_reloads(registered_scenarios());
 }
 
 }  // namespace vordb::sim::checkpoint_test

@@ -234,9 +234,9 @@ uint64_t number_from_environment(const char* name, uint64_t otherwise) {
   return text ? std::strtoull(text, nullptr, 10) : otherwise;
 }
 
-TEST_CASE("redis histories: nothing is lost or revived, and the owners converge") {
+void check_histories(uint64_t default_count) {
   const uint64_t first = number_from_environment("VORDB_REDIS_SEED", 1);
-  const uint64_t seeds = number_from_environment("VORDB_REDIS_HISTORIES", 600);
+  const uint64_t seeds = number_from_environment("VORDB_REDIS_HISTORIES", default_count);
   uint64_t required_effects = 0;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     RedisHistory history(seed);
@@ -246,6 +246,12 @@ TEST_CASE("redis histories: nothing is lost or revived, and the owners converge"
   }
   CHECK(required_effects >= seeds / 10);
 }
+
+TEST_CASE("redis histories: nothing is lost or revived, and the owners converge") {
+  check_histories(60);
+}
+
+TEST_CASE("redis histories: long run" * doctest::test_suite("long")) { check_histories(600); }
 
 }  // namespace
 }  // namespace vordb::sim

@@ -99,7 +99,7 @@ TEST_CASE("swarm: regression seeds with randomized knobs and fault points" *
   check_passes("--seeds 87100228..87100228", "redis");
 }
 
-TEST_CASE("swarm: cluster regression seeds") {
+TEST_CASE("swarm: cluster regression seeds" * doctest::test_suite("long")) {
   check_legacy_seed("--set duration_ms=4000 --seeds 3320437489..3320437489", "membership-churn");
   check_legacy_seed("--set duration_ms=4000 --seeds 4086047703..4086047703", "everything");
   check_legacy_seed("--set duration_ms=4000 --seeds 6100009..6100009", "everything");
