@@ -33,17 +33,9 @@ class VnodeTime {
   // Returns the highest timestamp that may be announced. `min_uncommitted` is the lowest timestamp
   // of a mutation that is not durable yet, or UINT64_MAX if there is none. `hlc_upper_bound` is the
   // durable bound above which the clock would resume after a restart.
-  Hlc max_announceable(Hlc min_uncommitted, Hlc hlc_upper_bound, const Instant& now) const {
-    return std::min({clock_.at(now), hlc_upper_bound, Hlc{min_uncommitted.word - 1}});
-  }
+  Hlc max_announceable(Hlc min_uncommitted, Hlc hlc_upper_bound, const Instant& now) const;
   // Returns max_announceable() and records it as announced.
-  Hlc announce(Hlc min_uncommitted, Hlc hlc_upper_bound, const Instant& now) {
-    const Hlc hlc = max_announceable(min_uncommitted, hlc_upper_bound, now);
-    VORDB_ASSERT(hlc <= hlc_upper_bound,
-                 "an announced timestamp must not exceed the durable upper bound");
-    record_announced(hlc, now);
-    return hlc;
-  }
+  Hlc announce(Hlc min_uncommitted, Hlc hlc_upper_bound, const Instant& now);
   // Ensures that every later tick() is above `hlc`.
   void record_announced(Hlc hlc, const Instant& now) {
     last_announced_ = std::max(last_announced_, hlc);
