@@ -17,6 +17,7 @@
 #include "absl/strings/str_split.h"
 #include "core/base/assert.h"
 #include "sim/random/fault_kinds.h"
+#include "sim/random/fault_point_injector.h"
 #include "sim/replay/ddmin.h"
 #include "sim/replay/shrink_edit.h"
 #include "sim/replay/shrink_run.h"
@@ -211,7 +212,9 @@ bool parse_decision(const std::string& line, Draw& out) {
   const std::string index = words[2].substr(0, words[2].size() - 1);
   out.decision = *decision;
   out.stream.kind = *kind;
-  if (const auto fault = fault_kind_of(index)) {
+  if (const auto point = find_fault_point(index); point && *kind == StreamKind::kFaultPoint) {
+    out.stream.index = uint32_t(*point);
+  } else if (const auto fault = fault_kind_of(index)) {
     out.stream.index = uint32_t(*fault);
   } else if (!absl::SimpleAtoi(index, &out.stream.index)) {
     return false;

@@ -9,6 +9,7 @@
 #include <sstream>
 #include <string>
 
+#include "sim/random/fault_point_injector.h"
 #include "sim/replay/recorded_run_test.h"
 #include "sim/scenario/scenario_file_test.h"
 
@@ -78,6 +79,23 @@ TEST_CASE("golden scripts: promotion fails if too many decisions remain when tim
   REQUIRE(!golden.ok());
   CHECK(std::string(golden.status().message()).find("a golden script allows at most 1000") !=
         std::string::npos);
+}
+
+TEST_CASE("golden scripts: a decision of any stream can be written and read back") {
+  for (size_t kind = 0; kind < kStreamKinds; ++kind) {
+    const auto script = std::make_shared<Script>();
+    // Some kinds print their index as the name of a fault or of a fault point.
+    for (uint32_t index = 0; index <= std::max<size_t>(kFaultKinds, fault_point_count()); ++index) {
+      const Stream stream{StreamKind(kind), index};
+      script->streams[stream] = {{.number = index, .stream = stream, .bound = 2, .value = 1}};
+    }
+    GoldenScript golden;
+    golden.scenario = short_scenario("one-node-crashes");
+    golden.script = script;
+    const auto parsed = read_golden(write_golden(golden));
+    REQUIRE_MESSAGE(parsed.ok(), parsed.status().ToString());
+    CHECK(parsed->script->streams == script->streams);
+  }
 }
 
 TEST_CASE("golden scripts: an invalid script is rejected with its line number") {
