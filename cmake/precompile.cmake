@@ -6,7 +6,7 @@
 
 option(VORDB_PRECOMPILE "Precompile the headers that most sources need" ON)
 option(VORDB_UNITY "Compile groups of sources as one unit" ON)
-set(VORDB_UNITY_SOURCES 28 CACHE STRING "Approximate maximum number of sources per unit")
+set(VORDB_UNITY_SOURCES 64 CACHE STRING "Approximate maximum number of sources per unit")
 set(VORDB_UNITY_EXCLUDE "" CACHE STRING "Targets whose sources are always compiled separately")
 if(VORDB_CCACHE OR NOT VORDB_PRECOMPILE)
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
