@@ -142,7 +142,7 @@ void ChangeWriter::add_remote_dot(const Dot& dot) {
 }
 
 // A void dot is logged too, so that it can be forwarded to a peer that lacks it (D15).
-void ChangeWriter::add_void_dot(const Dot& dot) {
+void ChangeWriter::add_noop_dot(const Dot& dot) {
   if (vnode.clock.contains(dot)) return;
   add_remote_dot(dot);
   vnode.log.write_void(dot, column_family(), open_group());

@@ -37,7 +37,7 @@ class ChangeWriter : Component {
   // Adds another owner's dot to the vnode clock. The caller must also call write_log().
   void add_remote_dot(const crdt::Dot& dot);
   // Adds a dot that has no effect, because its bucket was dropped, to the vnode clock and the log.
-  void add_void_dot(const crdt::Dot& dot);
+  void add_noop_dot(const crdt::Dot& dot);
   // Writes the log record of a local or remote dot.
   void write_log(const KeyTask& task, const LoggedDot& logged_dot);
   // Whether an uncommitted write batch has a log record for the task's key with `flag` set.

@@ -249,14 +249,14 @@ void SnapshotReceiver::add_logged_dots(const SnapshotTail& tail) {
     for (const LoggedDot& logged : key.dots) {
       if (vnode.clock.contains(logged.dot)) continue;
       if (turn.configuration.bucket(key.bucket) == nullptr) {
-        ChangeWriter(*this).add_void_dot(logged.dot);
+        ChangeWriter(*this).add_noop_dot(logged.dot);
         continue;
       }
       ChangeWriter(*this).add_remote_dot(logged.dot);
       ChangeWriter(*this).write_log(task, logged);
     }
   }
-  for (const Dot& dot : tail.void_dots) ChangeWriter(*this).add_void_dot(dot);
+  for (const Dot& dot : tail.void_dots) ChangeWriter(*this).add_noop_dot(dot);
 }
 
 void SnapshotReceiver::abort_session() {

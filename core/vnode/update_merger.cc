@@ -27,7 +27,7 @@ void UpdateMerger::receive(const pb::Updates& updates, const ReplicaId& from,
   prototype.from = from;
   prototype.base = vector_from_pb(updates.base());
   prototype.hlc = Hlc{updates.hlc()};
-  for (const pb::Dot& dot : updates.voids()) ChangeWriter(*this).add_void_dot(from_pb(dot));
+  for (const pb::Dot& dot : updates.voids()) ChangeWriter(*this).add_noop_dot(from_pb(dot));
   for (const pb::KeyUpdate& update : updates.keys()) receive_key(update, prototype);
 }
 
@@ -74,7 +74,7 @@ void UpdateMerger::apply(KeyTask& task) {
                     [&](const auto& subkey) { return received.contains(subkey); });
     if (!has_all_entries || vnode.clock.contains(logged.dot)) continue;
     if (dropped) {
-      ChangeWriter(*this).add_void_dot(logged.dot);
+      ChangeWriter(*this).add_noop_dot(logged.dot);
       continue;
     }
     ChangeWriter(*this).add_remote_dot(logged.dot);

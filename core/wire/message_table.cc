@@ -21,7 +21,7 @@ struct Cells {
   States ignored;
 };
 
-constexpr MessageRow with_cells(MessageRow row, const Cells& cells) {
+constexpr MessageSpec with_cells(MessageSpec row, const Cells& cells) {
   const auto set = [&row](States states, Handling handling) {
     for (const ReceiverState state : states) row.handling_by_state[size_t(state)] = handling;
   };
@@ -31,7 +31,7 @@ constexpr MessageRow with_cells(MessageRow row, const Cells& cells) {
   return row;
 }
 
-constexpr MessageRow with_dispatch_checks(MessageRow row) {
+constexpr MessageSpec with_dispatch_checks(MessageSpec row) {
   return with_cells(row, {{},
                           {},
                           {S::kStarting, S::kNoCluster, S::kWrongCluster, S::kWrongMember,
@@ -40,18 +40,18 @@ constexpr MessageRow with_dispatch_checks(MessageRow row) {
 
 // A request from a coordinator to a vnode. kFromSelf is possible because, after a node rejoins, its
 // coordinator may still address the node's previous member number.
-constexpr MessageRow vnode_request(Body body, const Cells& cells) {
-  const MessageRow row{false, int(body), ActorKind::kCoordinator, ActorKind::kVnode, {}};
+constexpr MessageSpec vnode_request(Body body, const Cells& cells) {
+  const MessageSpec row{false, int(body), ActorKind::kCoordinator, ActorKind::kVnode, {}};
   return with_cells(with_cells(with_dispatch_checks(row), {{}, {}, {S::kFromSelf}}), cells);
 }
 
-constexpr MessageRow vnode_reply(Body body, const Cells& cells) {
-  const MessageRow row{false, int(body), ActorKind::kVnode, ActorKind::kCoordinator, {}};
+constexpr MessageSpec vnode_reply(Body body, const Cells& cells) {
+  const MessageSpec row{false, int(body), ActorKind::kVnode, ActorKind::kCoordinator, {}};
   return with_cells(with_cells(with_dispatch_checks(row), {{}, {}, {S::kNoOperation}}), cells);
 }
 
-constexpr MessageRow between_vnodes(Body body, const Cells& cells) {
-  const MessageRow row{false, int(body), ActorKind::kVnode, ActorKind::kVnode, {}};
+constexpr MessageSpec between_vnodes(Body body, const Cells& cells) {
+  const MessageSpec row{false, int(body), ActorKind::kVnode, ActorKind::kVnode, {}};
   const Cells unreachable = {{},
                              {},
                              {S::kUnrelatedSender, S::kRetiredSender, S::kFutureDots, S::kAbsent,
@@ -61,15 +61,15 @@ constexpr MessageRow between_vnodes(Body body, const Cells& cells) {
 
 // Entries from other owners. They are accepted by current and pending owners that have learned the
 // fence (D8).
-constexpr MessageRow updates(Body body) {
+constexpr MessageSpec updates(Body body) {
   return between_vnodes(body, {{S::kReceiving, S::kCaughtUp, S::kIncomplete, S::kOwner},
                                {},
                                {S::kSuperseded, S::kUnfenced, S::kDraining, S::kFormerOwner}});
 }
 
 // A message between members. `cells` adds the states that are specific to this body.
-constexpr MessageRow between_members(Inner body, const Cells& cells) {
-  const MessageRow row{true, int(body), ActorKind::kMembership, ActorKind::kMembership, {}};
+constexpr MessageSpec between_members(Inner body, const Cells& cells) {
+  const MessageSpec row{true, int(body), ActorKind::kMembership, ActorKind::kMembership, {}};
   const Cells defaults = {
       {S::kSwitchingCluster, S::kJoining, S::kUp, S::kLeaving, S::kDown, S::kRemoved},
       {},
@@ -80,24 +80,24 @@ constexpr MessageRow between_members(Inner body, const Cells& cells) {
 
 // A Paxos message. It is ignored while the node is storing the configuration that admits it, and by
 // a stale clone, which may have lost its promises.
-constexpr MessageRow paxos_message(Inner body) {
+constexpr MessageSpec paxos_message(Inner body) {
   return between_members(body, {{}, {}, {S::kStoring, S::kRejoining}});
 }
 
 // A message whose sender or receiver may not be in a cluster.
-constexpr MessageRow any_node_message(Inner body, const Cells& cells) {
+constexpr MessageSpec any_node_message(Inner body, const Cells& cells) {
   return with_cells({true, int(body), ActorKind::kMembership, ActorKind::kMembership, {}}, cells);
 }
 
 // A bootstrap message. It is ignored once the receiver has a cluster.
-constexpr MessageRow bootstrap_message(Inner body) {
+constexpr MessageSpec bootstrap_message(Inner body) {
   return any_node_message(body, {{S::kRequestingJoin, S::kBootstrapping},
                                  {},
                                  {S::kStoring, S::kSwitchingCluster, S::kRejoining, S::kJoining,
                                   S::kUp, S::kLeaving, S::kDown, S::kRemoved}});
 }
 
-constexpr std::array<MessageRow, kMessageRowCount> kTable = {
+constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
     // ---- between the owners of a placement
     updates(Body::kDelta),
     updates(Body::kGossip),
@@ -262,18 +262,18 @@ static_assert(kNames.back() != nullptr, "kNames must have an entry for every sta
 
 const char* to_string(ReceiverState state) { return kNames[size_t(state)]; }
 
-const std::string& MessageRow::name() const {
+const std::string& MessageSpec::name() const {
   const auto* type = is_cluster ? pb::ClusterMessage::descriptor() : pb::PeerMessage::descriptor();
   return type->FindFieldByNumber(body)->name();
 }
 
-std::span<const MessageRow, kMessageRowCount> message_table() { return kTable; }
+std::span<const MessageSpec, kMessageTypeCount> message_table() { return kTable; }
 
-size_t message_row(const pb::PeerMessage& message) {
+size_t message_type_index(const pb::PeerMessage& message) {
   const bool is_cluster = message.has_cluster_message();
   const int body =
       is_cluster ? int(message.cluster_message().body_case()) : int(message.body_case());
-  for (size_t row = 0; row < kMessageRowCount; ++row) {
+  for (size_t row = 0; row < kMessageTypeCount; ++row) {
     if (kTable[row].is_cluster == is_cluster && kTable[row].body == body) return row;
   }
   VORDB_ASSERT(false, "the message body has no row in the message table");

@@ -27,7 +27,7 @@ enum class Handling : uint8_t {
   kHandled,     // passed to its handler, which may still discard it as stale
 };
 
-struct MessageRow {
+struct MessageSpec {
   bool is_cluster = false;  // a body of the nested pb::ClusterMessage
   int body = 0;             // field number in the oneof
   ActorKind from = ActorKind::kVnode;
@@ -44,10 +44,10 @@ struct MessageRow {
   const std::string& name() const;
 };
 
-inline constexpr size_t kMessageRowCount = 32;
-std::span<const MessageRow, kMessageRowCount> message_table();
+inline constexpr size_t kMessageTypeCount = 32;
+std::span<const MessageSpec, kMessageTypeCount> message_table();
 
 // Returns the index of the message's row. The message must have a body.
-size_t message_row(const pb::PeerMessage& message);
+size_t message_type_index(const pb::PeerMessage& message);
 
 }  // namespace vordb

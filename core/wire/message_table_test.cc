@@ -18,16 +18,16 @@ using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 using vordb::ActorKind;
 using vordb::Handling;
-using vordb::kMessageRowCount;
+using vordb::kMessageTypeCount;
 using vordb::kReceiverStateCount;
-using vordb::MessageRow;
+using vordb::MessageSpec;
 using vordb::ReceiverState;
 namespace pb = vordb::pb;
 
 namespace {
 
 // Returns an empty message with the row's body.
-pb::PeerMessage with_body(const MessageRow& row) {
+pb::PeerMessage with_body(const MessageSpec& row) {
   pb::PeerMessage message;
   google::protobuf::Message* parent = &message;
   if (row.is_cluster) parent = message.mutable_cluster_message();
@@ -36,7 +36,7 @@ pb::PeerMessage with_body(const MessageRow& row) {
   return message;
 }
 
-const Descriptor* body_type(const MessageRow& row) {
+const Descriptor* body_type(const MessageSpec& row) {
   const Descriptor* parent =
       row.is_cluster ? pb::ClusterMessage::descriptor() : pb::PeerMessage::descriptor();
   return parent->FindFieldByNumber(row.body)->message_type();
@@ -46,7 +46,7 @@ const Descriptor* body_type(const MessageRow& row) {
 
 TEST_CASE("message table: every body of the schema has one row") {
   std::set<std::pair<bool, int>> rows;
-  for (const MessageRow& row : vordb::message_table()) {
+  for (const MessageSpec& row : vordb::message_table()) {
     CHECK_MESSAGE(rows.insert({row.is_cluster, row.body}).second, row.name() << " has two rows");
   }
   for (const Descriptor* type : {pb::PeerMessage::descriptor(), pb::ClusterMessage::descriptor()}) {
@@ -59,13 +59,13 @@ TEST_CASE("message table: every body of the schema has one row") {
     }
   }
   CHECK_MESSAGE(rows.empty(), "a row matches no body in the schema");
-  for (size_t row = 0; row < kMessageRowCount; ++row) {
-    CHECK(vordb::message_row(with_body(vordb::message_table()[row])) == row);
+  for (size_t row = 0; row < kMessageTypeCount; ++row) {
+    CHECK(vordb::message_type_index(with_body(vordb::message_table()[row])) == row);
   }
 }
 
 TEST_CASE("message table: the receiver matches the dispatch target") {
-  for (const MessageRow& row : vordb::message_table()) {
+  for (const MessageSpec& row : vordb::message_table()) {
     const pb::PeerMessage message = with_body(row);
     // A digest is for all vnodes of a shard, and is dispatched separately.
     if (message.has_digest()) continue;
@@ -76,7 +76,7 @@ TEST_CASE("message table: the receiver matches the dispatch target") {
 }
 
 TEST_CASE("message table: the sender and receiver match the fields of the body") {
-  for (const MessageRow& row : vordb::message_table()) {
+  for (const MessageSpec& row : vordb::message_table()) {
     const Descriptor* type = body_type(row);
     const bool is_request = !row.is_cluster && type->FindFieldByName("origin") != nullptr;
     const bool is_reply = !row.is_cluster && type->FindFieldByName("op") != nullptr;
@@ -93,7 +93,7 @@ TEST_CASE("message table: a row lists only states of its receiving actor") {
            : state >= ReceiverState::kNoOperation  ? ActorKind::kCoordinator
                                                    : ActorKind::kVnode;
   };
-  for (const MessageRow& row : vordb::message_table()) {
+  for (const MessageSpec& row : vordb::message_table()) {
     bool handled = false;
     for (size_t s = 0; s < kReceiverStateCount; ++s) {
       const ReceiverState state{uint8_t(s)};
@@ -113,7 +113,7 @@ TEST_CASE("message table: a row lists only states of its receiving actor") {
 }
 
 TEST_CASE("message table: only requests can be rejected") {
-  for (const MessageRow& row : vordb::message_table()) {
+  for (const MessageSpec& row : vordb::message_table()) {
     bool rejected = false;
     for (const Handling effect : row.handling_by_state)
       rejected = rejected || effect == Handling::kRejected;
@@ -131,7 +131,7 @@ TEST_CASE("message table: a non-member can send only join, bootstrap and discove
   vordb::sim::ShardHarness harness;
   const auto allowed_from_non_member = [&](uint64_t cluster) {
     Names names;
-    for (const MessageRow& row : vordb::message_table()) {
+    for (const MessageSpec& row : vordb::message_table()) {
       pb::PeerMessage message = with_body(row);
       message.set_cluster(cluster);
       message.set_from_node(harness.shard().node() + 1);

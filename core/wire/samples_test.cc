@@ -290,7 +290,7 @@ void set_valid_configurations(AnyMessage* message) {
 }
 
 // Returns a message with the row's body and all header fields filled.
-pb::PeerMessage peer_message(const MessageRow& row) {
+pb::PeerMessage peer_message(const MessageSpec& row) {
   pb::PeerMessage message = filled<pb::PeerMessage>();
   AnyMessage* parent = &message;
   if (row.is_cluster) parent = message.mutable_cluster_message();
@@ -328,7 +328,7 @@ std::unique_ptr<AnyMessage> record_in(Table table, std::string* name) {
 }  // namespace
 
 TEST_CASE("samples: every peer message has a sample that passes validation") {
-  for (const MessageRow& row : message_table()) {
+  for (const MessageSpec& row : message_table()) {
     const std::string name = "peer/" + row.name();
     check_wire(name, peer_message(row));
     pb::PeerMessage read;
@@ -339,7 +339,7 @@ TEST_CASE("samples: every peer message has a sample that passes validation") {
 }
 
 TEST_CASE("samples: the short form of a message expands to its full sample and round-trips") {
-  for (const MessageRow& row : message_table()) {
+  for (const MessageSpec& row : message_table()) {
     pb::PeerMessage compact = peer_message(row);
     convert_to_form(WireForm::kShort, &compact);
     if (!compact.has_back_refs()) continue;

@@ -100,10 +100,10 @@ void declare_create(CLI::App& bucket, Cli& cli) {
       ->check(CLI::Range(1, 9));
   CLI::Option* w = command->add_option_function<int64_t>(
       "--w", [config](int64_t v) { config->set_write_quorum(v); },
-      "Set the write quorum: the replicas that must persist a write");
+      "Set the write quorum: the number of replicas that must persist a write");
   CLI::Option* r = command->add_option_function<int64_t>(
       "--r", [config](int64_t v) { config->set_read_quorum(v); },
-      "Set the read quorum: the replicas that must respond to a read");
+      "Set the read quorum: the number of replicas that must respond to a read");
   command
       ->add_option_function<std::string>(
           "--consistency", [config](const std::string& v) { config->set_consistency(v); },

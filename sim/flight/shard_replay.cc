@@ -311,7 +311,7 @@ std::string describe_call(const RecordedCall& call, const Shard& shard) {
   if (const auto* envelope = std::get_if<Envelope>(&call.arguments)) return text_of(*envelope);
   if (const auto* event = std::get_if<DiskEvent>(&call.arguments)) return text_of(*event);
   if (const auto* input = std::get_if<recorder::PeerInput>(&call.arguments)) {
-    return absl::StrCat(message_table()[message_row(input->message)].name(), " from ",
+    return absl::StrCat(message_table()[message_type_index(input->message)].name(), " from ",
                         member_name(input->message.from_node(), shard));
   }
   return to_string(call.kind());

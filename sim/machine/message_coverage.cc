@@ -7,31 +7,31 @@
 namespace vordb::sim {
 
 void MessageCoverage::add(const MessageCoverage& other) {
-  for (size_t row = 0; row < kMessageRowCount; ++row) {
+  for (size_t type = 0; type < kMessageTypeCount; ++type) {
     for (size_t state = 0; state < kReceiverStateCount; ++state) {
-      counts_[row][state] += other.counts_[row][state];
+      counts_[type][state] += other.counts_[type][state];
     }
   }
 }
 
-uint64_t MessageCoverage::deliveries(size_t row) const {
+uint64_t MessageCoverage::deliveries(size_t type) const {
   uint64_t sum = 0;
-  for (const uint64_t count : counts_[row]) sum += count;
+  for (const uint64_t count : counts_[type]) sum += count;
   return sum;
 }
 
-MessageCoverage::RowCoverage MessageCoverage::row_coverage(size_t row) const {
-  RowCoverage cells;
+MessageCoverage::StateCoverage MessageCoverage::state_coverage(size_t type) const {
+  StateCoverage cells;
   for (size_t state = 0; state < kReceiverStateCount; ++state) {
-    if (!message_table()[row].is_possible(ReceiverState(state))) continue;
+    if (!message_table()[type].is_possible(ReceiverState(state))) continue;
     ++cells.possible_states;
-    cells.covered_states += counts_[row][state] > 0;
+    cells.covered_states += counts_[type][state] > 0;
   }
   return cells;
 }
 
-ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState before,
-                                   bool was_rejected) {
+ReceiverState classify_delivery(const pb::PeerMessage& message, ReceiverState before,
+                                bool was_rejected) {
   if (!was_rejected) return before;
   if (!check_peer_message(message).ok()) return ReceiverState::kIllFormed;
   // A rejected message that passes schema validation either refers to a state that the receiving
@@ -41,8 +41,8 @@ ReceiverState receiver_state_after(const pb::PeerMessage& message, ReceiverState
 
 std::string peer_message_name(std::string_view bytes) {
   pb::PeerMessage message;
-  if (!message.ParseFromArray(bytes.data(), int(bytes.size()))) return "bytes";
-  return message_table()[message_row(message)].name();
+  if (!message.ParseFromArray(bytes.data(), int(bytes.size()))) return "malformed";
+  return message_table()[message_type_index(message)].name();
 }
 
 }  // namespace vordb::sim

@@ -21,7 +21,7 @@ namespace {
 using S = ReceiverState;
 
 size_t row_of(const std::string& name) {
-  for (size_t row = 0; row < kMessageRowCount; ++row) {
+  for (size_t row = 0; row < kMessageTypeCount; ++row) {
     if (message_table()[row].name() == name) return row;
   }
   FAIL("unknown message name: " << name);
@@ -100,7 +100,7 @@ TEST_CASE("messages: a few runs cover the important receiver states" *
                   " was never received in state ", std::string(to_string(cell.state)));
   }
   // No impossible cell was reached.
-  for (size_t row = 0; row < kMessageRowCount; ++row) {
+  for (size_t row = 0; row < kMessageTypeCount; ++row) {
     for (size_t state = 0; state < kReceiverStateCount; ++state) {
       if (message_table()[row].is_possible(S(state))) continue;
       CHECK_MESSAGE(all.deliveries(row, S(state)) == 0, message_table()[row].name(), " in ",

@@ -540,12 +540,12 @@ void SimNode::deliver_to_shard(const Addressing& addressing, const pb::PeerMessa
   call_shard(shard,
              [&](Shard& target, Env& env) { target.on_peer_message(addressing, message, env); });
   const bool rejected = telemetry_stats_.violations != violations_before;
-  record_coverage(message, receiver_state_after(message, before, rejected));
+  record_coverage(message, classify_delivery(message, before, rejected));
 }
 
 void SimNode::record_coverage(const pb::PeerMessage& message, ReceiverState state) {
-  const size_t row = message_row(message);
-  const MessageRow& entry = message_table()[row];
+  const size_t row = message_type_index(message);
+  const MessageSpec& entry = message_table()[row];
   message_coverage_.record(row, state);
   host_->findings().record_check(Property::kProtocolConformance, true);
   if (entry.is_possible(state)) return;

@@ -62,7 +62,7 @@ TEST_CASE("timeline: messages have names, and lost messages have a reason") {
   for (const TimelineEvent& event : run.timeline.events) {
     for (const TimelineMessage& message : event.received_messages) {
       ++(message.result == DeliveryResult::kArrived ? arrived : lost);
-      CHECK(message.name != "bytes");
+      CHECK(message.name != "malformed");
       digest = digest || message.name == "digest";
     }
     for (const TimelineMessage& message : event.lost_messages) {

@@ -14,7 +14,7 @@ using Json = nlohmann::json;
 
 Json to_json(const sim::MessageCoverage& messages) {
   Json json = Json::object();
-  for (size_t row = 0; row < kMessageRowCount; ++row) {
+  for (size_t row = 0; row < kMessageTypeCount; ++row) {
     for (size_t state = 0; state < kReceiverStateCount; ++state) {
       const uint64_t seen = messages.deliveries(row, ReceiverState(state));
       if (seen > 0)
@@ -25,7 +25,7 @@ Json to_json(const sim::MessageCoverage& messages) {
 }
 
 void merge_coverage_json(const Json& json, sim::MessageCoverage& messages) {
-  for (size_t row = 0; row < kMessageRowCount; ++row) {
+  for (size_t row = 0; row < kMessageTypeCount; ++row) {
     const auto it = json.find(vordb::message_table()[row].name());
     if (it == json.end()) continue;
     for (size_t state = 0; state < kReceiverStateCount; ++state) {
@@ -52,7 +52,7 @@ std::string unseen_of(const sim::MessageCoverage& messages, size_t row) {
 
 std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages) {
   std::vector<std::string> uncovered;
-  for (size_t row = 0; row < kMessageRowCount; ++row) {
+  for (size_t row = 0; row < kMessageTypeCount; ++row) {
     const std::string unseen = unseen_of(messages, row);
     if (!unseen.empty())
       uncovered.push_back(absl::StrCat("message ", vordb::message_table()[row].name(),
@@ -64,10 +64,10 @@ std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages
 void append_message_table(std::string& out, const sim::MessageCoverage& messages) {
   absl::StrAppendFormat(&out, "\n%-20s %-11s  %-11s %9s %6s %6s  %s\n", "message", "from", "to",
                         "delivered", "states", "tested", "untested states");
-  sim::MessageCoverage::RowCoverage all;
-  for (size_t row = 0; row < kMessageRowCount; ++row) {
-    const MessageRow& entry = vordb::message_table()[row];
-    const sim::MessageCoverage::RowCoverage cells = messages.row_coverage(row);
+  sim::MessageCoverage::StateCoverage all;
+  for (size_t row = 0; row < kMessageTypeCount; ++row) {
+    const MessageSpec& entry = vordb::message_table()[row];
+    const sim::MessageCoverage::StateCoverage cells = messages.state_coverage(row);
     absl::StrAppendFormat(&out, "%-20s %-11s  %-11s %9u %6u %6u  %s\n", entry.name(),
                           kActorNames[size_t(entry.from)], kActorNames[size_t(entry.to)],
                           messages.deliveries(row), cells.possible_states, cells.covered_states,
