@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks formatting and runs clang-tidy.
 #
-#   scripts/lint.sh JOBS [COMMIT]   all sources, or those changed since COMMIT
+#   scripts/lint.sh JOBS [COMMIT]   all sources, or those changed since COMMIT, which are also compiled
 #   scripts/lint.sh --analyze JOBS  each source on its own, with the static analyzer (takes hours)
 #   scripts/lint.sh --format        reformats all sources in place
 #
@@ -49,6 +49,13 @@ if [ -z "$files" ]; then
   exit 0
 fi
 xargs clang-format-14 --dry-run --Werror <<<"$files"
+
+# A unity build hides a missing #include, which breaks `make check`. Compiling every source separately
+# is slow, so that is left to the nightly step `headers`.
+if [ -n "${2:-}" ]; then
+  configure clang
+  sed -n "/fuzz_main/d; s|.*\.cc$|$PWD/&^|p" <<<"$files" | xargs -r -d '\n' ninja -C build/clang -j "$jobs"
+fi
 
 configure lint
 # A header is checked through the sources that include it directly; one of them is enough.

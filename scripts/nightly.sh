@@ -72,7 +72,7 @@ step_disk() {
       ctest --test-dir build/release -R '^server: disk faults: ' --verbose --no-tests=error
 }
 
-step_headers() { build clang check_headers; }
+step_headers() { build clang all check_headers; }
 
 step_analyze() { scripts/install_deps.sh lint && limited 43200 scripts/lint.sh --analyze "$jobs"; }
 

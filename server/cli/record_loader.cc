@@ -12,6 +12,7 @@
 
 #include "absl/numeric/int128.h"
 #include "io/node/system_clock.h"
+#include "server/cli/command_error.h"
 #include "server/cli/dump_file.h"
 #include "server/cli/redis_records.h"
 

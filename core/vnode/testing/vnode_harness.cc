@@ -10,6 +10,7 @@
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
 #include "core/redis/data/key_layout.h"
+#include "core/redis/data/summary.h"
 #include "core/redis/testing/local_key.h"
 #include "core/storage/causal_token.h"
 #include "core/storage/codec.h"
