@@ -15,5 +15,6 @@ function(vordb_proofs)
     "${CMAKE_SOURCE_DIR}/properties/proofs" "${CMAKE_SOURCE_DIR}")
   target_link_libraries(vordb-proofs PRIVATE vordb_flags vordb_prover vordb_version CLI11::CLI11
                         nlohmann_json::nlohmann_json absl::inlined_vector)
-  vordb_group_sources(vordb-proofs)
+  # A unity group is a property of the source, so vordb_group_sources() would also regroup vordb_core.
+  set_target_properties(vordb-proofs PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 endfunction()
