@@ -47,6 +47,14 @@ await() {
   exit 1
 }
 
+# await would mistake another node on the same port for the one that it waits for.
+for port in $(seq 4001 $((4000 + nodes))); do
+  if (: <"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
+    echo "port $port is in use; stop the other process, such as an earlier 'make run' or 'make cluster'" >&2
+    exit 1
+  fi
+done
+
 mkdir -p "$data"
 # The first node bootstraps the cluster and the others join it. Membership persists across restarts.
 start 1 ""
