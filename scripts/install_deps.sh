@@ -41,4 +41,8 @@ install() {
 }
 echo "Installing: ${missing[*]}"
 # The first attempt fails if the package lists are empty or out of date.
-install || { "${as_root[@]}" apt-get update -qq; install; }
+install || { "${as_root[@]}" apt-get update -qq; install; } || {
+  echo "install_deps: cannot install ${missing[*]}. If this system does not provide them, use a" >&2
+  echo "Debian 12 container; see \"Building\" in CONTRIBUTING.md." >&2
+  exit 1
+}
