@@ -319,7 +319,10 @@ int run(int argc, char** argv) {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return app.exit(error);
-    app.exit(CLI::ParseError(printable(error.what()), error.get_exit_code()));
+    // The value of an unknown flag would otherwise be reported as an invalid benchmark name.
+    const std::vector<std::string> unknown = app.remaining();
+    const std::string message = unknown.empty() ? error.what() : "unknown option " + unknown[0];
+    app.exit(CLI::ParseError(printable(message), error.get_exit_code()));
     return 2;
   }
   if (arguments.protocol == "http") arguments.options.protocols = {Protocol::kHttp};

@@ -2,6 +2,7 @@
 // (sim/replay/golden.h), or regenerates the expected output of existing scripts.
 
 #include <chrono>
+#include <cstring>
 #include <memory>
 #include <string>
 #include <vector>
@@ -69,7 +70,8 @@ int rewrite(const std::string& file, const std::string& old_text, sim::GoldenScr
 
 int rewrite(const std::string& file) {
   std::string text;
-  if (read_bytes(file, kMaxGoldenBytes, &text) != 0) return usage_error(file + ": cannot be read");
+  if (const int error = read_bytes(file, kMaxGoldenBytes, &text); error != 0)
+    return usage_error(file + ": cannot be read: " + std::strerror(error));
   absl::StatusOr<sim::GoldenScript> golden = sim::read_golden(text);
   if (!golden.ok()) return usage_error(absl::StrCat(file, ": ", golden.status().message()));
   return run_in_subprocess(file, [&] { return rewrite(file, text, *golden); });

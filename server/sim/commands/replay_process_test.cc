@@ -127,7 +127,7 @@ TEST_CASE("replay: invalid arguments and files are usage errors") {
     std::ofstream(file, std::ios::binary) << content;
     return file;
   };
-  check_rejected("/nowhere/run.rec", "/nowhere/run.rec: cannot be read");
+  check_rejected("/nowhere/run.rec", "/nowhere/run.rec: cannot be read: No such file");
   check_rejected(recorded.dir.path(), "is a directory");
   check_rejected(kScenario, "not a recording");
   check_rejected(write_variant(bytes.substr(0, bytes.size() - 1)), "is truncated at byte");

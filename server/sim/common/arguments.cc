@@ -41,7 +41,8 @@ absl::StatusOr<sim::Scenario> read_scenario_file(const ScenarioArguments& argume
   if (failure == EFBIG)
     return absl::InvalidArgumentError(
         absl::StrCat("exceeds the scenario size limit of ", kMaxScenarioBytes, " bytes"));
-  if (failure != 0) return absl::NotFoundError("cannot be read");
+  if (failure != 0)
+    return absl::NotFoundError(absl::StrCat("cannot be read: ", std::strerror(failure)));
   std::vector<Override> overrides;
   for (const std::string& set : arguments.overrides) {
     overrides.emplace_back();

@@ -1,6 +1,7 @@
 #include "server/sim/common/recording_file.h"
 
 #include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -24,7 +25,7 @@ absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
   if (failure == EISDIR) return invalid("is a directory, not a recording");
   if (failure == EFBIG)
     return invalid("exceeds the recording size limit of ", kMaxRecordingBytes, " bytes");
-  if (failure != 0) return invalid("cannot be read");
+  if (failure != 0) return invalid("cannot be read: ", std::strerror(failure));
   absl::StatusOr<sim::Recording> recording = sim::read_recording(bytes);
   if (!recording.ok()) return invalid(recording.status().message());
   warn_about_version(file, recording->run.version);
