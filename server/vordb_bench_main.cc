@@ -18,6 +18,7 @@
 #include "server/bench/local_cluster.h"
 #include "server/cli/cli.h"
 #include "server/common/decimal_options.h"
+#include "server/common/help_formatter.h"
 #include "server/common/printable.h"
 #include "server/common/version.h"
 
@@ -314,6 +315,7 @@ int measure(const Arguments& arguments) {
 int run(int argc, char** argv) {
   Arguments arguments;
   CLI::App app("Measures the throughput and latency of VorDB nodes.", "vordb-bench");
+  set_help_formatter(app);
   declare_options(app, arguments);
   try {
     app.parse(argc, argv);

@@ -16,6 +16,7 @@
 #include "server/cli/command_error.h"
 #include "server/cli/text_table.h"
 #include "server/common/decimal_options.h"
+#include "server/common/help_formatter.h"
 #include "server/common/printable.h"
 #include "server/common/unknown_command.h"
 #include "server/common/version.h"
@@ -224,6 +225,7 @@ void declare_commands(CLI::App& app, Cli& cli) {
 
 int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
   CLI::App app("Command-line client for VorDB.", "vordb-cli");
+  set_help_formatter(app);
   app.footer(kFooter);
   app.require_subcommand(1);
   app.fallthrough();

@@ -22,6 +22,7 @@
 #include "core/cluster/membership/bootstrap.h"
 #include "core/redis/commands/command_table.h"
 #include "io/access/secret_file.h"
+#include "server/common/help_formatter.h"
 #include "server/common/read_bytes.h"
 #include "server/common/version.h"
 
@@ -440,6 +441,7 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   Config config;
   Flags flags;
   CLI::App app("VorDB: a leaderless, replicated key-value store with CRDT values.", "vordb");
+  set_help_formatter(app);
   read_flags(config, app, flags, arguments);
   if (config.action == Config::Action::kPrint) return config;
 

@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <utility>
 
+#include "server/common/help_formatter.h"
 #include "server/common/printable.h"
 #include "server/common/unknown_command.h"
 #include "server/common/version.h"
@@ -38,6 +39,7 @@ void Subcommand::flag(const char* names, bool& target, const std::string& help) 
 }
 
 CommandLine::CommandLine(const std::string& help) : app_(std::make_unique<CLI::App>(help)) {
+  set_help_formatter(*app_);
   app_->require_subcommand(1);
   app_->set_version_flag("--version", std::string("vordb-sim ") + version());
 }
