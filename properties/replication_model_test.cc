@@ -11,6 +11,7 @@
 #include <set>
 
 #include "core/crdt/counter.h"
+#include "core/crdt/merge.h"
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
 #include "properties/property.h"
