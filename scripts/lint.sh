@@ -54,7 +54,7 @@ xargs clang-format-14 --dry-run --Werror <<<"$files"
 # is slow, so that is left to the nightly step `headers`.
 if [ -n "${2:-}" ]; then
   configure clang
-  sed -n "/fuzz_main/d; s|.*\.cc$|$PWD/&^|p" <<<"$files" | xargs -r -d '\n' ninja -C build/clang -j "$jobs"
+  sed -n '/fuzz_main/d; /\.cc$/p' <<<"$files" | xargs -r -P "$jobs" -n 1 clang-check-14 -p build/clang
 fi
 
 configure lint
