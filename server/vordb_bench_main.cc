@@ -20,6 +20,7 @@
 #include "server/common/decimal_options.h"
 #include "server/common/help_formatter.h"
 #include "server/common/printable.h"
+#include "server/common/unknown_command.h"
 #include "server/common/version.h"
 
 namespace vordb::server {
@@ -322,8 +323,8 @@ int run(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return app.exit(error);
     // The value of an unknown flag would otherwise be reported as an invalid benchmark name.
-    const std::vector<std::string> unknown = app.remaining();
-    const std::string message = unknown.empty() ? error.what() : "unknown option " + unknown[0];
+    const std::string unknown = unknown_command_error(app);
+    const std::string message = unknown.empty() ? error.what() : unknown;
     app.exit(CLI::ParseError(printable(message), error.get_exit_code()));
     return 2;
   }

@@ -17,19 +17,25 @@ std::string unknown_command_error(const CLI::App& app) {
   }
   const std::vector<const CLI::App*> commands = current->get_subcommands(nullptr);
   const std::vector<std::string> remaining = app.remaining(true);
-  if (commands.empty() || remaining.empty()) return "";
+  if (remaining.empty()) return "";
+  const bool is_option = remaining[0].starts_with('-') && remaining[0] != "--";
+  if (commands.empty() && !is_option) return "";
+  const std::string name =
+      is_option ? remaining[0].substr(0, remaining[0].find('=')) : remaining[0];
   // Options are candidates too, since users often type `version` for `--version`.
   std::vector<std::string> names;
   for (const CLI::App* command : commands) {
     const bool is_hidden = command->get_group().empty();
     if (!is_hidden) names.push_back(command->get_name());
   }
-  for (const CLI::Option* option : app.get_options())
-    for (const std::string& name : option->get_lnames()) names.push_back("--" + name);
-  const std::string suggestion(closest_name(remaining[0], {names.begin(), names.end()}));
-  const std::string kind =
-      remaining[0].starts_with('-') ? "option `" : absl::StrCat("command `", prefix);
-  return absl::StrCat("unknown ", kind, remaining[0], "`",
+  for (const CLI::App* scope : {current, &app}) {
+    for (const CLI::Option* option : scope->get_options())
+      for (const std::string& flag : option->get_lnames()) names.push_back("--" + flag);
+  }
+  std::erase(names, name);  // a valid name in the wrong position
+  const std::string suggestion(closest_name(name, {names.begin(), names.end()}));
+  const std::string kind = is_option ? "option `" : absl::StrCat("command `", prefix);
+  return absl::StrCat("unknown ", kind, name, "`",
                       suggestion.empty() ? "" : absl::StrCat("; did you mean ", suggestion, "?"));
 }
 

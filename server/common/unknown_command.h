@@ -1,4 +1,4 @@
-// The error message for an unknown subcommand.
+// The error message for an unknown subcommand or option.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@ class App;
 
 namespace vordb::server {
 
-// After a failed parse, returns a message that names the argument found in place of a subcommand
+// After a failed parse, returns a message that names the unknown subcommand or option,
 // and suggests the closest match. Returns "" if there is no such argument.
 std::string unknown_command_error(const CLI::App& app);
 

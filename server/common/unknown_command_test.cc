@@ -1,4 +1,4 @@
-// Unknown commands in vordb-sim. server/cli/cli_test.cc covers vordb-cli.
+// Unknown commands and options. server/cli/cli_test.cc has more cases for vordb-cli.
 #include <doctest/doctest.h>
 
 #include "server/process_tests/process_harness.h"
@@ -20,6 +20,20 @@ TEST_CASE("vordb-sim reports an unknown command and suggests the closest match")
   check_error({"report"}, "recording is required\n");
   CHECK(run_program("vordb-sim", {"--help"}).exit_status == 0);
   CHECK(run_program("vordb-sim", {"run", "--help"}).exit_status == 0);
+}
+
+TEST_CASE("programs report an unknown option and suggest the closest match") {
+  const auto first_error = [](const char* program, const std::vector<std::string>& arguments) {
+    const ProgramResult result = run_program(program, arguments);
+    CHECK(result.exit_status == 2);
+    return result.err.substr(0, result.err.find('\n'));
+  };
+  CHECK(first_error("vordb-sim", {"run", "scenarios/kill.json", "--seedd", "1"}) ==
+        "unknown option `--seedd`; did you mean --seed?");
+  CHECK(first_error("vordb-bench", {"--secnods", "1"}) ==
+        "unknown option `--secnods`; did you mean --seconds?");
+  CHECK(first_error("vordb-cli", {"get", "k", "--hots=h"}) ==
+        "unknown option `--hots`; did you mean --host?");
 }
 
 }  // namespace
