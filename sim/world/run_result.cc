@@ -18,6 +18,7 @@ const char* to_string(RunOutcome outcome) {
 
 void evaluate_outcome(const Scenario& scenario, RunResult& result) {
   result.coverage_gaps.clear();
+  result.is_low_activity = false;
   if (!result.findings.has_no_violations()) {
     result.outcome = RunOutcome::kViolation;
     return;
@@ -29,9 +30,12 @@ void evaluate_outcome(const Scenario& scenario, RunResult& result) {
   const uint64_t needed = full_length ? minimum.acknowledged_mutations
                                       : minimum.acknowledged_mutations * (result.uptime_us / 1000) /
                                             std::max<uint64_t>(minimum.full_run_ms, 1) / 4;
-  if (!result.is_node_lost && result.clients.acknowledged_mutations < needed)
-    result.coverage_gaps.push_back("too few mutations were acknowledged: " +
-                                   std::to_string(result.clients.acknowledged_mutations));
+  const uint64_t acknowledged = result.clients.acknowledged_mutations;
+  const bool has_few_writes = !result.is_node_lost && acknowledged < needed;
+  if (has_few_writes)
+    result.coverage_gaps.push_back(
+        std::to_string(acknowledged) + " of the required " + std::to_string(needed) +
+        " writes were acknowledged: raise duration_ms or lower minimum.acknowledged");
   // Fault rates can be checked only over a swarm. A single run can detect a fault that is no longer
   // scheduled.
   for (int kind = 0; kind < kFaultKinds; ++kind) {
@@ -51,6 +55,7 @@ void evaluate_outcome(const Scenario& scenario, RunResult& result) {
         "the load ended before recovery was checked: raise duration_ms or lower recovery_ms");
   if (full_length && result.findings.count(Property::kExactlyOneResponse).checks == 0)
     result.coverage_gaps.emplace_back("no response was checked");
+  result.is_low_activity = has_few_writes && acknowledged > 0 && result.coverage_gaps.size() == 1;
   result.outcome = result.coverage_gaps.empty() ? RunOutcome::kPass : RunOutcome::kUnderTested;
 }
 

@@ -44,10 +44,12 @@ struct RunResult {
   Findings findings;
   std::vector<std::string> scripted_step_results;  // one line per finished step
   std::vector<std::string> coverage_gaps;          // the coverage thresholds that were missed
+  // The only coverage gap is a write count that is below the minimum, but above zero.
+  bool is_low_activity = false;
 };
 
-// Sets `outcome` and `coverage_gaps` of a finished run from its findings (property checks and
-// violations) and the scenario's coverage thresholds.
+// Sets `outcome`, `coverage_gaps` and `is_low_activity` of a finished run from its findings
+// (property checks and violations) and the scenario's coverage thresholds.
 void evaluate_outcome(const Scenario& scenario, RunResult& result);
 
 }  // namespace vordb::sim

@@ -29,4 +29,24 @@ TEST_CASE("run result: the minimum activity of a short run scales with its uptim
   CHECK(outcome(300'000, 2) == RunOutcome::kUnderTested);
 }
 
+TEST_CASE("run result: low activity excludes runs without writes or with another coverage gap") {
+  Scenario scenario;
+  scenario.duration_ms = 3000;
+  scenario.minimum.full_run_ms = 10'000;
+  scenario.minimum.acknowledged_mutations = 400;
+  RunResult result;
+  result.uptime_us = 3'000'000;
+  const auto is_low_activity = [&](uint64_t acknowledged) {
+    result.clients.acknowledged_mutations = acknowledged;
+    evaluate_outcome(scenario, result);
+    return result.is_low_activity;
+  };
+  CHECK(is_low_activity(29));
+  CHECK_FALSE(is_low_activity(30));
+  CHECK_FALSE(is_low_activity(0));
+  result.faults.rates[0].overdue_us = 1;
+  CHECK_FALSE(is_low_activity(29));
+  CHECK_FALSE(is_low_activity(30));
+}
+
 }  // namespace run_result_test

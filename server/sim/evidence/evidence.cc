@@ -161,6 +161,10 @@ void add_mutant_results(std::string& out, const std::optional<MutantReport>& rep
 std::vector<std::string> find_coverage_gaps(const VerificationResults& evidence) {
   const EvidenceTotals totals(evidence.reports);
   std::vector<std::string> gaps;
+  for (const SwarmReport& report : evidence.reports) {
+    for (const std::string& reason : under_tested_reasons(report.swarm))
+      gaps.push_back(absl::StrCat("scenario ", report.scenario.name, ": ", reason));
+  }
   for (int i = 0; i < sim::kPropertyCount; ++i) {
     const std::string name = to_string(sim::Property(i));
     if (!is_product_property(sim::Property(i))) continue;

@@ -89,6 +89,10 @@ TEST_CASE("evidence: each coverage gap is listed by name") {
   CHECK(has_gap("mutant pending: not run"));
   CHECK(has_gap("mutant stale: error"));
   CHECK(!has_gap("mutation testing was not run"));
+  evidence.reports[0].swarm.coverage_gaps = {"no crashes"};
+  evidence.reports[1].swarm.seeds[1] = {8, sim::RunOutcome::kUnderTested, "", "no responses"};
+  CHECK(has_gap("scenario one: no crashes"));
+  CHECK(has_gap("scenario two: 1 of 2 runs missed a threshold, such as seed 8: no responses"));
   evidence.mutants.reset();
   CHECK(has_gap("mutation testing was not run"));
   CHECK(!has_gap("property converged: not violated by any mutant"));

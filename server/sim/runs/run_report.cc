@@ -107,6 +107,7 @@ std::string to_json(const sim::Scenario& scenario, const sim::RunResult& result,
                {"operators", to_json(result.operators)},
                {"messages", to_json(result.messages)},
                {"timeline", result.scripted_step_results},
+               {"low_activity", result.is_low_activity},
                {"untested", result.coverage_gaps}};
   json["violations"] = Json::array();
   for (const sim::Violation& violation : result.findings.violations())

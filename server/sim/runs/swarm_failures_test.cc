@@ -130,6 +130,35 @@ TEST_CASE("swarm: no runs, no writes or a fault without effect is UNDER-TESTED")
                      "targeted_crash never took effect");
 }
 
+TEST_CASE("swarm: at most half of the runs may miss the minimum number of writes") {
+  TempDir dir;
+  const std::string file = dir.path() + "/minimal.json";
+  std::ofstream(file) << R"({"name": "minimal", "duration_ms": 1000, "buckets": [{"name": "b"}],
+      "clients": {"count": 2}, "operations": {"put": 1}, "faults": {"swarm": false},
+      "minimum": {"full_run_ms": 1000}})";
+  std::set<uint64_t> writes;
+  const std::string run = kSim + " run " + file + " --json --seed ";
+  for (const char* seed : {"1", "2"})
+    writes.insert(nlohmann::json::parse(run_command(run + seed).out)["clients"]["acknowledged"]
+                      .get<uint64_t>());
+  REQUIRE(writes.size() == 2);
+  const uint64_t most = *writes.rbegin();
+  const auto swarm_with_minimum = [&](uint64_t minimum) {
+    return run_command(kSim + " swarm " + file + " --keep '' --seeds 1..2 --junit " + dir.path() +
+                       "/s.xml --markdown " + dir.path() +
+                       "/s.md --set minimum.acknowledged=" + std::to_string(minimum));
+  };
+
+  const ProgramResult half = swarm_with_minimum(most);
+  CHECK(half.exit_status == 0);
+  CHECK(has(half.out, "of the required " + std::to_string(most) + " writes"));
+  CHECK(has(read_file(dir.path() + "/s.xml"), "failures=\"0\""));
+
+  CHECK(swarm_with_minimum(most + 1).exit_status == 3);
+  CHECK(has(read_file(dir.path() + "/s.xml"), "failures=\"1\""));
+  CHECK(has(read_file(dir.path() + "/s.md"), "2 of 2 runs acknowledged too few writes"));
+}
+
 TEST_CASE("swarm state: a resumed swarm reports the same as an uninterrupted one" *
           doctest::test_suite("long")) {
   TempDir dir;

@@ -76,7 +76,7 @@ class JunitSuite {
   void add_seed(const SwarmResult::SeedResult& seed) {
     Xml& test = add_case(absl::StrCat("seed ", seed.seed));
     test.put("<xmlattr>.time", seconds_text(seed.real_ms));
-    if (seed.outcome == sim::RunOutcome::kPass) return;
+    if (!seed.fails_swarm()) return;
     const std::string command = run_command_line(report_.arguments, seed.seed);
     const auto saved =
         std::find_if(report_.failures.begin(), report_.failures.end(),

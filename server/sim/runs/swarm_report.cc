@@ -240,10 +240,11 @@ std::string to_markdown(const std::vector<SwarmReport>& reports) {
   }
   out += "\n";
   for (const SwarmReport& report : reports) {
-    for (const std::string& reason : report.swarm.coverage_gaps)
+    const std::vector<std::string> reasons = under_tested_reasons(report.swarm);
+    for (const std::string& reason : reasons)
       absl::StrAppend(&out, "- ", escaped(report.scenario.name),
                       " is under-tested: ", escaped(reason), "\n");
-    if (!report.swarm.coverage_gaps.empty()) out += "\n";
+    if (!reasons.empty()) out += "\n";
     for (const Failure& failure : report.failures) add_failure(out, report, failure);
   }
   return absl::StrCat(out, "Version ", sim::provenance().version, ". Reproduce with:\n\n",

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "server/sim/common/exit_code.h"
 #include "server/sim/runs/message_coverage_report.h"
 #include "server/sim/runs/report_tables.h"
@@ -99,7 +100,7 @@ sim::RunOutcome SwarmResult::outcome() const {
   bool under_tested = !coverage_gaps.empty();
   for (const SeedResult& seed : seeds) {
     if (seed.outcome == sim::RunOutcome::kViolation) return sim::RunOutcome::kViolation;
-    under_tested |= seed.outcome == sim::RunOutcome::kUnderTested;
+    under_tested |= seed.fails_swarm();
   }
   return under_tested ? sim::RunOutcome::kUnderTested : sim::RunOutcome::kPass;
 }
@@ -131,7 +132,8 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
     seed.reason = absl::StrCat(seed.property, ": ", seed.observed);
   } else if (outcome == to_string(sim::RunOutcome::kUnderTested)) {
     seed.outcome = sim::RunOutcome::kUnderTested;
-    seed.reason = json["untested"][0];
+    seed.reason = absl::StrJoin(json["untested"].get<std::vector<std::string>>(), "; ");
+    seed.is_low_activity = json.value("low_activity", false);
   }
   swarm.seeds.push_back(std::move(seed));
   ++swarm.runs;
@@ -178,6 +180,19 @@ int exit_code(const SwarmResult& swarm) {
   return exit_code(outcome);
 }
 
+std::vector<std::string> under_tested_reasons(const SwarmResult& swarm) {
+  const auto is_under_tested = [](const SwarmResult::SeedResult& seed) {
+    return seed.outcome == sim::RunOutcome::kUnderTested && seed.fails_swarm();
+  };
+  std::vector<std::string> reasons = swarm.coverage_gaps;
+  const auto first = std::find_if(swarm.seeds.begin(), swarm.seeds.end(), is_under_tested);
+  if (first != swarm.seeds.end())
+    reasons.push_back(absl::StrCat(std::count_if(first, swarm.seeds.end(), is_under_tested), " of ",
+                                   swarm.runs, " runs missed a threshold, such as seed ",
+                                   first->seed, ": ", first->reason));
+  return reasons;
+}
+
 void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
   std::sort(swarm.seeds.begin(), swarm.seeds.end(),
             [](const SwarmResult::SeedResult& a, const SwarmResult::SeedResult& b) {
@@ -189,6 +204,12 @@ void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
   }
   if (swarm.workload_writes == 0 && scenario.minimum.acknowledged_mutations > 0)
     swarm.coverage_gaps.emplace_back(kNoWorkloadWrites);
+  uint64_t low_activity_runs = 0;
+  for (const SwarmResult::SeedResult& seed : swarm.seeds) low_activity_runs += seed.is_low_activity;
+  if (2 * low_activity_runs > swarm.runs)
+    swarm.coverage_gaps.push_back(absl::StrCat(
+        low_activity_runs, " of ", swarm.runs,
+        " runs acknowledged too few writes: raise duration_ms or lower minimum.acknowledged"));
   report_ineffective_faults(scenario.faults, swarm);
   for (const sim::Property property : scenario.minimum.required_properties) {
     if (swarm.properties[size_t(property)].relevant_checks == 0)

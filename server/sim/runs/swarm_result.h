@@ -53,6 +53,11 @@ struct SwarmResult {
     std::string property;  // "abort" if the process aborted
     std::string observed;
     std::string signature;
+    bool is_low_activity = false;  // see sim::RunResult
+
+    // Random faults slow some runs down, so every large swarm has a few with low activity.
+    // check_coverage() limits their proportion instead.
+    bool fails_swarm() const { return outcome != sim::RunOutcome::kPass && !is_low_activity; }
   };
 
   uint64_t requested_runs = 0;
@@ -93,13 +98,16 @@ struct SwarmResult {
 // Describes an incomplete swarm: the number of completed runs, and the reasons.
 std::string describe_incomplete(const SwarmResult& swarm);
 int exit_code(const SwarmResult& swarm);
+// Returns the coverage gaps of the swarm, followed by a summary of the under-tested runs that fail
+// it. The result is empty if coverage was sufficient.
+std::vector<std::string> under_tested_reasons(const SwarmResult& swarm);
 
 // Adds a run, given the output of to_json(), abort_to_json() or timeout_to_json(). Returns
 // InvalidArgument if the line is not a JSON object with a seed.
 absl::Status add_run(std::string_view json_line, SwarmResult& swarm);
 // Sorts the seeds and fills in `swarm.coverage_gaps`; call it after adding all runs. Each property
 // that the scenario requires must have been exercised, and each configured fault must have taken
-// effect and occurred at its configured rate.
+// effect and occurred at its configured rate. At most half of the runs may have low activity.
 void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm);
 
 }  // namespace vordb::server
