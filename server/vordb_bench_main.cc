@@ -19,8 +19,8 @@
 #include "server/cli/cli.h"
 #include "server/common/decimal_options.h"
 #include "server/common/help_formatter.h"
+#include "server/common/parse_error.h"
 #include "server/common/printable.h"
-#include "server/common/unknown_command.h"
 #include "server/common/version.h"
 
 namespace vordb::server {
@@ -321,12 +321,9 @@ int run(int argc, char** argv) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    if (error.get_exit_code() == 0) return app.exit(error);
-    // The value of an unknown flag would otherwise be reported as an invalid benchmark name.
-    const std::string unknown = unknown_command_error(app);
-    const std::string message = unknown.empty() ? error.what() : unknown;
-    app.exit(CLI::ParseError(printable(message), error.get_exit_code()));
-    return 2;
+    const auto message = describe_parse_error(app, error, {argv + 1, argv + argc});
+    if (!message) return app.exit(error);
+    return app.exit(CLI::ParseError(printable(*message), 2));
   }
   if (arguments.protocol == "http") arguments.options.protocols = {Protocol::kHttp};
   if (arguments.protocol == "both") arguments.options.protocols = {Protocol::kTcp, Protocol::kHttp};

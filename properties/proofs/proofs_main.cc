@@ -72,6 +72,8 @@ int run(int argc, char** argv) {
       "execution of the production sources. A violated law is reported with a counterexample.\n\n"
       "Exit status: 0 if all laws hold, 1 if a law is violated, 2 for a usage error.",
       "vordb-proofs");
+  // No -h: a mistyped option such as `-hello` would match it and exit with status 0.
+  app.set_help_flag("--help", "Print this help message and exit");
   app.set_version_flag("--version", std::string("vordb-proofs ") + vordb::server::version());
   app.add_option("LAW", names, "Prove only these laws (default: all except the slow ones)");
   app.add_flag("--list", list_only, "List the laws without proving them");

@@ -17,8 +17,8 @@
 #include "server/cli/text_table.h"
 #include "server/common/decimal_options.h"
 #include "server/common/help_formatter.h"
+#include "server/common/parse_error.h"
 #include "server/common/printable.h"
-#include "server/common/unknown_command.h"
 #include "server/common/version.h"
 #include "server/node/config.h"
 
@@ -59,24 +59,48 @@ int report_error_response(Cli& cli, const pb::ErrorResponse& error) {
   return rejected ? kCliRejected : kCliUnknown;
 }
 
-// CLI11 treats an argument in brackets as a list and splits it. Appending a NUL byte, which no
-// process argument can contain, prevents that. Each option strips the byte again.
-constexpr char kNoSplitMarker = '\0';
+// CLI11 alters some keys and values: it splits `[a,b]`, drops `++`,
+// and still parses options after a `--` that follows the required arguments. A leading NUL byte,
+// which no process argument can contain, prevents that. Each option strips the byte again.
+constexpr char kLiteralMarker = '\0';
 
-std::string add_no_split_marker(std::string text) {
-  if (text.starts_with('[') && text.ends_with(']')) text += kNoSplitMarker;
-  return text;
+// Whether `argument` names an option with a value, in `app` or any of its subcommands.
+bool takes_value(const CLI::App& app, const std::string& argument) {
+  if (option_name(argument).empty()) return false;
+  if (const CLI::Option* option = app.get_option_no_throw(argument))
+    return option->get_items_expected_min() > 0;
+  const std::vector<const CLI::App*> commands = app.get_subcommands({});
+  return std::any_of(commands.begin(), commands.end(),
+                     [&](const CLI::App* command) { return takes_value(*command, argument); });
 }
 
-void strip_no_split_markers(CLI::App& app) {
+// Marks the literal arguments and removes the `--` that ends the options.
+std::vector<std::string> add_literal_markers(const CLI::App& app,
+                                             const std::vector<std::string>& arguments) {
+  std::vector<std::string> marked;
+  bool is_after_options = false;
+  bool is_option_value = false;
+  for (const std::string& text : arguments) {
+    if (text == "--" && !is_after_options && !is_option_value) {
+      is_after_options = true;
+      continue;
+    }
+    const bool is_literal = is_after_options || text == "++" || text.starts_with('[');
+    marked.push_back(is_literal ? kLiteralMarker + text : text);
+    is_option_value = !is_option_value && takes_value(app, text);
+  }
+  return marked;
+}
+
+void strip_literal_markers(CLI::App& app) {
   const CLI::Validator strip(
       [](std::string& text) {
-        if (text.ends_with(kNoSplitMarker)) text.pop_back();
+        if (text.starts_with(kLiteralMarker)) text.erase(0, 1);
         return std::string();
       },
       "");
   for (CLI::Option* option : app.get_options()) option->transform(strip);
-  for (CLI::App* command : app.get_subcommands({})) strip_no_split_markers(*command);
+  for (CLI::App* command : app.get_subcommands({})) strip_literal_markers(*command);
 }
 
 // Returns the variable's name, or an empty one if it holds a service link instead of a port.
@@ -91,14 +115,11 @@ bool has_json_flag(const std::vector<std::string>& arguments) {
   return std::find(arguments.begin(), end, "--json") != end;
 }
 
-int report_parse_error(Cli& cli, const CLI::App& app, const CLI::ParseError& parsed) {
-  const std::string unknown = unknown_command_error(app);
-  const CLI::ParseError error =
-      unknown.empty() ? parsed : CLI::ParseError(unknown, CLI::ExitCodes::RequiredError);
+int report_parse_error(Cli& cli, const CLI::App& app, const std::string& message) {
   if (!cli.json) {
-    app.exit(CLI::ParseError(printable(error.what()), error.get_exit_code()), cli.out, cli.err);
+    app.exit(CLI::ParseError(printable(message), kCliUsage), cli.out, cli.err);
   } else {
-    print_error(cli, "BAD_USAGE", error.what(), "Run vordb-cli --help for usage.", "rejected");
+    print_error(cli, "BAD_USAGE", message, "Run vordb-cli --help for usage.", "rejected");
   }
   return kCliUsage;
 }
@@ -239,16 +260,15 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
                "Print the value returned by `get` without escaping or a trailing newline");
   declare_commands(app, cli);
   require_decimal(app);
-  strip_no_split_markers(app);
-  std::vector<std::string> reversed(arguments.rbegin(), arguments.rend());
-  for (std::string& argument : reversed) argument = add_no_split_marker(std::move(argument));
+  strip_literal_markers(app);
+  const std::vector<std::string> marked = add_literal_markers(app, arguments);
   try {
-    app.parse(reversed);
-  } catch (const CLI::Success& success) {
-    return app.exit(success, cli.out, cli.err);
+    app.parse(std::vector<std::string>(marked.rbegin(), marked.rend()));
   } catch (const CLI::ParseError& error) {
+    const std::optional<std::string> message = describe_parse_error(app, error, marked);
+    if (!message) return app.exit(error, cli.out, cli.err);
     cli.json = has_json_flag(arguments);
-    return report_parse_error(cli, app, error);
+    return report_parse_error(cli, app, *message);
   }
   cli.explicitly_set = {app.count("--host") > 0, app.count("--tcp-port") > 0,
                         app.count("--http-port") > 0};

@@ -280,9 +280,9 @@ TEST_CASE("a page after the last element of an existing set is empty instead of 
 
 TEST_CASE("elements, keys and values with special characters are passed verbatim") {
   Client cli;
-  const std::vector<std::string> texts = {"[a,b]", "[1,2]", "[]",    "{}",  "%%",  "[",
-                                          "]",     "a,b",   "\"q\"", "'q'", "\\n", "-5",
-                                          "[[x]]", "#",     "a=b",   "put", "true"};
+  const std::vector<std::string> texts = {"[a,b]", "[1,2]", "[]",    "{}",  "%%",   "[",
+                                          "]",     "a,b",   "\"q\"", "'q'", "\\n",  "-5",
+                                          "[[x]]", "#",     "a=b",   "put", "true", "++"};
   std::vector<std::string> sorted = texts;
   std::sort(sorted.begin(), sorted.end());
   std::vector<std::string> arguments = {"add", "all"};
@@ -308,6 +308,11 @@ TEST_CASE("elements, keys and values with special characters are passed verbatim
   CHECK(cli({"get", "--", "--key"}).out == "-v\n");
   CHECK(cli({"add", "dashes", "--", "-x", "--json", "[a,b]"}).status == kCliOk);
   CHECK(cli({"members", "dashes"}).out == "--json\n-x\n[a,b]\n");
+  CHECK(cli({"add", "late", "a", "--", "--json", "--", "-h"}).status == kCliOk);
+  CHECK(cli({"members", "late"}).out == "--\n--json\n-h\na\n");
+  CHECK(cli({"members", "--after", "--", "late"}).out == "--json\n-h\na\n");
+  CHECK(cli({"add", "braces", "{}", "%%"}).status == kCliOk);
+  CHECK(cli({"members", "braces"}).out == "%%\n{}\n");
   CHECK(cli({"put", "empty", ""}).status == kCliOk);
   CHECK(cli({"get", "empty", "--raw"}).out.empty());
 }

@@ -414,6 +414,7 @@ const Setting* find_setting(std::string_view name) {
 }
 
 std::optional<std::string> closest_setting(std::string_view name) {
+  if (const Setting* file = find_setting(std::string(name) + "_file")) return file->name;
   std::vector<std::string_view> names;
   for (const Setting& setting : kTable) names.emplace_back(setting.name);
   const std::string_view closest = closest_name(name, names);

@@ -23,6 +23,7 @@
 #include "core/redis/commands/command_table.h"
 #include "io/access/secret_file.h"
 #include "server/common/help_formatter.h"
+#include "server/common/parse_error.h"
 #include "server/common/read_bytes.h"
 #include "server/common/version.h"
 
@@ -226,6 +227,24 @@ void declare_setting_flag(CLI::App& app, const Setting& setting, Flags& flags) {
   if (setting.is_flag()) option->expected(0, 1)->default_str("true");
 }
 
+// The errors omit the value of an unknown flag, which may be a secret.
+void report_unmatched_arguments(Config& config, const CLI::App& app) {
+  bool may_be_value = false;
+  for (const std::string& argument : app.remaining()) {
+    const std::string flag = option_name(argument);
+    if (flag.starts_with("--")) {
+      const std::string name = boost::algorithm::replace_all_copy(flag.substr(2), "-", "_");
+      config.errors.push_back(unknown_setting_error("flag " + flag, name) +
+                              (closest_setting(name) ? "" : format_suggestion(app, flag)));
+    } else if (!may_be_value && argument != "--") {
+      config.errors.push_back(
+          fmt::format("unexpected argument {}; pass settings as --<name> <value>",
+                      flag.empty() ? argument : flag));
+    }
+    may_be_value = !flag.empty();
+  }
+}
+
 void read_flags(Config& config, CLI::App& app, Flags& flags,
                 const std::vector<std::string>& arguments) {
   app.allow_extras();
@@ -246,22 +265,17 @@ void read_flags(Config& config, CLI::App& app, Flags& flags,
   for (const Setting& setting : settings_table()) declare_setting_flag(app, setting, flags);
   try {
     app.parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));
-  } catch (const CLI::CallForHelp&) {
+  } catch (const CLI::CallForHelp& request) {
+    if (const auto message = describe_parse_error(app, request, arguments)) {
+      config.errors.push_back(fmt::format("command line: {}", *message));
+      return;
+    }
     config.action = Config::Action::kPrint;
     config.text = app.help();
   } catch (const CLI::ParseError& error) {
     config.errors.push_back(fmt::format("command line: {}", error.what()));
   }
-  for (const std::string& extra : app.remaining()) {
-    if (!boost::algorithm::starts_with(extra, "--")) {
-      config.errors.push_back(
-          fmt::format("unexpected argument {}; pass settings as --<name> <value>", extra));
-      continue;
-    }
-    const std::string flag = extra.substr(0, extra.find('='));
-    config.errors.push_back(unknown_setting_error(
-        "flag " + flag, boost::algorithm::replace_all_copy(flag.substr(2), "-", "_")));
-  }
+  report_unmatched_arguments(config, app);
 }
 
 // ---- derived defaults and cross-checks ----

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "server/common/help_formatter.h"
+#include "server/common/parse_error.h"
 #include "server/common/printable.h"
-#include "server/common/unknown_command.h"
 #include "server/common/version.h"
 #include "server/sim/common/exit_code.h"
 
@@ -56,14 +56,9 @@ int CommandLine::run(int argc, const char* const* argv) {
   try {
     app_->parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    // CLI11 reports --help as an exception with exit code 0.
-    if (error.get_exit_code() == 0) {
-      app_->exit(error);
-      return kExitPass;
-    }
-    const std::string unknown = unknown_command_error(*app_);
-    app_->exit(CLI::ParseError(server::printable(unknown.empty() ? error.what() : unknown),
-                               error.get_exit_code()));
+    const auto message = describe_parse_error(*app_, error, {argv + 1, argv + argc});
+    if (!message) return app_->exit(error);
+    app_->exit(CLI::ParseError(server::printable(*message), kExitUsage));
     return kExitUsage;
   }
   return selected_command_();
