@@ -80,10 +80,9 @@ struct Scenario {
   // Coverage thresholds. A run or swarm (batch of runs) that misses one is reported as
   // UNDER-TESTED.
   struct CoverageThresholds {
-    uint64_t acknowledged_mutations = 1;  // mutations per run
+    uint64_t acknowledged_mutations = 1;  // ClientStats::load_writes per run
     uint64_t crashes = 0;                 // average over the runs of a swarm that enable crashes
-    // Properties that must be checked non-vacuously at least once in a swarm, and in every run of
-    // `full_run_ms` or longer.
+    // Properties that must be checked non-vacuously at least once in a swarm.
     std::vector<Property> required_properties;
     uint64_t full_run_ms = 10'000;
     VORDB_FIELDS(CoverageThresholds, acknowledged_mutations, crashes, required_properties,

@@ -3,6 +3,36 @@
 #include "sim/scenario/scenario.h"
 
 namespace vordb::sim {
+namespace {
+
+// Adds a coverage gap if the load had too few writes. Returns true if it added a gap that a swarm
+// may tolerate: the run was slow but not stalled, or too short to expect a write.
+bool check_write_count(const Scenario::CoverageThresholds& minimum, bool full_length,
+                       RunResult& result) {
+  if (minimum.acknowledged_mutations == 0) return false;
+  uint64_t expected = result.is_node_lost ? 0 : minimum.acknowledged_mutations;
+  // A short run needs only a share of the minimum, proportional to the time for which a node was
+  // up.
+  if (!full_length)
+    expected =
+        expected * (result.uptime_us / 1000) / std::max<uint64_t>(minimum.full_run_ms, 1) / 4;
+  const uint64_t writes = result.clients.load_writes;
+  if (writes == 0) {
+    result.coverage_gaps.emplace_back(
+        "no writes were acknowledged during the load: check that `operations` has a write for the "
+        "buckets' types and that the faults allow it to complete, or set minimum.acknowledged to "
+        "0");
+    return expected == 0;
+  }
+  if (writes >= expected) return false;
+  result.coverage_gaps.push_back(std::to_string(writes) + " of the required " +
+                                 std::to_string(expected) +
+                                 " writes were acknowledged during the load: raise clients.count "
+                                 "or lower minimum.acknowledged");
+  return true;
+}
+
+}  // namespace
 
 const char* to_string(RunOutcome outcome) {
   switch (outcome) {
@@ -23,19 +53,9 @@ void evaluate_outcome(const Scenario& scenario, RunResult& result) {
     result.outcome = RunOutcome::kViolation;
     return;
   }
-  const Scenario::CoverageThresholds& minimum = scenario.minimum;
-  // A short run needs only a share of the minimum activity, proportional to the time for which a
-  // node was up.
-  const bool full_length = scenario.duration_ms >= minimum.full_run_ms && !result.is_node_lost;
-  const uint64_t needed = full_length ? minimum.acknowledged_mutations
-                                      : minimum.acknowledged_mutations * (result.uptime_us / 1000) /
-                                            std::max<uint64_t>(minimum.full_run_ms, 1) / 4;
-  const uint64_t acknowledged = result.clients.acknowledged_mutations;
-  const bool has_few_writes = !result.is_node_lost && acknowledged < needed;
-  if (has_few_writes)
-    result.coverage_gaps.push_back(
-        std::to_string(acknowledged) + " of the required " + std::to_string(needed) +
-        " writes were acknowledged: raise duration_ms or lower minimum.acknowledged");
+  const bool full_length =
+      scenario.duration_ms >= scenario.minimum.full_run_ms && !result.is_node_lost;
+  const bool is_tolerable = check_write_count(scenario.minimum, full_length, result);
   // Fault rates can be checked only over a swarm. A single run can detect a fault that is no longer
   // scheduled.
   for (int kind = 0; kind < kFaultKinds; ++kind) {
@@ -55,7 +75,7 @@ void evaluate_outcome(const Scenario& scenario, RunResult& result) {
         "the load ended before recovery was checked: raise duration_ms or lower recovery_ms");
   if (full_length && result.findings.count(Property::kExactlyOneResponse).checks == 0)
     result.coverage_gaps.emplace_back("no response was checked");
-  result.is_low_activity = has_few_writes && acknowledged > 0 && result.coverage_gaps.size() == 1;
+  result.is_low_activity = is_tolerable && result.coverage_gaps.size() == 1;
   result.outcome = result.coverage_gaps.empty() ? RunOutcome::kPass : RunOutcome::kUnderTested;
 }
 

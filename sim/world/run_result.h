@@ -44,7 +44,8 @@ struct RunResult {
   Findings findings;
   std::vector<std::string> scripted_step_results;  // one line per finished step
   std::vector<std::string> coverage_gaps;          // the coverage thresholds that were missed
-  // The only coverage gap is a write count that is below the minimum, but above zero.
+  // The only coverage gap is the number of writes, and it is above zero unless the run was too
+  // short to expect a write.
   bool is_low_activity = false;
 };
 

@@ -19,7 +19,7 @@ TEST_CASE("run result: the minimum activity of a short run scales with its uptim
   const auto outcome = [&](uint64_t up_us, uint64_t acknowledged) {
     RunResult result;
     result.uptime_us = up_us;
-    result.clients.acknowledged_mutations = acknowledged;
+    result.clients.load_writes = acknowledged;
     evaluate_outcome(scenario, result);
     return result.outcome;
   };
@@ -29,7 +29,7 @@ TEST_CASE("run result: the minimum activity of a short run scales with its uptim
   CHECK(outcome(300'000, 2) == RunOutcome::kUnderTested);
 }
 
-TEST_CASE("run result: low activity excludes runs without writes or with another coverage gap") {
+TEST_CASE("run result: low activity excludes stalled runs and runs with another coverage gap") {
   Scenario scenario;
   scenario.duration_ms = 3000;
   scenario.minimum.full_run_ms = 10'000;
@@ -37,13 +37,16 @@ TEST_CASE("run result: low activity excludes runs without writes or with another
   RunResult result;
   result.uptime_us = 3'000'000;
   const auto is_low_activity = [&](uint64_t acknowledged) {
-    result.clients.acknowledged_mutations = acknowledged;
+    result.clients.load_writes = acknowledged;
     evaluate_outcome(scenario, result);
     return result.is_low_activity;
   };
   CHECK(is_low_activity(29));
   CHECK_FALSE(is_low_activity(30));
   CHECK_FALSE(is_low_activity(0));
+  result.uptime_us = 20'000;  // too short to expect a write
+  CHECK(is_low_activity(0));
+  result.uptime_us = 3'000'000;
   result.faults.rates[0].overdue_us = 1;
   CHECK_FALSE(is_low_activity(29));
   CHECK_FALSE(is_low_activity(30));

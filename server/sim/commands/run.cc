@@ -17,7 +17,6 @@
 #include "server/sim/common/stopwatch.h"
 #include "server/sim/runs/failures.h"
 #include "server/sim/runs/run_report.h"
-#include "server/sim/runs/swarm_result.h"
 #include "sim/replay/replay.h"
 #include "sim/world/world.h"
 
@@ -39,14 +38,6 @@ struct RunJob {
   const RunArguments& arguments;
   uint64_t seed;
 };
-
-bool sent_writes(const sim::RunResult& result) {
-  for (size_t number = 0; number < result.clients.by_operation.size(); ++number) {
-    if (is_workload_write(Operation(number)) && result.clients.by_operation[number] > 0)
-      return true;
-  }
-  return false;
-}
 
 sim::RunResult simulate(const RunJob& job, const sim::Trace::Sink& sink, std::ofstream& recording) {
   const InterruptGuard interrupts;
@@ -91,12 +82,7 @@ int run_job(const RunJob& job) {
     if (!recording) return usage_error(job.arguments.recording + ": cannot be written");
   }
   const Stopwatch stopwatch;
-  sim::RunResult result = simulate(job, sink, recording);
-  if (result.outcome == sim::RunOutcome::kPass && !result.is_interrupted && !sent_writes(result) &&
-      job.scenario.minimum.acknowledged_mutations > 0) {
-    result.outcome = sim::RunOutcome::kUnderTested;
-    result.coverage_gaps.emplace_back(kNoWorkloadWrites);
-  }
+  const sim::RunResult result = simulate(job, sink, recording);
   const uint64_t real_ms = stopwatch.ms();
   if (file.is_open() && !file.flush())
     return not_run_error(job.arguments.trace + ": could not be written completely");

@@ -47,7 +47,7 @@ std::string format_report(const sim::Scenario& scenario, const sim::RunResult& r
       sim::pluralize(result.boots, "node start"), result.is_buffered ? "buffered" : "fsync");
   const sim::ClientStats& clients = result.clients;
   absl::StrAppendFormat(
-      &out, "calls %u: %u mutations acknowledged, %u reads completed, %u rejected, %u unknown, ",
+      &out, "calls %u: %u writes acknowledged, %u reads completed, %u rejected, %u unknown, ",
       clients.calls, clients.acknowledged_mutations, clients.reads, clients.rejected,
       clients.unknown);
   absl::StrAppendFormat(&out, "%u retries, %u abandoned, %u repeated, ", clients.retries,

@@ -7,6 +7,7 @@ namespace vordb::server {
 nlohmann::json to_json(const sim::ClientStats& clients) {
   nlohmann::json json = {{"calls", clients.calls},
                          {"acknowledged", clients.acknowledged_mutations},
+                         {"load_writes", clients.load_writes},
                          {"reads", clients.reads},
                          {"rejected", clients.rejected},
                          {"unknown", clients.unknown},

@@ -139,7 +139,7 @@ TEST_CASE("swarm: at most half of the runs may miss the minimum number of writes
   std::set<uint64_t> writes;
   const std::string run = kSim + " run " + file + " --json --seed ";
   for (const char* seed : {"1", "2"})
-    writes.insert(nlohmann::json::parse(run_command(run + seed).out)["clients"]["acknowledged"]
+    writes.insert(nlohmann::json::parse(run_command(run + seed).out)["clients"]["load_writes"]
                       .get<uint64_t>());
   REQUIRE(writes.size() == 2);
   const uint64_t most = *writes.rbegin();
@@ -153,10 +153,42 @@ TEST_CASE("swarm: at most half of the runs may miss the minimum number of writes
   CHECK(half.exit_status == 0);
   CHECK(has(half.out, "of the required " + std::to_string(most) + " writes"));
   CHECK(has(read_file(dir.path() + "/s.xml"), "failures=\"0\""));
+  CHECK(has(read_file(dir.path() + "/s.xml"), "<system-out>"));
+  CHECK(has(read_file(dir.path() + "/s.md"), "1 of 2 runs"));
 
   CHECK(swarm_with_minimum(most + 1).exit_status == 3);
   CHECK(has(read_file(dir.path() + "/s.xml"), "failures=\"1\""));
   CHECK(has(read_file(dir.path() + "/s.md"), "2 of 2 runs acknowledged too few writes"));
+}
+
+TEST_CASE("swarm: a full-length run without writes fails it, with the verdict of `run`") {
+  TempDir dir;
+  const std::string file = dir.path() + "/rare.json";
+  std::ofstream(file) << R"({"name": "rare", "duration_ms": 500, "buckets": [{"name": "b"}],
+      "clients": {"count": 1}, "operations": {"put": 1, "get": 400},
+      "minimum": {"full_run_ms": 500}})";
+  const ProgramResult result =
+      run_command(kSim + " swarm " + file + " --keep '' --seeds 1..20 --json");
+  CHECK(result.exit_status == 3);
+  const nlohmann::json report = nlohmann::json::parse(result.out);
+  const std::string run = kSim + " run " + file + " --json --seed ";
+  int passed = 0;
+  for (const nlohmann::json& seed : report["seeds"]) {
+    CHECK(nlohmann::json::parse(run_command(run + seed["seed"].dump()).out)["outcome"] ==
+          seed["outcome"]);
+    passed += seed["outcome"] == "PASS";
+  }
+  CHECK(passed >= 10);  // otherwise the proportion alone would fail the swarm
+}
+
+TEST_CASE("swarm: writes before and after the load do not count towards the minimum") {
+  TempDir dir;
+  const std::string file = dir.path() + "/stalled.json";
+  std::ofstream(file) << R"({"name": "stalled", "duration_ms": 3000, "nodes": {"count": 3},
+      "buckets": [{"name": "b", "write_quorum": 3}], "operations": {"put": 1},
+      "timeline": [{"at_ms": 0, "do": "partition", "node": "n0"}]})";
+  CHECK(run_command(kSim + " run " + file).exit_status == 3);
+  CHECK(run_command(kSim + " swarm " + file + " --keep '' --seeds 1..2").exit_status == 3);
 }
 
 TEST_CASE("swarm state: a resumed swarm reports the same as an uninterrupted one" *

@@ -76,6 +76,7 @@ class JunitSuite {
   void add_seed(const SwarmResult::SeedResult& seed) {
     Xml& test = add_case(absl::StrCat("seed ", seed.seed));
     test.put("<xmlattr>.time", seconds_text(seed.real_ms));
+    if (seed.is_low_activity) test.put("system-out", printable(seed.reason));
     if (!seed.fails_swarm()) return;
     const std::string command = run_command_line(report_.arguments, seed.seed);
     const auto saved =

@@ -38,6 +38,13 @@ void append_seeds(std::string& out, const SwarmResult& swarm, sim::RunOutcome ou
     absl::StrAppend(&out, "and ", found - kSeedsListed, " more seeds: ", to_string(outcome), "\n");
 }
 
+// Explains why a swarm passes although some of its runs are under-tested. Otherwise returns "".
+std::string describe_tolerated_runs(const SwarmResult& swarm) {
+  if (swarm.low_activity_runs() == 0 || swarm.outcome() != sim::RunOutcome::kPass) return "";
+  return absl::StrCat(swarm.low_activity_runs(), " of ", swarm.runs,
+                      " runs acknowledged too few writes; up to half are tolerated\n");
+}
+
 // Pads by display columns; printf() would count bytes.
 std::string padded(const std::string& text, size_t columns) {
   return text + std::string(columns - std::min(columns, display_width(text)), ' ');
@@ -55,14 +62,15 @@ std::string format_report(const sim::Scenario& scenario, const SwarmResult& swar
   std::string out;
   append_seeds(out, swarm, sim::RunOutcome::kViolation);
   append_seeds(out, swarm, sim::RunOutcome::kUnderTested);
-  for (const std::string& reason : swarm.coverage_gaps)
+  out += describe_tolerated_runs(swarm);
+  for (const std::string& reason : under_tested_reasons(swarm))
     absl::StrAppend(&out, "under-tested: ", reason, "\n");
   absl::StrAppendFormat(&out, "%s: %s, %u runs, %u events (%s/s), %u s simulated in %u ms\n",
                         scenario.name, verdict(swarm), swarm.runs, swarm.events,
                         format_rate(swarm.events, swarm.real_ms), swarm.simulated_us / 1'000'000,
                         swarm.real_ms);
   absl::StrAppendFormat(&out,
-                        "%u mutations acknowledged, %u with an unknown outcome, "
+                        "%u writes acknowledged, %u with an unknown outcome, "
                         "%u runs ended by corruption\n",
                         swarm.acknowledged_writes, swarm.unknown_outcomes, swarm.nodes_lost);
   append_property_table(out, swarm.properties);
@@ -138,6 +146,7 @@ Json to_json(const SwarmReport& report) {
                              {"hash", seed.hash},
                              {"events", seed.events},
                              {"reason", seed.reason},
+                             {"low_activity", seed.is_low_activity},
                              {"signature", seed.signature}});
   json["failures"] = Json::array();
   for (const Failure& failure : report.failures)
@@ -245,6 +254,8 @@ std::string to_markdown(const std::vector<SwarmReport>& reports) {
       absl::StrAppend(&out, "- ", escaped(report.scenario.name),
                       " is under-tested: ", escaped(reason), "\n");
     if (!reasons.empty()) out += "\n";
+    if (const std::string note = describe_tolerated_runs(report.swarm); !note.empty())
+      absl::StrAppend(&out, "- ", escaped(report.scenario.name), ": ", note, "\n");
     for (const Failure& failure : report.failures) add_failure(out, report, failure);
   }
   return absl::StrCat(out, "Version ", sim::provenance().version, ". Reproduce with:\n\n",

@@ -27,15 +27,6 @@ constexpr double kSigmas = 5;
 
 double expected(const sim::FaultRate& rate) { return double(rate.expected_millionths) / 1e6; }
 
-uint64_t count_workload_writes(const Json& by_operation) {
-  uint64_t writes = 0;
-  for (int number = 0; number < int(kNativeOperations.size()); ++number) {
-    if (is_workload_write(Operation(number)))
-      writes += by_operation[to_string(Operation(number))].get<uint64_t>();
-  }
-  return writes;
-}
-
 // Whether a fault was injected and, if it only arms a disk error, whether a node hit that error.
 bool took_effect(const SwarmResult& swarm, sim::FaultKind kind) {
   if (kind == sim::FaultKind::kReadError)
@@ -105,6 +96,11 @@ sim::RunOutcome SwarmResult::outcome() const {
   return under_tested ? sim::RunOutcome::kUnderTested : sim::RunOutcome::kPass;
 }
 
+uint64_t SwarmResult::low_activity_runs() const {
+  return uint64_t(std::count_if(seeds.begin(), seeds.end(),
+                                [](const SeedResult& seed) { return seed.is_low_activity; }));
+}
+
 absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   const Json json = Json::parse(json_line, nullptr, false);
   if (json.is_discarded() || !json.is_object() || !json.contains("seed"))
@@ -140,7 +136,6 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
   swarm.events += json["events"].get<uint64_t>();
   swarm.simulated_us += json["simulated_us"].get<uint64_t>();
   swarm.acknowledged_writes += json["clients"]["acknowledged"].get<uint64_t>();
-  swarm.workload_writes += count_workload_writes(json["clients"]["by_operation"]);
   swarm.unknown_outcomes += json["clients"]["unknown"].get<uint64_t>();
   swarm.nodes_lost += json["node_lost"].get<bool>();
   for (int property = 0; property < sim::kPropertyCount; ++property) {
@@ -202,14 +197,13 @@ void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
     swarm.coverage_gaps.emplace_back("this shard has no seeds: use more --seeds or fewer shards");
     return;
   }
-  if (swarm.workload_writes == 0 && scenario.minimum.acknowledged_mutations > 0)
-    swarm.coverage_gaps.emplace_back(kNoWorkloadWrites);
-  uint64_t low_activity_runs = 0;
-  for (const SwarmResult::SeedResult& seed : swarm.seeds) low_activity_runs += seed.is_low_activity;
-  if (2 * low_activity_runs > swarm.runs)
-    swarm.coverage_gaps.push_back(absl::StrCat(
-        low_activity_runs, " of ", swarm.runs,
-        " runs acknowledged too few writes: raise duration_ms or lower minimum.acknowledged"));
+  if (2 * swarm.low_activity_runs() > swarm.runs) {
+    const auto first = std::find_if(swarm.seeds.begin(), swarm.seeds.end(),
+                                    [](const auto& seed) { return seed.is_low_activity; });
+    swarm.coverage_gaps.push_back(absl::StrCat(swarm.low_activity_runs(), " of ", swarm.runs,
+                                               " runs acknowledged too few writes, such as seed ",
+                                               first->seed, ": ", first->reason));
+  }
   report_ineffective_faults(scenario.faults, swarm);
   for (const sim::Property property : scenario.minimum.required_properties) {
     if (swarm.properties[size_t(property)].relevant_checks == 0)

@@ -8,24 +8,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "core/api/operations.h"
 #include "sim/checkers/findings.h"
 #include "sim/machine/message_coverage.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/run_result.h"
 
 namespace vordb::server {
-
-// Whether `operation` is a workload write. Excludes bucket creation, which every run
-// performs during its setup.
-constexpr bool is_workload_write(Operation operation) {
-  return mutates(operation) && operation != Operation::kCreateBucket;
-}
-
-// The UNDER-TESTED reason for a run or swarm without workload writes.
-inline constexpr char kNoWorkloadWrites[] =
-    "the clients sent no writes: add one for the buckets' types to `operations`, or set "
-    "minimum.acknowledged to 0";
 
 // Totals of one kind of fault over all runs.
 struct FaultTotals {
@@ -65,7 +53,6 @@ struct SwarmResult {
   uint64_t events = 0;
   uint64_t simulated_us = 0;
   uint64_t acknowledged_writes = 0;
-  uint64_t workload_writes = 0;  // sent, whether or not acknowledged
   uint64_t unknown_outcomes = 0;
   uint64_t nodes_lost = 0;  // runs ended early by unrecoverable disk corruption
   uint64_t real_ms = 0;
@@ -92,6 +79,7 @@ struct SwarmResult {
   bool interrupted = false;
 
   sim::RunOutcome outcome() const;  // considers only the completed runs
+  uint64_t low_activity_runs() const;
   bool is_complete() const { return run_errors.empty() && runs == requested_runs; }
 };
 
