@@ -193,8 +193,7 @@ void SimClient::finish(const ClientReply& reply) {
   call.span.end = host_->step();
   call.clock_bounds = bounds_at_end(call);
   ++(call.is_mutation() ? stats_->acknowledged_mutations : stats_->reads);
-  if (mode_ == Mode::kLoad && call.is_mutation() && !changes_bucket_table(call.operation))
-    ++stats_->load_writes;
+  if (mode_ == Mode::kLoad && call.is_mutation()) ++stats_->load_writes;
   if (host_->is_tracing())
     trace_call(call, "ok at " + std::to_string(reply.timestamp_ms) + " " + text_of(reply));
   oracles_->on_response(call, reply, host_->error_causes(call.node, sent_at_us_));

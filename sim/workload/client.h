@@ -66,7 +66,7 @@ class ClientHost {
 struct ClientStats {
   uint64_t calls = 0;
   uint64_t acknowledged_mutations = 0;
-  // Writes to keys that were acknowledged during the load. Writes that complete only after the
+  // Writes that were acknowledged during the load. Writes that complete only after the
   // faults have stopped say nothing about the cluster's progress under faults.
   uint64_t load_writes = 0;
   uint64_t reads = 0;

@@ -14,8 +14,8 @@ bool check_write_count(const Scenario::CoverageThresholds& minimum, bool full_le
   // A short run needs only a share of the minimum, proportional to the time for which a node was
   // up.
   if (!full_length)
-    expected =
-        expected * (result.uptime_us / 1000) / std::max<uint64_t>(minimum.full_run_ms, 1) / 4;
+    expected = expected * std::min(result.uptime_us / 1000, minimum.full_run_ms) /
+               std::max<uint64_t>(minimum.full_run_ms, 1) / 4;
   const uint64_t writes = result.clients.load_writes;
   if (writes == 0) {
     result.coverage_gaps.emplace_back(

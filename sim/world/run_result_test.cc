@@ -25,6 +25,7 @@ TEST_CASE("run result: the minimum activity of a short run scales with its uptim
   };
   CHECK(outcome(3'000'000, 30) == RunOutcome::kPass);
   CHECK(outcome(3'000'000, 29) == RunOutcome::kUnderTested);
+  CHECK(outcome(80'000'000, 400) == RunOutcome::kPass);  // the load may outlast duration_ms
   CHECK(outcome(300'000, 3) == RunOutcome::kPass);
   CHECK(outcome(300'000, 2) == RunOutcome::kUnderTested);
 }
