@@ -19,7 +19,7 @@
 #include "server/cli/cli.h"
 #include "server/common/decimal_options.h"
 #include "server/common/help_formatter.h"
-#include "server/common/parse_error.h"
+#include "server/common/parse_arguments.h"
 #include "server/common/printable.h"
 #include "server/common/version.h"
 
@@ -210,6 +210,10 @@ absl::Status check_arguments(const CLI::App& app, const Arguments& arguments) {
             "{} does not apply to the `{}` benchmark; remove it, or use `load`", flag, run.name));
     }
   }
+  if (arguments.protocol == "redis" &&
+      std::count(arguments.runs.begin(), arguments.runs.end(), "balance") > 0)
+    return absl::InvalidArgumentError(
+        "the `balance` benchmark does not apply to --protocol redis; remove one of them");
   for (const char* flag : {"--tls", "--ca-file", "--user", "--secret-file"}) {
     if (arguments.protocol == "redis" && app.count(flag) > 0)
       return absl::InvalidArgumentError(
@@ -318,12 +322,10 @@ int run(int argc, char** argv) {
   CLI::App app("Measures the throughput and latency of VorDB nodes.", "vordb-bench");
   set_help_formatter(app);
   declare_options(app, arguments);
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    const auto message = describe_parse_error(app, error, {argv + 1, argv + argc});
-    if (!message) return app.exit(error);
-    return app.exit(CLI::ParseError(printable(*message), 2));
+  if (const std::optional<EarlyExit> early = parse_arguments(app, {argv + 1, argv + argc})) {
+    if (early->is_error) return app.exit(CLI::ParseError(printable(early->text), 2));
+    std::fputs(early->text.c_str(), stdout);
+    return 0;
   }
   if (arguments.protocol == "http") arguments.options.protocols = {Protocol::kHttp};
   if (arguments.protocol == "both") arguments.options.protocols = {Protocol::kTcp, Protocol::kHttp};

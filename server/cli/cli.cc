@@ -17,7 +17,7 @@
 #include "server/cli/text_table.h"
 #include "server/common/decimal_options.h"
 #include "server/common/help_formatter.h"
-#include "server/common/parse_error.h"
+#include "server/common/parse_arguments.h"
 #include "server/common/printable.h"
 #include "server/common/version.h"
 #include "server/node/config.h"
@@ -57,50 +57,6 @@ int report_error_response(Cli& cli, const pb::ErrorResponse& error) {
   const bool rejected = error.outcome() == pb::REJECTED;
   print_error(cli, error.code(), error.message(), error.hint(), rejected ? "rejected" : "unknown");
   return rejected ? kCliRejected : kCliUnknown;
-}
-
-// CLI11 alters some keys and values: it splits `[a,b]`, drops `++`,
-// and still parses options after a `--` that follows the required arguments. A leading NUL byte,
-// which no process argument can contain, prevents that. Each option strips the byte again.
-constexpr char kLiteralMarker = '\0';
-
-// Whether `argument` names an option with a value, in `app` or any of its subcommands.
-bool takes_value(const CLI::App& app, const std::string& argument) {
-  if (option_name(argument).empty()) return false;
-  if (const CLI::Option* option = app.get_option_no_throw(argument))
-    return option->get_items_expected_min() > 0;
-  const std::vector<const CLI::App*> commands = app.get_subcommands({});
-  return std::any_of(commands.begin(), commands.end(),
-                     [&](const CLI::App* command) { return takes_value(*command, argument); });
-}
-
-// Marks the literal arguments and removes the `--` that ends the options.
-std::vector<std::string> add_literal_markers(const CLI::App& app,
-                                             const std::vector<std::string>& arguments) {
-  std::vector<std::string> marked;
-  bool is_after_options = false;
-  bool is_option_value = false;
-  for (const std::string& text : arguments) {
-    if (text == "--" && !is_after_options && !is_option_value) {
-      is_after_options = true;
-      continue;
-    }
-    const bool is_literal = is_after_options || text == "++" || text.starts_with('[');
-    marked.push_back(is_literal ? kLiteralMarker + text : text);
-    is_option_value = !is_option_value && takes_value(app, text);
-  }
-  return marked;
-}
-
-void strip_literal_markers(CLI::App& app) {
-  const CLI::Validator strip(
-      [](std::string& text) {
-        if (text.starts_with(kLiteralMarker)) text.erase(0, 1);
-        return std::string();
-      },
-      "");
-  for (CLI::Option* option : app.get_options()) option->transform(strip);
-  for (CLI::App* command : app.get_subcommands({})) strip_literal_markers(*command);
 }
 
 // Returns the variable's name, or an empty one if it holds a service link instead of a port.
@@ -171,6 +127,11 @@ int cli_call(Cli& cli, const pb::Request& request, pb::Response* response) {
 
 std::optional<std::string> argument_or_stdin(Cli& cli, const std::string& text) {
   if (text != "-") return text;
+  if (cli.in.eof()) {
+    print_error(cli, "BAD_USAGE", "standard input has already been read",
+                "Pass - for at most one argument.", "rejected");
+    return std::nullopt;
+  }
   std::string bytes;
   char buffer[1 << 16];
   do {
@@ -260,15 +221,11 @@ int run_cli(const std::vector<std::string>& arguments, Cli& cli) {
                "Print the value returned by `get` without escaping or a trailing newline");
   declare_commands(app, cli);
   require_decimal(app);
-  strip_literal_markers(app);
-  const std::vector<std::string> marked = add_literal_markers(app, arguments);
-  try {
-    app.parse(std::vector<std::string>(marked.rbegin(), marked.rend()));
-  } catch (const CLI::ParseError& error) {
-    const std::optional<std::string> message = describe_parse_error(app, error, marked);
-    if (!message) return app.exit(error, cli.out, cli.err);
+  if (const std::optional<EarlyExit> early = parse_arguments(app, arguments)) {
     cli.json = has_json_flag(arguments);
-    return report_parse_error(cli, app, *message);
+    if (early->is_error) return report_parse_error(cli, app, early->text);
+    cli.out << early->text;
+    return kCliOk;
   }
   cli.explicitly_set = {app.count("--host") > 0, app.count("--tcp-port") > 0,
                         app.count("--http-port") > 0};

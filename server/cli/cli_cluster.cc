@@ -25,6 +25,11 @@ namespace {
 constexpr int kLeaveTimeoutMs = 24 * 3600 * 1000;
 constexpr auto kWatchInterval = std::chrono::milliseconds(300);
 
+// Admin requests are JSON, which cannot carry other bytes.
+std::string require_utf8(const std::string& text) {
+  return is_utf8(text) ? "" : "must be valid UTF-8, not " + text;
+}
+
 std::string cell_text(const Json& value) {
   if (value.is_string()) return value.get<std::string>();
   return value.dump(-1, ' ', false, Json::error_handler_t::replace);
@@ -270,8 +275,10 @@ void add_plan(CLI::App& app, Cli& cli) {
       ->required()
       ->check(CLI::IsMember({"join", "leave", "remove", "replace"}));
   plan->add_option("node", arguments->node, "Name of the node that would join or be removed")
+      ->check(require_utf8)
       ->required();
-  plan->add_option("--zone", arguments->zone, "Assume this zone for the joining node");
+  plan->add_option("--zone", arguments->zone, "Assume this zone for the joining node")
+      ->check(require_utf8);
   plan->callback([&cli, arguments] {
     cli.action = [&cli, arguments] {
       Json body = {{"change", arguments->change}, {"node_id", arguments->node}};
@@ -285,6 +292,7 @@ void add_join(CLI::App& app, Cli& cli) {
   const auto seed = std::make_shared<std::string>();
   CLI::App* join = app.add_subcommand("join", "Join this node, which must be empty, to a cluster");
   join->add_option("seed", *seed, "Cluster address of a member: host:port or name@host[:port]")
+      ->check(require_utf8)
       ->required();
   join->callback([&cli, seed] {
     cli.action = [&cli, seed] {
@@ -307,7 +315,7 @@ void add_leave(CLI::App& app, Cli& cli) {
 void add_down(CLI::App& app, Cli& cli) {
   const auto node = std::make_shared<std::string>();
   CLI::App* down = app.add_subcommand("down", "Mark a member as temporarily down");
-  down->add_option("node", *node, "Name of the member")->required();
+  down->add_option("node", *node, "Name of the member")->check(require_utf8)->required();
   down->callback([&cli, node] {
     cli.action = [&cli, node] {
       return call_and_print(cli, "POST", "/admin/down", Json({{"node_id", *node}}).dump(),
@@ -320,7 +328,9 @@ void add_down(CLI::App& app, Cli& cli) {
 void add_removal(CLI::App& app, Cli& cli, const char* name, const char* description) {
   const auto arguments = std::make_shared<ChangeArguments>();
   CLI::App* change = app.add_subcommand(name, description);
-  change->add_option("node", arguments->node, "Name of the member")->required();
+  change->add_option("node", arguments->node, "Name of the member")
+      ->check(require_utf8)
+      ->required();
   change->add_flag("--accept-loss", arguments->accept_loss,
                    "Proceed even if acknowledged writes may be lost");
   change->add_flag("--yes", arguments->yes, "Do not prompt for confirmation");

@@ -52,7 +52,7 @@ std::string check_amount(const std::string& text) {
 }
 
 std::string check_token(const std::string& text) {
-  return text.size() <= 64 ? "" : "must be at most 64 bytes long";
+  return text.size() <= 64 ? reject_empty(text) : "must be at most 64 bytes long";
 }
 
 // Declares an argument or option for each field of the operation's request message.
@@ -74,8 +74,10 @@ void declare_fields(CLI::App* command, KeyArguments& arguments, const Body* body
         ->check(CLI::Validator(check_amount, ""))
         ->capture_default_str();
   }
-  command->add_option("--bucket", arguments.bucket,
-                      "Use this bucket instead of the type's default bucket");
+  command
+      ->add_option("--bucket", arguments.bucket,
+                   "Use this bucket instead of the type's default bucket")
+      ->check(reject_empty);
   command
       ->add_option("--context", arguments.context, "Send the causal context of an earlier response")
       ->check(CLI::Validator(check_base64, "BASE64"));

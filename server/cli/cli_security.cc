@@ -130,7 +130,8 @@ int show_certificate(Cli& cli, const std::string& location) {
 void declare_security_commands(CLI::App& app, Cli& cli) {
   const auto path = std::make_shared<std::string>();
   CLI::App* const secret = app.add_subcommand("secret", "Generate a random secret");
-  secret->add_option("file", *path, "File to create; default: print the secret");
+  secret->add_option("file", *path, "File to create; default: print the secret")
+      ->check(reject_empty);
   secret->callback(
       [&cli, path] { cli.action = [&cli, path] { return generate_secret(cli, *path); }; });
 

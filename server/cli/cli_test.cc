@@ -317,6 +317,19 @@ TEST_CASE("elements, keys and values with special characters are passed verbatim
   CHECK(cli({"get", "empty", "--raw"}).out.empty());
 }
 
+TEST_CASE("an empty or unusable argument is rejected, and does not shift the other arguments") {
+  Client cli;
+  CHECK(cli({"put", "k", "v"}).status == kCliOk);
+  CHECK(cli({"delete", "k", "--token=", "--bucket=other"}).status == kCliUsage);
+  CHECK(cli({"delete", "k", "--bucket", ""}).status == kCliUsage);
+  CHECK(cli({"get", "k"}).out == "v\n");
+  CHECK(cli({"add", "s", "--context=", "a", "b", "--", "--token="}).status == kCliOk);
+  CHECK(cli({"add", "s", "-", "-"}, "x").status == kCliUsage);
+  CHECK(cli({"members", "s"}).out == "--token=\na\nb\n");
+  CHECK(cli({"secret", ""}).status == kCliUsage);
+  CHECK(cli({"cluster", "down", "\xff"}).status == kCliUsage);
+}
+
 TEST_CASE("buckets and their keys from the shell") {
   Client cli;
   CHECK(cli({"bucket", "create", "b", "--type", "orswot", "--ttl", "1000"}).status == kCliOk);

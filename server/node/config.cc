@@ -23,7 +23,7 @@
 #include "core/redis/commands/command_table.h"
 #include "io/access/secret_file.h"
 #include "server/common/help_formatter.h"
-#include "server/common/parse_error.h"
+#include "server/common/parse_arguments.h"
 #include "server/common/read_bytes.h"
 #include "server/common/version.h"
 
@@ -230,13 +230,13 @@ void declare_setting_flag(CLI::App& app, const Setting& setting, Flags& flags) {
 // The errors omit the value of an unknown flag, which may be a secret.
 void report_unmatched_arguments(Config& config, const CLI::App& app) {
   bool may_be_value = false;
-  for (const std::string& argument : app.remaining()) {
+  for (const std::string& argument : unmatched_arguments(app)) {
     const std::string flag = option_name(argument);
     if (flag.starts_with("--")) {
       const std::string name = boost::algorithm::replace_all_copy(flag.substr(2), "-", "_");
       config.errors.push_back(unknown_setting_error("flag " + flag, name) +
                               (closest_setting(name) ? "" : format_suggestion(app, flag)));
-    } else if (!may_be_value && argument != "--") {
+    } else if (!may_be_value) {
       config.errors.push_back(
           fmt::format("unexpected argument {}; pass settings as --<name> <value>",
                       flag.empty() ? argument : flag));
@@ -263,19 +263,15 @@ void read_flags(Config& config, CLI::App& app, Flags& flags,
                "Start even if the write-ahead log has lost synced writes, and discard them. Pass "
                "it for a single start only, after startup has failed for this reason.");
   for (const Setting& setting : settings_table()) declare_setting_flag(app, setting, flags);
-  try {
-    app.parse(std::vector<std::string>(arguments.rbegin(), arguments.rend()));
-  } catch (const CLI::CallForHelp& request) {
-    if (const auto message = describe_parse_error(app, request, arguments)) {
-      config.errors.push_back(fmt::format("command line: {}", *message));
-      return;
-    }
+  const std::optional<EarlyExit> early = parse_arguments(app, arguments);
+  if (!early) {
+    report_unmatched_arguments(config, app);
+  } else if (early->is_error) {
+    config.errors.push_back(fmt::format("command line: {}", early->text));
+  } else {
     config.action = Config::Action::kPrint;
-    config.text = app.help();
-  } catch (const CLI::ParseError& error) {
-    config.errors.push_back(fmt::format("command line: {}", error.what()));
+    config.text = early->text;
   }
-  report_unmatched_arguments(config, app);
 }
 
 // ---- derived defaults and cross-checks ----

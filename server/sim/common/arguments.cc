@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/base/utf8.h"
 #include "server/common/read_bytes.h"
 #include "server/sim/common/output.h"
 
@@ -45,6 +46,7 @@ absl::StatusOr<sim::Scenario> read_scenario_file(const ScenarioArguments& argume
     return absl::NotFoundError(absl::StrCat("cannot be read: ", std::strerror(failure)));
   std::vector<Override> overrides;
   for (const std::string& set : arguments.overrides) {
+    if (!is_utf8(set)) return absl::InvalidArgumentError("--set expects valid UTF-8, not " + set);
     overrides.emplace_back();
     if (!parse_set(set, overrides.back()))
       return absl::InvalidArgumentError("--set expects key=value, not " + set);

@@ -4,10 +4,11 @@
 #include <utility>
 
 #include "server/common/help_formatter.h"
-#include "server/common/parse_error.h"
+#include "server/common/parse_arguments.h"
 #include "server/common/printable.h"
 #include "server/common/version.h"
 #include "server/sim/common/exit_code.h"
+#include "server/sim/common/output.h"
 
 namespace vordb::server {
 
@@ -38,7 +39,8 @@ void Subcommand::flag(const char* names, bool& target, const std::string& help) 
   app_.add_flag(names, target, help);
 }
 
-CommandLine::CommandLine(const std::string& help) : app_(std::make_unique<CLI::App>(help)) {
+CommandLine::CommandLine(const std::string& help)
+    : app_(std::make_unique<CLI::App>(help, "vordb-sim")) {
   set_help_formatter(*app_);
   app_->require_subcommand(1);
   app_->set_version_flag("--version", std::string("vordb-sim ") + version());
@@ -53,15 +55,11 @@ Subcommand CommandLine::add(const char* name, const std::string& help, std::func
 }
 
 int CommandLine::run(int argc, const char* const* argv) {
-  try {
-    app_->parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    const auto message = describe_parse_error(*app_, error, {argv + 1, argv + argc});
-    if (!message) return app_->exit(error);
-    app_->exit(CLI::ParseError(server::printable(*message), kExitUsage));
-    return kExitUsage;
-  }
-  return selected_command_();
+  const std::optional<EarlyExit> early = parse_arguments(*app_, {argv + 1, argv + argc});
+  if (!early) return selected_command_();
+  if (early->is_error)
+    return app_->exit(CLI::ParseError(server::printable(early->text), kExitUsage));
+  return print(early->text, kExitPass);
 }
 
 }  // namespace vordb::server

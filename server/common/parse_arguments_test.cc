@@ -3,7 +3,7 @@
 
 #include "server/process_tests/process_harness.h"
 
-namespace vordb::server::parse_error_test {
+namespace vordb::server::parse_arguments_test {
 namespace {
 
 TEST_CASE("vordb-sim reports an unknown command and suggests the closest match") {
@@ -62,6 +62,20 @@ TEST_CASE("command line: an argument that resembles -h does not turn a command i
   CHECK(run_program("vordb-cli", {"put", "-h"}).exit_status == 0);
 }
 
+TEST_CASE("command line: empty and unusable values are usage errors") {
+  const auto mentions = [](const std::string& error, const char* part) {
+    return error.find(part) != std::string::npos;
+  };
+  CHECK(mentions(first_error("vordb", {"--print-config", "--insecure="}), "--insecure"));
+  CHECK(mentions(first_error("vordb", {"--print-config", "--fresh-start="}), "--fresh-start"));
+  CHECK(mentions(first_error("vordb", {"--print-config", "--data-dir=", "--fresh-start"}),
+                 "data_dir"));
+  const std::string scenario = std::string(VORDB_SOURCE_DIR) + "/scenarios/buckets.json";
+  CHECK(mentions(first_error("vordb-sim", {"run", scenario, "--set", "name=\xff"}), "UTF-8"));
+  CHECK(mentions(first_error("vordb-bench", {"balance", "--protocol", "redis"}), "balance"));
+  CHECK_FALSE(mentions(first_error("vordb-cli", {"redis://:s3cr3t@h"}), "s3cr3t"));
+}
+
 TEST_CASE("command line: errors omit the value of an unknown option") {
   const std::vector<std::vector<std::string>> commands = {
       {"vordb"},     {"vordb-bench"},           {"vordb-sim", "run", "f"},
@@ -79,4 +93,4 @@ TEST_CASE("command line: errors omit the value of an unknown option") {
 }
 
 }  // namespace
-}  // namespace vordb::server::parse_error_test
+}  // namespace vordb::server::parse_arguments_test
