@@ -62,7 +62,12 @@ void declare_fields(CLI::App* command, KeyArguments& arguments, const Body* body
   if constexpr (requires { body->value(); })
     command->add_option("value", arguments.value, "Value, or - for standard input")->required();
   if constexpr (requires { body->elements(); }) {
-    command->add_option("element", arguments.elements, "Elements, at most 1,000")
+    // Reads the raw results, because CLI11 2.4 converts `{} %%` to a list with one element.
+    const auto store = [command, &arguments](const std::vector<std::string>&) {
+      arguments.elements = command->get_option("element")->results();
+    };
+    command
+        ->add_option_function<std::vector<std::string>>("element", store, "Elements, at most 1,000")
         ->required()
         ->expected(1, 1000);
   } else if constexpr (requires { body->element(); }) {
