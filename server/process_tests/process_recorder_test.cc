@@ -440,13 +440,13 @@ TEST_CASE("recorder: recordings are private, and hold no secret or TLS key") {
 
 TEST_CASE("recorder: one report merges three nodes, with a stop and lost messages") {
   Cluster cluster(3, {"--shards", "2"});
-  const auto put = [&](const std::string& key) {
-    REQUIRE(cluster.node(1).cli({"put", key, "v", "--w", "2"}).exit_status == 0);
+  const auto put = [&](const std::string& key, const std::string& write_quorum) {
+    REQUIRE(cluster.node(1).cli({"put", key, "v", "--w", write_quorum}).exit_status == 0);
   };
-  put("before");
+  put("before", "3");  // W=3 ensures that the recording of node 3 ends after this write
   cluster.node(3).kill_hard();
-  put("wanted");
-  put("unrelated");
+  put("wanted", "2");
+  put("unrelated", "2");
   cluster.start(3);
   const std::vector<std::string> recordings = {
       save_recording(cluster.node(1)), save_recording(cluster.node(2)),
@@ -459,11 +459,15 @@ TEST_CASE("recorder: one report merges three nodes, with a stop and lost message
     REQUIRE_MESSAGE(result.exit_status == 0, result.err);
     return result.out;
   };
-  const std::string last_events = run("report", {"--text"});
+  // By default, the output ends at the kill. Only the SQLite export covers the whole run up to
+  // there: the announcements that follow a join can fill the 2,000 calls of a report.
+  const std::string file = cluster.directory() + "/out";
+  run("export", {"--as", "sqlite", "-o", file});
+  const std::string last_events = read_file(file);
   CHECK(has_substring(last_events, "put \"before\""));
   CHECK(!has_substring(last_events, "put \"wanted\""));
 
-  const std::string file = cluster.directory() + "/out";
+  CHECK(has_substring(run("report", {"--text", "--key", "before"}), "put \"before\""));
   run("export", {"--key", "wanted", "--as", "mermaid", "-o", file});
   const std::string diagram = read_file(file);
   for (const char* part : {"participant n2 as node3", "c0->>n0", "n0->>n1", "n1->>n0", "n0--xn2",
@@ -471,7 +475,7 @@ TEST_CASE("recorder: one report merges three nodes, with a stop and lost message
     CHECK_MESSAGE(has_substring(diagram, part), part << " is not in\n" << diagram);
   CHECK(!has_substring(diagram, "unrelated"));
   run("report", {"-o", file});
-  for (const char* format : {"perfetto", "sqlite"}) run("export", {"--as", format, "-o", file});
+  run("export", {"--as", "perfetto", "-o", file});
   CHECK(has_substring(run_program("vordb-sim", {"shrink", recordings[0], "-o", file}).err,
                       "needs a simulation recording file"));
 }
