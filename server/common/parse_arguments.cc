@@ -29,6 +29,15 @@ const CLI::Option* find_option(const CLI::App* command, const std::string& argum
   return nullptr;
 }
 
+// Throws CLI::ParseError if `next`, the argument after the option `name`, is not a value. With an
+// unset shell variable, `--token $T --bucket=b` would otherwise write to the default bucket.
+void check_option_value(const CLI::App& command, const std::string& name, const std::string& next) {
+  if (!next.starts_with("--") || find_option(&command, next) == nullptr) return;
+  throw CLI::ValidationError(name, absl::StrCat("the value is missing before `", option_name(next),
+                                                "`; use ", name, name.starts_with("--") ? "=" : "",
+                                                "VALUE for a value that starts with a dash"));
+}
+
 // Marks the literal arguments and removes the `--` that ends the options. Also splits `--name=`
 // into the name and an empty value, because CLI11 would take the next argument as the value. Throws
 // CLI::ParseError if such an option is a flag, which CLI11 would enable.
@@ -39,6 +48,7 @@ std::vector<std::string> escape_arguments(const CLI::App& app,
   bool is_after_options = false;
   bool is_option_value = false;
   for (const std::string& text : arguments) {
+    if (is_option_value) check_option_value(*command, escaped.back(), text);
     if (is_after_options || is_option_value || text == "++" || text.starts_with('[')) {
       escaped.push_back(kLiteralMarker + text);
       is_option_value = false;
@@ -128,6 +138,8 @@ std::optional<std::string> describe_parse_error(const CLI::App& app, const CLI::
   }
   if (dynamic_cast<const CLI::CallForHelp*>(&error) != nullptr)
     return check_help_request(*command, arguments);
+  if (dynamic_cast<const CLI::CallForVersion*>(&error) != nullptr && command != &app)
+    return absl::StrCat("`--version` cannot be combined with a command", kDashHint);
   if (error.get_exit_code() == 0) return std::nullopt;
 
   // Only the first unmatched argument is reported. Other errors are often a consequence of it.

@@ -76,6 +76,27 @@ TEST_CASE("command line: empty and unusable values are usage errors") {
   CHECK_FALSE(mentions(first_error("vordb-cli", {"redis://:s3cr3t@h"}), "s3cr3t"));
 }
 
+TEST_CASE("command line: an option without a value does not consume the next option") {
+  for (const std::string next : {"--bucket=b", "--tls"}) {
+    CAPTURE(next);
+    CHECK(first_error("vordb-cli", {"put", "k", "v", "--token", next}).starts_with("--token"));
+  }
+  CHECK(first_error("vordb", {"--print-config", "--data-dir", "--fresh-start"})
+            .find("--data-dir=VALUE") != std::string::npos);
+  CHECK(run_program("vordb", {"--print-config", "--data-dir=--fresh-start"}).exit_status == 0);
+  CHECK(run_program("vordb", {"--print-config", "--data-dir", "-here"}).exit_status == 0);
+}
+
+TEST_CASE("command line: --version does not turn a command into a no-op") {
+  CHECK(first_error("vordb-cli", {"contains", "k", "--version"}).starts_with("`--version`"));
+}
+
+TEST_CASE("command line: vordb-sim does not replace an empty value with the default") {
+  const std::string scenario = std::string(VORDB_SOURCE_DIR) + "/scenarios/buckets.json";
+  for (const char* option : {"--seed", "--record"})
+    CHECK(first_error("vordb-sim", {"run", scenario, option, ""}).starts_with(option));
+}
+
 TEST_CASE("command line: errors omit the value of an unknown option") {
   const std::vector<std::vector<std::string>> commands = {
       {"vordb"},     {"vordb-bench"},           {"vordb-sim", "run", "f"},
