@@ -1,4 +1,7 @@
 // Tests links to host names whose DNS lookups are slow, fail, hang or change.
+//
+// Additional listeners use 127.0.53.x. Other tests connect from 127.0.0.x, which leaves arbitrary
+// ports of those addresses in TIME_WAIT.
 #include <doctest/doctest.h>
 
 #include <condition_variable>
@@ -98,18 +101,18 @@ TEST_CASE_FIXTURE(Fixture, "peer dns: the last address is used until DNS returns
   SUBCASE("lookups hang") { dns->set("peer", std::nullopt); }
   SUBCASE("lookups fail") { dns->set("peer", std::vector<const char*>{}); }
   receiver.reset();
-  TestReceiver restarted({}, port), moved({}, port, "127.0.0.2");
+  TestReceiver restarted({}, port), moved({}, port, "127.0.53.2");
   CHECK(delivers_to(restarted));
   CHECK(log.count("using the last known address") > 0);
-  dns->set("peer", {{"127.0.0.2"}});
+  dns->set("peer", {{"127.0.53.2"}});
   CHECK(delivers_to(moved));
 }
 
 TEST_CASE_FIXTURE(Fixture, "peer dns: an unresponsive address does not hide the others") {
   boost::asio::io_context loop;
   const boost::asio::ip::tcp::acceptor silent(loop,
-                                              {boost::asio::ip::make_address("127.0.0.2"), port});
-  dns->set("peer", {{"127.0.0.2", "127.0.0.3", "127.0.0.1"}});
+                                              {boost::asio::ip::make_address("127.0.53.2"), port});
+  dns->set("peer", {{"127.0.53.2", "127.0.53.3", "127.0.0.1"}});
   CHECK(delivers_to(*receiver));
 }
 
