@@ -96,10 +96,6 @@ void print_error(Cli& cli, const std::string& code, const std::string& message,
   if (!hint.empty()) cli.err << "  hint: " << printable(hint) << '\n';
 }
 
-std::string reject_empty(const std::string& text) {
-  return text.empty() ? "must not be empty" : "";
-}
-
 int report_usage_error(Cli& cli, const absl::Status& status, const std::string& hint) {
   print_error(cli, "BAD_USAGE", std::string(status.message()), hint, "rejected");
   return kCliUsage;

@@ -102,10 +102,6 @@ void declare_transfer_options(CLI::App& command, TransferOptions& options);
 void print_error(Cli& cli, const std::string& code, const std::string& message,
                  const std::string& hint, const char* outcome);
 
-// A CLI11 validator that rejects an empty value, so that an unset shell variable is not mistaken
-// for an omitted option.
-std::string reject_empty(const std::string& text);
-
 // These print an error and return its exit status.
 int report_usage_error(Cli& cli, const absl::Status& status, const std::string& hint = "");
 int report_secret_not_sent(Cli& cli, const absl::Status& status);

@@ -12,6 +12,7 @@
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
 #include "server/cli/text_table.h"
+#include "server/common/parse_arguments.h"
 #include "server/common/printable.h"
 
 namespace vordb::server {
@@ -187,7 +188,7 @@ int print_members(Cli& cli, const pb::SetMembersResponse& response) {
   }
   for (const std::string& member : response.members()) print_line(cli, member);
   if (response.has_next())
-    cli.err << "more elements available; continue with --after '" << printable(response.next())
+    cli.err << "more elements available; continue with --after='" << printable(response.next())
             << "'\n";
   return kCliOk;
 }

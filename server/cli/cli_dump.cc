@@ -17,6 +17,7 @@
 #include "server/cli/redis_records.h"
 #include "server/cli/staged_file.h"
 #include "server/cli/transfer_progress.h"
+#include "server/common/parse_arguments.h"
 
 namespace vordb::server {
 namespace {

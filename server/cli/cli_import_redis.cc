@@ -18,6 +18,7 @@
 #include "server/cli/load_target.h"
 #include "server/cli/record_loader.h"
 #include "server/cli/redis_records.h"
+#include "server/common/parse_arguments.h"
 
 namespace vordb::server {
 namespace {

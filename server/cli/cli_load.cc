@@ -19,6 +19,7 @@
 #include "server/cli/load_target.h"
 #include "server/cli/record_loader.h"
 #include "server/cli/staged_file.h"
+#include "server/common/parse_arguments.h"
 #include "server/common/printable.h"
 
 namespace vordb::server {

@@ -12,6 +12,7 @@
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
 #include "server/cli/text_table.h"
+#include "server/common/parse_arguments.h"
 #include "server/common/printable.h"
 
 namespace vordb::server {

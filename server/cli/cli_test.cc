@@ -295,6 +295,7 @@ TEST_CASE("elements, keys and values with special characters are passed verbatim
     CHECK(cli.json({"members", "s"})["members"] == nlohmann::json::array({text}));
     CHECK(cli({"contains", "s", text}).out == "yes\n");
     CHECK(cli({"members", "s", "--after", text}).out.empty());
+    CHECK(cli({"members", "s", "--after=" + text}).out.empty());
     CHECK(cli({"remove", "s", text}).status == kCliOk);
     CHECK(cli({"members", "s"}).status == kCliNotFound);
     CHECK(cli({"put", text, text}).status == kCliOk);
@@ -311,6 +312,8 @@ TEST_CASE("elements, keys and values with special characters are passed verbatim
   CHECK(cli({"add", "late", "a", "--", "--json", "--", "-h"}).status == kCliOk);
   CHECK(cli({"members", "late"}).out == "--\n--json\n-h\na\n");
   CHECK(cli({"members", "--after", "--", "late"}).out == "--json\n-h\na\n");
+  CHECK(cli({"members", "late", "--limit", "2"}).err.ends_with(" --after='--json'\n"));
+  CHECK(cli({"members", "late", "--after=--json"}).out == "-h\na\n");
   CHECK(cli({"add", "braces", "{}", "%%"}).status == kCliOk);
   CHECK(cli({"members", "braces"}).out == "%%\n{}\n");
   CHECK(cli({"put", "empty", ""}).status == kCliOk);

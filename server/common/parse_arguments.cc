@@ -161,6 +161,10 @@ std::optional<std::string> describe_parse_error(const CLI::App& app, const CLI::
 
 }  // namespace
 
+std::string reject_empty(const std::string& text) {
+  return text.empty() ? "must not be empty" : "";
+}
+
 std::string option_name(std::string_view argument) {
   if (argument.size() < 2 || argument[0] != '-' || argument == "--" ||
       absl::ascii_isdigit(static_cast<unsigned char>(argument[1])))

@@ -26,6 +26,10 @@ std::optional<EarlyExit> parse_arguments(CLI::App& app, const std::vector<std::s
 // Returns the arguments that parse_arguments() could not assign to an option or subcommand.
 std::vector<std::string> unmatched_arguments(const CLI::App& app);
 
+// A CLI11 validator that rejects an empty value, so that an unset shell variable is not mistaken
+// for an omitted option.
+std::string reject_empty(const std::string& text);
+
 // Returns the option in `argument` without its value: "--a" for "--a=b" and "-a" for "-ab". Returns
 // "" if the argument is not an option, such as "a", "-", "--" or "-5".
 std::string option_name(std::string_view argument);

@@ -15,10 +15,7 @@ namespace vordb::server {
 void Subcommand::option(const char* names, std::string& target, const std::string& help) {
   CLI::Option* const option = app_.add_option(names, target, help);
   // Without a default, the command could not distinguish an empty value from an omitted option.
-  if (!target.empty()) return;
-  option->check([](const std::string& value) -> std::string {
-    return value.empty() ? "the value is empty; pass a value or omit the option" : "";
-  });
+  if (target.empty()) option->check(reject_empty);
 }
 
 void Subcommand::option(const char* names, std::vector<std::string>& target,
