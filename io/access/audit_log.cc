@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "io/net/steady_time.h"
+#include "core/api/users.h"
 
 namespace vordb::io {
 
@@ -24,11 +24,30 @@ void AuditLog::record(const AuditEntry& entry) const {
                                  {"object", entry.object.substr(0, object_bytes)},
                                  {"outcome", entry.outcome}};
   if (entry.grants) line["grants"] = *entry.grants;
+  if (entry.count != 0) line["count"] = entry.count;
   logger_->info("{}", line.dump(-1, ' ', true, nlohmann::ordered_json::error_handler_t::replace));
 }
 
-void AuditLog::record_rejection(const AuditEntry& entry) {
-  if (rejection_throttle_.try_acquire(entry.address, steady_us())) record(entry);
+void AuditLog::record_rejection(const AuditEntry& entry, uint64_t now_us) {
+  report_omitted(now_us);
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (rejections_.empty()) window_end_us_ = now_us + 1'000'000;
+  Rejections& similar = rejections_[{entry.user, entry.user.empty() ? "" : entry.action}];
+  // Clients without credentials get only one entry per address, whatever objects they name.
+  const bool has_credentials = !entry.user.empty() && entry.user != kAnonymousName;
+  const std::string source = entry.address + " " + (has_credentials ? entry.object : "");
+  if (similar.throttle.try_acquire(source, now_us)) return record(entry);
+  ++similar.omitted;
+}
+
+void AuditLog::report_omitted(uint64_t now_us) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (now_us < window_end_us_) return;
+  for (const auto& [kind, similar] : rejections_) {
+    if (similar.omitted != 0)
+      record({kind.first, "", kind.second, "", "omitted", std::nullopt, similar.omitted});
+  }
+  rejections_.clear();
 }
 
 }  // namespace vordb::io

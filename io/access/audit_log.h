@@ -3,12 +3,17 @@
 // Thread-safe.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "io/access/log_throttle.h"
+#include "io/net/steady_time.h"
 
 namespace spdlog {
 class logger;
@@ -27,21 +32,33 @@ struct AuditEntry {
   std::string outcome;  // "ok", or the error
   // The user's complete grants (permissions). Set only after a successful user change.
   std::optional<std::vector<std::string>> grants = {};
+  uint64_t count = 0;  // the number of entries that an entry with the outcome "omitted" stands for
 };
 
 class AuditLog {
  public:
   // Writes to the same sinks as `logger`.
   explicit AuditLog(spdlog::logger& logger);
+  ~AuditLog() { report_omitted(UINT64_MAX); }
 
   void record(const AuditEntry& entry) const;
-  // Like record(), but writes at most one entry per second for each client address, because any
-  // client can cause rejections. Excess entries are dropped.
-  void record_rejection(const AuditEntry& entry);
+  // Like record(), but rate-limited, because any client can cause rejections. Each user and action
+  // has its own limit, so that no rejections can hide those of another kind. Unknown clients share
+  // one limit. Excess entries are counted.
+  void record_rejection(const AuditEntry& entry, uint64_t now_us = steady_us());
+  // Logs the counts of excess entries once their second has passed. Must be called periodically.
+  void report_omitted(uint64_t now_us);
 
  private:
+  struct Rejections {
+    LogThrottle throttle;
+    uint64_t omitted = 0;
+  };
+
   const std::shared_ptr<spdlog::logger> logger_;
-  LogThrottle rejection_throttle_;
+  std::mutex mutex_;
+  uint64_t window_end_us_ = 0;
+  std::map<std::pair<std::string, std::string>, Rejections> rejections_;  // by user and action
 };
 
 }  // namespace vordb::io

@@ -2,8 +2,6 @@
 // route requires, limits, and the audit log.
 #include <doctest/doctest.h>
 
-#include <deque>
-
 #include "absl/strings/escaping.h"
 #include "core/cluster/access/authorization.h"
 #include "io/access/secret_file.h"
@@ -216,7 +214,7 @@ TEST_CASE("access: revoking a secret closes only the connections that used it") 
   CHECK(error_code(new_frames, get_frame(1, "k")) == "");
 }
 
-TEST_CASE("access: at most one rejection per second is logged for each address") {
+TEST_CASE("access: a log throttle allows one line per second and address") {
   LogThrottle throttle;
   CHECK(throttle.try_acquire("a", 5));
   CHECK(!throttle.try_acquire("a", 1'000'004));
@@ -225,6 +223,42 @@ TEST_CASE("access: at most one rejection per second is logged for each address")
   int allowed = 1;
   for (int i = 0; i < 1000; ++i) allowed += throttle.try_acquire(std::to_string(i), 1'000'006);
   CHECK(allowed == 64);
+}
+
+TEST_CASE(
+    "access: other rejections do not hide a user's denied command, and omissions are counted") {
+  testing::MemoryLog log;
+  {
+    AuditLog audit(log.logger);
+    for (int i = 0; i < 3; ++i) audit.record_rejection({"", "proxy", "get", "", "no"}, 5);
+    for (int i = 0; i < 70; ++i)
+      audit.record_rejection({"shop", "proxy", "get", std::to_string(i), "forbidden"}, 5);
+    audit.record_rejection({"shop", "proxy", "admin/force", "", "forbidden"}, 5);
+    for (const char* bucket : {"a", "b", "b"})
+      audit.record_rejection({"shop", "proxy", "delete_bucket", bucket, "forbidden"}, 5);
+    CHECK(log.count("admin/force") == 1);
+    CHECK(log.count("delete_bucket") == 2);
+    audit.report_omitted(1'000'004);
+    CHECK(log.count("omitted") == 0);
+    audit.report_omitted(1'000'005);
+    CHECK(log.count(R"("user":"","address":"","action":"","object":"","outcome":"omitted",)"
+                    R"("count":2})") == 1);
+    CHECK(log.count(R"("action":"get","object":"","outcome":"omitted","count":6})") == 1);
+    for (const char* bucket : {"1", "2", "3", "4", "5"})
+      audit.record_rejection({"anonymous", "proxy", "put", bucket, "forbidden"}, 1'000'006);
+  }
+  CHECK(log.count(R"("action":"put","object":"","outcome":"omitted","count":4})") == 1);
+}
+
+TEST_CASE("access: every rejection behind a proxy is logged or counted") {
+  HttpFixture f;
+  set_users(f, {kShop});
+  RawClient proxy(f.port);
+  for (int i = 0; i < 20; ++i) CHECK(get(proxy, "/kv/k", "") == 401);
+  proxy.send(request("POST", "/admin/force", "", auth_as("shop")));
+  CHECK(read_http_response(proxy).status == 403);
+  REQUIRE(f.log.count(R"("user":"shop","address":"127.0.0.1","action":"admin/force")") == 1);
+  f.wait_for([&] { return f.log.count("omitted") > 0 || f.log.count("unauthenticated") == 20; });
 }
 
 TEST_CASE("access: unauthenticated clients do not use the memory budget of users") {
