@@ -10,7 +10,7 @@ x-node: &node
   ulimits:
     nofile: 65536
   healthcheck:
-    test: [CMD, vordb-cli, ping]
+    test: [CMD, vordb-cli, status]
     interval: 10s
 
 x-settings: &settings

@@ -1,4 +1,5 @@
-// Tracks the unauthenticated connections of one listener on one shard (event loop thread).
+// Tracks the unauthenticated connections of one listener on one shard (event loop thread), and
+// the HTTP connections that have not been admitted (ConnectionLimits::has_probe_reserve).
 //
 // Anyone who can reach the port can create them, so they are evicted when connection slots or their
 // own memory budget run out. Rejecting new connections instead would lock out legitimate clients.

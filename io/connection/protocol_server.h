@@ -20,8 +20,8 @@ class ProtocolServer {
   ProtocolServer(const ProtocolServer&) = delete;
   ProtocolServer& operator=(const ProtocolServer&) = delete;
 
-  // Serves a socket that was accepted for this loop (io/net/listener.h). At max_connections, an
-  // unauthenticated connection is evicted; if there is none, the new client is rejected.
+  // Serves a socket that was accepted for this loop (io/net/listener.h). If all slots are in use,
+  // a connection in the UnauthenticatedPool is evicted; if there is none, the client is rejected.
   void adopt(boost::asio::ip::tcp::socket socket);
 
   // Routes a reply to its connection. Returns false if no request with this id is in flight here.

@@ -20,21 +20,34 @@ void ServerConnection::start() {
   update_pool_entry();
 }
 
+bool ServerConnection::try_admit() {
+  if (is_admitted_) return true;
+  if (shared_->admitted_connections >= shared_->limits.max_connections) return false;
+  ++shared_->admitted_connections;
+  is_admitted_ = true;
+  return true;
+}
+
 void ServerConnection::update_pool_entry() {
   UnauthenticatedPool& pool = shared_->unauthenticated_pool;
-  if (is_closed_ || !login_.is_restricted()) {
+  const bool is_restricted = login_.is_restricted();
+  const bool is_evictable =
+      is_restricted || (shared_->limits.has_probe_reserve && !is_admitted_ && !has_in_flight());
+  if (is_closed_ || !is_evictable) {
     if (pool_id_ == 0) return;
     if (!is_closed_) socket_.limit_unsent_bytes(0);
     return pool.remove(std::exchange(pool_id_, 0));
   }
   if (pool_id_ == 0) {
-    socket_.limit_unsent_bytes(UnauthenticatedPool::kMaxUnsentBytes);
     pool_id_ = pool.add(login_.address(), [this] {
       shared_->metrics.on_connection_rejected(shared_->protocol);
-      login_.record_rejection(kNoUser, "connect", "", "evicted before login");
+      if (login_.is_restricted())
+        login_.record_rejection(kNoUser, "connect", "", "evicted before login");
       shared_from_this()->close();
     });
+    if (is_restricted) socket_.limit_unsent_bytes(UnauthenticatedPool::kMaxUnsentBytes);
   }
+  if (!is_restricted) return;
   pool.set_memory(pool_id_, in_.capacity() + out_.capacity() + write_buffer_.capacity() +
                                 socket_.tls_buffer_bytes(is_writing_) + parser_bytes());
 }
@@ -156,6 +169,7 @@ void ServerConnection::check_timeouts(uint64_t now_us) {
 void ServerConnection::release_if_unused() {
   if (is_released_ || !is_closed_ || is_reading_ || is_writing_ || has_in_flight()) return;
   is_released_ = true;
+  if (is_admitted_) --shared_->admitted_connections;
   shared_->table.release(slot_id_);
 }
 

@@ -25,6 +25,10 @@ using ConnectionSlotId = ConnectionTable<ServerConnection>::SlotId;
 
 struct ConnectionLimits {
   uint32_t max_connections = 0;
+  // If set, the server keeps some connections beyond max_connections for health checks. Only
+  // admitted connections (ServerConnection::try_admit()) then count towards the limit, and the
+  // others can be evicted.
+  bool has_probe_reserve = false;
   uint32_t max_frame_bytes = 16u << 20;  // the maximum size of an encoded request
   uint64_t idle_timeout_ms = 0;          // 0 disables the timeout
   // The time limit for receiving a whole request; 0 disables the timeout.
@@ -59,7 +63,12 @@ struct SharedServerState {
   const Protocol protocol;
   const ConnectionLimits limits;
   ClientCodec codec{limits.max_frame_bytes};
-  LingeringCloser closer{max_lingering(limits.max_connections)};
+  // The reserve takes half of the descriptors that are budgeted for lingering sockets.
+  const size_t reserved_connections =
+      limits.has_probe_reserve ? max_lingering(limits.max_connections / 2) : 0;
+  LingeringCloser closer{limits.has_probe_reserve ? reserved_connections
+                                                  : max_lingering(limits.max_connections)};
+  size_t admitted_connections = 0;
   UnauthenticatedPool unauthenticated_pool;
   ConnectionTable<ServerConnection> table;
   ResumeQueue<ServerConnection> resume_queue{loop};
@@ -103,6 +112,9 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   virtual bool is_paused() const = 0;
   virtual bool has_in_flight() const = 0;
 
+  // Counts the connection towards max_connections, unless it already is counted. Returns false if
+  // the limit is reached. Requires ConnectionLimits::has_probe_reserve.
+  bool try_admit();
   // Handles buffered input, writes pending output, then reads more or closes.
   void make_progress();
   // Makes room in in_ for the next read. `request_bytes` is the size of the incomplete request, or
@@ -151,6 +163,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   const bool is_plaintext_ = !socket_.is_encrypted();
   UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the UnauthenticatedPool
   std::string write_buffer_;             // responses being written
+  bool is_admitted_ = false;
   bool is_reading_ = false;
   bool is_writing_ = false;
   bool is_handling_input_ = false;  // inside handle_input(); responses are written when it returns

@@ -36,6 +36,11 @@ bool is_loopback(const boost::asio::ip::tcp::socket& socket) {
 
 }  // namespace
 
+HttpResponse too_many_connections_error() {
+  return http_error(503, "unavailable",
+                    "too many connections; close unused connections, or raise tcp_max_connections");
+}
+
 struct HttpConnection::Parser {
   explicit Parser(const HttpServerOptions& options) {
     request.header_limit(options.max_head_bytes);
@@ -162,9 +167,11 @@ bool HttpConnection::validate_head() {
   }
   parser.request.body_limit(max_body_bytes);
   idempotency_key_ = key ? std::move(*key) : std::string();
+  // Unauthenticated connections stay evictable, so they need no admission.
+  is_over_limit_ = !login_.is_restricted() && !try_admit();
   // Decided before the body is parsed, so that trailers cannot change it.
-  keep_alive_ =
-      head.version() >= 11 && parser.request.keep_alive() && !login_.has_failed_too_often();
+  keep_alive_ = head.version() >= 11 && parser.request.keep_alive() &&
+                !login_.has_failed_too_often() && !is_over_limit_;
   parser.head_accepted = true;
   parser.request.eager(true);
   continue_pending_ = !parser.request.is_done() && expects_continue(head) && in_.unread().empty();
@@ -246,6 +253,10 @@ void HttpConnection::handle_request() {
   pending.count_in_metrics = routed.count_in_metrics;
   if (pending.user == kNoUser && (routed.data || routed.count_in_metrics))
     routed.response = to_http(login_.reject_unauthenticated(to_string(pending.echo.operation)));
+  if (is_over_limit_ && routed.data) {
+    shared_->metrics.on_connection_rejected(Protocol::kHttp);
+    return respond(number, too_many_connections_error());
+  }
   if (routed.response) {
     if (pending.count_in_metrics) {
       shared_->metrics.record_request(pending.echo.operation, Protocol::kHttp,

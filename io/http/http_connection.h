@@ -35,6 +35,8 @@ struct SharedHttpState : SharedServerState {
 void append_response(const HttpResponse& response, bool head_only, bool keep_alive,
                      std::string* out);
 
+HttpResponse too_many_connections_error();
+
 struct PendingHttpRequest : PendingRequest {
   HttpEcho echo;
   UserId user = kNoUser;
@@ -93,6 +95,7 @@ class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
   // State of the request being parsed.
   bool head_only_ = false;
   bool keep_alive_ = true;
+  bool is_over_limit_ = false;     // the connection could not be admitted
   bool continue_pending_ = false;  // send "100 Continue" after all earlier responses
   uint64_t start_us_ = 0;
   std::string context_;

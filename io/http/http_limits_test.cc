@@ -2,7 +2,10 @@
 // smuggling attempts.
 #include <doctest/doctest.h>
 
+#include <deque>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "io/testing/http_fixture.h"
@@ -27,6 +30,11 @@ int status_before_close(HttpFixture& fixture, const std::string& head,
   CHECK(fixture.request_count() == 0);
   CHECK(all.find("HTTP/1.1 ", 1) == std::string::npos);
   return all.empty() ? 0 : std::stoi(all.substr(9, 3));
+}
+
+int status_of(RawClient& client, const std::string& target) {
+  client.send(request("GET", target));
+  return read_http_response(client).status;
 }
 
 }  // namespace
@@ -194,16 +202,61 @@ TEST_CASE(
   CHECK(read_http_response(waiting).status == 200);
 }
 
-TEST_CASE("http limits: connections over the limit get a 503") {
+TEST_CASE("http limits: at the connection limit, data requests get a 503 and probes succeed") {
   HttpFixture fixture({.max_connections = 1});
-  RawClient first(fixture.port);
-  first.send(request("GET", "/healthz"));
-  CHECK(read_http_response(first).status == 200);
+  std::optional<RawClient> first(fixture.port);
+  CHECK(status_of(*first, "/kv/k") == 404);
+  std::string prefix;
+  SUBCASE("idle") {}
+  SUBCASE("unfinished head") { prefix = "GET /healthz HT"; }
+  SUBCASE("unfinished body") { prefix = "GET /healthz HTTP/1.1\r\nContent-Length: 2\r\n\r\n{"; }
+  SUBCASE("unread response") { prefix = request("GET", "/healthz"); }
+  std::deque<RawClient> holders;
+  for (const char* target : {"/healthz", "/readyz", "/metrics", "/status", "/admin/health"}) {
+    for (int i = 0; i < 10; ++i) holders.emplace_back(fixture.port).try_send(prefix);
+    RawClient probe(fixture.port);
+    CHECK(status_of(probe, target) == 200);
+    CHECK(probe.read_to_end() == "");
+  }
+  fixture.wait_for([&] { return fixture.server->connection_count() <= 3; });
+
   RawClient second(fixture.port);
+  second.send(request("PUT", "/kv/k", kBody));
   const auto response = read_http_response(second);
   CHECK(response.status == 503);
   CHECK(response.has_header("Retry-After: 1"));
   CHECK(second.read_to_end() == "");
+  CHECK(status_of(*first, "/kv/k") == 404);
+
+  first.reset();
+  holders.clear();
+  fixture.wait_for([&] { return fixture.server->connection_count() == 0; });
+  RawClient third(fixture.port);
+  CHECK(status_of(third, "/kv/k") == 404);
+}
+
+TEST_CASE("http limits: connections without a request make room for others") {
+  HttpFixture fixture({.max_connections = 2});
+  std::deque<RawClient> idle;
+  for (int i = 0; i < 10; ++i) idle.emplace_back(fixture.port);
+  RawClient client(fixture.port);
+  CHECK(status_of(client, "/kv/k") == 404);
+  CHECK(idle.front().read_to_end() == "");
+}
+
+TEST_CASE("http limits: a probe that awaits its response is not evicted") {
+  HttpFixture fixture({.max_connections = 1});
+  RawClient first(fixture.port);
+  CHECK(status_of(first, "/kv/k") == 404);
+  fixture.thread.run([&] { fixture.node.hold_health = true; });
+  RawClient check(fixture.port);
+  check.send(request("GET", "/admin/health"));
+  fixture.wait_for([&] { return fixture.node.held_health != nullptr; });
+  std::deque<RawClient> idle;
+  for (int i = 0; i < 10; ++i) idle.emplace_back(fixture.port);
+  CHECK(idle.front().read_to_end() == "");
+  fixture.thread.run([&] { std::exchange(fixture.node.held_health, nullptr)({}); });
+  CHECK(read_http_response(check).status == 200);
 }
 
 TEST_CASE("http limits: a saturated node accepts one pipelined request at a time") {

@@ -10,6 +10,7 @@ namespace {
 
 ConnectionLimits http_limits(const HttpServerOptions& options) {
   return {.max_connections = options.max_connections,
+          .has_probe_reserve = true,
           .idle_timeout_ms = options.idle_timeout_ms,
           .request_timeout_ms = options.request_timeout_ms,
           .max_retained_buffer_bytes = 64u << 10,
@@ -36,7 +37,7 @@ std::shared_ptr<ServerConnection> HttpServer::make_connection(Socket socket,
 std::string HttpServer::encode_rejection(Rejection reason) {
   const HttpResponse response =
       reason == Rejection::kTooManyConnections
-          ? http_error(503, "unavailable", "too many connections")
+          ? too_many_connections_error()
           : http_error(
                 400, "bad_request",
                 "this port requires TLS; use https://, or vordb-cli with --ca-file or --tls");

@@ -17,7 +17,7 @@
 namespace vordb::io {
 
 struct HttpServerOptions {
-  uint32_t max_connections = 4096;
+  uint32_t max_connections = 4096;      // further connections can send one probe or admin request
   uint32_t max_head_bytes = 64u << 10;  // request line and headers
   uint32_t max_body_bytes = 1000000;
   uint64_t idle_timeout_ms = 60000;     // between requests; 0 = never

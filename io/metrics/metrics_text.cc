@@ -109,10 +109,9 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeSt
                    &Connections::plaintext_total),
       per_protocol("vordb_auth_failures_total", "Failed authentication attempts.", kCounter, sum,
                    &Connections::failed_logins),
-      per_protocol(
-          "vordb_connections_refused_total",
-          "Client connections rejected at the connection limit, or evicted before authentication.",
-          kCounter, sum, &Connections::rejected)};
+      per_protocol("vordb_connections_refused_total",
+                   "Client connections rejected at the connection limit, or evicted to make room.",
+                   kCounter, sum, &Connections::rejected)};
   append_node_families(samples, node, &families);
   append_process_families(&families);
   std::ostringstream text;

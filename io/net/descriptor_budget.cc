@@ -20,7 +20,8 @@ constexpr uint64_t kMinConnections = 32;
 // The per-shard term covers the event loop and rounding.
 uint64_t reserved_descriptors(uint16_t shards) { return 112 + 16 * uint64_t{shards}; }
 
-// Adds the sockets in lingering close (io/net/lingering_closer.h).
+// Adds the sockets in lingering close (io/net/lingering_closer.h). HTTP uses half of them as its
+// reserve for health checks.
 uint64_t with_lingering(uint64_t connections) { return connections + (connections + 7) / 8; }
 
 }  // namespace

@@ -256,7 +256,7 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
     report.set_recommended_open_file_limit(limits.recommended_limit);
   const ShardMetrics metrics = sum_metrics(samples);
   const auto percent = [&](Protocol protocol, uint32_t limit) {
-    return uint32_t(100 * metrics.connections(protocol).open / std::max(limit, 1u));
+    return std::min(100u, uint32_t(100 * metrics.connections(protocol).open / std::max(limit, 1u)));
   };
   report.set_connections_percent(std::max({percent(Protocol::kTcp, limits.tcp_connections),
                                            percent(Protocol::kRedis, limits.redis_connections),

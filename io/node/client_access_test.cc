@@ -2,6 +2,8 @@
 // route requires, limits, and the audit log.
 #include <doctest/doctest.h>
 
+#include <tuple>
+
 #include "absl/strings/escaping.h"
 #include "core/cluster/access/authorization.h"
 #include "io/access/secret_file.h"
@@ -261,6 +263,20 @@ TEST_CASE("access: every rejection behind a proxy is logged or counted") {
   f.wait_for([&] { return f.log.count("omitted") > 0 || f.log.count("unauthenticated") == 20; });
 }
 
+TEST_CASE("access: probes succeed while users hold all connections") {
+  HttpFixture f({.max_connections = 1});
+  set_users(f, {kShop, kWatcher});
+  RawClient user(f.port);
+  CHECK(get(user, "/kv/k", auth_as("shop")) == 404);
+  for (const auto& [target, headers, status] : {std::tuple("/healthz", std::string(), 200),
+                                                {"/metrics", auth_as("watcher"), 200},
+                                                {"/metrics", "", 401},
+                                                {"/kv/k", auth_as("shop"), 503}}) {
+    RawClient client(f.port);
+    CHECK(get(client, target, headers) == status);
+  }
+}
+
 TEST_CASE("access: unauthenticated clients do not use the memory budget of users") {
   FrameFixture f({.max_held_bytes = 100});
   SUBCASE("no anonymous user") { set_users(f, {}); }
@@ -302,7 +318,7 @@ TEST_CASE("access: at the connection limit, unauthenticated clients make room fo
     REQUIRE(log_in(late));
     CHECK(log_in(slow));
     CHECK(log_in(early));
-    for (int i = 0; i < 18; ++i) CHECK(attackers[i].read_to_end() == "");
+    for (int i = 0; i < 16; ++i) CHECK(attackers[i].read_to_end() == "");
   };
   SUBCASE("binary") {
     FrameFixture f({.max_connections = 5});

@@ -25,6 +25,8 @@ class FakeNodeAdmin : public NodeAdmin {
   NodeStatus state;
   AdminOutcome outcome;
   ClusterChange last_change;
+  bool hold_health = false;  // health() stores its callback in held_health
+  AdminCallback<ClusterHealth> held_health;
 
   void status(AdminCallback<NodeStatus> done) override { done(state); }
   void members(AdminCallback<MembersInfo> done) override {
@@ -37,7 +39,10 @@ class FakeNodeAdmin : public NodeAdmin {
     member.features = {"short-replicas"};
     done({{member}});
   }
-  void health(AdminCallback<ClusterHealth> done) override { done({}); }
+  void health(AdminCallback<ClusterHealth> done) override {
+    if (!hold_health) return done({});
+    held_health = std::move(done);
+  }
   void ring(AdminCallback<RingInfo> done) override {
     done({4, 2, {"short-replicas"}, {{4, {"node1"}, {}}, {4, {"node1"}, {"node2"}}}});
   }
