@@ -1,4 +1,5 @@
 # Alert rules for VorDB. Each cluster needs its own scrape job, with "vordb" in its name.
+# No other job may have such a name.
 # docs/operations/runbooks.md explains each alert.
 groups:
   - name: vordb
@@ -18,6 +19,24 @@ groups:
         annotations:
           summary: "{{ $value }} nodes of {{ $labels.job }} are down."
           runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbseveralnodesdown
+
+      - alert: VorDBNoNodeReady
+        expr: count by (job) (up{job=~".*vordb.*"}) unless on (job) (vordb_ready == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of {{ $labels.job }} is ready to serve requests."
+          runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbnonodeready
+
+      - alert: VorDBTargetsMissing
+        expr: |-
+          (count by (job) (count_over_time(up{job=~".*vordb.*"}[1d])) unless on (job) up)
+            or on () absent(up{job=~".*vordb.*"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus has no scrape targets for {{ or $labels.job "any VorDB cluster" }}.'
+          runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbtargetsmissing
 
       - alert: VorDBNodeNotReady
         expr: vordb_ready == 0

@@ -32,6 +32,70 @@ tests:
               summary: 2 nodes of vordb are down.
               runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbseveralnodesdown
 
+  - name: the only node is down, no node is ready, and one node of two is ready
+    interval: 1m
+    input_series:
+      - { series: 'up{job="vordb-one", instance="a"}', values: "1x5 0x15" }
+      - { series: 'vordb_ready{job="vordb-one", instance="a"}', values: "1x5 stale" }
+      - { series: 'up{job="vordb-two", instance="b"}', values: "1x20" }
+      - { series: 'vordb_ready{job="vordb-two", instance="b"}', values: "0x20" }
+      - { series: 'up{job="vordb-two", instance="c"}', values: "1x20" }
+      - { series: 'vordb_ready{job="vordb-two", instance="c"}', values: "1x5 0x5 1x10" }
+      - { series: 'up{job="other", instance="d"}', values: "1x20" }
+    alert_rule_test:
+      - { alertname: VorDBNoNodeReady, eval_time: 6m }
+      - alertname: VorDBNoNodeReady
+        eval_time: 8m
+        exp_alerts:
+          - &only_node
+            exp_labels: { severity: critical, job: vordb-one }
+            exp_annotations:
+              summary: No node of vordb-one is ready to serve requests.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbnonodeready
+          - exp_labels: { severity: critical, job: vordb-two }
+            exp_annotations:
+              summary: No node of vordb-two is ready to serve requests.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbnonodeready
+      - { alertname: VorDBNoNodeReady, eval_time: 15m, exp_alerts: [*only_node] }
+
+  - name: the targets of one cluster vanish while another cluster is scraped
+    interval: 1m
+    input_series:
+      - { series: 'up{job="vordb-one", instance="a"}', values: "1x5 stale" }
+      - { series: 'up{job="vordb-two", instance="b"}', values: "1x5 stale" }
+      - { series: 'up{job="vordb-two", instance="c"}', values: "1x20" }
+    alert_rule_test:
+      - { alertname: VorDBTargetsMissing, eval_time: 6m }
+      - alertname: VorDBTargetsMissing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: vordb-one }
+            exp_annotations:
+              summary: Prometheus has no scrape targets for vordb-one.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbtargetsmissing
+
+  - name: all targets vanish, and stay away for more than a day
+    interval: 1m
+    input_series:
+      - { series: 'up{job="vordb", instance="a"}', values: "1x5 stale" }
+      - { series: 'up{job="other", instance="d"}', values: "1x1500" }
+    alert_rule_test:
+      - { alertname: VorDBTargetsMissing, eval_time: 6m }
+      - alertname: VorDBTargetsMissing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: vordb }
+            exp_annotations:
+              summary: Prometheus has no scrape targets for vordb.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbtargetsmissing
+      - alertname: VorDBTargetsMissing
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: Prometheus has no scrape targets for any VorDB cluster.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbtargetsmissing
+
   - name: a node never joins
     interval: 1m
     input_series:
