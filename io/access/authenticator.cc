@@ -47,6 +47,7 @@ bool Authenticator::set_configuration(std::shared_ptr<const Configuration> confi
 
 UserId Authenticator::find_user(const std::string& name, const std::string& secret_hash) const {
   if (!is_enabled()) return kAdminUser;
+  if (is_blank_secret_hash(secret_hash)) return kNoUser;
   const User* const user = configuration_->user(name);
   if (!user && name != kAdminName) return kNoUser;
   for (const std::string& hash : user ? user->secret_hashes : admin_hashes_) {

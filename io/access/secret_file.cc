@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <system_error>
 
@@ -64,6 +66,11 @@ std::string sha256(std::string_view bytes) {
                                 nullptr, EVP_sha256(), nullptr);
   VORDB_ASSERT(result == 1, "OpenSSL failed to compute SHA-256");
   return hash;
+}
+
+bool is_blank_secret_hash(std::string_view hash) {
+  static const std::array<std::string, 3> blank = {sha256(""), sha256("\n"), sha256("\r\n")};
+  return std::find(blank.begin(), blank.end(), hash) != blank.end();
 }
 
 bool equal_in_constant_time(std::string_view a, std::string_view b) {

@@ -18,6 +18,10 @@ std::string new_secret();
 // Returns the raw 32-byte digest.
 std::string sha256(std::string_view bytes);
 
+// Whether `hash` is the digest of an empty string or an empty line, which a script produces from an
+// unset variable.
+bool is_blank_secret_hash(std::string_view hash);
+
 // Compares in time that depends only on the lengths of the inputs.
 bool equal_in_constant_time(std::string_view a, std::string_view b);
 

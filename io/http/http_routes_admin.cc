@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/host_port.h"
+#include "io/access/secret_file.h"
 #include "io/http/http_routes_data.h"
 #include "io/http/json.h"
 #include "io/http/static_files.h"
@@ -117,6 +118,10 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
         hex->find_first_not_of("0123456789abcdefABCDEF") != std::string::npos)
       return bad_request("secret_sha256 must be 64 hex digits");
     change.secret_hash = boost::algorithm::unhex(*hex);
+    if (is_blank_secret_hash(change.secret_hash)) {
+      return bad_request(
+          "secret_sha256 is the hash of an empty secret; generate one with `vordb-cli secret`");
+    }
   }
   const JsonFieldParser::Field* grants = fields.find("grants");
   if (!grants) return routed;

@@ -2,6 +2,7 @@
 // route requires, limits, and the audit log.
 #include <doctest/doctest.h>
 
+#include <deque>
 #include <tuple>
 
 #include "absl/strings/escaping.h"
@@ -261,6 +262,21 @@ TEST_CASE("access: every rejection behind a proxy is logged or counted") {
   CHECK(read_http_response(proxy).status == 403);
   REQUIRE(f.log.count(R"("user":"shop","address":"127.0.0.1","action":"admin/force")") == 1);
   f.wait_for([&] { return f.log.count("omitted") > 0 || f.log.count("unauthenticated") == 20; });
+}
+
+TEST_CASE("access: a blank secret can neither be set nor be used") {
+  HttpFixture f;
+  for (const std::string secret : {"", "\n", "\r\n"}) {
+    set_users(f, {{20, "shop", {sha256(secret)}, kShop.grants}});
+    RawClient client(f.port);
+    CHECK(get(client, "/kv/k", basic("shop:" + secret)) == 401);
+    const std::string body =
+        R"({"name":"u","secret_sha256":")" + absl::BytesToHexString(sha256(secret)) + "\"}";
+    for (const char* target : {"/admin/users/create", "/admin/users/rotate"}) {
+      client.send(request("POST", target, body, auth_as("admin")));
+      CHECK(read_http_response(client).status == 400);
+    }
+  }
 }
 
 TEST_CASE("access: probes succeed while users hold all connections") {
