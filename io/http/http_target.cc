@@ -1,5 +1,9 @@
 #include "io/http/http_target.h"
 
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+
 namespace vordb::io {
 namespace {
 
@@ -52,20 +56,22 @@ const std::string* HttpTarget::parameter(std::string_view name) const {
 }
 
 std::optional<HttpTarget> parse_target(std::string_view target) {
-  constexpr std::string_view kScheme = "http://";
-  if (target.substr(0, kScheme.size()) == kScheme) {
-    const size_t path = target.find('/', kScheme.size());
-    target = path == std::string_view::npos ? std::string_view("/") : target.substr(path);
+  if (!target.starts_with('/')) {
+    // The absolute form (RFC 9112, 3.2.2), whose path may be empty.
+    const size_t scheme_end = target.find("://");
+    if (scheme_end == std::string_view::npos) return std::nullopt;
+    const std::string scheme = absl::AsciiStrToLower(std::string(target.substr(0, scheme_end)));
+    if (scheme != "http" && scheme != "https") return std::nullopt;
+    target.remove_prefix(std::min(target.find_first_of("/?", scheme_end + 3), target.size()));
   }
-  if (target.empty() || target[0] != '/') return std::nullopt;
+  if (target.starts_with('/')) target.remove_prefix(1);
   HttpTarget parsed;
   const size_t query_start = target.find('?');
   if (query_start != std::string_view::npos &&
       !parse_query(target.substr(query_start + 1), &parsed)) {
     return std::nullopt;
   }
-  std::string_view path =
-      target.substr(1, query_start == std::string_view::npos ? query_start : query_start - 1);
+  std::string_view path = target.substr(0, query_start);
   for (;;) {
     const size_t slash = path.find('/');
     std::string segment;

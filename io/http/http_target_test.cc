@@ -30,11 +30,14 @@ TEST_CASE("http target: segments are split at literal slashes and then decoded")
   CHECK(segments("/kv/%3Fa?b=c") == Segments{"kv", "?a"});
   CHECK(segments("http://host:1/kv/a") == Segments{"kv", "a"});
   CHECK(segments("http://host") == Segments{""});
+  CHECK(segments("https://[::1]:1/kv/a") == Segments{"kv", "a"});
+  CHECK(segments("HTTPS://host/kv/a") == Segments{"kv", "a"});
+  CHECK(segments("Http://host?x=/kv/a") == Segments{""});
 }
 
 TEST_CASE("http target: invalid escapes and non-path targets are rejected") {
-  for (const char* target :
-       {"/a%", "/a%1", "/a%zz", "/a%1g/b", "/a?x=%", "/a?%q=1", "*", "", "kv/a", "host:80"}) {
+  for (const char* target : {"/a%", "/a%1", "/a%zz", "/a%1g/b", "/a?x=%", "/a?%q=1", "*", "",
+                             "kv/a", "host:80", "ftp://host/a", "?a"}) {
     CAPTURE(target);
     CHECK(!parse_target(target));
   }
