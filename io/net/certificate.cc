@@ -1,6 +1,7 @@
 #include "io/net/certificate.h"
 
 #include <arpa/inet.h>
+#include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
@@ -118,6 +119,36 @@ CertificateInfo certificate_info(const X509* certificate) {
   return info;
 }
 
+// Describes an algorithm of the certificate that common clients reject; empty if there is none.
+std::string unsupported_algorithm(X509* certificate) {
+  constexpr int kMinSecurityBits = 112;
+  const EVP_PKEY* const key = X509_get0_pubkey(certificate);
+  if (key == nullptr) return "a key of an unknown type";
+  const int type = EVP_PKEY_get_base_id(key);
+  if (type == EVP_PKEY_EC) {
+    int is_explicit = 0;
+    EVP_PKEY_get_int_param(key, OSSL_PKEY_PARAM_EC_DECODED_FROM_EXPLICIT_PARAMS, &is_explicit);
+    char name[64] = "";
+    if (is_explicit != 0 || EVP_PKEY_get_group_name(key, name, sizeof name, nullptr) != 1)
+      return "a key with explicit curve parameters";
+    const int curve = OBJ_sn2nid(name);
+    if (curve != NID_X9_62_prime256v1 && curve != NID_secp384r1 && curve != NID_secp521r1)
+      return absl::StrCat("a key on the curve ", name);
+  } else if (type != EVP_PKEY_RSA && type != EVP_PKEY_RSA_PSS && type != EVP_PKEY_ED25519 &&
+             type != EVP_PKEY_ED448) {
+    return absl::StrCat("a key of the type ", OBJ_nid2sn(type));
+  }
+  if (EVP_PKEY_get_security_bits(key) < kMinSecurityBits)
+    return absl::StrCat("a key of only ", EVP_PKEY_get_bits(key), " bits");
+  // Clients do not check the signature of a root.
+  int signature_bits = 0;
+  X509_get_signature_info(certificate, nullptr, nullptr, &signature_bits, nullptr);
+  if (signature_bits < kMinSecurityBits && X509_self_signed(certificate, 0) != 1)
+    return absl::StrCat("a signature of the type ",
+                        OBJ_nid2ln(X509_get_signature_nid(certificate)));
+  return "";
+}
+
 struct Extension {
   int id;
   std::string value;  // as in x509v3_config(5)
@@ -227,6 +258,13 @@ absl::Status check_usable(const std::string& text) {
   if (info->valid_from > std::time(nullptr))
     return absl::FailedPreconditionError(subject + "is not valid before " +
                                          utc_text(info->valid_from));
+  for (const X509Pointer& each : chain) {
+    if (const std::string algorithm = unsupported_algorithm(each.get()); !algorithm.empty()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(subject, "has ", algorithm, ", which common clients do not support (use ",
+                       "P-256, P-384 or RSA-2048, with SHA-256)"));
+    }
+  }
   X509* const leaf = chain.front().get();
   if (X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) != 1)
     return absl::FailedPreconditionError("has a key usage that excludes TLS servers");

@@ -1,8 +1,9 @@
 #include "io/node/security_file_loader.h"
 
 #include <doctest/doctest.h>
+#include <openssl/ec.h>
 #include <openssl/pem.h>
-
+#include <openssl/rsa.h>
 #include "io/access/secret_file.h"
 #include "io/testing/files.h"
 #include "io/testing/memory_log.h"
@@ -25,6 +26,24 @@ std::string with_validity(const std::string& pem, const CertificateAndKey& signe
   EVP_PKEY_free(key);
   char text[4096];
   return {text, size_t(BIO_read(bio.get(), text, sizeof text))};
+}
+
+// Returns the certificate with another key, which this function frees.
+CertificateAndKey with_key(const std::string& pem, const CertificateAndKey& signer, EVP_PKEY* key,
+                           const EVP_MD* digest = EVP_sha256()) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> bio(BIO_new(BIO_s_mem()), BIO_free);
+  BIO_puts(bio.get(), (pem + signer.key).c_str());
+  X509* const certificate = PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr);
+  EVP_PKEY* const signer_key = PEM_read_bio_PrivateKey(bio.get(), nullptr, nullptr, nullptr);
+  REQUIRE(X509_set_pubkey(certificate, key) == 1);
+  REQUIRE(X509_sign(certificate, signer_key, digest) > 0);
+  PEM_write_bio_X509(bio.get(), certificate);
+  PEM_write_bio_PrivateKey(bio.get(), key, nullptr, nullptr, 0, nullptr, nullptr);
+  X509_free(certificate);
+  EVP_PKEY_free(signer_key);
+  EVP_PKEY_free(key);
+  char text[4096];
+  return {{text, size_t(BIO_read(bio.get(), text, sizeof text))}, ""};
 }
 
 struct Fixture {
@@ -53,6 +72,16 @@ TEST_CASE_FIXTURE(Fixture, "security files: an unusable certificate does not rep
   SUBCASE("expired issuer") { next.certificate += with_validity(ca.certificate, ca, -2, -1); }
   SUBCASE("unrelated chain") { next.certificate += new_certificate_authority().certificate; }
   SUBCASE("not for servers") { next = ca; }
+  for (const char* curve : {"secp256k1", "brainpoolP256r1", "P-224"}) {
+    SUBCASE(curve) { next = with_key(next.certificate, ca, EVP_EC_gen(curve)); }
+  }
+  SUBCASE("explicit curve parameters") {
+    EVP_PKEY* const key = EVP_EC_gen("P-256");
+    REQUIRE(EVP_PKEY_set_utf8_string_param(key, "encoding", "explicit") == 1);
+    next = with_key(next.certificate, ca, key);
+  }
+  SUBCASE("short key") { next = with_key(next.certificate, ca, EVP_RSA_gen(1024)); }
+  SUBCASE("SHA-1") { next = with_key(next.certificate, ca, EVP_EC_gen("P-256"), EVP_sha1()); }
   install(next);
   CHECK_FALSE(files.reload());
   CHECK(files.secrets().certificate->names_text() == "old");
@@ -66,6 +95,18 @@ TEST_CASE_FIXTURE(Fixture, "security files: the expiry is the earliest one in th
   install(next);
   files.reload();
   CHECK((files.secrets().certificate->seconds_left() + 3600) / 86400 == 1);
+}
+
+TEST_CASE_FIXTURE(Fixture, "security files: certificates with common key types are loaded") {
+  install(next);
+  REQUIRE(files.load().ok());
+  for (EVP_PKEY* key : {EVP_EC_gen("P-384"), EVP_EC_gen("P-521"), EVP_RSA_gen(2048),
+                        EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519")}) {
+    files.log_changes();
+    install(with_key(next.certificate, ca, key));
+    CHECK(files.reload());
+  }
+  CHECK(log.count("[error]") == 0);
 }
 
 }  // namespace vordb::io::security_file_loader_test
