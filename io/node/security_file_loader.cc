@@ -2,6 +2,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,7 +12,20 @@
 
 namespace vordb::io {
 
+namespace {
+
+bool is_pipe(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::is_fifo(path, error);
+}
+
+}  // namespace
+
 absl::Status SecurityFileLoader::load() {
+  for (const std::string& path :
+       {paths_.cluster_secret, paths_.admin_secret, paths_.tls_cert, paths_.tls_key}) {
+    if (is_pipe(path)) log_.info("{} is a pipe; a change of its contents needs a restart", path);
+  }
   const std::vector<std::string> problems = load_all();
   return problems.empty() ? absl::OkStatus()
                           : absl::InvalidArgumentError(absl::StrJoin(problems, "; "));
@@ -54,7 +69,7 @@ std::vector<std::string> SecurityFileLoader::load_all() {
 
 absl::Status SecurityFileLoader::read_secret_list(const std::string& path,
                                                   std::vector<std::string>* current_secrets) {
-  if (path.empty()) return absl::OkStatus();
+  if (path.empty() || (!current_secrets->empty() && is_pipe(path))) return absl::OkStatus();
   absl::StatusOr<std::vector<std::string>> secrets = read_secrets(path);
   if (!secrets.ok() || *secrets == *current_secrets) return secrets.status();
   *current_secrets = *std::move(secrets);
@@ -64,9 +79,13 @@ absl::Status SecurityFileLoader::read_secret_list(const std::string& path,
 
 absl::Status SecurityFileLoader::read_certificate() {
   if (paths_.tls_cert.empty()) return absl::OkStatus();
-  const absl::StatusOr<std::string> certificate = read_small_file(paths_.tls_cert);
+  const absl::StatusOr<std::string> certificate = secrets_.tls && is_pipe(paths_.tls_cert)
+                                                      ? certificate_and_key_.certificate
+                                                      : read_small_file(paths_.tls_cert);
   if (!certificate.ok()) return certificate.status();
-  const absl::StatusOr<std::string> key = read_private_file(paths_.tls_key);
+  const absl::StatusOr<std::string> key = secrets_.tls && is_pipe(paths_.tls_key)
+                                              ? certificate_and_key_.key
+                                              : read_private_file(paths_.tls_key);
   if (!key.ok()) return key.status();
   CertificateAndKey pair{*certificate, *key};
   if (secrets_.tls && pair == certificate_and_key_) return absl::OkStatus();

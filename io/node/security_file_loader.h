@@ -38,7 +38,7 @@ class SecurityFileLoader {
   // failure.
   absl::Status load();
   // Reloads the files, and returns whether secrets() has changed. An invalid file is logged and its
-  // previous content stays in use; the other files are still reloaded.
+  // previous content stays in use; the other files are still reloaded. Pipes are not read again.
   bool reload();
   // Logs the files that have changed. Call it only once the new contents are in effect, since
   // operators take the log line as confirmation that a revoked secret no longer works.

@@ -4,6 +4,8 @@
 #include <openssl/ec.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
+#include <unistd.h>
+
 #include "io/access/secret_file.h"
 #include "io/testing/files.h"
 #include "io/testing/memory_log.h"
@@ -44,6 +46,15 @@ CertificateAndKey with_key(const std::string& pem, const CertificateAndKey& sign
   EVP_PKEY_free(key);
   char text[4096];
   return {{text, size_t(BIO_read(bio.get(), text, sizeof text))}, ""};
+}
+
+// Returns the path of a pipe that holds `text`, as a shell's process substitution does.
+std::string pipe_with(const std::string& text, std::vector<int>* descriptors) {
+  int ends[2];
+  REQUIRE(pipe(ends) == 0);
+  REQUIRE(write(ends[1], text.data(), text.size()) == ssize_t(text.size()));
+  close(ends[1]);
+  return "/dev/fd/" + std::to_string(descriptors->emplace_back(ends[0]));
 }
 
 struct Fixture {
@@ -107,6 +118,24 @@ TEST_CASE_FIXTURE(Fixture, "security files: certificates with common key types a
     CHECK(files.reload());
   }
   CHECK(log.count("[error]") == 0);
+}
+
+TEST_CASE_FIXTURE(Fixture, "security files: a pipe is read only once") {
+  std::vector<int> descriptors;
+  const std::string secret = new_secret();
+  SecurityPaths paths{pipe_with(secret, &descriptors), path, pipe_with(next.key, &descriptors),
+                      pipe_with(secret, &descriptors)};
+  install(next);
+  SUBCASE("certificate in a file") {}
+  SUBCASE("certificate in a pipe") { paths.tls_cert = pipe_with(next.certificate, &descriptors); }
+  SecurityFileLoader piped(paths, log.logger, audit);
+  REQUIRE(piped.load().ok());
+  piped.log_changes();
+  CHECK_FALSE(piped.reload());
+  CHECK(piped.secrets().admin == std::vector{secret});
+  CHECK(log.count("[error]") == 0);
+  CHECK(log.count("is a pipe") == descriptors.size());
+  for (const int descriptor : descriptors) close(descriptor);
 }
 
 }  // namespace vordb::io::security_file_loader_test
