@@ -354,6 +354,25 @@ TEST_CASE("recorder: the oldest and the newest crash are retained, and a shutdow
   CHECK(has_substring(run_program("vordb-sim", {"replay", kept}).err, "different processes"));
 }
 
+TEST_CASE("recorder: reports and exports are private, even if they replace other files") {
+  const TempDir dir;
+  RecordedShard(dir.path(), kWindowBytes).execute(Operation::kPut, "k", "v");
+  const std::string out = dir.path() + "/out";
+  const std::string other = dir.path() + "/other";
+  for (const char* command : {"report", "export --as mermaid", "export --as sqlite"}) {
+    for (const std::string& file : {out, other}) {
+      write_whole_file(file, "old");
+      fs::permissions(file, fs::perms::all);
+    }
+    fs::create_hard_link(other, out + ".partial");
+    const std::string line =
+        fmt::format("umask 0; \"$0\" {} {}/current -o {}", command, dir.path(), out);
+    REQUIRE(run_in_shell("vordb-sim", line).exit_status == 0);
+    CHECK(fs::status(out).permissions() == (fs::perms::owner_read | fs::perms::owner_write));
+    CHECK((read_file(other) == "old"));
+  }
+}
+
 TEST_CASE("recorder: keep warns if the recorder has stopped") {
   const TempDir dir;
   NodeProcess node(dir.path() + "/data",

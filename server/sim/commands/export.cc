@@ -81,7 +81,8 @@ int write_export(const ExportArguments& arguments, const sim::Timeline& timeline
   const Text text = format.convert(timeline);
   if (!text.ok())
     return usage_error(absl::StrCat(arguments.recordings[0], ": ", text.status().message()));
-  if (const std::string error = write_file_atomically(arguments.out, *text); !error.empty())
+  if (const std::string error = write_file_atomically(arguments.out, *text, kPrivateFileMode);
+      !error.empty())
     return not_run_error(error);
   return print(absl::StrCat(arguments.out, ": ", timeline.events.size(), " events of ",
                             timeline.title(), "; ", format.hint, "\n"),

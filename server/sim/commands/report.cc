@@ -69,7 +69,8 @@ std::string pages_json(const ReportArguments& arguments, const std::vector<sim::
 int write_page(const ReportArguments& arguments, const std::vector<sim::PageRun>& runs) {
   const absl::StatusOr<std::string> data = page_data(runs);
   if (!data.ok()) return usage_error(std::string(data.status().message()));
-  if (const std::string error = write_file_atomically(arguments.out, sim::render_page(*data));
+  if (const std::string error =
+          write_file_atomically(arguments.out, sim::render_page(*data), kPrivateFileMode);
       !error.empty())
     return not_run_error(error);
   const uint64_t difference =

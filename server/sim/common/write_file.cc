@@ -1,23 +1,28 @@
 #include "server/sim/common/write_file.h"
 
 #include <cstdio>
-#include <fstream>
 
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace vordb::server {
 
-std::string write_file_atomically(const std::string& path, const std::string& bytes) {
+std::string write_file_atomically(const std::string& path, const std::string& bytes, mode_t mode) {
   struct stat found;
   const bool is_file = stat(path.c_str(), &found) != 0 || S_ISREG(found.st_mode);
   const std::string target = is_file ? path + ".partial" : path;
-  std::ofstream out(target, std::ios::binary);
-  if (!out) return path + ": cannot be written";
-  if (out << bytes && out.flush()) {
-    out.close();
-    if (!is_file || std::rename(target.c_str(), path.c_str()) == 0) return "";
-  }
-  if (is_file) std::remove(target.c_str());
+  // An existing file would keep its owner, its mode and its readers.
+  if (is_file) unlink(target.c_str());
+  const int fd =
+      open(target.c_str(), O_WRONLY | O_CLOEXEC | (is_file ? O_CREAT | O_EXCL : 0), mode);
+  std::FILE* const out = fd < 0 ? nullptr : fdopen(fd, "w");
+  if (out == nullptr) return path + ": cannot be written";
+  const bool is_written = std::fwrite(bytes.data(), 1, bytes.size(), out) == bytes.size();
+  if (std::fclose(out) == 0 && is_written &&
+      (!is_file || std::rename(target.c_str(), path.c_str()) == 0))
+    return "";
+  if (is_file) unlink(target.c_str());
   return path + ": could not be written completely";
 }
 
