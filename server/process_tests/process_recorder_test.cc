@@ -354,6 +354,14 @@ TEST_CASE("recorder: the oldest and the newest crash are retained, and a shutdow
   CHECK(has_substring(run_program("vordb-sim", {"replay", kept}).err, "different processes"));
 }
 
+TEST_CASE("recorder: recorder_dir itself can be replayed if it holds one recording") {
+  const TempDir dir;
+  { const RecordedShard shard(dir.path(), kWindowBytes); }
+  CHECK(replay(dir.path(), 0)["directory"] == dir.path() + "/current");
+  fs::copy(dir.path() + "/current", dir.path() + "/crash-1");
+  CHECK(has_substring(run_program("vordb-sim", {"replay", dir.path()}).err, "crash-1, current"));
+}
+
 TEST_CASE("recorder: reports and exports are private, even if they replace other files") {
   const TempDir dir;
   RecordedShard(dir.path(), kWindowBytes).execute(Operation::kPut, "k", "v");

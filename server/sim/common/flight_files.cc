@@ -53,8 +53,9 @@ absl::StatusOr<std::string_view> map_file(const fs::path& path, FlightRecordings
   return std::string_view(owner.mappings.back().get(), size);
 }
 
-// Returns the numbers of the segments of each shard.
-absl::StatusOr<std::map<uint16_t, std::set<uint64_t>>> list_segments(const std::string& directory) {
+// Returns the numbers of the segments of each shard. If `directory` is a recorder_dir with a single
+// recording, it is replaced by the directory of that recording.
+absl::StatusOr<std::map<uint16_t, std::set<uint64_t>>> list_segments(std::string& directory) {
   std::map<uint16_t, std::set<uint64_t>> segments;
   std::set<std::string> subdirectories;
   std::error_code error;
@@ -73,6 +74,10 @@ absl::StatusOr<std::map<uint16_t, std::set<uint64_t>>> list_segments(const std::
       subdirectories.insert(name);
   }
   if (!segments.empty()) return segments;
+  if (!error && subdirectories.size() == 1) {
+    directory = fs::path(directory) / *subdirectories.begin();
+    return list_segments(directory);
+  }
   return absl::InvalidArgumentError(
       absl::StrCat(directory, ": ",
                    error ? "cannot be read: " + error.message()
@@ -129,7 +134,7 @@ absl::Status check_shards(std::span<sim::ShardRecording> shards) {
   return absl::OkStatus();
 }
 
-absl::Status load_directory(const std::string& directory, FlightRecordings& recordings) {
+absl::Status load_directory(std::string directory, FlightRecordings& recordings) {
   const auto segments = list_segments(directory);
   if (!segments.ok()) return segments.status();
   const size_t first = recordings.shards.size();
