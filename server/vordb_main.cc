@@ -342,6 +342,7 @@ int run(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   const std::shared_ptr<spdlog::logger> log =
       io::make_logger(config.settings.log_level, config.settings.log_format == "json");
+  io::log_fatal_signals(config.settings.log_format == "json");
   for (const std::string& warning : config.warnings) log->warn("{}", printable(warning));
   const int status = serve(config, arguments, log);
   if (status == 0) log->info("stopped");

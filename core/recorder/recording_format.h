@@ -24,6 +24,9 @@ namespace vordb::recorder {
 inline constexpr std::string_view kCheckpointSuffix = ".checkpoint";
 inline constexpr std::string_view kInputsSuffix = ".inputs";
 inline constexpr std::string_view kFilePrefix = "shard-";
+// Empty files in a recording's directory. A process that died leaves neither.
+inline constexpr std::string_view kShutdownMarker = "shut-down";
+inline constexpr std::string_view kKeptMarker = "kept";  // saved from a running process
 // Returns a name such as "shard-0.17", to which a suffix is appended.
 std::string segment_name(uint16_t shard, uint64_t segment);
 

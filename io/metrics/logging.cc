@@ -14,10 +14,13 @@
 #include <cerrno>
 #include <chrono>
 #include <climits>
+#include <csignal>
+#include <ctime>
 #include <future>
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "absl/time/civil_time.h"
 #include "io/access/audit_log.h"
 #include "io/net/steady_time.h"
 
@@ -87,7 +90,51 @@ class JsonMessage final : public spdlog::custom_flag_formatter {
   }
 };
 
+struct FatalSignal {
+  int number;
+  const char* name;
+  struct sigaction previous {};
+};
+FatalSignal fatal_signals[] = {{SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},   {SIGILL, "SIGILL"},
+                               {SIGFPE, "SIGFPE"},   {SIGABRT, "SIGABRT"}, {SIGQUIT, "SIGQUIT"},
+                               {SIGSYS, "SIGSYS"},   {SIGTRAP, "SIGTRAP"}, {SIGXCPU, "SIGXCPU"}};
+bool is_json_log = false;
+
+// Must not allocate or lock, so it bypasses the logger.
+void on_fatal_signal(int number, siginfo_t* info, void* /*context*/) {
+  const FatalSignal& fatal = *std::find_if(std::begin(fatal_signals), std::end(fatal_signals),
+                                           [&](const auto& each) { return each.number == number; });
+  timespec now{};
+  clock_gettime(CLOCK_REALTIME, &now);
+  const absl::CivilSecond time = absl::CivilSecond(1970) + now.tv_sec;
+  char line[256];
+  char* end = fmt::format_to(
+      line, "{}{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z{}fatal signal {}",
+      is_json_log ? R"({"time":")" : "", time.year(), time.month(), time.day(), time.hour(),
+      time.minute(), time.second(), now.tv_nsec / 1'000'000,
+      is_json_log ? R"(","level":"critical","message":")" : " critical ", fatal.name);
+  if (info->si_code <= 0 && info->si_pid != getpid())
+    end = fmt::format_to(end, ", sent by process {}", info->si_pid);
+  end = fmt::format_to(end, "; terminating{}\n", is_json_log ? "\"}" : "");
+  write_to_standard_error({line, size_t(end - line)});
+  sigaction(number, &fatal.previous, nullptr);
+  // An invalid access recurs on return, with its address. Any other signal is raised again.
+  if (number != SIGSEGV || info->si_code <= 0) raise(number);
+}
+
 }  // namespace
+
+void log_fatal_signals(bool json) {
+  is_json_log = json;
+  struct sigaction action {};
+  action.sa_sigaction = on_fatal_signal;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK;
+  for (FatalSignal& each : fatal_signals) {
+    sigaction(each.number, nullptr, &each.previous);
+    // A shell starts background jobs with SIGQUIT ignored.
+    if (each.previous.sa_handler != SIG_IGN) sigaction(each.number, &action, nullptr);
+  }
+}
 
 std::shared_ptr<spdlog::logger> make_logger(const std::string& level, bool json) {
   // Protobuf would otherwise log every invalid UTF-8 string from a client directly to standard

@@ -17,6 +17,10 @@ namespace vordb::io {
 // time, level and message; otherwise it is plain text.
 std::shared_ptr<spdlog::logger> make_logger(const std::string& level, bool json);
 
+// Makes a fatal signal, such as SIGSEGV, write a log line before it takes its previous effect. Call
+// it at most once.
+void log_fatal_signals(bool json);
+
 // Flushes the queued lines, with a timeout. No logger may be used afterwards. Returns false if a
 // write is stuck, in which case the process must terminate with _exit().
 bool finish_logging();

@@ -20,7 +20,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr const char* kShutdownMarker = "shut-down";
 constexpr const char* kCrashPrefix = "crash-";
 constexpr const char* kKeptPrefix = "kept-";
 
@@ -54,9 +53,14 @@ fs::path next_entry(const fs::path& directory, const std::string& prefix) {
   return directory / (prefix + std::to_string(numbers.empty() ? 1 : *numbers.rbegin() + 1));
 }
 
+void create_marker(const fs::path& path) {
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (fd >= 0) close(fd);
+}
+
 bool is_crash_recording(const fs::path& directory) {
   const std::vector<std::string> names = file_names(directory);
-  return std::count(names.begin(), names.end(), kShutdownMarker) == 0 &&
+  return std::count(names.begin(), names.end(), recorder::kShutdownMarker) == 0 &&
          std::any_of(names.begin(), names.end(), [](const std::string& name) {
            return name.ends_with(recorder::kCheckpointSuffix);
          });
@@ -109,15 +113,14 @@ std::error_code RecorderDirectory::remove_recording(const fs::path& directory) {
   for (const std::string& name : file_names(directory)) {
     if (name.starts_with(recorder::kFilePrefix)) fs::remove(directory / name, error);
   }
-  fs::remove(directory / kShutdownMarker, error);
+  fs::remove(directory / recorder::kShutdownMarker, error);
+  fs::remove(directory / recorder::kKeptMarker, error);
   fs::remove(directory, error);
   return error;
 }
 
 RecorderDirectory::~RecorderDirectory() {
-  const int marker =
-      ::open((current() / kShutdownMarker).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-  if (marker >= 0) close(marker);
+  create_marker(current() / recorder::kShutdownMarker);
   close(lock_fd_);
 }
 
@@ -125,6 +128,7 @@ absl::StatusOr<std::string> RecorderDirectory::create_kept_directory() const {
   const fs::path kept = next_entry(path_, kKeptPrefix);
   if (mkdir(kept.c_str(), 0700) != 0)
     return path_error("create", kept, {errno, std::generic_category()});
+  create_marker(kept / recorder::kKeptMarker);
   return kept.string();
 }
 

@@ -354,6 +354,30 @@ TEST_CASE("recorder: the oldest and the newest crash are retained, and a shutdow
   CHECK(has_substring(run_program("vordb-sim", {"replay", kept}).err, "different processes"));
 }
 
+TEST_CASE("recorder: a fatal signal is logged, and the replay reports the death of the process") {
+  const TempDir dir;
+  NodeProcess node(dir.path() + "/data", {"--shards", "1", "--log_format", "json"});
+  node.start();
+  const std::string kept = save_recording(node);
+  node.signal(SIGSEGV);
+  CHECK(node.wait() != 0);
+  const std::string log = node.log();
+  const size_t line = log.rfind('{', log.find("fatal signal SIGSEGV"));
+  CHECK(Json::parse(log.substr(line, log.find('\n', line) - line))["level"] == "critical");
+  const auto reports_death = [](const std::string& path) {
+    return has_substring(run_program("vordb-sim", {"replay", path}).out, "the process died");
+  };
+  const std::string current = node.recorder_dir() + "/current";
+  CHECK(reports_death(current));
+  CHECK(replay(current, 0)["process_end"] == "died");
+  CHECK(!reports_death(kept));
+  node.start();
+  node.signal(SIGTERM);
+  CHECK(node.wait() == 0);
+  CHECK(!reports_death(current));
+  CHECK(reports_death(node.recorder_dir() + "/crash-1"));
+}
+
 TEST_CASE("recorder: recorder_dir itself can be replayed if it holds one recording") {
   const TempDir dir;
   { const RecordedShard shard(dir.path(), kWindowBytes); }

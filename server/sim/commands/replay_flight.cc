@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <csignal>
+#include <filesystem>
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
 #include "core/base/describe.h"
+#include "core/recorder/recording_format.h"
 #include "server/sim/common/arguments.h"
 #include "server/sim/common/flight_files.h"
 #include "server/sim/common/output.h"
@@ -131,6 +134,29 @@ std::string shard_text(const sim::ShardRecording& shard, const sim::ShardReplayR
   return result.calls == 0 ? text : text + "  all outputs match the recording\n";
 }
 
+// Returns how the recorded process ended: "shut_down", "kept" (it was running) or "died".
+std::string process_end(const std::filesystem::path& directory) {
+  std::error_code error;
+  if (std::filesystem::exists(directory / recorder::kShutdownMarker, error)) return "shut_down";
+  return std::filesystem::exists(directory / recorder::kKeptMarker, error) ? "kept" : "died";
+}
+
+// The combined result of the shards of one process.
+struct ProcessReplay {
+  size_t matching_shards = 0;
+  bool has_interrupted_call = false;
+};
+
+std::string unexplained_death_text(const std::string& directory, const ProcessReplay& process) {
+  return absl::StrCat(
+      directory, ": the process died ",
+      process.has_interrupted_call ? "within a call that does not fail in the replay"
+                                   : "outside a call",
+      ", unless it was still running when these files were read\n"
+      "  look for a signal or a disk failure in the node's log, and for an out-of-memory kill in "
+      "the kernel log\n");
+}
+
 nlohmann::json shard_json(const sim::ShardRecording& shard, const sim::ShardReplayResult& result) {
   return {{"directory", shard.directory},
           {"node_id", shard.header().node_id},
@@ -144,6 +170,7 @@ nlohmann::json shard_json(const sim::ShardRecording& shard, const sim::ShardRepl
           {"to", sim::format_utc(result.last.wall_ms)},
           {"matched_checkpoints", result.matched_checkpoints},
           {"last_call_interrupted", result.last_call_interrupted},
+          {"process_end", process_end(shard.directory)},
           {"failure", result.failure},
           {"divergence", result.divergence},
           {"corruption", result.corruption},
@@ -184,6 +211,7 @@ int replay_flight_recordings(const FlightReplayJob& job) {
     return usage_error(error);
   FlightVerdict worst = FlightVerdict::kMatch;
   nlohmann::json results = nlohmann::json::array();
+  std::map<std::string, ProcessReplay> processes;
   for (const sim::ShardRecording& shard : shards) {
     CallPrinter printer(job);
     sim::ShardReplayOptions options;
@@ -195,7 +223,14 @@ int replay_flight_recordings(const FlightReplayJob& job) {
     const sim::ShardReplayResult result = sim::replay_shard(shard, options);
     worst = std::max(worst, verdict_of(result));
     results.push_back(shard_json(shard, result));
-    if (!job.json) std::cout << shard_text(shard, result);
+    if (job.json) continue;
+    std::cout << shard_text(shard, result);
+    ProcessReplay& process = processes[shard.directory];
+    process.has_interrupted_call |= result.last_call_interrupted;
+    if (verdict_of(result) == FlightVerdict::kMatch && job.until_call == UINT64_MAX &&
+        ++process.matching_shards == shard.header().shards &&
+        process_end(shard.directory) == "died")
+      std::cout << unexplained_death_text(shard.directory, process);
   }
   const nlohmann::json json = {{"verdict", kFlightVerdictNames[int(worst)]}, {"shards", results}};
   return print(job.json ? json_line(json) : "", kFlightVerdictCodes[int(worst)]);
