@@ -33,7 +33,9 @@ crdt::Payload any_payload() {
   payload.counter_epoch = any_uint64();
   payload.p = any_total();
   payload.n = any_total();
+  payload.instance = Hlc{any_uint64()};
   payload.is_tombstone = boolean();
+  payload.deleted_at = Hlc{any_uint64()};
   payload.value = any_bytes(40);
   return payload;
 }

@@ -43,7 +43,8 @@ VersionVector Entry::full_context() const {
 
 Hlc Entry::highest_hlc() const {
   Hlc highest = baseline.reset_hlc;
-  for (const LiveDot& l : live) highest = std::max({highest, l.payload.hlc, l.payload.instance});
+  for (const LiveDot& l : live)
+    highest = std::max({highest, l.payload.hlc, l.payload.instance, l.payload.deleted_at});
   return highest;
 }
 

@@ -45,10 +45,14 @@ struct Payload {
   Hlc instance;
   CounterTotal p = 0;         // counters: cumulative increments in this counter epoch
   CounterTotal n = 0;         // counters: cumulative decrements in this counter epoch
-  bool is_tombstone = false;  // registers and Redis strings
-  std::string value;          // registers; Redis strings and hash fields
+  bool is_tombstone = false;  // registers, Redis strings and expiry entries
+  // Redis tombstones, which keep the `hlc` of the write that they delete: the time of the deletion.
+  // Instances that are created later do not inherit the expiration time (R2).
+  Hlc deleted_at;
+  std::string value;  // registers; Redis strings and hash fields
   auto operator<=>(const Payload&) const = default;
-  VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, instance, p, n, is_tombstone, value)
+  VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, instance, p, n, is_tombstone, deleted_at,
+               value)
 };
 
 struct LiveDot {

@@ -8,15 +8,17 @@ namespace vordb::crdt {
 namespace {
 
 // Keeps only the highest live dot: by (hlc, dot) for a register, and by dot for a counter entry.
-// The deletion of a Redis string has the timestamp of the value that it deletes, and outranks it.
+// A Redis tombstone has the timestamp of the write that it deletes. It outranks that write, and any
+// later deletion of it.
 void keep_highest(EntryKind kind, Entry& entry) {
   if (entry.live.size() < 2 || keeps_all_dots(kind)) return;
   const auto highest = std::max_element(
       entry.live.begin(), entry.live.end(), [&](const LiveDot& a, const LiveDot& b) {
         if (kind == EntryKind::kCounter || kind == EntryKind::kRedisCounter) return a.dot < b.dot;
-        if (kind == EntryKind::kRedisString && a.payload.hlc == b.payload.hlc &&
-            a.payload.is_tombstone != b.payload.is_tombstone)
-          return b.payload.is_tombstone;
+        if (is_redis(kind) && a.payload.hlc == b.payload.hlc) {
+          return std::tie(a.payload.is_tombstone, b.payload.deleted_at, a.dot) <
+                 std::tie(b.payload.is_tombstone, a.payload.deleted_at, b.dot);
+        }
         return std::tie(a.payload.hlc, a.dot) < std::tie(b.payload.hlc, b.dot);
       });
   LiveDot kept = std::move(*highest);

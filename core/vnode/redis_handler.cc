@@ -236,8 +236,12 @@ void RedisHandler::drop_garbage(const KeyTask& task, redis::KeyEditor& editor) {
     editor.put(subkey, std::move(rest));
   };
   const redis::KeyView key = redis::KeyView::at_stable_time(state, vnode.stable_time.local);
-  if (key.can_drop_string() && is_under_base(crdt::kStringSubkey)) drop(crdt::kStringSubkey);
-  if (key.can_drop_expiry() && is_under_base(crdt::kExpirySubkey)) {
+  // Each of the two entries limits the other's horizon, so neither may go ahead of the other.
+  if ((key.can_drop_string() && !is_under_base(crdt::kStringSubkey)) ||
+      (key.can_drop_expiry() && !is_under_base(crdt::kExpirySubkey)))
+    return;
+  if (key.can_drop_string()) drop(crdt::kStringSubkey);
+  if (key.can_drop_expiry()) {
     drop(crdt::kExpirySubkey);
   } else if (key.can_clear_cutoff()) {
     crdt::Entry expiry = *state.find(crdt::kExpirySubkey);

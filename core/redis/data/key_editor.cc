@@ -104,7 +104,21 @@ void KeyWriter::set_expiry(const KeyView& key, uint64_t expires_at_ms) {
   if (!key.has_string_value()) editor_.attach(crdt::kStringSubkey);
 }
 
+// Keeps a pending expiration time from applying to the instances that are created from now on. The
+// tombstone keeps the entry's timestamp, so that it does not override a concurrent EXPIRE.
+void KeyWriter::delete_expiry() {
+  const Entry* expiry = state().find(crdt::kExpirySubkey);
+  if (!expiry || expiry->live.empty()) return;
+  crdt::Payload payload = expiry->live.back().payload;
+  if (payload.is_tombstone || payload.expires_at_ms <= hlc_.ms()) return;
+  payload.is_tombstone = true;
+  payload.deleted_at = hlc_;
+  replace(crdt::kExpirySubkey, std::move(payload));
+  editor_.attach(crdt::kStringSubkey);  // as in set_expiry()
+}
+
 void KeyWriter::set_member(const KeyView& key, std::string_view member, std::string_view value) {
+  if (!key.exists()) delete_expiry();
   crdt::Payload payload;
   payload.instance = instance_for(key);
   if (type_of(member) == Type::kHash) payload.hlc = hlc_;
@@ -164,6 +178,7 @@ bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t a
   if (totals.p > crdt::kMaxCounterTotal || totals.n > crdt::kMaxCounterTotal) return false;
   entry.live.push_back({dot_, std::move(totals)});
   editor_.put(subkey, std::move(entry));
+  if (!key.exists()) delete_expiry();
   return true;
 }
 
@@ -178,6 +193,7 @@ void KeyWriter::remove(const KeyEntry& e) {
     tombstone.hlc = current.hlc;
     tombstone.expires_at_ms = current.expires_at_ms;
     tombstone.is_tombstone = true;
+    tombstone.deleted_at = hlc_;
     replace(e.subkey, std::move(tombstone));
   } else if (!is_subtotal(e.subkey)) {
     editor_.put(e.subkey, make_superseding_entry(e.subkey));
@@ -193,6 +209,7 @@ void KeyWriter::remove_key() {
     const KeyEntry e = state().entries[i];
     if (type_of(e.subkey) != Type::kNone) remove(e);
   }
+  delete_expiry();
 }
 
 void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable,
@@ -217,7 +234,8 @@ void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable,
 void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_view begin,
                       std::string_view end) {
   const auto instance_of = [](const KeyEntry& e) {
-    return e.subkey == crdt::kStringSubkey ? e.entry->highest_hlc() : latest_instance(*e.entry);
+    const bool is_string = e.subkey == crdt::kStringSubkey && !e.entry->live.empty();
+    return is_string ? e.entry->live.back().payload.hlc : latest_instance(*e.entry);
   };
   std::optional<std::string> winner;
   for (const KeyEntry& e : state().entries) {
@@ -233,6 +251,7 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
       continue;
     purge_entry(e, stable, winner && type != now.type() && !now.is_obsolete(type, instance_of(e)));
   }
+  if (stable.is_expiry_abandoned()) delete_expiry();
   if (!editor_.has_changes()) return;
   for (const std::string_view reason : {crdt::kStringSubkey, crdt::kExpirySubkey}) {
     if (state().find(reason)) editor_.attach(reason);

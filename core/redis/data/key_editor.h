@@ -93,6 +93,7 @@ class KeyWriter {
 
  private:
   Hlc instance_for(const KeyView& key) const { return key.exists() ? key.instance() : hlc_; }
+  void delete_expiry();
   uint64_t clamp_expiry_to_now(uint64_t time_ms) const;
   // Returns an empty entry that supersedes all writes in the current entry at `subkey`.
   crdt::Entry make_superseding_entry(std::string_view subkey) const;

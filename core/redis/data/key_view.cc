@@ -8,6 +8,18 @@
 
 namespace vordb::redis {
 
+namespace {
+
+// An instance before the horizon was created without knowledge of the expiration time: a replica
+// that knows it creates an instance only after that time, or after a deletion.
+Hlc horizon_of(const crdt::Payload& payload) {
+  const Hlc expiry = Hlc::from_ms(payload.expires_at_ms);
+  return std::max(payload.hlc,
+                  payload.is_tombstone ? std::min(expiry, payload.deleted_at) : expiry);
+}
+
+}  // namespace
+
 Value::Value(__int128 sum) : sum_(format_integer(sum)) {}
 
 Hlc latest_instance(const crdt::Entry& entry) {
@@ -23,10 +35,19 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
     if (e.entry->live.empty()) continue;
     const crdt::Payload& payload = e.entry->live.back().payload;
     if (e.subkey == crdt::kStringSubkey) {
-      string_ = {true, !payload.is_tombstone, payload.hlc, payload.expires_at_ms};
+      string_ = {true, !payload.is_tombstone, payload.hlc,
+                 std::max(horizon_of(payload), Hlc{payload.hlc.word + 1}), payload.expires_at_ms};
       if (string_.has_value) instances_.push_back({Type::kString, payload.hlc, true});
     } else if (e.subkey == crdt::kExpirySubkey) {
-      expiry_ = {true, payload.hlc, payload.instance, payload.expires_at_ms};
+      // Of the string and the expiry entry, only the later one applies to later instances.
+      const bool is_later = string_.hlc < payload.hlc;
+      expiry_ = {.exists = true,
+                 .is_open = is_later && !payload.is_tombstone && payload.expires_at_ms != 0,
+                 .hlc = payload.hlc,
+                 .horizon = is_later ? horizon_of(payload) : payload.hlc,
+                 .cutoff = payload.instance,
+                 .expires_at_ms = payload.expires_at_ms};
+      if (is_later) string_.horizon = Hlc{string_.hlc.word + 1};
     } else if (is_subtotal(e.subkey) && crdt::is_counter_present(*e.entry)) {
       instances_.push_back({Type::kString, payload.instance});
     }
@@ -42,8 +63,8 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
 }
 
 uint64_t KeyView::expiry_of(Type type, Hlc instance) const {
-  if (instance < expiry_.hlc) return expiry_.expires_at_ms;
-  return type == Type::kString && instance == string_.hlc ? string_.expires_at_ms : 0;
+  if (instance < expiry_.horizon) return expiry_.expires_at_ms;
+  return type == Type::kString && instance < string_.horizon ? string_.expires_at_ms : 0;
 }
 
 bool KeyView::is_obsolete(Type type, Hlc instance) const {
@@ -51,7 +72,7 @@ bool KeyView::is_obsolete(Type type, Hlc instance) const {
 }
 
 Hlc KeyView::obsolete_before() const {
-  return std::max(replaced_before(), has_passed(expiry_.expires_at_ms) ? expiry_.hlc : Hlc{});
+  return std::max(replaced_before(), has_passed(expiry_.expires_at_ms) ? expiry_.horizon : Hlc{});
 }
 
 bool KeyView::has_members_since(Type type, Hlc instance) const {
@@ -62,7 +83,17 @@ bool KeyView::has_members_since(Type type, Hlc instance) const {
 
 Hlc KeyView::next_cutoff() const {
   if (!string_.exists || !is_obsolete(Type::kString, string_.hlc)) return obsolete_before();
-  return std::max(obsolete_before(), Hlc{string_.hlc.word + 1});
+  Hlc cutoff = std::max(obsolete_before(), Hlc{string_.hlc.word + 1});
+  // The string's expiration time does not apply to sets and hashes, so those are spared.
+  Hlc expired_before = has_passed(string_.expires_at_ms) ? string_.horizon : Hlc{};
+  for (const Instance& each : instances_) {
+    if (is_obsolete(each.type, each.created)) {
+      cutoff = std::max(cutoff, Hlc{each.created.word + 1});
+    } else {
+      expired_before = std::min(expired_before, each.created);
+    }
+  }
+  return std::max(cutoff, expired_before);
 }
 
 bool KeyView::has_string_value() const {
@@ -146,11 +177,11 @@ bool KeyView::has_data_before(Hlc time) const {
                      [&](const Instance& each) { return each.created < time; });
 }
 
-// The string entry hides earlier instances, and holds the expiration time of its own subtotals.
+// The string entry hides earlier instances, and holds the expiration time of subtotals.
 bool KeyView::is_string_needed() const {
   return std::any_of(instances_.begin(), instances_.end(), [&](const Instance& each) {
     return each.created < string_.hlc ||
-           (each.created == string_.hlc && each.type == Type::kString && !each.is_string_value);
+           (each.created < string_.horizon && each.type == Type::kString && !each.is_string_value);
   });
 }
 
@@ -159,7 +190,14 @@ bool KeyView::can_drop_string() const {
   return !string_.has_value || (has_passed(string_.expires_at_ms) && !expiry_applies_to_string());
 }
 
-bool KeyView::can_drop_expiry() const { return expiry_.exists && !has_data_before(expiry_.hlc); }
+bool KeyView::can_drop_expiry() const {
+  return is_expiry_unused() && (!expiry_.is_open || has_passed(expiry_.expires_at_ms));
+}
+
+// Before the entry is stable, the data that it was written for may still be in transit.
+bool KeyView::is_expiry_abandoned() const {
+  return is_expiry_unused() && !can_drop_expiry() && has_passed(expiry_.hlc.ms());
+}
 
 bool KeyView::can_clear_cutoff() const {
   return expiry_.cutoff != Hlc{} && !has_data_before(expiry_.cutoff);
@@ -181,7 +219,7 @@ std::optional<Hlc> KeyView::due_time() const {
     previous = &each;
   }
   if (!string_.has_value && can_drop_string()) lower_to(string_.hlc);
-  if (can_drop_expiry() || can_clear_cutoff()) lower_to(expiry_.hlc);
+  if (is_expiry_unused() || can_clear_cutoff()) lower_to(expiry_.hlc);
   return due;
 }
 

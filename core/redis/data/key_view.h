@@ -8,6 +8,9 @@
 //
 // EXPIRE and PERSIST write the expiry entry. Besides the expiration time, it stores a cutoff
 // timestamp. Instances before the cutoff stay obsolete, so a later EXPIRE cannot revive them.
+//
+// Replicas that create a key concurrently start different instances. An expiration time therefore
+// applies to all instances before its horizon, which is that time or the key's deletion.
 // Labels such as R1 refer to rules in docs/internals/redis.md.
 #pragma once
 
@@ -90,6 +93,9 @@ class KeyView {
   bool can_drop_string() const;
   bool can_drop_expiry() const;
   bool can_clear_cutoff() const;
+  // Whether the expiry entry has no data left, but would still apply to a new instance. It must be
+  // deleted by a mutation before it can be dropped (R5). Call this on the same view.
+  bool is_expiry_abandoned() const;
   // Returns the earliest time at which one of the key's entries can be garbage-collected, or
   // nullopt if there is none. The result does not depend on the view's time.
   std::optional<Hlc> due_time() const;
@@ -99,11 +105,14 @@ class KeyView {
     bool exists = false;
     bool has_value = false;
     Hlc hlc;
+    Hlc horizon;  // `expires_at_ms` applies to the string instances from `hlc` up to this one
     uint64_t expires_at_ms = 0;
   };
   struct ExpiryEntry {
     bool exists = false;
+    bool is_open = false;  // `horizon` is the expiration time
     Hlc hlc;
+    Hlc horizon;  // `expires_at_ms` applies to the instances before this one
     Hlc cutoff;
     uint64_t expires_at_ms = 0;
   };
@@ -117,6 +126,7 @@ class KeyView {
   bool has_passed(uint64_t time_ms) const { return time_ms != 0 && time_ms <= now_ms_; }
   bool has_data_before(Hlc time) const;
   bool is_string_needed() const;
+  bool is_expiry_unused() const { return expiry_.exists && !has_data_before(expiry_.horizon); }
   // Adds all replicas' subtotals to the stored value `text`.
   std::optional<Value> add_subtotals(Type type, const std::string* text,
                                      std::span<const KeyEntry> subtotals) const;

@@ -49,6 +49,27 @@ TEST_CASE("redis conflicts: two nodes act at once") {
       {"HSET k f 5", "HSET k f a", "HDEL k f", "{f=a}"},
       {"SET k 5 PX 1", "INCR k", "INCR k", "2"},
       {"SADD k z;PEXPIRE k 1", "SADD k x", "SADD k y", "{x y}"},
+      {"", "SET k a", "SET k b", "b"},
+      {"", "SET k v", "DEL k", "v"},
+      {"", "INCR k", "INCR k", "2"},
+      {"", "INCR k", "SET k 10", "10"},
+      {"", "SET k 10", "INCR k", "11"},
+      {"", "INCR k", "DEL k", "1"},
+      {"", "SADD k x", "SREM k x", "{x}"},
+      {"", "HSET k f a", "HSET k f b", "{f=b}"},
+      {"", "HSET k f a", "HDEL k f", "{f=a}"},
+      {"", "HINCRBY k f 1", "HINCRBY k f 1", "{f=2}"},
+      {"", "HINCRBY k f 1", "HSET k f 10", "{f=11}"},
+      {"", "HSET k f 10", "HINCRBY k f 1", "{f=11}"},
+      {"", "SADD k x;EXPIRE k 2", "SADD k y;EXPIRE k 1000", "{x y} expiring"},
+      {"", "SADD k x;EXPIRE k 1000", "SADD k y;EXPIRE k 2", "absent"},
+      {"", "SET k 5;EXPIRE k 2", "SET k v", "v"},
+      {"", "SET k v", "SET k 5;EXPIRE k 1000", "5 expiring"},
+      {"", "SADD k x;EXPIRE k 1000", "HSET k f a", "{f=a} expiring"},
+      {"", "SET k v EX 2", "SADD k x", "{x}"},
+      {"", "SADD k x;EXPIRE k 2;DEL k", "SADD k y", "{y}"},
+      {"", "SET k 5 EX 2;DEL k", "INCR k", "1"},
+      {"", "SET k 5 EX 2;PERSIST k", "INCR k", "6"},
   };
   for (const Row& row : rows) {
     INFO(std::string(row.before), " | ", std::string(row.earlier), " | ", std::string(row.later));
@@ -58,6 +79,34 @@ TEST_CASE("redis conflicts: two nodes act at once") {
       owners.run(first, row.earlier);
       owners.run(3 - first, row.later);
       CHECK(owners.outcome() == row.outcome);
+    }
+  }
+}
+
+TEST_CASE("redis conflicts: a TTL applies to a key that another node creates at the same time") {
+  struct Row {
+    const char* with_ttl;
+    const char* without_ttl;
+    const char* value;
+  };
+  const Row rows[] = {{"SADD k a;EXPIRE k 100", "SADD k x y", "{a x y}"},
+                      {"HSET k f a;EXPIRE k 100", "HSET k g b", "{f=a g=b}"},
+                      {"HINCRBY k f 1;EXPIRE k 100", "HINCRBY k f 1", "{f=2}"},
+                      {"INCR k;EXPIRE k 100 NX", "INCR k", "2"},
+                      {"SET k 0;EXPIRE k 100", "INCR k", "1"},
+                      {"SET k 0 NX EX 100;INCR k", "INCR k", "2"}};
+  for (const char* before : {"", "INCR k;PEXPIRE k 1", "SADD k z;EXPIRE k 900;DEL k",
+                             "SADD k z;EXPIRE k 900;SREM k z", "SET k 7 EX 900;DEL k"}) {
+    for (const Row& row : rows) {
+      INFO(std::string(before), " | ", std::string(row.with_ttl));
+      RedisOwners owners;
+      if (*before != '\0') owners.run_everywhere(3, before);
+      owners.run(1, row.with_ttl);
+      owners.run(2, row.without_ttl);
+      CHECK(owners.outcome() == std::string(row.value) + " expiring");
+      owners.harness.advance_time(100'000);
+      CHECK(owners.shown(3) == "absent");
+      CHECK(owners.outcome() == "absent");
     }
   }
 }
@@ -246,11 +295,102 @@ TEST_CASE("redis E12: a deletion does not hide an earlier write that it has not 
 
 TEST_CASE("redis E13: an increment goes to the current instance") {
   RedisOwners owners;
-  owners.run(2, "INCR k;EXPIRE k 5");
+  const auto first = owners.run_delayed(2, "INCR k");
+  const auto set = owners.run_delayed(1, "SET k 0");
   owners.run_everywhere(3, "INCR k");
+  owners.deliver(first);
   owners.run_everywhere(2, "INCR k");
-  CHECK(owners.shown(1) == "3");
+  CHECK(owners.shown(3) == "3");
+  owners.deliver(set);
   CHECK(owners.outcome() == "2");
+}
+
+TEST_CASE("redis E14: a key that is created after a deletion or an expiry has no TTL") {
+  for (const char* end : {"DEL k", "SREM k x y", "SET k v;DEL k", "PEXPIRE k 1"}) {
+    for (const int sweeps : {0, 1, 2, 4}) {
+      INFO(std::string(end), ", sweeps: ", sweeps);
+      RedisOwners owners;
+      owners.run_everywhere(1, "SADD k x y;EXPIRE k 1000");
+      owners.run_everywhere(1, end);
+      // Only the creating node collects garbage.
+      for (int i = 0; i < sweeps; ++i) {
+        owners.harness.quiesce();
+        owners.sweep(1);
+      }
+      owners.run_everywhere(1, "SADD k z");
+      CHECK(owners.shown(2) == "{z}");
+      CHECK(owners.outcome() == "{z}");
+    }
+  }
+}
+
+TEST_CASE("redis E14: the TTL of a key that concurrent commands have emptied is collected") {
+  for (const char* command : {"SREM k y", "EXPIRE k 2000;SREM k y"}) {
+    RedisOwners owners;
+    owners.run_everywhere(1, "SADD k x y;EXPIRE k 1000");
+    owners.run(1, "SREM k x");
+    owners.run(2, command);
+    CHECK(owners.outcome() == "absent");
+  }
+}
+
+TEST_CASE("redis E14: a TTL is kept while the members that it was set for are in flight") {
+  RedisOwners owners;
+  owners.run(1, "SADD k x");
+  owners.harness.deliver_all_except_to(3);
+  owners.harness.packets.clear();
+  owners.run_everywhere(2, "EXPIRE k 1000");
+  owners.harness.advance_time(10);
+  owners.sweep(3);
+  const crdt::Entry expiry =
+      *owners.harness.redis_entries(3, owners.bucket).find(crdt::kExpirySubkey);
+  CHECK_FALSE(expiry.live.back().payload.is_tombstone);
+}
+
+TEST_CASE("redis E15: a write that survives a deletion keeps the TTL that its instance inherited") {
+  for (const char* creation : {"INCR k;EXPIRE k 1000", "SET k 1 EX 1000"}) {
+    RedisOwners owners;
+    owners.run(1, creation);
+    owners.run_everywhere(2, "INCR k");
+    owners.run(2, "INCR k");
+    owners.run(1, "DEL k");
+    CHECK(owners.outcome() == "1 expiring");
+  }
+}
+
+TEST_CASE("redis E16: of two concurrent deletions, the earlier one ends the TTL") {
+  for (const char* creation : {"INCR k;EXPIRE k 1000", "SET k 1 EX 1000"}) {
+    RedisOwners owners;
+    owners.run_everywhere(3, creation);
+    owners.run(1, "DEL k;INCRBY k 5");
+    owners.run(2, "DEL k");
+    CHECK(owners.outcome() == "5");
+  }
+}
+
+TEST_CASE("redis E17: the next TTL does not revive an instance that inherited the previous one") {
+  for (const char* creation : {"INCR k;EXPIRE k 5", "SET k 1 EX 5"}) {
+    for (const char* next : {"INCR k;EXPIRE k 1000", "INCR k;DEL k;INCR k;EXPIRE k 1000"}) {
+      INFO(std::string(creation), " | ", std::string(next));
+      RedisOwners owners;
+      const auto first = owners.run_delayed(1, creation);
+      const auto late = owners.run_delayed(2, "INCRBY k 100");
+      owners.deliver(first);
+      owners.harness.advance_time(10'000);
+      owners.run_everywhere(1, next);
+      owners.deliver(late);
+      CHECK(owners.outcome() == "1 expiring");
+    }
+  }
+}
+
+TEST_CASE("redis E17: a new TTL spares a set that was created beside an expiring string") {
+  RedisOwners owners;
+  owners.run(1, "SET k v EX 5");
+  owners.run_everywhere(2, "SADD k x");
+  owners.harness.advance_time(10'000);
+  owners.run_everywhere(1, "EXPIRE k 1000");
+  CHECK(owners.outcome() == "{x} expiring");
 }
 
 TEST_CASE("redis: small commands that write large values wait for earlier commits") {
