@@ -20,10 +20,15 @@ struct Random {
 };
 using Universe = properties::StateGenerator<Random>;
 
-constexpr std::pair<EntryKind, const char*> kKinds[] = {{EntryKind::kRegister, "register"},
-                                                        {EntryKind::kElement, "element"},
-                                                        {EntryKind::kCounter, "counter"},
-                                                        {EntryKind::kMeta, "meta"}};
+constexpr std::pair<EntryKind, const char*> kKinds[] = {
+    {EntryKind::kRegister, "register"},
+    {EntryKind::kElement, "element"},
+    {EntryKind::kCounter, "counter"},
+    {EntryKind::kMeta, "meta"},
+    {EntryKind::kRedisString, "Redis string"},
+    {EntryKind::kRedisExpiry, "Redis expiry"},
+    {EntryKind::kRedisCounter, "Redis subtotal"},
+    {EntryKind::kRedisMember, "Redis member"}};
 
 // Merges two entries in canonical form, whose contexts cover all merged mutations.
 Entry merged(EntryKind kind, const Entry& a, const Entry& b) {
@@ -55,7 +60,8 @@ TEST_CASE("merge is associative") {
     const Entry a = generator.entry();
     const Entry b = generator.entry();
     const Entry c = generator.entry();
-    RC_ASSERT(merged(kind, merged(kind, a, b), c) == merged(kind, a, merged(kind, b, c)));
+    RC_ASSERT(generator.normalized(merged(kind, merged(kind, a, b), c)) ==
+              generator.normalized(merged(kind, a, merged(kind, b, c))));
   });
 }
 

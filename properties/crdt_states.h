@@ -14,12 +14,19 @@
 //   totals of its counter epoch. The baseline is the totals that a reset observed at an earlier dot
 //   of the same epoch. The entry may be dropped only after the final totals of an epoch were reset,
 //   and only then can a new epoch begin (D13). Totals of different epochs are never compared.
+// - Redis member or subtotal: like an element or a counter, with an instance in each payload.
+// - Redis string or expiry entry: like a register, but a tombstone can have the timestamp of any
+//   replica's write (R4). Any entry may be dropped once all writes that rank below it are merged.
+// - Redis expiry entry: the live dot has the highest cutoff of the prefix. A replica clears or
+// drops
+//   a cutoff that hides nothing (R6), so the laws hold up to such cutoffs: see normalized().
 //
 // RapidCheck tests the laws on random values (properties/property.h). vordb-proofs compiles the
 // same header and proves them for all values (properties/proofs).
-// Labels such as D10 refer to rules in docs/internals/replication.md.
+// Labels such as D10 refer to rules in docs/internals/replication.md, and R4 to redis.md.
 #pragma once
 
+#include <algorithm>
 #include <ostream>
 #include <utility>
 #include <vector>
@@ -39,7 +46,9 @@ inline void showValue(const Entry& entry, std::ostream& out) {
   for (const LiveDot& l : entry.live) {
     out << "(" << l.dot.replica.node << "," << l.dot.counter << " hlc " << l.payload.hlc.word
         << " epoch " << l.payload.counter_epoch << " p " << printable(l.payload.p) << " n "
-        << printable(l.payload.n) << (l.payload.is_tombstone ? " tombstone" : "") << ")";
+        << printable(l.payload.n) << " instance " << l.payload.instance.word
+        << (l.payload.is_tombstone ? " tombstone" : "") << " deleted " << l.payload.deleted_at.word
+        << ")";
   }
   out << "|";
   for (const auto& c : entry.context.components())
@@ -74,6 +83,19 @@ inline EntryState join(crdt::EntryKind kind, const EntryState& local, const Entr
   return joined;
 }
 
+constexpr bool is_counter(crdt::EntryKind kind) {
+  return kind == crdt::EntryKind::kCounter || kind == crdt::EntryKind::kRedisCounter;
+}
+
+// Whether the write `b` to a Redis string or expiry entry must win over `a`.
+inline bool ranks_below(const crdt::LiveDot& a, const crdt::LiveDot& b) {
+  if (a.payload.hlc != b.payload.hlc) return a.payload.hlc < b.payload.hlc;
+  if (a.payload.is_tombstone != b.payload.is_tombstone) return b.payload.is_tombstone;
+  if (a.payload.deleted_at != b.payload.deleted_at)
+    return b.payload.deleted_at < a.payload.deleted_at;
+  return a.dot < b.dot;
+}
+
 // A fixed set of mutations of one entry, from which states are drawn. `Draw` supplies the choices
 // through static functions:
 //   boolean()       a bool
@@ -87,9 +109,10 @@ class StateGenerator {
   // A counter entry always has one replica; `replicas` is then ignored.
   explicit StateGenerator(crdt::EntryKind kind, size_t replicas = 3, size_t dots_per_replica = 4)
       : kind_(kind),
-        replicas_(kind == crdt::EntryKind::kCounter ? 1 : replicas),
+        replicas_(is_counter(kind) ? 1 : replicas),
         dots_per_replica_(dots_per_replica) {
-    if (kind == crdt::EntryKind::kCounter) {
+    if (kind == crdt::EntryKind::kRedisExpiry) useless_cutoff_ = Hlc{Draw::above(0)};
+    if (is_counter(kind)) {
       make_counter();
     } else {
       make_concurrent();
@@ -101,9 +124,19 @@ class StateGenerator {
 
   // Like entry(), but the state includes all mutations of `replica`, as on that replica itself.
   crdt::Entry entry_at_replica(size_t replica) const {
-    return kind_ == crdt::EntryKind::kCounter    ? counter_entry(replica)
-           : kind_ == crdt::EntryKind::kRegister ? register_entry(replica)
-                                                 : element_entry(replica);
+    if (is_counter(kind_)) return counter_entry(replica);
+    if (crdt::keeps_all_dots(kind_)) return element_entry(replica);
+    return kind_ == crdt::EntryKind::kRegister ? register_entry(replica)
+                                               : redis_header_entry(replica);
+  }
+
+  // Clears a cutoff that hides nothing. Has no effect on the other kinds of entries.
+  crdt::Entry normalized(crdt::Entry entry) const {
+    for (crdt::LiveDot& live : entry.live) {
+      if (kind_ == crdt::EntryKind::kRedisExpiry && live.payload.instance <= useless_cutoff_)
+        live.payload.instance = {};
+    }
+    return entry;
   }
 
   // Returns a dot for a new mutation by `replica`.
@@ -140,6 +173,11 @@ class StateGenerator {
           dot.payload.is_tombstone = Draw::boolean();
         } else if (kind_ == crdt::EntryKind::kMeta) {
           dot.payload.expires_at_ms = Draw::above(0);
+        } else if (kind_ == crdt::EntryKind::kRedisMember) {
+          dot.payload.hlc = Hlc{Draw::above(last.payload.hlc.word)};
+          dot.payload.instance = Hlc{Draw::up_to(dot.payload.hlc.word)};
+        } else if (crdt::is_redis(kind_)) {
+          dot.payload = redis_header_payload(last.payload);
         }
         dots_.push_back(dot);
         last = dot;
@@ -147,12 +185,28 @@ class StateGenerator {
     }
   }
 
+  // Returns a write that outranks `last`, the previous one of the same replica.
+  crdt::Payload redis_header_payload(const crdt::Payload& last) const {
+    crdt::Payload payload;
+    payload.is_tombstone = Draw::boolean();
+    const bool deletes_last =
+        payload.is_tombstone && !last.is_tombstone && last.hlc != Hlc{} && Draw::boolean();
+    payload.hlc = deletes_last ? last.hlc : Hlc{Draw::above(last.hlc.word)};
+    if (payload.is_tombstone) payload.deleted_at = Hlc{Draw::above(payload.hlc.word)};
+    if (kind_ == crdt::EntryKind::kRedisExpiry)
+      payload.instance = Hlc{Draw::up_to(payload.hlc.word)};
+    return payload;
+  }
+
   void make_counter() {
     crdt::LiveDot dot;
     dot.dot.replica = replica(0);
     for (size_t i = 0; i < dots_per_replica_; ++i) {
       dot.dot.counter = Draw::above(dot.dot.counter);
-      if (i == 0 || Draw::boolean()) dot.payload = {.counter_epoch = dot.dot.counter};
+      if (i == 0 || Draw::boolean()) {
+        dot.payload = {.counter_epoch = dot.dot.counter};
+        if (crdt::is_redis(kind_)) dot.payload.instance = Hlc{Draw::above(0)};
+      }
       dot.payload.p = Draw::at_least(dot.payload.p);
       dot.payload.n = Draw::at_least(dot.payload.n);
       dots_.push_back(dot);
@@ -211,6 +265,35 @@ class StateGenerator {
     return entry;
   }
 
+  // To limit the paths of a proof, contexts end at a dot, and the smallest histories clear no
+  // cutoff without dropping its entry.
+  crdt::Entry redis_header_entry(size_t owner) const {
+    crdt::Entry entry;
+    const crdt::LiveDot* live = nullptr;
+    for (size_t r = 0; r < replicas_; ++r) {
+      const size_t merged = r == owner ? dots_per_replica_ : Draw::index(dots_per_replica_ + 1);
+      if (merged == 0) continue;
+      const crdt::LiveDot& last = dots_[r * dots_per_replica_ + merged - 1];
+      entry.context.raise(last.dot);
+      if (!live || ranks_below(*live, last)) live = &last;
+    }
+    if (!live) return entry;
+    crdt::LiveDot kept = *live;
+    crdt::Entry dropped = entry;
+    bool may_drop = true;
+    for (const crdt::LiveDot& dot : dots_) {
+      if (ranks_below(*live, dot)) continue;
+      dropped.context.raise(dot.dot);
+      may_drop = may_drop && dot.payload.instance <= useless_cutoff_;
+      if (entry.context.covers(dot.dot))
+        kept.payload.instance = std::max(kept.payload.instance, dot.payload.instance);
+    }
+    if (may_drop && Draw::boolean()) return dropped;
+    entry.live.push_back(kept);
+    const bool may_clear = kind_ == crdt::EntryKind::kRedisExpiry && dots_per_replica_ > 1;
+    return may_clear && Draw::boolean() ? normalized(entry) : entry;
+  }
+
   crdt::Entry counter_entry(size_t owner) const {
     crdt::Entry entry;
     const size_t merged = owner == 0 ? dots_.size() : Draw::index(dots_.size() + 1);
@@ -242,6 +325,7 @@ class StateGenerator {
   size_t replicas_;
   size_t dots_per_replica_;
   std::vector<crdt::LiveDot> dots_;  // sorted
+  Hlc useless_cutoff_;  // the key has no data of earlier instances, and none can arrive
 };
 
 }  // namespace vordb::properties

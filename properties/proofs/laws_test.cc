@@ -34,12 +34,15 @@ void check_laws(const std::string& names, size_t min_laws) {
 }  // namespace
 
 TEST_CASE("proofs: one law of each data type and of the clock holds for all values") {
-  check_laws("register-commutative set-add-wins counter-idempotent clock-tick-increases", 4);
+  check_laws(
+      "register-commutative set-add-wins counter-idempotent redis-string-commutative "
+      "clock-tick-increases",
+      5);
 }
 
 TEST_CASE("proofs: the merge, read and clock laws hold for all values" *
           doctest::test_suite("long")) {
-  check_laws("", 35);
+  check_laws("", 53);
 }
 
 TEST_CASE("proofs: the merge is compiled with symbolic numbers only") {

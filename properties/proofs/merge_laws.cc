@@ -15,7 +15,7 @@ struct Size {
 std::string describe_bounds(EntryKind kind, const Size& size) {
   std::string mutations =
       std::to_string(size.mutations) + (size.mutations == 1 ? " mutation" : " mutations");
-  if (kind == EntryKind::kCounter) return mutations;
+  if (properties::is_counter(kind)) return mutations;
   return std::to_string(size.replicas) + (size.replicas == 1 ? " replica" : " replicas") +
          " with " + mutations + (size.replicas == 1 ? "" : " each");
 }
@@ -45,7 +45,7 @@ bool is_associative(EntryKind kind, const Size& size) {
   show("c", c);
   show("merge(merge(a, b), c)", left);
   show("merge(a, merge(b, c))", right);
-  return left == right;
+  return generator.normalized(left) == generator.normalized(right);
 }
 
 bool is_idempotent(EntryKind kind, const Size& size) {
@@ -88,6 +88,10 @@ std::vector<Law> merge_laws() {
       {EntryKind::kElement, "set", {2, 1}, {2, 1}, {2, 2}, {1, 2}},
       {EntryKind::kMeta, "expiry", {2, 1}, {2, 1}, {2, 2}, {1, 2}},
       {EntryKind::kCounter, "counter", {1, 2}, {1, 2}, {1, 3}, {1, 3}},
+      {EntryKind::kRedisString, "redis-string", {2, 1}, {2, 1}, {2, 2}, {1, 2}},
+      {EntryKind::kRedisExpiry, "redis-expiry", {2, 1}, {2, 1}, {1, 2}, {1, 2}},
+      {EntryKind::kRedisMember, "redis-member", {2, 1}, {2, 1}, {2, 2}, {1, 2}},
+      {EntryKind::kRedisCounter, "redis-subtotal", {1, 2}, {1, 2}, {1, 3}, {1, 3}},
   };
   std::vector<Law> laws;
   for (const Kind& spec : kinds) {
@@ -98,13 +102,14 @@ std::vector<Law> merge_laws() {
                       [kind = spec.kind, size, holds] { return holds(kind, size); }, slow});
     };
     const char* const commutative = "merge(a, b) == merge(b, a)";
-    const char* const associative = "merge(merge(a, b), c) == merge(a, merge(b, c))";
+    std::string associative = "merge(merge(a, b), c) == merge(a, merge(b, c))";
+    if (spec.kind == EntryKind::kRedisExpiry) associative += ", up to cutoffs that hide nothing";
     add("commutative", commutative, spec.commutative, is_commutative);
     add("associative", associative, spec.associative, is_associative);
     add("split",
         "merge does not depend on how the causal context is split between the vnode clock and the "
         "entry",
-        spec.kind == EntryKind::kCounter ? spec.commutative : Size{1, 1}, is_split_invariant);
+        properties::is_counter(spec.kind) ? spec.commutative : Size{1, 1}, is_split_invariant);
     add("idempotent", "merge(a, a) == a", spec.large_commutative, is_idempotent);
     add("commutative-more", commutative, spec.large_commutative, is_commutative, true);
     add("associative-more", associative, spec.large_associative, is_associative, true);

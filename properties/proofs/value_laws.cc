@@ -201,6 +201,21 @@ bool counter_update_is_inflationary() {
   return includes(EntryKind::kCounter, Increment(generator, before).after, before);
 }
 
+// Merging two replicas' latest writes keeps the one that ranks higher, and the higher cutoff.
+bool redis_header_keeps_winner(EntryKind kind) {
+  const StateGenerator generator(kind, 2, 1);
+  const Entry a = generator.entry_at_replica(0);
+  const Entry b = generator.entry_at_replica(1);
+  assume(!a.live.empty() && !b.live.empty());
+  const Entry both = merge_entries(kind, a, b);
+  show("a", a);
+  show("b", b);
+  show("merged", both);
+  crdt::LiveDot winner = properties::ranks_below(a.live[0], b.live[0]) ? b.live[0] : a.live[0];
+  winner.payload.instance = std::max(a.live[0].payload.instance, b.live[0].payload.instance);
+  return both.live.size() == 1 && both.live[0] == winner;
+}
+
 }  // namespace
 
 std::vector<Law> value_laws() {
@@ -236,6 +251,14 @@ std::vector<Law> value_laws() {
        one_each + "an addition or removal", set_update_is_inflationary},
       {"counter-inflationary", "converged", "merging an older state of a counter has no effect",
        "2 mutations, and an increment or reset", counter_update_is_inflationary},
+      {"redis-string-winner", "redis_no_lost_writes",
+       "a deletion wins over the value that it deletes, but not over a later one",
+       "2 replicas with 1 mutation each",
+       [] { return redis_header_keeps_winner(EntryKind::kRedisString); }},
+      {"redis-expiry-winner", "redis_no_lost_writes",
+       "the later expiration time wins, with its earliest deletion and the highest cutoff",
+       "2 replicas with 1 mutation each",
+       [] { return redis_header_keeps_winner(EntryKind::kRedisExpiry); }},
   };
 }
 
