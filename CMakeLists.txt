@@ -94,6 +94,7 @@ if(BUILD_TESTING)
 
   vordb_system_test(api_test)
   vordb_system_test(redis_test)
+  vordb_system_test(redis_limits_test)
   vordb_system_test(redis_compatibility_test)
 
   vordb_check_headers(core vordb_core_testing)

@@ -83,8 +83,10 @@ struct KeyMutationReply {
   // toward the write quorum (C12).
   bool has_version_changed = false;
   std::string result;  // for a Redis write: the RESP-encoded replies to its commands
+  // Not a result: the mutation needs further steps, and the coordinator should keep waiting.
+  bool is_in_progress = false;
   VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed,
-               result)
+               result, is_in_progress)
 };
 
 // Selects the set elements or hash fields ("members") of a Redis key that a vnode loads with a
@@ -166,7 +168,11 @@ struct KeyListReply {
   std::vector<std::string> keys;
   bool more = false;
   NodeNumber node = 0;  // the vnode's node; 0: this node
-  VORDB_FIELDS(KeyListReply, op, error, keys, more, node)
+  // If not empty, the scan reached a work limit before it had `limit` keys, and ended after this
+  // key, which may be a deleted or expired one.
+  std::string stopped_after = {};
+  uint32_t skipped_keys = 0;  // the deleted and expired keys that were scanned
+  VORDB_FIELDS(KeyListReply, op, error, keys, more, node, stopped_after, skipped_keys)
 };
 
 // Coordinator -> vnode: send entries of one key and their causal dependencies (D3) to `targets`.

@@ -37,7 +37,7 @@ enum class Operation : uint8_t {
   kRedisRead,
   kRedisWrite,
   kRedisScan,
-  kRedisOpen,  // creates the bucket of a numbered database on first use
+  kRedisOpen,  // creates the bucket of a numbered database before its first write
   kRedisFlush,
 };
 inline constexpr int kOperationCount = 21;
@@ -106,7 +106,7 @@ inline constexpr OperationRow kOperationTable[kOperationCount] = {
     {Operation::kRedisRead, "redis_read", Permission::kRead, true, false, BucketType::kRedis},
     {Operation::kRedisWrite, "redis_write", Permission::kWrite, true, true, BucketType::kRedis},
     {Operation::kRedisScan, "redis_scan", Permission::kRead, false, false, BucketType::kRedis},
-    {Operation::kRedisOpen, "redis_open", Permission::kRead, false, true, BucketType::kRedis},
+    {Operation::kRedisOpen, "redis_open", Permission::kWrite, false, true, BucketType::kRedis},
     {Operation::kRedisFlush, "redis_flush", Permission::kWrite, false, true, BucketType::kRedis},
 };
 // The operations of HTTP and the binary protocol.

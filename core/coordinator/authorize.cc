@@ -27,8 +27,6 @@ bool is_granted(const ClientRequest& request, const Configuration& configuration
     return false;
   if (has_permission(configuration, request.user, row_of(request.operation).permission, bucket))
     return true;
-  if (request.operation == Operation::kRedisOpen)
-    return has_permission(configuration, request.user, Permission::kWrite, bucket);
   if (request.operation == Operation::kGetBucket)
     return can_see_bucket(configuration, request.user, bucket);
   // The list is filtered to the buckets that the user may see.

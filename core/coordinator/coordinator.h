@@ -204,6 +204,7 @@ class Coordinator {
   LockRequest locks_for(const ClientRequest& request, const Turn& turn) const;
   void access_key(AdmittedRequest&& request, Turn& turn);
   // The check_ methods and parse_context() reject the request if they return false.
+  void handle_missing_bucket(const AdmittedRequest& request, Turn& turn);
   bool check_type(const AdmittedRequest& request, const Bucket& bucket, Turn& turn);
   bool check_quorum(const AdmittedRequest& request, const Bucket& bucket, PlacementId placement,
                     Turn& turn);

@@ -190,10 +190,7 @@ std::optional<CachedKey> Coordinator::find_cached(const ClientRequest& request,
 
 void Coordinator::access_key(AdmittedRequest&& request, Turn& turn) {
   const Bucket* bucket = bucket_of(request, turn);
-  if (!bucket) {
-    return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
-                  "create the bucket first, or check its name", turn);
-  }
+  if (!bucket) return handle_missing_bucket(request, turn);
   if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;
   if (request.key.empty()) {
     return reject(request, ErrorCode::kBadRequest, "the key is empty",

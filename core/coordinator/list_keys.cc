@@ -1,7 +1,8 @@
 // Lists the keys of a bucket in partition order, one page at a time (core/api/key_cursor.h).
 //
 // Each partition is read from one owner, with failover to the next, or with `all_replicas` from
-// all reachable owners. In a multi-node cluster, several partitions are queried concurrently.
+// all reachable owners. In a multi-node cluster, several partitions are queried concurrently. The
+// work per page is bounded, so a page that is not the last one may be short or even empty.
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "core/coordinator/coordinator.h"
 #include "core/env/coordinator_fault_points.h"
 #include "core/env/coordinator_knobs.h"
+#include "core/env/vnode_knobs.h"
 
 namespace vordb::coordinator {
 
@@ -29,14 +31,27 @@ bool precedes_in_storage(const std::string& a, const std::string& b) {
   return a.size() != b.size() ? a.size() < b.size() : a < b;
 }
 
+// Each owner returns its first `limit` keys, or stops early. The first `limit` keys of their union
+// therefore have no gaps before the earliest stop.
+void add_keys(ListingPart& part, KeyListReply&& reply) {
+  std::move(reply.keys.begin(), reply.keys.end(), std::back_inserter(part.keys));
+  std::stable_sort(part.keys.begin(), part.keys.end(), precedes_in_storage);
+  part.keys.erase(std::unique(part.keys.begin(), part.keys.end()), part.keys.end());
+  if (part.keys.size() > part.limit) part.keys.resize(part.limit);
+  part.skipped_keys = std::max(part.skipped_keys, reply.skipped_keys);
+  if (!reply.stopped_after.empty() &&
+      (part.stopped_after.empty() || precedes_in_storage(reply.stopped_after, part.stopped_after)))
+    part.stopped_after = std::move(reply.stopped_after);
+  while (!part.stopped_after.empty() && !part.keys.empty() &&
+         precedes_in_storage(part.stopped_after, part.keys.back()))
+    part.keys.pop_back();
+}
+
 }  // namespace
 
 void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
   const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
-  if (!bucket) {
-    return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
-                  "create the bucket first, or check its name", turn);
-  }
+  if (!bucket) return handle_missing_bucket(request, turn);
   if (!check_type(request, *bucket, turn)) return;
   ListingState listing;
   std::string after;
@@ -130,7 +145,6 @@ void Coordinator::request_part(OpId op, Turn& turn) {
   turn.outbox.push_back(to_owner(to, std::move(list), turn));
 }
 
-// Each owner returns its first `limit` keys, so the first `limit` keys of their union have no gaps.
 void Coordinator::merge_part(KeyListReply&& reply, Turn& turn) {
   const RequestState& pending = *pending_ops_.find(reply.op);
   ListingPart& part = *pending_ops_.find(reply.op)->part;
@@ -140,10 +154,7 @@ void Coordinator::merge_part(KeyListReply&& reply, Turn& turn) {
     return;
   if (!reply.error) {
     part.responders.push_back(node);
-    std::move(reply.keys.begin(), reply.keys.end(), std::back_inserter(part.keys));
-    std::stable_sort(part.keys.begin(), part.keys.end(), precedes_in_storage);
-    part.keys.erase(std::unique(part.keys.begin(), part.keys.end()), part.keys.end());
-    if (part.keys.size() > part.limit) part.keys.resize(part.limit);
+    add_keys(part, std::move(reply));
   } else if (reply.error->code == ErrorCode::kBucketNotFound && node == turn.node) {
     return end_listing(part.listing, ClientReply::from_error(*std::move(reply.error)), turn);
   } else if (!has_node(part.failed_nodes, node)) {
@@ -195,6 +206,8 @@ void Coordinator::step(KeyListReply reply, Turn& turn) {
   }
   part.is_done = true;
   part.keys = std::move(reply.keys);
+  part.stopped_after = std::move(reply.stopped_after);
+  part.skipped_keys = reply.skipped_keys;
   collect_parts(listing, turn);
 }
 
@@ -206,13 +219,27 @@ void Coordinator::collect_parts(OpId op, Turn& turn) {
     RequestState child = pending_ops_.take(listing.parts.front());
     listing.parts.erase(listing.parts.begin());
     for (std::string& key : child.part->keys) {
-      if (listing.keys.size() < pending.limit) listing.keys.push_back(std::move(key));
+      if (listing.keys.size() == pending.limit) break;
+      listing.key_bytes += key.size();
+      listing.keys.push_back(std::move(key));
     }
-    if (listing.keys.size() < pending.limit) continue;
-    ClientReply full;
-    full.next = make_key_cursor(child.placement.partition, listing.keys.back());
-    full.progress = uint16_t(1000U * child.placement.partition / turn.configuration.ring_size);
-    return end_listing(op, std::move(full), turn);
+    listing.skipped_keys += child.part->skipped_keys;
+    const VnodeKnobs& limits = turn.env.knobs.vnode;
+    const uint32_t partition = child.placement.partition;
+    ClientReply page;
+    if (listing.keys.size() == pending.limit) {
+      page.next = make_key_cursor(partition, listing.keys.back());
+    } else if (!child.part->stopped_after.empty()) {
+      page.next = make_key_cursor(partition, child.part->stopped_after);
+    } else if (partition + 1 < turn.configuration.ring_size &&
+               (listing.skipped_keys >= limits.max_skipped_keys() ||
+                listing.key_bytes >= limits.max_listed_bytes())) {
+      page.next = make_key_cursor(partition + 1, {});
+    } else {
+      continue;
+    }
+    page.progress = uint16_t(1000U * partition / turn.configuration.ring_size);
+    return end_listing(op, std::move(page), turn);
   }
   if (listing.parts.empty() && listing.next_partition >= turn.configuration.ring_size) {
     return end_listing(op, ClientReply{}, turn);

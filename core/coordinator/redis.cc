@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/api/redis_database.h"
 #include "core/coordinator/coordinator.h"
 #include "core/redis/commands/program.h"
 #include "core/storage/causal_token.h"
@@ -57,6 +58,29 @@ bool Coordinator::try_cached_redis_read(const ClientRequest& request, Turn& turn
   reply.operation = request.operation;
   respond(request.client, {}, std::move(reply), turn);
   return true;
+}
+
+// Only a write creates a numbered database, and until then it reads as empty. A node that cannot
+// reach a majority may have missed the creation.
+void Coordinator::handle_missing_bucket(const AdmittedRequest& request, Turn& turn) {
+  const redis::Program program(request.value);
+  const bool is_read = request.operation == Operation::kRedisScan ||
+                       (request.operation == Operation::kRedisRead && program.is_valid() &&
+                        !program.has(redis::Command::kWrites));
+  if (!is_read || redis::database_number(request.bucket) < 0) {
+    return reject(request, ErrorCode::kBucketNotFound, "bucket not found",
+                  "create the bucket first, or check its name", turn);
+  }
+  if (2 * turn.peers.suspected_nodes.size() >= remaining_members(turn.configuration).size()) {
+    return reject(request, ErrorCode::kUnavailable,
+                  "the database is unknown to this node, which cannot reach a majority",
+                  "retry on another node", turn);
+  }
+  ClientReply reply;
+  if (request.operation == Operation::kRedisRead)
+    reply = to_client_reply(program.run({}, nullptr, {0, request.is_resp3}));
+  reply.operation = request.operation;
+  respond(request.client, request.locks, std::move(reply), turn);
 }
 
 void Coordinator::plan_redis_read(AdmittedRequest& request, QuorumState& quorum, Turn& turn) {
@@ -126,7 +150,7 @@ ClientReply Coordinator::redis_reply(const RequestState& pending, const KeyState
                                      std::string_view last) {
   const RedisRead& read = *pending.quorum->redis_read;
   const redis::Program program(read.commands);
-  if (more && program.needs_complete_scan()) return to_client_reply(std::nullopt);
+  if (more && program.is_transaction()) return to_client_reply(std::nullopt);
   // merge_responses() has already extended `last` to the end of its position.
   std::string page_end;
   if (more) page_end = last.size() < crdt::kMemberPrefixBytes ? last : redis::position_end(last);

@@ -127,14 +127,16 @@ struct ListingState {
   std::vector<OpId> parts;        // the operations in flight, in partition order
   uint32_t next_partition = 0;    // the first partition that has not been queried
   std::vector<std::string> keys;  // the keys collected for the reply
+  uint64_t key_bytes = 0;         // their total size
+  uint64_t skipped_keys = 0;      // the deleted and expired keys that the owners have scanned
   // Whether each partition is listed on all reachable owners instead of one. The three fields that
   // follow apply only in this case.
   bool wants_all_replicas = false;
   uint8_t min_responses = 1;  // the number of owners that must respond for each partition
   std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
   uint32_t max_parts = 1;  // the number of partitions that may be queried concurrently
-  VORDB_FIELDS(ListingState, bucket, replication_n, parts, next_partition, keys, wants_all_replicas,
-               min_responses, missing_nodes, max_parts)
+  VORDB_FIELDS(ListingState, bucket, replication_n, parts, next_partition, keys, key_bytes,
+               skipped_keys, wants_all_replicas, min_responses, missing_nodes, max_parts)
 };
 
 // The state of the query for one partition of a key listing.
@@ -146,12 +148,14 @@ struct ListingPart {
   uint64_t retry_us = 0;
   bool is_done = false;
   std::vector<std::string> keys;
+  std::string stopped_after;  // as in KeyListReply
+  uint32_t skipped_keys = 0;
   // The remaining fields are used only with ListingState::wants_all_replicas.
   std::vector<NodeNumber> responders;
   std::vector<NodeNumber> failed_nodes;
   uint8_t attempts = 0;
   VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, retry_us, is_done, keys,
-               responders, failed_nodes, attempts)
+               stopped_after, skipped_keys, responders, failed_nodes, attempts)
 };
 
 struct RequestState {

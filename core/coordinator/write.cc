@@ -139,13 +139,19 @@ void Coordinator::step(KeyMutationReply&& reply, Turn& turn) {
   record_response(reply.node, turn);
   RequestState* pending = pending_ops_.find(reply.op);
   if (!pending) return;  // the request has already completed or timed out
+  const NodeNumber node = reply.node == 0 ? turn.node : reply.node;
+  if (reply.is_in_progress) {
+    if (mutates(pending->operation) &&
+        node == (pending->quorum ? pending->quorum->mutator : turn.node))
+      pending->deadline_us = turn.env.clock.monotonic_us() + timeout_us(pending->operation, turn);
+    return;
+  }
   if (!pending->quorum) {
     // The mutation was sent only to the local vnode.
-    if (reply.node == 0 || reply.node == turn.node) handle_local_reply(std::move(reply), turn);
+    if (node == turn.node) handle_local_reply(std::move(reply), turn);
     return;
   }
   QuorumState& quorum = *pending->quorum;
-  const NodeNumber node = reply.node == 0 ? turn.node : reply.node;
   if (quorum.stage != Stage::kMutating || node != quorum.mutator) return;
   OpId op = reply.op;
   if (reply.error) return handle_rejection(op, *std::move(reply.error), turn);

@@ -251,6 +251,19 @@ TEST_CASE("coordinator: a mutation without a reply is never resent") {
   CHECK(harness.has_failed(client, Outcome::kUnknown));
 }
 
+TEST_CASE("coordinator: progress reports of the executing owner restart the timeout") {
+  for (const NodeNumber sender : {2, 3}) {
+    Harness harness({2, 3, 4});
+    const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
+    const KeyMutation mutation = harness.take<KeyMutation>(2);
+    harness.advance_ms(4000);
+    harness.deliver(KeyMutationReply{.op = mutation.op, .node = sender, .is_in_progress = true});
+    harness.advance_ms(4000);
+    harness.deliver(harness.mutation_reply(mutation, 2));
+    CHECK(harness.has_succeeded(client) == (sender == 2));
+  }
+}
+
 TEST_CASE("coordinator: after an owner rejects a mutation, the next owner is tried") {
   Harness harness({2, 3, 4});
   const ClientId client = harness.submit(Operation::kPut, "lww 1,1");

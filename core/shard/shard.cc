@@ -528,6 +528,13 @@ std::shared_ptr<const Configuration> Shard::configuration() const { return impl_
 
 ServiceLevel Shard::service() const { return impl_->service; }
 
+bool Shard::is_ready() const {
+  const std::shared_ptr<const Configuration> current = configuration();
+  return current->is_member(node()) && current->member(node())->status != MemberStatus::kJoining &&
+         !is_waiting_to_serve(service()) && !has_no_vnodes(service()) &&
+         !impl_->backlog.is_stalled();
+}
+
 NodeNumber Shard::node() const { return impl_->start_state.node; }
 
 bool Shard::turn_has_work() const {

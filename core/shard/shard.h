@@ -94,6 +94,8 @@ class Shard {
 
   // Which requests the node currently accepts.
   ServiceLevel service() const;
+  // Whether the node is a member that serves requests from a working disk.
+  bool is_ready() const;
   // This node's member number; 0 until it has joined a cluster.
   NodeNumber node() const;
 

@@ -79,6 +79,17 @@ void AckSender::reject(const KeyMutation& mutation, ClientError error) {
   turn.outbox.push_back(to_coordinator(vnode.self.node, mutation, std::move(reply)));
 }
 
+void AckSender::report_progress(MutateTask& mutate) {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const uint64_t timeout_us = uint64_t{mutate.mutation.timeout_ms} * 1000;
+  if (mutate.dots.empty() || now_us + timeout_us * 3 / 4 < mutate.deadline_us) return;
+  mutate.deadline_us = now_us + timeout_us;
+  KeyMutationReply reply;
+  reply.op = mutate.mutation.op;
+  reply.is_in_progress = true;
+  turn.outbox.push_back(to_coordinator(vnode.self.node, mutate.mutation, std::move(reply)));
+}
+
 void AckSender::send_reply(Waiter&& waiter) {
   VORDB_ASSERT(waiter.dot.replica != vnode.self || vnode.durable.clock.contains(waiter.dot),
                "a mutation must be durable before its reply is sent");

@@ -24,6 +24,8 @@ class AckSender : Component {
   void acknowledge_noop(KeyTask& task, Hlc hlc);
   // Stores the result of a request under its idempotency key, for retries (D17).
   void store_result(const KeyedResult& result);
+  // Called between the steps of a mutation. Keeps the coordinator from timing out.
+  void report_progress(MutateTask& mutate);
   // Sends an error reply immediately.
   void reject(const KeyMutation& mutation, ClientError error);
   // Sends the reply to a mutation that has become durable.

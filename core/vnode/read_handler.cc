@@ -41,6 +41,11 @@ uint64_t max_redis_bytes(const KeyRead& read, const Turn& turn) {
                   redis::is_recount(read) ? redis::kMaxRecountedBytes : UINT64_MAX);
 }
 
+bool has_reached_work_limit(const ListTask& task, const VnodeKnobs& knobs) {
+  return task.scanned_keys - task.keys.size() >= knobs.max_skipped_keys() ||
+         task.scanned_key_bytes >= knobs.max_listed_bytes();
+}
+
 }  // namespace
 
 void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current, bool may_wait) {
@@ -378,10 +383,6 @@ void ReadHandler::list_entry(ListTask& task, const EntryName& name, const Entry&
 
 // The header alone determines whether a Redis key exists.
 void ReadHandler::list_redis_entry(ListTask& task, const EntryName& name, SharedEntry entry) const {
-  if (name.key != task.redis_key) {
-    list_redis_key_if_exists(task);
-    task.redis_key = name.key;
-  }
   if (redis::is_header(name.subkey)) return task.redis_header.set(name.subkey, std::move(entry));
   task.from = key_end(task.list.bucket, name.key);
 }
@@ -390,7 +391,7 @@ void ReadHandler::list_redis_key_if_exists(ListTask& task) const {
   const KeyState header = std::exchange(task.redis_header, {});
   task.needs_durable_hlc |=
       expires_between(header, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
-  if (redis::KeyView(header, task.list.now_ms).exists()) task.keys.push_back(task.redis_key);
+  if (redis::KeyView(header, task.list.now_ms).exists()) task.keys.push_back(task.last_key);
 }
 
 void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
@@ -419,6 +420,17 @@ void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
       if (raw < task.from) continue;
       SharedEntry entry = decode(record, &status);
       if (!entry || !parse_entry_name(raw, &name)) break;
+      if (name.key != task.last_key) {
+        list_redis_key_if_exists(task);
+        if (task.keys.size() >= task.list.limit) break;
+        if (has_reached_work_limit(task, turn.env.knobs.vnode)) {
+          reply.stopped_after = task.last_key;
+          break;
+        }
+        task.last_key = name.key;
+        ++task.scanned_keys;
+        task.scanned_key_bytes += name.key.size();
+      }
       task.from = std::string(raw) + '\0';
       if (bucket->is_redis()) {
         list_redis_entry(task, name, std::move(entry));
@@ -432,12 +444,13 @@ void ReadHandler::resume_listing(ListTask task, ReadResult* read_result) {
       break;
     }
     if (!result->more && task.keys.size() < task.list.limit) list_redis_key_if_exists(task);
-    reply.more = task.keys.size() >= task.list.limit;
+    reply.more = task.keys.size() >= task.list.limit || !reply.stopped_after.empty();
     if (reply.more || !result->more) break;
   }
   vnode.uncommitted.for_each_change([&](const Change& change) {
     if (change.bucket == task.list.bucket) turn.cache.erase(change.hash);
   });
+  reply.skipped_keys = task.scanned_keys - uint32_t(task.keys.size());
   reply.keys = std::move(task.keys);
   deliver(to_coordinator(vnode.self.node, task.list, std::move(reply)), 0, task.needs_durable_hlc);
 }

@@ -26,15 +26,27 @@ bool must_wait(const redis::Program& program, const Turn& turn) {
 
 // Whether this owner may have a member that the read quorum has removed (C16). A removal leaves no
 // entry, so the coordinator cannot push it for a member that it did not see. If the owner has all
-// dots of the quorum, a difference is due to concurrent commands.
+// dots of the quorum, a difference is due to concurrent commands. The digest of a key that is too
+// large for a recount omits its members, so a command that needs them all requires those dots.
 bool is_behind_quorum(const KeyTask& task, State& vnode) {
   const KeyMutation& mutation = std::get<MutateTask>(task.action).mutation;
-  const KeyState& state = task.load.state;
-  return mutation.causal_context &&
-         redis::member_digest(redis::Summary::stored_in(state), state,
-                              task.load.redis->selection.members,
-                              mutation.digest_covers_all_members) != mutation.member_digest &&
+  if (!mutation.causal_context) return false;
+  const redis::Selection& selection = task.load.redis->selection;
+  const redis::Summary summary = redis::Summary::stored_in(task.load.state);
+  const bool has_unchecked_members =
+      (selection.scan == MemberScan::kDeletion || selection.scan == MemberScan::kAllTypes) &&
+      !mutation.digest_covers_all_members && !summary.rows.empty();
+  return (has_unchecked_members ||
+          redis::member_digest(summary, task.load.state, selection.members,
+                               mutation.digest_covers_all_members) != mutation.member_digest) &&
          !vnode.has_applied(mutation.causal_context->past);
+}
+
+// Whether the names of the changed members are too long for the log record of one dot.
+bool exceeds_dot_size(redis::KeyEditor& editor) {
+  size_t bytes = 0;
+  for (const redis::KeyEditor::Change& change : editor.finish()) bytes += change.subkey.size();
+  return bytes > kMaxDotBytes;
 }
 
 }  // namespace
@@ -101,32 +113,35 @@ bool RedisHandler::mutate(KeyTask& task) {
     task.load.has_more = true;
     return false;
   }
-  const bool is_truncated = !load.page_end.empty();
-  if (load.is_too_large || (is_truncated && program.needs_complete_scan()))
-    return reject(task, redis::too_large_error());
+  if (load.is_too_large) return reject(task, redis::too_large_error());
   if (!mutate.resume_after_subkey && is_behind_quorum(task, vnode))
     return reject(task, replica_behind());
+  const bool is_truncated = !load.page_end.empty();
+  // Without other owners, no concurrent write needs to survive. The sweep removes the members.
+  const bool uses_tombstone = is_truncated && vnode.is_sole_owner() && !program.lists_members();
+  if (is_truncated && program.is_transaction() && !uses_tombstone)
+    return reject(task, redis::too_large_error());
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   redis::KeyEditor editor(task.load.state);
   redis::KeyWriter writer(editor, vnode.clock, ChangeWriter(*this).next_dot(), hlc);
+  if (uses_tombstone) writer.delete_with_tombstones();
   if (mutate.resume_after_subkey) {
     writer.remove_key();
     editor.attach(*mutate.resume_after_subkey);
   } else {
     std::optional<std::string> result =
         program.run(task.load.state, &writer, {hlc.ms(), mutate.mutation.is_resp3, mutate.seed});
-    if (!result) return reject(task, redis::too_large_error());
+    const bool may_exceed_dot =
+        (program.is_transaction() || load.selection.scan == MemberScan::kSample) &&
+        load.bytes + mutate.mutation.value.size() > kMaxDotBytes;
+    if (!result || (may_exceed_dot && exceeds_dot_size(editor)))
+      return reject(task, redis::too_large_error());
     mutate.result = *std::move(result);
     if (program.may_expand())
       charge_expansion_budget(task.load.state.bytes() + mutate.result.size());
   }
   vnode.time.observe(writer.hlc(), turn.env.clock.now());
-  task.load.has_more = is_truncated && writer.has_removed_key();
-  // Without other owners, no concurrent write needs to survive. The sweep removes the members.
-  if (task.load.has_more && vnode.is_sole_owner()) {
-    writer.replace_with_tombstone();
-    task.load.has_more = false;
-  }
+  task.load.has_more = is_truncated && writer.has_removed_key() && !uses_tombstone;
   commit(task, editor, hlc);
   return !task.load.has_more;
 }

@@ -16,6 +16,8 @@ namespace {
 using Fetch = RedisLoad::Fetch;
 
 constexpr uint64_t kLargeLoadBytes = 16 << 10;
+// A page ends early once it has skipped the obsolete entries of this many full reads.
+constexpr uint64_t kMaxSkippedReads = 4;
 
 bool precedes(const KeyEntry& a, const KeyEntry& b) { return a.subkey < b.subkey; }
 
@@ -34,8 +36,8 @@ void add_sorted(List& entries, std::vector<KeyEntry>&& more) {
 
 // An entry without live dots may still suppress those of another owner in a quorum read.
 bool is_wanted(const Fetch& fetch, const KeyEntry& e) {
-  if (e.entry->live.empty()) return !e.entry->is_empty() && !fetch.is_sample;
-  if (fetch.is_sample && redis::is_subtotal(e.subkey) && !crdt::is_counter_present(*e.entry))
+  if (e.entry->live.empty()) return !e.entry->is_empty() && !fetch.skips_removed;
+  if (fetch.skips_removed && redis::is_subtotal(e.subkey) && !crdt::is_counter_present(*e.entry))
     return false;
   return redis::latest_instance(*e.entry) >= fetch.since;
 }
@@ -44,6 +46,14 @@ uint64_t count_members(const std::vector<KeyEntry>& entries) {
   uint64_t count = 0;
   for (size_t i = 0; i < entries.size(); ++i)
     count += i == 0 || !entries[i].subkey.starts_with(redis::member_of(entries[i - 1].subkey));
+  return count;
+}
+
+// The number of members that are neither removed, replaced nor expired, of any type.
+uint64_t live_members(const redis::KeyView& key) {
+  uint64_t count = 0;
+  for (const redis::Summary::Row& row : key.summary().rows)
+    count += key.is_obsolete(row.type, row.instance) ? 0 : row.members;
   return count;
 }
 
@@ -162,7 +172,7 @@ void RedisLoader::end_header(const Target& target) {
   if (load.selection.scan == MemberScan::kPurge) {
     plan_purge(load, target.state, key);
   } else {
-    plan_scan(load, key);
+    plan_scan(load, key, target.reader == nullptr);
   }
   // Members that the summary does not count can hold nothing but a causal context.
   if (!target.reader && key.summary() == redis::Summary{} && vnode.allows_blind_writes()) return;
@@ -175,7 +185,7 @@ void RedisLoader::end_header(const Target& target) {
   }
 }
 
-void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key) const {
+void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key, bool is_write) const {
   const redis::Selection& selection = load.selection;
   const std::string& begin = selection.begin;
   if (selection.scan == MemberScan::kNone || redis::is_header(begin) || begin >= redis::kMembersEnd)
@@ -183,23 +193,34 @@ void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key) const {
   const redis::Type type = redis::type_of(begin);
   const std::string type_end(redis::members_end(type));
   const std::string all_end(redis::kMembersEnd);
-  if (selection.scan == MemberScan::kAllTypes) {
-    // A recount must not end at the size of a page.
-    const uint64_t limit = selection.limit == UINT32_MAX ? 0 : selection.limit;
-    load.fetches.push_back({begin, all_end, limit, key.replaced_before()});
-  } else if (selection.scan == MemberScan::kDeletion) {
+  const bool is_deletion = selection.scan == MemberScan::kDeletion;
+  const uint64_t step = turn.env.knobs.vnode.max_step_entries;
+  if (is_deletion && selection.limit == 0) {
     if (key.has_members_since(redis::Type::kNone, key.replaced_before()))
-      load.fetches.push_back({begin, all_end, turn.env.knobs.vnode.max_step_entries});
+      load.fetches.push_back({begin, all_end, step, key.replaced_before(), false, true});
+  } else if (is_deletion || selection.scan == MemberScan::kAllTypes) {
+    // A transaction or recount needs all members. Garbage does not count toward the limit, but a
+    // read returns it, because it may supersede the entries of another owner.
+    const Hlc since = is_write ? key.obsolete_before() : key.replaced_before();
+    if (live_members(key) > (is_deletion ? step : selection.limit)) {
+      load.page_end = begin;
+    } else if (!is_write || key.has_members_since(redis::Type::kNone, since)) {
+      load.fetches.push_back({begin, all_end, 0, since, false, is_write});
+    }
   } else if (selection.scan == MemberScan::kPage) {
     // Expired members are included, because another owner may know of a later expiry.
     if (key.has_members_since(type, key.replaced_before()))
       load.fetches.push_back({begin, type_end, selection.limit, key.replaced_before()});
   } else if (key.type() == type) {
     const bool needs_all = key.size() + redis::kSampleSlack <= selection.limit;
-    Fetch all{std::string(redis::members_begin(type)), type_end, needs_all ? 0 : selection.limit,
-              key.obsolete_before(), true};
+    Fetch all{std::string(redis::members_begin(type)),
+              type_end,
+              needs_all ? 0 : selection.limit,
+              key.obsolete_before(),
+              true,
+              true};
     if (!needs_all && all.begin < begin) {
-      load.fetches.push_back({all.begin, begin, all.limit, all.since, true});
+      load.fetches.push_back({all.begin, begin, all.limit, all.since, true, true});
       all.begin = begin;
     }
     load.fetches.push_back(std::move(all));
@@ -218,7 +239,8 @@ void RedisLoader::plan_purge(RedisLoad& load, const KeyState& header,
     return;
   if (key.has_type_conflict() && key.type() != redis::Type::kString) {
     load.fetches.push_back({std::string(redis::members_begin(key.type())),
-                            std::string(redis::members_end(key.type())), 1, key.instance(), true});
+                            std::string(redis::members_end(key.type())), 1, key.instance(), true,
+                            true});
   }
   load.fetches.push_back({load.selection.begin, std::string(redis::kMembersEnd),
                           turn.env.knobs.vnode.max_step_entries});
@@ -289,8 +311,14 @@ void RedisLoader::consume(const Target& target, const ReadResult& result) {
   std::vector<KeyEntry> entries = std::exchange(load.uncommitted_entries, {});
   if (is_truncated) std::erase_if(entries, [&](const auto& e) { return e.subkey > last_subkey; });
   add_sorted(entries, std::move(stored));
-  std::erase_if(entries, [&](const KeyEntry& e) { return !is_wanted(fetch, e); });
-  const uint64_t members = fetch.limit == 0 ? 0 : count_members(entries);
+  const bool ends_page =
+      is_truncated && fetch.limit != 0 && load.selection.scan == MemberScan::kPage &&
+      load.skipped_entries >= kMaxSkippedReads * turn.env.knobs.vnode.max_step_entries;
+  // The coordinator derives the cursor from the last entry, so that one stays even if obsolete.
+  load.skipped_entries += std::erase_if(entries, [&](const KeyEntry& e) {
+    return !is_wanted(fetch, e) && !(ends_page && e.subkey == last_subkey);
+  });
+  const uint64_t members = fetch.limit == 0 || ends_page ? fetch.limit : count_members(entries);
   add_sorted(target.state.entries, std::move(entries));
   continue_range(load, members, last_subkey);
 }

@@ -43,7 +43,7 @@ class RedisLoader : Component {
   void advance(const Target& target);
   void begin_header(const Target& target);
   void end_header(const Target& target);
-  void plan_scan(RedisLoad& load, const redis::KeyView& key) const;
+  void plan_scan(RedisLoad& load, const redis::KeyView& key, bool is_write) const;
   void plan_purge(RedisLoad& load, const KeyState& header, const redis::KeyView& key) const;
   bool try_fetch_from_uncommitted(const Target& target);
   ReadRequest next_read(const Target& target);

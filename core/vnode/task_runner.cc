@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "core/base/assert.h"
+#include "core/vnode/ack_sender.h"
 #include "core/vnode/causal_delta_reader.h"
 #include "core/vnode/delta_sender.h"
 #include "core/vnode/garbage_collector.h"
@@ -77,6 +78,8 @@ bool TaskRunner::run_steps(KeyTask& task, ReadResult* read_result) {
       plan(task);
       continue;
     }
+    if (auto* mutate = std::get_if<MutateTask>(&task.action))
+      AckSender(*this).report_progress(*mutate);
     vnode.tasks.latch(task);
     open_group().suspended_tasks.push_back(std::move(task));
     return false;

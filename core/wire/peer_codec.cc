@@ -120,6 +120,7 @@ void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
   if (from.dot.counter != 0) to_pb(from.dot, to->mutable_dot());
   to->set_moved(from.has_version_changed);
   to->set_result(from.result);
+  to->set_in_progress(from.is_in_progress);
 }
 
 void encode_body(const KeyRead& from, pb::PeerMessage* out) {
@@ -177,6 +178,8 @@ void encode_body(const KeyListReply& from, pb::PeerMessage* out) {
   encode_error(from.error, to);
   for (const std::string& key : from.keys) to->add_keys(key);
   to->set_more(from.more);
+  to->set_stopped_after(from.stopped_after);
+  to->set_skipped_keys(from.skipped_keys);
 }
 
 void encode_body(const KeyPush& from, pb::PeerMessage* out) {
@@ -240,6 +243,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
   if (to->dot.counter == 0) to->dot = {};
   to->has_version_changed = from.moved();
   to->result = from.result();
+  to->is_in_progress = from.in_progress();
   return absl::OkStatus();
 }
 
@@ -294,6 +298,8 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyListReply* to) {
   to->node = message.from_node();
   to->keys.assign(from.keys().begin(), from.keys().end());
   to->more = from.more();
+  to->stopped_after = from.stopped_after();
+  to->skipped_keys = from.skipped_keys();
   return absl::OkStatus();
 }
 

@@ -1,11 +1,22 @@
 #include "io/connection/server_connection.h"
 
+#include <vector>
+
 #include "io/net/asio.h"
 #include "io/net/steady_time.h"
 
 namespace vordb::io {
 
 using boost::system::error_code;
+
+namespace {
+
+// If memory is scarce, a connection may keep its share this long without traffic, and with it.
+constexpr uint64_t kIdleHoldMs = 1'000;
+constexpr uint64_t kActiveHoldMs = 10'000;
+constexpr uint64_t kEvictionRetryUs = 10'000;
+
+}  // namespace
 
 ServerConnection::ServerConnection(Socket socket, std::shared_ptr<SharedServerState> shared,
                                    ConnectionSlotId slot_id)
@@ -53,7 +64,10 @@ void ServerConnection::update_pool_entry() {
 }
 
 void ServerConnection::resume() {
-  if (!shared_->is_stopped) make_progress();
+  if (shared_->is_stopped) return;
+  if (!is_closed_) return make_progress();
+  resume_closed();
+  release_if_unused();
 }
 
 void ServerConnection::make_progress() {
@@ -98,7 +112,8 @@ void ServerConnection::read() {
 
 void ServerConnection::on_read(error_code error, size_t bytes) {
   if (is_closed_ || shared_->is_stopped) return release_if_unused();
-  if (error && error != boost::asio::error::eof) return close();
+  is_disconnected_ |= error && error != boost::asio::error::eof;
+  if (is_disconnected_ && login_.is_restricted()) return close();
   if (error) {
     no_more_input_ = true;
   } else {
@@ -111,9 +126,9 @@ void ServerConnection::on_read(error_code error, size_t bytes) {
 // ---- output ----
 
 void ServerConnection::after_complete() {
-  if (is_closed_) {
+  if (is_closed_ && !has_in_flight()) {
     release_if_unused();
-  } else if (!is_handling_input_) {
+  } else if (!is_handling_input_ || is_closed_) {
     shared_->resume_queue.add(*this);
   }
 }
@@ -122,11 +137,13 @@ void ServerConnection::flush() {
   if (is_writing_ || out_.empty() || is_closed_) return;
   out_.swap(write_buffer_);
   is_writing_ = true;
+  auto done = [self = shared_from_this()](error_code error = {}, size_t = 0) {
+    self->is_writing_ = false;
+    self->on_written(error);
+  };
+  if (is_disconnected_) return boost::asio::post(shared_->loop, std::move(done));
   boost::asio::async_write(socket_, boost::asio::buffer(write_buffer_), write_all_at_once,
-                           [self = shared_from_this()](error_code error, size_t) {
-                             self->is_writing_ = false;
-                             self->on_written(error);
-                           });
+                           std::move(done));
 }
 
 void ServerConnection::on_written(error_code error) {
@@ -137,9 +154,42 @@ void ServerConnection::on_written(error_code error) {
     std::string().swap(write_buffer_);
   if (is_closed_ || shared_->is_stopped) return release_if_unused();
   on_sent(bytes);
-  if (error) return close();
+  if (error && login_.is_restricted()) return close();
+  is_disconnected_ |= bool(error);
   last_active_us_ = steady_us();
   make_progress();
+}
+
+// ---- memory ----
+
+// A connection that waits only for the server is not to blame for the memory that it holds.
+bool ServerConnection::can_evict(uint64_t now_us) const {
+  return !is_closed_ && holds_memory() && (is_writing_ || !has_in_flight()) &&
+         (has_expired(last_active_us_, kIdleHoldMs, now_us) ||
+          has_expired(holding_since_us_, kActiveHoldMs, now_us));
+}
+
+bool ServerConnection::try_make_room() {
+  if (is_within_budget()) return true;
+  const uint64_t now_us = steady_us();
+  if (now_us < shared_->next_eviction_us) return false;
+  std::vector<std::shared_ptr<ServerConnection>> holders;
+  shared_->table.for_each([&](ServerConnection& connection) {
+    if (connection.can_evict(now_us)) holders.push_back(connection.shared_from_this());
+  });
+  std::sort(holders.begin(), holders.end(),
+            [](const auto& a, const auto& b) { return a->charged_bytes_ > b->charged_bytes_; });
+  for (const std::shared_ptr<ServerConnection>& holder : holders) {
+    // A connection that has kept more than the others for too long does not displace them.
+    if (holder.get() == this) return false;
+    shared_->metrics.on_connection_rejected(shared_->protocol);
+    holder->login_.record_rejection(holder->login_.user(), "connect", "",
+                                    "evicted to free the memory of its buffers");
+    holder->close();
+    if (is_within_budget()) return true;
+  }
+  shared_->next_eviction_us = now_us + kEvictionRetryUs;
+  return false;
 }
 
 // ---- closing ----

@@ -39,6 +39,8 @@ struct ConnectionLimits {
   uint64_t max_request_bytes = 0;   // total size of the requests in flight
   uint64_t max_response_bytes = 0;  // estimated total size of the responses to those requests
   uint64_t max_unsent_bytes = 0;    // size of the responses that are not yet written
+  // The memory budget of all connections of the server. See ServerConnection::try_make_room().
+  uint64_t max_held_bytes = UINT64_MAX;
 };
 
 // State shared by a server and its connections, which can outlive the server.
@@ -72,11 +74,13 @@ struct SharedServerState {
   UnauthenticatedPool unauthenticated_pool;
   ConnectionTable<ServerConnection> table;
   ResumeQueue<ServerConnection> resume_queue{loop};
-  bool is_stopped = false;  // the server is destroyed: pending handlers do nothing
+  uint64_t held_bytes = 0;        // the memory of all connections, see limits.max_held_bytes
+  uint64_t next_eviction_us = 0;  // limits the rate of unsuccessful searches for a connection
+  bool is_stopped = false;        // the server is destroyed: pending handlers do nothing
 };
 
 // A client connection. It stays alive until it is closed, its socket operations have completed, and
-// its requests have responses.
+// its requests have responses. If the client disconnects, the requests that it has sent still run.
 class ServerConnection : public Resumable, public std::enable_shared_from_this<ServerConnection> {
  public:
   virtual ~ServerConnection() = default;
@@ -84,7 +88,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void start();
   // Delivers the reply to request `number`. Returns false if that request is not in flight.
   virtual bool complete(uint32_t number, ClientReply&& reply) = 0;
-  // Calls make_progress() unless the server has been destroyed.
+  // Calls make_progress() or resume_closed(), unless the server has been destroyed.
   void resume();
   // Stops reading, and closes after responding to the in-flight requests.
   virtual void finish() = 0;
@@ -108,6 +112,8 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   virtual size_t parser_bytes() const { return 0; }
   virtual void on_sent(size_t /*bytes*/) {}
   virtual void on_closed() {}
+  // Continues requests that take several steps after the connection has closed.
+  virtual void resume_closed() {}
   // Implemented by PipelinedConnection.
   virtual bool is_paused() const = 0;
   virtual bool has_in_flight() const = 0;
@@ -133,6 +139,20 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void cancel_read() {
     if (is_reading_) socket_.shutdown_receive();
   }
+  // Charges the connection's memory, including in_flight_bytes_, to the budget of the server.
+  void set_held_bytes(uint64_t bytes) {
+    if (login_.is_restricted()) bytes = 0;
+    if (bytes <= in_flight_bytes_ + kMinEvictionBytes) {
+      holding_since_us_ = 0;
+    } else if (holding_since_us_ == 0) {
+      holding_since_us_ = last_active_us_;
+    }
+    shared_->held_bytes += bytes - std::exchange(charged_bytes_, bytes);
+  }
+  bool holds_memory() const { return holding_since_us_ != 0; }
+  bool is_within_budget() const { return shared_->held_bytes <= shared_->limits.max_held_bytes; }
+  // Returns is_within_budget(), after closing connections that have kept memory for too long.
+  bool try_make_room();
   size_t unsent_bytes() const { return out_.size() + write_buffer_.size(); }
   static bool has_expired(uint64_t since_us, uint64_t timeout_ms, uint64_t now_us) {
     return timeout_ms != 0 && now_us > since_us + timeout_ms * 1000;
@@ -150,9 +170,14 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   // No further requests are handled, and the connection closes after the pending responses. If the
   // client may still be sending, it uses a lingering close (io/net/lingering_closer.h).
   bool close_when_done_ = false;
+  // The socket has failed. Received input is still handled, and the responses are discarded.
+  bool is_disconnected_ = false;
   bool is_closed_ = false;
 
  private:
+  static constexpr uint64_t kMinEvictionBytes = 8 << 10;
+
+  bool can_evict(uint64_t now_us) const;
   void read();
   void on_read(boost::system::error_code error, size_t bytes);
   void on_written(boost::system::error_code error);
@@ -162,7 +187,9 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   const ConnectionSlotId slot_id_;
   const bool is_plaintext_ = !socket_.is_encrypted();
   UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the UnauthenticatedPool
-  std::string write_buffer_;             // responses being written
+  uint64_t charged_bytes_ = 0;
+  uint64_t holding_since_us_ = 0;  // 0: the connection holds at most kMinEvictionBytes
+  std::string write_buffer_;       // responses being written
   bool is_admitted_ = false;
   bool is_reading_ = false;
   bool is_writing_ = false;

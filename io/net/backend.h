@@ -24,6 +24,9 @@ class Backend {
   // Backpressure: while true, connections with a request in flight should not submit another.
   virtual bool is_saturated() const { return false; }
 
+  // Whether the node reports that it is ready, as /readyz does.
+  virtual bool is_ready() const { return true; }
+
   // Reports the schema constraint for which a request was rejected before submission.
   virtual void on_schema_violation(std::string_view) {}
 };

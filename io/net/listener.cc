@@ -1,5 +1,8 @@
 #include "io/net/listener.h"
 
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -23,6 +26,18 @@ constexpr int kBacklog = 4096;
 // The maximum number of connections being handed off to other shards. Further connections stay in
 // the kernel's backlog, where they use no descriptor.
 constexpr int kMaxPendingHandoffs = 8;
+
+// Detects a client that has vanished without closing its connection after about 10 minutes. The
+// values are the defaults of Redis.
+void enable_keepalive(tcp::socket& socket) {
+  const auto set = [&](int level, int option, int value) {
+    setsockopt(socket.native_handle(), level, option, &value, sizeof value);
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 300);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 100);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
+}
 
 }  // namespace
 
@@ -59,6 +74,7 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
     }
     error_code ignored;
     socket.set_option(tcp::no_delay(true), ignored);
+    enable_keepalive(socket);
     if (target.loop == &loop) {
       target.adopt(std::move(socket));
     } else {

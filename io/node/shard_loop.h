@@ -88,6 +88,7 @@ class ShardLoop final : public Backend {
   // The remaining public methods must be called on the loop's thread.
   void submit(ClientRequest&& request) override;
   bool is_saturated() const override { return shard_.is_saturated(); }
+  bool is_ready() const override { return shard_.is_ready(); }
   void on_schema_violation(std::string_view constraint) override {
     telemetry_.record_violation(constraint);
   }

@@ -59,19 +59,20 @@ std::optional<ClientError> RedisConnection::log_in(const Credentials& credential
 // ---- input ----
 
 bool RedisConnection::is_backlogged() const {
-  return !has_spare_memory() && unsent_bytes() > kLargeRedisBytes;
+  return !is_within_budget() && unsent_bytes() > kLargeRedisBytes;
 }
 
 bool RedisConnection::prepare_read() {
   if (has_parsed_command_ || is_backlogged()) return false;
   reserve_input(parser_.expected_bytes());
   update_held_bytes();
-  if (in_.capacity() <= FrameBuffer::kSmallBytes || has_spare_memory()) return true;
+  if (in_.capacity() <= FrameBuffer::kSmallBytes || try_make_room()) return true;
   fail_and_close("OOM too many large requests are buffered; try again later");
   return false;
 }
 
 void RedisConnection::handle_input() {
+  if (is_disconnected_) session_.disconnect();
   session_.resume_jobs();
   while (!is_closed_ && !close_when_done_ && !is_paused() && !is_backlogged() && parse_next()) {
     if (!parser_.arguments().empty() && !session_.can_start(parser_.arguments())) break;
@@ -131,8 +132,8 @@ void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
   const redis::Command* const command = ring_.at(number).command;
   const bool writes = command && command->has(redis::Command::kWrites);
   const bool reads = command && command->flags == redis::Command::kReads;
-  if (reads && reply.size() > kLargeRedisBytes &&
-      (!has_spare_memory() || unsent_bytes() + ring_.held_bytes() > kMaxHeldReplyBytes))
+  if (reply.size() > kLargeRedisBytes &&
+      (unsent_bytes() + ring_.held_bytes() > kMaxHeldReplyBytes || !try_make_room()) && reads)
     reply = "-OOM too many large replies are buffered; read them before sending more commands\r\n";
   ring_.respond(number, &out_, [&](const RedisCommand& pending, std::string* out) {
     const Operation operation = writes  ? Operation::kRedisWrite
@@ -148,10 +149,7 @@ void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
 
 bool RedisConnection::complete(uint32_t number, ClientReply&& reply) {
   session_.complete(number, std::move(reply));
-  if (is_closed_) {
-    session_.cancel_ready_jobs();
-    update_held_bytes();
-  }
+  if (is_closed_) update_held_bytes();
   after_complete();
   return true;
 }
@@ -162,8 +160,7 @@ void RedisConnection::update_held_bytes() {
     bytes += in_.capacity() - std::min(in_.capacity(), FrameBuffer::kSmallBytes) + unsent_bytes() +
              ring_.held_bytes() + session_.held_bytes();
   }
-  if (login_.is_restricted()) bytes = 0;
-  server_state_.held_bytes += bytes - std::exchange(charged_bytes_, bytes);
+  set_held_bytes(bytes);
 }
 
 // ---- shutdown ----
@@ -177,8 +174,16 @@ void RedisConnection::finish() {
 
 void RedisConnection::on_closed() {
   server_state_.node->remove_client(session_.client.id);
-  session_.cancel_ready_jobs();
+  session_.disconnect();
   update_held_bytes();
+  // The session may be on the call stack, if its request caused another connection to evict it.
+  if (!shared_->is_stopped) shared_->resume_queue.add(*this);
+}
+
+void RedisConnection::resume_closed() {
+  session_.resume_jobs();
+  update_held_bytes();
+  if (session_.has_ready_jobs()) shared_->resume_queue.add(*this);
 }
 
 }  // namespace vordb::io

@@ -17,15 +17,12 @@ namespace vordb::io {
 struct SharedRedisState : SharedServerState {
   SharedRedisState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
                    ClientAccess& client_access, const ConnectionLimits& connection_limits,
-                   uint64_t max_bytes, std::shared_ptr<RedisNodeState> node_state)
+                   std::shared_ptr<RedisNodeState> node_state)
       : SharedServerState(io, node_backend, shard_metrics, client_access, Protocol::kRedis,
                           connection_limits),
-        max_held_bytes(max_bytes),
         node(std::move(node_state)) {}
 
-  const uint64_t max_held_bytes;  // the limit for held_bytes
   const std::shared_ptr<RedisNodeState> node;
-  uint64_t held_bytes = 0;  // memory used by all Redis connections of this shard
   std::mt19937_64 random{std::random_device()()};
 };
 
@@ -52,11 +49,15 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   // ---- ServerConnection
   void handle_input() override;
   bool prepare_read() override;
-  // Pooled connections can be idle for hours, so only unauthenticated connections time out.
-  bool check_request_timeout(uint64_t) override { return !login_.is_restricted(); }
+  // Pooled connections can be idle for hours, so a connection times out only if it is
+  // unauthenticated, or holds memory for an unfinished command or transaction.
+  bool check_request_timeout(uint64_t) override {
+    return !login_.is_restricted() && !holds_memory();
+  }
   size_t parser_bytes() const override { return session_.held_bytes(); }
   void on_sent(size_t) override { update_held_bytes(); }
   void on_closed() override;
+  void resume_closed() override;
 
   // ---- SessionHost
   void submit(uint32_t tag, ClientRequest&& request) override {
@@ -64,9 +65,11 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   }
   void respond(uint32_t command_id, std::string_view reply) override;
   void end_connection() override { close_when_done_ = true; }
-  bool has_spare_memory() const override {
-    return server_state_.held_bytes <= server_state_.max_held_bytes;
+  bool try_make_room() override {
+    update_held_bytes();
+    return is_closed_ ? is_within_budget() : ServerConnection::try_make_room();
   }
+  bool is_ready() const override { return shared_->backend.is_ready(); }
   const Configuration& configuration() const override {
     return shared_->access.authenticator.configuration();
   }
@@ -89,7 +92,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   }
   redis::ServerInfo server_info() const override { return server_state_.node->server_info(); }
   void update_client_list(const redis::ClientInfo& client) override {
-    server_state_.node->update_client_list(client);
+    if (!is_closed_) server_state_.node->update_client_list(client);
   }
   std::vector<redis::ClientInfo> clients() const override { return server_state_.node->clients(); }
   std::map<std::string, std::string> parameters() const override {
@@ -112,7 +115,6 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   // The parser holds a complete command that cannot start yet. The command points into `in_`, so
   // that buffer must not change meanwhile.
   bool has_parsed_command_ = false;
-  uint64_t charged_bytes_ = 0;  // this connection's part of the server's held_bytes
 };
 
 }  // namespace vordb::io

@@ -16,7 +16,8 @@ ConnectionLimits redis_limits(const RedisServerOptions& options) {
           .max_in_flight = 1000,
           .max_request_bytes = 16u << 20,
           .max_response_bytes = 8u << 20,
-          .max_unsent_bytes = 64u << 20};
+          .max_unsent_bytes = 64u << 20,
+          .max_held_bytes = options.max_held_bytes};
 }
 
 }  // namespace
@@ -25,8 +26,7 @@ RedisServer::RedisServer(boost::asio::io_context& loop, Backend& backend,
                          RedisServerOptions options, ShardMetrics& metrics, ClientAccess& access,
                          std::shared_ptr<RedisNodeState> node)
     : ProtocolServer(std::make_shared<SharedRedisState>(loop, backend, metrics, access,
-                                                        redis_limits(options),
-                                                        options.max_held_bytes, std::move(node))) {}
+                                                        redis_limits(options), std::move(node))) {}
 
 std::shared_ptr<ServerConnection> RedisServer::make_connection(Socket socket,
                                                                ConnectionSlotId slot_id) {

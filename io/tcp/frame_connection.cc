@@ -42,8 +42,7 @@ bool FrameConnection::prepare_read() {
   const uint64_t excess_bytes = in_.capacity() - std::min(in_.capacity(), FrameBuffer::kSmallBytes);
   adjust_held_bytes(int64_t(excess_bytes) - int64_t(buffer_held_bytes_));
   buffer_held_bytes_ = excess_bytes;
-  if (buffer_held_bytes_ == 0 || server_state_.held_bytes <= server_state_.options.max_held_bytes)
-    return true;
+  if (buffer_held_bytes_ == 0 || try_make_room()) return true;
   reject_and_close(ErrorCode::kUnavailable, "the memory limit for incomplete frames is exceeded",
                    "try again later");
   return false;
@@ -111,8 +110,7 @@ void FrameConnection::handle_frame(std::string_view frame) {
     return reject(request_id, login_.reject_unauthenticated(to_string(request.operation)),
                   uint32_t(frame.size()), request.operation, true);
   }
-  if (frame.size() > kLargeBytes &&
-      server_state_.held_bytes > server_state_.options.max_held_bytes) {
+  if (frame.size() > kLargeBytes && !try_make_room()) {
     return reject(
         request_id,
         memory_limit_error("the memory limit for large requests is exceeded", "try again later"),
@@ -164,12 +162,10 @@ void FrameConnection::reject_and_close(ErrorCode code, std::string message, std:
 
 // ---- output ----
 
-bool FrameConnection::exceeds_memory_budget(const ClientReply& reply) const {
-  const uint64_t held = unsent_bytes() + ring_.held_bytes();
-  if (held < kMaxHeldResponseBytes &&
-      server_state_.held_bytes < server_state_.options.max_held_bytes)
-    return false;
-  return bytes_of(reply) > kLargeBytes;
+bool FrameConnection::exceeds_memory_budget(const ClientReply& reply) {
+  const bool holds_too_much = unsent_bytes() + ring_.held_bytes() >= kMaxHeldResponseBytes;
+  if (!holds_too_much && is_within_budget()) return false;
+  return bytes_of(reply) > kLargeBytes && (holds_too_much || !try_make_room());
 }
 
 void FrameConnection::write_response(const FrameRequest& pending, ClientReply&& reply,
@@ -218,8 +214,7 @@ void FrameConnection::on_closed() {
 
 void FrameConnection::adjust_held_bytes(int64_t bytes) {
   held_bytes_ += uint64_t(bytes);
-  const uint64_t charge = login_.is_restricted() ? 0 : held_bytes_;
-  server_state_.held_bytes += charge - std::exchange(charged_bytes_, charge);
+  set_held_bytes(held_bytes_);
 }
 
 }  // namespace vordb::io

@@ -22,7 +22,6 @@ struct SharedFrameState : SharedServerState {
         options(server_options) {}
 
   const FrameServerOptions options;
-  uint64_t held_bytes = 0;  // memory used by all connections, limited by options.max_held_bytes
 };
 
 struct FrameRequest : PendingRequest {
@@ -68,12 +67,11 @@ class FrameConnection final : public PipelinedConnection<FrameRequest> {
               bool count_in_metrics);
   void reject_and_close(ErrorCode code, std::string message, std::string hint);
   void write_response(const FrameRequest& pending, ClientReply&& reply, std::string* out);
-  bool exceeds_memory_budget(const ClientReply& reply) const;
+  bool exceeds_memory_budget(const ClientReply& reply);
   void adjust_held_bytes(int64_t bytes);
 
   SharedFrameState& server_state_;  // *shared_, downcast
   uint64_t held_bytes_ = 0;         // memory used by this connection's buffers and requests
-  uint64_t charged_bytes_ = 0;      // the part of held_bytes_ included in the server's total
   uint64_t buffer_held_bytes_ = 0;  // the input buffer's part of held_bytes_
 };
 

@@ -143,6 +143,25 @@ TEST_CASE("frame limits: the total memory for incomplete frames is bounded") {
   CHECK(read_response(other).has_ok());
 }
 
+TEST_CASE("frame limits: an idle connection with an incomplete frame is evicted for others") {
+  FrameFixture fixture({.max_held_bytes = 3u << 20});
+  const std::string large = put_frame(1, "k", std::string(2u << 20, 'v'));
+  RawClient holder(fixture.port);
+  holder.send(large.substr(0, large.size() - 1));
+  const auto evictions = [&] {
+    return fixture.thread.evaluate<uint64_t>(
+        [&] { return fixture.metrics.connections(Protocol::kTcp).rejected; });
+  };
+  // The others are rejected until the holder has been idle for long enough.
+  for (int attempt = 0; attempt < 5000 && evictions() == 0; ++attempt) {
+    RawClient other(fixture.port);
+    other.try_send(large);
+    read_response(other);
+  }
+  REQUIRE(evictions() == 1);
+  CHECK(holder.read_to_end() == "");
+}
+
 TEST_CASE("frame limits: connections over the limit get an error response") {
   FrameFixture fixture({.max_connections = 2});
   RawClient first(fixture.port), second(fixture.port);

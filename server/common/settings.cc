@@ -296,7 +296,8 @@ const Setting kTable[] = {
      .max = kDayMs,
      .description =
          "Time after which an idle client connection is closed, in ms. Applies to a Redis "
-         "connection only while authentication is required and the client has not logged in."},
+         "connection only before a required login, or with a large unfinished command or "
+         "transaction."},
 
     {.name = "cluster_secret_file",
      .group = "Security",

@@ -100,6 +100,11 @@ class CommandTest(RedisTest):
         self.assertIn("dumped 1 keys", nodes[1].cli("dump", "-o", self.directory / "dump"))
         self.assertEqual(client.call("DEL", "h"), 1)
 
+    def test_commands_that_clients_and_proxies_send_routinely(self):
+        client = self.connect(self.start_cluster(1)[0].redis_port)
+        self.assertEqual([client.call(*command) for command in (["UNWATCH"], ["ROLE"], ["CLIENT", "NO-EVICT", "on"])],
+                         [b"OK", [b"master", 0, []], b"OK"])
+
     def test_an_expensive_pattern_is_rejected(self):
         (node,) = self.start_cluster(1)
         client = self.connect(node.redis_port)
@@ -111,7 +116,8 @@ class CommandTest(RedisTest):
         node = self.make_node("node", "--seed-nodes", f"127.0.0.1:{free_port()}")
         node.start()
         client = wait_until("the port is open", lambda: self.connect(node.redis_port))
-        for command in ["GET", "k"], ["SCAN", 9895773861987], ["DBSIZE"], ["FLUSHALL"], ["SELECT", "named"]:
+        for command in (["GET", "k"], ["SCAN", 9895773861987], ["DBSIZE"], ["FLUSHALL"], ["SELECT", "named"], ["PING"],
+                        ["ROLE"]):
             self.assertRegex(str(client.call(*command)), "^LOADING", command)
 
     def test_login_permissions_and_tls(self):

@@ -8,8 +8,8 @@
 namespace vordb::redis::on_key {
 
 // string_commands.cc
-KeyFunction get, set, setnx, setex, getset, getdel, getex, strlen, append, getrange, setrange, incr,
-    incrbyfloat;
+KeyFunction get, set, setnx, setex, getset, getdel, getex, mget, mset, strlen, append, getrange,
+    setrange, incr, incrbyfloat;
 // key_commands.cc
 KeyFunction del, exists, type, expire, ttl, persist, memory_usage;
 // member_commands.cc, in this order: shared by sets and hashes, sets only, hashes only
@@ -25,16 +25,17 @@ KeyFunction hset, hsetnx, hget, hmget, hstrlen, hincrby, hincrbyfloat;
 namespace vordb::redis::procedure {
 
 // data_procedures.cc
-Procedure sum_over_keys, mget, mset, msetnx, in_chunks, in_pages, spop, combine_sets, sintercard;
+Procedure sum_over_keys, mget, mset, msetnx, in_chunks, in_pages, spop, sample, combine_sets,
+    sintercard;
 // database_procedures.cc
 Procedure scan, keys, randomkey, dbsize, flush, select;
 // transaction_procedures.cc
 Procedure multi, exec, discard;
 // connection_procedures.cc
 Procedure ping, echo, hello, auth, quit, reset, client_id, client_setname, client_getname,
-    client_setinfo, client_list;
+    client_setinfo, client_list, client_no_evict;
 // server_procedures.cc
-Procedure time, info, wait, config_get, config_set, function_flush, help, command_info,
+Procedure time, info, role, wait, config_get, config_set, reply_ok, help, command_info,
     command_count, command_docs, command_list, command_getkeys;
 
 }  // namespace vordb::redis::procedure

@@ -48,11 +48,14 @@ bool uses_milliseconds(const KeyCall& call) { return call.command.name.starts_wi
 }  // namespace
 
 void del(KeyCall& call) {
-  exists(call);
+  call.out.integer(call.key.exists() ? 1 : 0);
   if (call.key.exists()) call.writer->remove_key();
 }
 
-void exists(KeyCall& call) { call.out.integer(call.key.exists() ? 1 : 0); }
+// The key may be repeated, and counts each time.
+void exists(KeyCall& call) {
+  call.out.integer(call.key.exists() ? int64_t(call.args.size()) - 1 : 0);
+}
 
 void type(KeyCall& call) { call.out.status(to_string(call.key.type())); }
 

@@ -1,12 +1,17 @@
 #include "core/redis/commands/program.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "core/base/sort_unique.h"
 
 namespace vordb::redis {
 
 namespace {
+
+// The total size of the versions of a string that one transaction may write, as with APPEND.
+constexpr size_t kMaxRewrittenBytes = 64 << 20;
 
 // Calls visit(name) for each member that the command names.
 template <typename Visit>
@@ -110,6 +115,22 @@ bool returns_data(const Command& command, Arguments arguments) {
   return command.has(Command::kReads) || has_set_option(command, arguments, {"get"});
 }
 
+bool writes_and_returns_value(const Command& command, Arguments arguments) {
+  if (!command.has(Command::kWrites)) return false;
+  return command.name.starts_with("get") || command.needs == Needs::kSample ||
+         has_set_option(command, arguments, {"get"});
+}
+
+bool has_one_key(const Command& command, Arguments arguments) {
+  const auto [first, last, step] = command.keys;
+  if (first == 0 || arguments.size() <= size_t(first)) return false;
+  for (size_t i = size_t(first) + size_t(step); last < 0 && i < arguments.size();
+       i += size_t(step)) {
+    if (arguments[i] != arguments[size_t(first)]) return false;
+  }
+  return true;
+}
+
 Program::Program(std::string_view encoded) {
   size_t members = 0;
   std::string error;
@@ -123,9 +144,33 @@ Program::Program(std::string_view encoded) {
     if (is_large && !size_error(*step.command, step.arguments).empty()) return;
     flags_ |= step.command->flags;
     members += member_count(*step.command, step.arguments);
-    if (members > kMaxProgramMembers) return;
+    if (steps_.size() > kMaxProgramCommands) return;
   }
-  is_valid_ = !steps_.empty();
+  is_valid_ = !steps_.empty() &&
+              (members <= kMaxProgramMembers || distinct_members() <= kMaxProgramMembers);
+}
+
+size_t Program::distinct_members() const {
+  size_t unnamed = 0;
+  std::vector<std::string_view> names;
+  for (const Step& step : steps_) {
+    const Needs needs = step.command->needs;
+    const size_t before = names.size();
+    for_each_named_member(*step.command, step.arguments,
+                          [&](std::string_view name) { names.push_back(name); });
+    if (names.size() == before && needs != Needs::kHeader && needs != Needs::kBlindWrite)
+      unnamed += member_count(*step.command, step.arguments);
+    if (names.size() > kMaxProgramCommands) return names.size();
+  }
+  sort_unique(names);
+  return unnamed + names.size();
+}
+
+bool Program::lists_members() const {
+  return std::any_of(steps_.begin(), steps_.end(), [](const Step& step) {
+    const Needs needs = step.command->needs;
+    return needs == Needs::kAllMembers || needs == Needs::kPage || needs == Needs::kSample;
+  });
 }
 
 bool Program::returns_data() const {
@@ -135,12 +180,10 @@ bool Program::returns_data() const {
 }
 
 bool Program::may_expand() const {
-  constexpr std::string_view kCommands[] = {"append", "setrange", "getset",
-                                            "getdel", "getex",    "spop"};
   return std::any_of(steps_.begin(), steps_.end(), [&](const Step& step) {
-    return !step.command->has(Command::kWrites) ||
-           std::count(std::begin(kCommands), std::end(kCommands), step.command->name) > 0 ||
-           has_set_option(*step.command, step.arguments, {"get"});
+    const Command& command = *step.command;
+    return !command.has(Command::kWrites) || command.name == "append" ||
+           command.name == "setrange" || writes_and_returns_value(command, step.arguments);
   });
 }
 
@@ -155,7 +198,7 @@ bool Program::reads_only_members_of(Type type) const {
     return step.command->member_type() == type &&
            (needs == Needs::kOneMember || needs == Needs::kEachMember ||
             needs == Needs::kEachField ||
-            (!needs_complete_scan() && (needs == Needs::kAllMembers || needs == Needs::kPage)));
+            (!is_transaction() && (needs == Needs::kAllMembers || needs == Needs::kPage)));
   });
 }
 
@@ -193,8 +236,17 @@ std::optional<std::string> Program::run(const KeyState& state, KeyWriter* writer
                                         RunContext context) const {
   std::string replies;
   ReplyWriter out(&replies, context.is_resp3);
+  size_t rewritten_bytes = 0;
+  const crdt::Entry* last_string = nullptr;
   for (const Step& step : steps_) {
-    if (writer && &step != steps_.data()) writer->begin_next_command();
+    if (writer && &step != steps_.data()) {
+      writer->begin_next_command();
+      // The editor retains every version, so equal addresses mean an unchanged entry.
+      const crdt::Entry* string = state.find(crdt::kStringSubkey);
+      if (std::exchange(last_string, string) != string && string && !string->live.empty())
+        rewritten_bytes += string->live.back().payload.value.size();
+      if (rewritten_bytes > kMaxRewrittenBytes) return std::nullopt;
+    }
     const KeyView key(state, context.now_ms);
     KeyCall call{*step.command, step.arguments, key, writer, out, context};
     step.command->on_key(call);

@@ -19,8 +19,10 @@
 namespace vordb::redis {
 
 // The limits of a program. They bound the work of one event loop iteration and the size of a
-// replication message. A program with a single member or value may exceed kMaxProgramBytes.
+// replication message.
 inline constexpr size_t kMaxProgramMembers = 1000;
+inline constexpr size_t kMaxProgramCommands = 10'000;
+// A command with more bytes is split by members. A transaction or a single value may be larger.
 inline constexpr size_t kMaxProgramBytes = 3 << 20;
 // The maximum number of members that one request returns for SMEMBERS, SSCAN and similar commands.
 inline constexpr uint32_t kMaxPageMembers = 10'000;
@@ -33,6 +35,10 @@ size_t member_count(const Command& command, Arguments arguments);
 std::string size_error(const Command& command, Arguments arguments);
 // Whether the command needs the permission `read`.
 bool returns_data(const Command& command, Arguments arguments);
+// Whether the command is a write whose reply contains a stored value or member, which may be large.
+bool writes_and_returns_value(const Command& command, Arguments arguments);
+// Whether the command has at least one key, and all its keys are equal.
+bool has_one_key(const Command& command, Arguments arguments);
 
 // The error for a request that would load or return too much data.
 ClientError too_large_error();
@@ -53,9 +59,10 @@ class Program {
   bool reads_only_header() const;
   // Whether the replies depend only on the members that select() loads, if the key has this type.
   bool reads_only_members_of(Type type) const;
-  // Whether a scan of the members must fit into one page, because a transaction cannot be
-  // paginated.
-  bool needs_complete_scan() const { return steps_.size() > 1; }
+  // Whether there are several commands. They cannot be paginated or applied in several steps.
+  bool is_transaction() const { return steps_.size() > 1; }
+  // Whether a command returns members that it does not name.
+  bool lists_members() const;
   // Returns a random seed for select() and RunContext, or 0 if no command picks random members.
   uint64_t draw_seed(Random& random) const;
 
@@ -63,8 +70,8 @@ class Program {
   // SMEMBERS continues, or empty for the first page.
   Selection select(std::string_view page_begin, uint64_t seed) const;
   // Returns the replies of all commands. `writer` must edit `state`; it may be null if no command
-  // writes. Returns nullopt if the replies exceed kMaxKeyReplyBytes; the edits must then be
-  // discarded.
+  // writes. Returns nullopt if the replies exceed kMaxKeyReplyBytes, or the commands rewrite too
+  // much data; the edits must then be discarded.
   std::optional<std::string> run(const KeyState& state, KeyWriter* writer,
                                  RunContext context) const;
 
@@ -73,6 +80,9 @@ class Program {
     const Command* command = nullptr;
     ArgumentList arguments;
   };
+
+  // Like the sum of member_count(), but a member that several commands name counts once.
+  size_t distinct_members() const;
 
   absl::InlinedVector<Step, 1> steps_;
   uint8_t flags_ = 0;

@@ -129,6 +129,21 @@ std::string_view take_bulk(std::string_view& reply) {
   return content;
 }
 
+std::string_view take_reply(std::string_view& replies) {
+  const std::string_view all = replies;
+  for (int64_t missing = 1; missing > 0 && !replies.empty(); --missing) {
+    const char type = replies[0];
+    if (type == '*' || type == '~' || type == '%') {
+      missing += std::clamp<int64_t>(take_number(replies), 0, INT32_MAX) * (type == '%' ? 2 : 1);
+    } else if ((type == '$' && !replies.starts_with("$-")) || type == '=') {
+      take_bulk(replies);
+    } else {
+      replies.remove_prefix(std::min(replies.size() - 1, replies.find('\n')) + 1);
+    }
+  }
+  return all.substr(0, all.size() - replies.size());
+}
+
 // ---- requests
 
 RequestParser::Status RequestParser::parse(std::string_view input, size_t max_bytes,

@@ -63,6 +63,8 @@ inline bool is_error(std::string_view reply) { return reply.starts_with('-'); }
 int64_t take_number(std::string_view& reply);
 // Removes a bulk string from `reply` and returns its content.
 std::string_view take_bulk(std::string_view& reply);
+// Removes a whole reply of any type from `replies`, and returns its encoding.
+std::string_view take_reply(std::string_view& replies);
 
 // Parses the requests of a connection incrementally: arrays of bulk strings, and inline commands.
 class RequestParser {

@@ -121,6 +121,21 @@ void getex(KeyCall& call) {
     call.writer->set_expiry(call.key, *expires_at_ms);
 }
 
+// MGET, MSET and MSETNX get here only if all their keys are equal.
+void mget(KeyCall& call) {
+  call.out.array(call.args.size() - 1);
+  for (size_t i = 1; i < call.args.size() && call.out.bytes() <= kMaxKeyReplyBytes; ++i)
+    call.reply_value(call.key.string());
+}
+
+void mset(KeyCall& call) {
+  if (call.args.size() % 2 == 0) return call.out.error(arity_error(call.command));
+  const bool is_conditional = call.command.name == "msetnx";
+  const bool applies = !is_conditional || !call.key.exists();
+  is_conditional ? call.out.integer(applies ? 1 : 0) : call.out.ok();
+  if (applies) call.writer->set_string(call.args.back(), 0);
+}
+
 void strlen(KeyCall& call) {
   if (call.check_type(Type::kString)) call.out.integer(int64_t(string_or(call, "").text().size()));
 }

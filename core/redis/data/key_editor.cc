@@ -204,6 +204,7 @@ void KeyWriter::remove(const KeyEntry& e) {
 
 void KeyWriter::remove_key() {
   has_removed_key_ = true;
+  if (uses_tombstones_) return replace_with_tombstone();
   // Backwards, so that a removal neither moves the remaining entries nor changes their indexes.
   for (size_t i = state().entries.size(); i-- > 0;) {
     const KeyEntry e = state().entries[i];

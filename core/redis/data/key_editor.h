@@ -81,8 +81,9 @@ class KeyWriter {
   // Removes the string and all loaded members.
   void remove_key();
   bool has_removed_key() const { return has_removed_key_; }
-  // Writes a tombstone that hides all older data of the key, even data not yet received here.
-  void replace_with_tombstone();
+  // Makes remove_key() write a tombstone instead, which hides all older data of the key, even data
+  // that is not loaded or not yet received here.
+  void delete_with_tombstones() { uses_tombstones_ = true; }
 
   // Garbage-collects the header and the members in [begin, end), which must be fully loaded (R5).
   // `now` is the current view of the key, and `stable` comes from KeyView::at_stable_time().
@@ -98,6 +99,7 @@ class KeyWriter {
   // Returns an empty entry that supersedes all writes in the current entry at `subkey`.
   crdt::Entry make_superseding_entry(std::string_view subkey) const;
   void replace(std::string_view subkey, crdt::Payload payload);
+  void replace_with_tombstone();
   void remove(const KeyEntry& e);
   void reset_subtotals(std::string_view field);
   void purge_entry(const KeyEntry& e, const KeyView& stable, bool is_hidden_by_other_type);
@@ -107,6 +109,7 @@ class KeyWriter {
   const crdt::Dot dot_;
   Hlc hlc_;
   bool has_removed_key_ = false;
+  bool uses_tombstones_ = false;
 };
 
 }  // namespace vordb::redis

@@ -14,8 +14,10 @@ namespace vordb::redis {
 struct Selection {
   std::vector<std::string> members;  // member subkeys, sorted and unique
   MemberScan scan = MemberScan::kNone;
-  std::string begin;            // the subkey at which the scan starts
-  uint32_t limit = 0;           // the number of members that the scan should return
+  std::string begin;  // the subkey at which the scan starts
+  // The number of members that the scan should return. A deletion has 0 if it may take several
+  // steps.
+  uint32_t limit = 0;
   bool is_blind_write = false;  // true if the old string is not needed, as for a plain SET
 
   static Selection of(const KeyRead& read) {

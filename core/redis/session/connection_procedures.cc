@@ -74,6 +74,7 @@ std::string describe_client(const ClientInfo& client, const SessionHost& host) {
 
 Task ping(Job& job, Arguments args) {
   if (args.size() > 2) co_return job.out().error(arity_error(*find_command("ping")));
+  if (!job.session.host.is_ready()) co_return job.out().error(kNotReadyError);
   args.size() == 2 ? job.out().bulk(args[1]) : job.out().status("PONG");
 }
 
@@ -158,6 +159,11 @@ Task client_setinfo(Job& job, Arguments args) {
   (is_name ? client.library_name : client.library_version) = args[3];
   job.session.update_client_list();
   job.out().ok();
+}
+
+Task client_no_evict(Job& job, Arguments args) {
+  const bool is_valid = matches_keyword(args[2], "on") || matches_keyword(args[2], "off");
+  co_return is_valid ? job.out().ok() : job.out().error(kSyntaxError);
 }
 
 Task client_list(Job& job, Arguments args) {

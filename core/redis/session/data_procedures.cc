@@ -1,9 +1,8 @@
 // Commands on several keys, and commands that are too large for one request. None is atomic.
 #include <algorithm>
-#include <iterator>
+#include <set>
 #include <utility>
 
-#include "core/base/sort_unique.h"
 #include "core/redis/commands/program.h"
 #include "core/redis/session/job.h"
 
@@ -12,6 +11,8 @@ namespace vordb::redis::procedure {
 namespace {
 
 bool is_wrong_type(std::string_view reply) { return reply.starts_with("-WRONGTYPE"); }
+
+size_t smaller_chunk(size_t members) { return std::max<size_t>(members / 4, 1); }
 
 // Combines the replies to the parts of a command: adds integers, and concatenates aggregates.
 class CombinedReply {
@@ -67,43 +68,173 @@ class CombinedReply {
   bool has_written_ = false;
 };
 
-// Runs SMEMBERS or a similar command, one page at a time.
-Task read_pages(Job& job, std::string_view name, std::string_view key, CombinedReply* result) {
+// Runs SMEMBERS or a similar command, one page at a time, until `take` returns false.
+Task read_pages(Job& job, std::string_view name, std::string_view key, Job::ReplyHandler take) {
   ClientReply reply;
   do {
     ClientRequest request = job.request({name, key});
     request.after = std::move(reply.next);
     co_await job.send(std::move(request), &reply);
-  } while (result->add(reply) && reply.next);
+  } while (take(0, reply) && reply.next);
 }
 
-using Members = std::vector<std::string>;
+// Runs a command that names many members in chunks. Only the owners know the size of the stored
+// values, so the chunks shrink if one is rejected as too large.
+Task run_chunks(Job& job, Arguments args, size_t step, CombinedReply* result) {
+  size_t max_members = kMaxProgramMembers;
+  // One at a time: chunks that queue for the same key would time out together.
+  for (size_t first = 2; first < args.size() && !result->has_failed();) {
+    ArgumentList chunk(args.begin(), args.begin() + 2);
+    size_t end = first;
+    for (size_t bytes = 0; end < args.size() && (end - first) / step < max_members; end += step) {
+      bytes += args[end].size() + (step == 2 ? args[end + 1].size() : 0);
+      if (end > first && bytes > kMaxProgramBytes) break;
+    }
+    chunk.insert(chunk.end(), args.data() + first, args.data() + end);
+    ClientReply reply;
+    co_await job.send(job.request(chunk), &reply);
+    if (is_too_large(reply) && end - first > step) {
+      max_members = smaller_chunk((end - first) / step);
+      continue;
+    }
+    result->add(reply);
+    first = end;
+  }
+}
 
-// Computes SINTER, SUNION or SDIFF, selected by `name`. Returns the RESP error in `error`.
-Task combine(Job& job, std::string_view name, Arguments keys, Members* result, std::string* error) {
-  for (size_t i = 0; i < keys.size(); ++i) {
-    CombinedReply pages(job);
-    co_await read_pages(job, "smembers", keys[i], &pages);
-    if (pages.has_failed()) {
-      *error = pages.error();
-      co_return;
+// The result of SINTER, SUNION or SDIFF.
+struct SetResult {
+  uint64_t size = 0;
+  std::string members;  // as RESP bulk strings
+  std::string error;
+};
+
+Task unite(Job& job, Arguments keys, SetResult* result) {
+  constexpr size_t kNodeBytes = 80;
+  std::set<std::string, std::less<>> members;
+  size_t bytes = 0;
+  const auto take = [&](size_t, ClientReply& reply) {
+    std::string_view rest = reply.value;
+    if (is_error(rest)) result->error = rest;
+    for (int64_t left = is_error(rest) ? 0 : take_number(rest); left > 0; --left) {
+      const std::string_view member = take_bulk(rest);
+      if (members.emplace(member).second) bytes += member.size() + kNodeBytes;
     }
-    Members next, combined;
-    for (std::string_view rest = pages.items(); !rest.empty();) next.emplace_back(take_bulk(rest));
-    sort_unique(next);
-    const auto to = std::back_inserter(combined);
-    if (i == 0 || matches_keyword(name, "sunion")) {
-      std::set_union(result->begin(), result->end(), next.begin(), next.end(), to);
-    } else if (matches_keyword(name, "sdiff")) {
-      std::set_difference(result->begin(), result->end(), next.begin(), next.end(), to);
+    if (result->error.empty()) result->error = job.check_memory(bytes);
+    return result->error.empty();
+  };
+  for (size_t i = 0; i < keys.size() && result->error.empty(); ++i)
+    co_await read_pages(job, "smembers", keys[i], take);
+  result->size = members.size();
+  while (result->error.empty() && !members.empty())
+    ReplyWriter(&result->members, false).bulk(members.extract(members.begin()).value());
+}
+
+// `probe` is an SMISMEMBER command. Keeps the members for which it returns `is_member`.
+Task filter_members(Job& job, bool is_member, ArgumentList* probe, std::string* error) {
+  CombinedReply found(job);
+  co_await run_chunks(job, *probe, 1, &found);
+  *error = found.error();
+  std::string_view flags = found.items();
+  size_t kept = 2;
+  for (size_t i = 2; i < probe->size() && error->empty(); ++i) {
+    if ((take_number(flags) != 0) == is_member) (*probe)[kept++] = (*probe)[i];
+  }
+  probe->resize(kept);
+}
+
+// Computes an intersection or a difference. It reads only the smallest set or the first one,
+// respectively, and looks its members up in the others. With `count_up_to`, it only counts them.
+Task filter_set(Job& job, bool intersects, Arguments keys, std::optional<uint64_t> count_up_to,
+                SetResult* result) {
+  std::vector<std::pair<int64_t, std::string_view>> sets;  // size and key
+  const auto make = [&](size_t i) { return job.request({"scard", keys[i]}); };
+  const auto take = [&](size_t i, ClientReply& reply) {
+    std::string_view size = reply.value;
+    if (is_error(size) && result->error.empty()) result->error = size;
+    sets.emplace_back(take_number(size), keys[i]);
+    return result->error.empty();
+  };
+  co_await job.send_all(keys.size(), make, take);
+  if (intersects) std::sort(sets.begin(), sets.end());
+  if (!result->error.empty() || sets[0].first == 0) co_return;
+  ClientReply page;
+  do {
+    ClientRequest request = job.request({"smembers", sets[0].second});
+    request.after = std::move(page.next);
+    co_await job.send(std::move(request), &page);
+    std::string_view rest = page.value;
+    if (is_error(rest)) result->error = rest;
+    ArgumentList probe = {"smismember", ""};
+    for (int64_t left = is_error(rest) ? 0 : take_number(rest); left > 0; --left)
+      probe.push_back(take_bulk(rest));
+    for (size_t i = 1; i < sets.size() && probe.size() > 2; ++i) {
+      probe[1] = sets[i].second;
+      if (sets[i].first != 0) co_await filter_members(job, intersects, &probe, &result->error);
+    }
+    result->size += probe.size() - 2;
+    for (size_t i = 2; i < probe.size() && !count_up_to; ++i)
+      ReplyWriter(&result->members, false).bulk(probe[i]);
+    if (result->error.empty()) result->error = job.check_memory(result->members.size());
+  } while (page.next && result->error.empty() && result->size < count_up_to.value_or(UINT64_MAX));
+}
+
+// Picks `count` members, which may repeat, with several smaller requests.
+Task sample_with_repetition(Job& job, Arguments args, uint64_t count) {
+  if (count > Job::kMaxReplyBytes / std::size("$0\r\n\r"))
+    co_return job.out().error(Job::kReplyLimitError);
+  CombinedReply result(job);
+  ArgumentList smaller(args.begin(), args.end());
+  for (uint64_t chunk = smaller_chunk(count); count > 0 && !result.has_failed();) {
+    chunk = std::min(chunk, count);
+    const std::string negated = "-" + std::to_string(chunk);
+    smaller[2] = negated;
+    ClientReply reply;
+    co_await job.send(job.request(smaller), &reply);
+    if (is_too_large(reply) && chunk > 1) {
+      chunk = smaller_chunk(chunk);
     } else {
-      std::set_intersection(result->begin(), result->end(), next.begin(), next.end(), to);
+      result.add(reply);
+      count -= chunk;
     }
-    *result = std::move(combined);
-    size_t bytes = 0;
-    for (const std::string& member : *result) bytes += member.size() + sizeof(std::string);
-    *error = job.check_memory(bytes);
-    if (!error->empty()) co_return;
+  }
+  result.write();
+}
+
+// Picks `count` distinct members from all pages of the key, by reservoir sampling (Vitter, "Random
+// Sampling with a Reservoir", 1985, algorithm R).
+Task sample_distinct(Job& job, Arguments args, uint64_t count) {
+  const bool has_values = args.size() == 4;
+  const bool has_pairs = has_values && job.session.client.is_resp3;
+  std::vector<std::string> picked;
+  std::string error;
+  size_t bytes = 0;
+  uint64_t seen = 0;
+  const auto take = [&](size_t, ClientReply& reply) {
+    std::string_view rest = reply.value;
+    if (is_error(rest)) error = rest;
+    for (take_number(rest); error.empty() && !rest.empty(); ++seen) {
+      const std::string_view item = rest;
+      take_bulk(rest);
+      if (has_values) take_bulk(rest);
+      const uint64_t slot = seen < count ? seen : job.session.host.random() % (seen + 1);
+      if (slot >= count) continue;
+      if (slot == picked.size()) picked.emplace_back();
+      bytes += item.size() - rest.size() - picked[slot].size();
+      picked[slot] = std::string(item.substr(0, item.size() - rest.size()));
+    }
+    if (error.empty()) error = job.check_memory(bytes + picked.size() * sizeof(std::string));
+    return error.empty();
+  };
+  const char* const name = matches_keyword(args[0], "srandmember") ? "smembers"
+                           : has_values                            ? "hgetall"
+                                                                   : "hkeys";
+  co_await read_pages(job, name, args[1], take);
+  if (!error.empty()) co_return job.out().raw(error);
+  job.out().array(picked.size() * (has_values && !has_pairs ? 2 : 1));
+  for (std::string& item : picked) {
+    if (has_pairs) job.out().array(2);
+    job.output += std::exchange(item, {});
   }
 }
 
@@ -163,33 +294,14 @@ Task in_chunks(Job& job, Arguments args) {
   const Command& command = *find_command(args[0]);
   const size_t step = command.needs == Needs::kEachField ? 2 : 1;
   if ((args.size() - 2) % step != 0) co_return job.out().error(arity_error(command));
-  std::vector<size_t> starts = {2};
-  size_t bytes = 0;
-  for (size_t i = 2; i < args.size(); i += step) {
-    const size_t member_bytes = args[i].size() + (step == 2 ? args[i + 1].size() : 0);
-    const size_t members = (i - starts.back()) / step;
-    if (members == kMaxProgramMembers || (members > 0 && bytes + member_bytes > kMaxProgramBytes)) {
-      starts.push_back(i);
-      bytes = 0;
-    }
-    bytes += member_bytes;
-  }
-  starts.push_back(args.size());
-  // One at a time: chunks that queue for the same key would time out together.
   CombinedReply result(job);
-  for (size_t i = 0; i + 1 < starts.size() && !result.has_failed(); ++i) {
-    ArgumentList chunk(args.begin(), args.begin() + 2);
-    chunk.insert(chunk.end(), args.data() + starts[i], args.data() + starts[i + 1]);
-    ClientReply reply;
-    co_await job.send(job.request(chunk), &reply);
-    result.add(reply);
-  }
+  co_await run_chunks(job, args, step, &result);
   result.write();
 }
 
 Task in_pages(Job& job, Arguments args) {
   CombinedReply result(job);
-  co_await read_pages(job, args[0], args[1], &result);
+  co_await read_pages(job, args[0], args[1], result.taker());
   result.write();
 }
 
@@ -197,12 +309,17 @@ Task in_pages(Job& job, Arguments args) {
 Task spop(Job& job, Arguments args) {
   const int64_t wanted = parse_integer(args[2]).value_or(0);
   CombinedReply result(job);
+  int64_t max_count = kMaxProgramMembers;
   for (int64_t requested = 0; requested == result.total() && requested < wanted;) {
-    const int64_t count = std::min<int64_t>(wanted - requested, kMaxProgramMembers);
-    requested += count;
+    const int64_t count = std::min(wanted - requested, max_count);
     ClientRequest request = job.request({"spop", args[1], std::to_string(count)});
     ClientReply reply;
     co_await job.send(std::move(request), &reply);
+    if (is_too_large(reply) && count > 1) {
+      max_count = int64_t(smaller_chunk(size_t(count)));
+      continue;
+    }
+    requested += count;
     if (result.add(reply)) continue;
     if (result.total() > 0 && reply.error.outcome != Outcome::kUnknown) result.ignore_error();
     break;
@@ -210,14 +327,30 @@ Task spop(Job& job, Arguments args) {
   result.write();
 }
 
+Task sample(Job& job, Arguments args) {
+  ClientReply reply;
+  co_await job.send(job.request(args), &reply);
+  const int64_t count = parse_integer(args[2]).value_or(0);
+  if (!is_too_large(reply)) {
+    job.output += reply.value;
+  } else if (count < 0) {
+    co_await sample_with_repetition(job, args, 0 - uint64_t(count));
+  } else {
+    co_await sample_distinct(job, args, uint64_t(count));
+  }
+}
+
 Task combine_sets(Job& job, Arguments args) {
-  Members members;
-  std::string error;
-  co_await combine(job, args[0], args.subspan(1), &members, &error);
-  if (!error.empty()) co_return job.out().raw(error);
-  ReplyWriter out = job.out();
-  out.set(members.size());
-  for (const std::string& member : members) out.bulk(member);
+  SetResult result;
+  if (matches_keyword(args[0], "sunion")) {
+    co_await unite(job, args.subspan(1), &result);
+  } else {
+    co_await filter_set(job, matches_keyword(args[0], "sinter"), args.subspan(1), std::nullopt,
+                        &result);
+  }
+  if (!result.error.empty()) co_return job.out().raw(result.error);
+  job.out().set(result.size);
+  job.output += result.members;
 }
 
 Task sintercard(Job& job, Arguments args) {
@@ -232,12 +365,11 @@ Task sintercard(Job& job, Arguments args) {
     limit = parse_integer(args[i + 1]).value_or(-1);
     if (limit < 0) co_return job.out().error("ERR LIMIT can't be negative");
   }
-  Members members;
-  std::string error;
-  co_await combine(job, "sinter", args.subspan(2, size_t(keys)), &members, &error);
-  if (!error.empty()) co_return job.out().raw(error);
-  const int64_t size = int64_t(members.size());
-  job.out().integer(limit == 0 ? size : std::min(size, limit));
+  const uint64_t count_up_to = limit == 0 ? UINT64_MAX : uint64_t(limit);
+  SetResult result;
+  co_await filter_set(job, true, args.subspan(2, size_t(keys)), count_up_to, &result);
+  if (!result.error.empty()) co_return job.out().raw(result.error);
+  job.out().integer(int64_t(std::min(result.size, count_up_to)));
 }
 
 }  // namespace vordb::redis::procedure

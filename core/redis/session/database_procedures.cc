@@ -4,6 +4,7 @@
 // bits), its stored length (16 bits) and its hash (24 bits), and serves as the cursor of SCAN. It
 // is never 0, and is exact as a JavaScript number.
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "core/api/key_cursor.h"
@@ -44,27 +45,48 @@ struct KeyPage {
   std::string error;              // in RESP form
 };
 
-// Lists about `count` keys from `position` on. The keys of one position are never split.
+// Returns the position at which the coordinator's cursor continues.
+uint64_t cursor_position(std::string_view cursor, uint32_t ring_size) {
+  uint32_t partition = 0;
+  std::string key;
+  parse_key_cursor(cursor, &partition, &key);
+  return key.size() < kKeyPrefixBytes ? uint64_t{partition} << 40 : key_position(key, ring_size);
+}
+
+// Lists up to about `count` keys from `position` on. The keys of one position are never split. The
+// page may be empty although it is not the last one, if many keys have expired.
 Task list_page(Job& job, uint64_t position, uint64_t count, KeyPage* page) {
   *page = {};
-  const uint32_t partitions = job.session.host.configuration().ring_size;
+  const SessionHost& host = job.session.host;
   // Without a configuration, the request is sent so that it fails.
-  if (job.session.host.configuration().epoch != 0 && position >> 40 >= partitions) co_return;
-  for (uint64_t limit = std::min(count, kMaxListedKeys - 1) + 1; page->keys.empty(); limit *= 2) {
+  if (host.configuration().epoch != 0 && position >> 40 >= host.configuration().ring_size)
+    co_return;
+  std::vector<std::string> listed;
+  ClientReply reply;
+  reply.next = cursor_before(position);
+  uint32_t ring_size = 0;
+  do {
     ClientRequest request = job.session.make_database_request(Operation::kRedisScan);
-    request.after = cursor_before(position);
-    request.limit = uint32_t(limit);
-    ClientReply reply;
+    request.after = std::move(reply.next);
+    request.limit = uint32_t(std::min(count, kMaxListedKeys - 1) + 1);
     co_await job.send(std::move(request), &reply);
-    page->error = std::move(reply.value);
-    const uint32_t ring_size = job.session.host.configuration().ring_size;
-    page->next = reply.next && ring_size != 0 ? key_position(reply.items.back(), ring_size) : 0;
-    for (const std::string& stored : reply.items) {
-      if (page->next == 0 || key_position(stored, ring_size) != page->next)
-        page->keys.emplace_back(client_key(stored));
-    }
-    if (page->next == 0) co_return;
+    std::move(reply.items.begin(), reply.items.end(), std::back_inserter(listed));
+    ring_size = host.configuration().ring_size;
+    page->next = reply.next && ring_size != 0 ? cursor_position(*reply.next, ring_size) : 0;
+  } while (page->next != 0 && page->next <= position);
+  page->error = std::move(reply.value);
+  for (const std::string& stored : listed) {
+    if (page->next == 0 || key_position(stored, ring_size) != page->next)
+      page->keys.emplace_back(client_key(stored));
   }
+}
+
+// Like list_page(), but continues until it has a key, an error or the last page.
+Task list_first_keys(Job& job, uint64_t position, uint64_t count, KeyPage* page) {
+  do {
+    co_await list_page(job, position, count, page);
+    position = page->next;
+  } while (page->keys.empty() && position != 0);
 }
 
 void keep_matching(std::string_view pattern, KeyPage& page) {
@@ -138,8 +160,8 @@ Task randomkey(Job& job, Arguments) {
   SessionHost& host = job.session.host;
   const uint32_t ring_size = std::max<uint32_t>(host.configuration().ring_size, 1);
   KeyPage page, later;
-  co_await list_page(job, host.random() % ring_size << 40, kCandidates, &page);
-  if (page.keys.empty() && page.error.empty()) co_await list_page(job, 0, kCandidates, &page);
+  co_await list_first_keys(job, host.random() % ring_size << 40, kCandidates, &page);
+  if (page.keys.empty() && page.error.empty()) co_await list_first_keys(job, 0, kCandidates, &page);
   if (page.next != 0)
     co_await list_page(job, page.next ^ (host.random() & 0xffffff), kCandidates, &later);
   page.keys.insert(page.keys.end(), later.keys.begin(), later.keys.end());

@@ -22,37 +22,47 @@ class Job {
   // The limit on a reply that is assembled from several requests.
   static constexpr size_t kMaxReplyBytes = 128 << 20;
 
+  static constexpr std::string_view kReplyLimitError =
+      "ERR the reply would exceed 128 MiB; request less data, or use SCAN, SSCAN or HSCAN";
+
   // The callbacks of send_all(). MakeRequest builds the request with the given index.
   using MakeRequest = std::function<ClientRequest(size_t index)>;
   // Consumes a reply, and returns false to stop sending. It is still called for the requests that
   // were already sent.
   using ReplyHandler = std::function<bool(size_t index, ClientReply& reply)>;
 
-  Job(Session& owner, const Command& command, std::string_view encoded);
+  Job(Session& owner, uint32_t id, const Command& command, std::string_view encoded);
+  Job(const Job&) = delete;
+  Job& operator=(const Job&) = delete;
 
   // ---- called by the session
-  void start();
+  const uint32_t command_id;
+  const CommandScope& scope() const { return scope_; }
+  // Starts the coroutine, or resumes it if is_ready().
+  void run();
   void store_reply(size_t index, ClientReply&& reply);
+  bool is_started() const { return is_started_; }
   // Whether the coroutine is suspended and all its replies have arrived, so that it can resume.
   bool is_ready() const { return waiting_ && missing_replies_ == 0; }
-  void resume() { std::exchange(waiting_, {}).resume(); }
   bool is_done() const { return task_.is_done(); }
-  bool is_read_only() const { return is_read_only_; }
   // The approximate memory usage of the job.
-  uint64_t held_bytes() const { return encoded_.size() + output.size() + buffered_bytes_; }
+  uint64_t held_bytes() const { return encoded_.size() + input_bytes + result_bytes(); }
 
   // ---- used by the coroutines, each of which appends exactly one RESP reply to `output`
   Session& session;
   std::string output;
+  size_t input_bytes = 0;  // memory that the coroutine holds for its input, such as a transaction
   ReplyWriter out() { return {&output, session.client.is_resp3}; }
 
   // Runs any command and appends its reply.
   Task execute(const Command& command, Arguments arguments);
   // Sends `count` requests, a limited number at a time, and passes their replies to `take` in
-  // order. Creates the selected database first if necessary. If a request fails, the `value` of its
-  // reply is the RESP-encoded error.
+  // order. Creates the selected database before the first write. If a request fails, the `value` of
+  // its reply is the RESP-encoded error.
   Task send_all(size_t count, MakeRequest make, ReplyHandler take);
   Task send(ClientRequest request, ClientReply* reply);
+  // Lets the node serve other connections.
+  Task yield();
   // Returns the request for a command on one key.
   ClientRequest request(Arguments arguments);
   ClientRequest request(std::initializer_list<std::string_view> arguments) {
@@ -70,18 +80,32 @@ class Job {
     Job& job;
   };
 
+  size_t result_bytes() const { return output.size() + buffered_bytes_ + round_bytes_; }
+
   const Command& command_;
-  const bool is_read_only_;
   const std::string encoded_;
   ArgumentList arguments_;
+  CommandScope scope_;
+  bool is_started_ = false;
   std::vector<ClientRequest> requests_;
   std::vector<std::string> buckets_;  // the bucket of each request in the current round
   std::vector<ClientReply> replies_;
   size_t missing_replies_ = 0;
+  size_t round_bytes_ = 0;  // the size of `replies_`
   size_t buffered_bytes_ = 0;
   std::coroutine_handle<> waiting_;  // the suspended coroutine, or null
   Task task_;
 };
+
+// The reply to health checks, which load balancers send, from a node that is not ready.
+inline constexpr std::string_view kNotReadyError =
+    "LOADING the node is not ready; its /readyz endpoint reports the reason";
+
+// Whether the request failed, without effect, because it involves too much data.
+inline bool is_too_large(const ClientReply& reply) {
+  return reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kTooLarge &&
+         reply.error.outcome == Outcome::kRejected;
+}
 
 // Returns `text` encoded as a RESP error.
 std::string encode_error(std::string_view text);

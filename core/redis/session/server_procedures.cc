@@ -55,7 +55,7 @@ std::vector<std::pair<const char*, std::string>> info_sections(const SessionHost
       {"Clients", line("connected_clients", server.connected_clients) + line("blocked_clients", 0)},
       {"Memory", line("used_memory", server.resident_bytes) + line("maxmemory", 0) +
                      line("maxmemory_policy", "noeviction")},
-      {"Persistence", line("loading", host.configuration().epoch == 0 ? 1 : 0)},
+      {"Persistence", line("loading", host.is_ready() ? 0 : 1)},
       {"Replication", line("role", "master") + line("connected_slaves", 0)},
       {"Cluster", line("cluster_enabled", 0)},
       {"Keyspace", ""}};
@@ -150,6 +150,14 @@ Task info(Job& job, Arguments args) {
   co_return job.out().verbatim(text);
 }
 
+Task role(Job& job, Arguments) {
+  if (!job.session.host.is_ready()) co_return job.out().error(kNotReadyError);
+  job.out().array(3);
+  job.out().bulk("master");
+  job.out().integer(0);
+  job.out().array(0);
+}
+
 Task wait(Job& job, Arguments args) {
   if (!parse_integer(args[1])) co_return job.out().error(kIntegerError);
   const std::optional<int64_t> timeout = parse_integer(args[2]);
@@ -194,7 +202,7 @@ Task config_set(Job& job, Arguments args) {
   job.out().ok();
 }
 
-Task function_flush(Job& job, Arguments) { co_return job.out().ok(); }
+Task reply_ok(Job& job, Arguments) { co_return job.out().ok(); }
 
 Task help(Job& job, Arguments args) {
   const std::vector<const Command*> subcommands = subcommands_of(*find_command(args[0]));

@@ -1,6 +1,7 @@
 #include "core/redis/session/session.h"
 
 #include <algorithm>
+#include <iterator>
 #include <vector>
 
 #include "core/api/redis_database.h"
@@ -11,8 +12,14 @@ namespace vordb::redis {
 
 namespace {
 
-constexpr size_t kMaxActiveJobs = 16;
+constexpr size_t kMaxJobs = 64;
+// The limit on jobs, and on writes in flight, whose replies may be large.
+constexpr size_t kMaxLargeReplies = 16;
+// This many fields of the maximum size fit into the memory that an owner allows for one write.
+constexpr size_t kMaxUnsplitFields = 3;
+constexpr size_t kSmallTransactionBytes = 64 << 10;  // accepted even if memory is scarce
 constexpr size_t kMaxTransactionBytes = 64 << 20;
+constexpr size_t kMaxTransactionCommands = 1 << 20;
 
 const char* error_code(const ClientError& error, Operation operation) {
   // No client knows this code, so none retries an increment that may have been applied.
@@ -56,20 +63,39 @@ Session::Session(SessionHost& session_host, ClientInfo client_info)
 
 Session::~Session() = default;
 
+CommandScope Session::scope_of(const Command& command, Arguments arguments) const {
+  CommandScope scope{command.flags == Command::kReads, std::nullopt};
+  if (has_one_key(command, arguments) && !must_create_database())
+    scope.key = arguments[size_t(command.keys.first)];
+  return scope;
+}
+
 bool Session::can_start(Arguments arguments) const {
   if (jobs_.empty() && single_requests_ == 0) return true;
   const Command* const command = find_command(arguments[0]);
   if (!command) return jobs_.empty();
-  if (command->has(Command::kChangesSession)) return false;
-  return jobs_.empty() || (command->flags == Command::kReads && jobs_.size() < kMaxActiveJobs &&
-                           jobs_.begin()->second->is_read_only());
+  if (command->has(Command::kChangesSession) || large_reply_tags_.size() >= kMaxLargeReplies)
+    return false;
+  if (jobs_.empty()) return true;
+  const CommandScope scope = scope_of(*command, arguments);
+  const bool may_be_large = scope.is_read_only || writes_and_returns_value(*command, arguments);
+  // A command that waits for a job on the same key is queued, so that other keys can proceed.
+  return jobs_.size() < (may_be_large ? kMaxLargeReplies : kMaxJobs) &&
+         std::none_of(jobs_.begin(), jobs_.end(), [&](const Job& job) {
+           return job.scope().conflicts_with(scope) && !(scope.key && job.scope().key);
+         });
 }
 
 bool Session::is_single_request(const Command& command, Arguments arguments) {
   if (!command.on_key || !command.procedure) return command.on_key != nullptr;
   if (command.needs == Needs::kAllMembers) return false;
-  if (command.keys.last < 0) return arguments.size() == 2;
+  if (command.keys.last < 0) return arguments.size() == size_t(command.keys.step) + 1;
   const size_t members = member_count(command, arguments);
+  const bool writes = command.has(Command::kWrites);
+  if (command.needs == Needs::kSample) return writes ? members == 1 : arguments.size() == 2;
+  // The size of the stored values is not known yet.
+  if (command.group == CommandGroup::kHash && members > (writes ? kMaxUnsplitFields : 1))
+    return false;
   size_t bytes = 0;
   for (const std::string_view argument : arguments) bytes += argument.size();
   return members == 1 || (members <= kMaxProgramMembers && bytes <= kMaxProgramBytes);
@@ -88,9 +114,9 @@ std::string Session::admission_error(const Command& command, Arguments arguments
   }
   if (transaction && !command.has(Command::kNotQueued)) {
     const size_t total = transaction->commands.size() + bytes;
-    if (total > kMaxTransactionBytes)
-      return "ERR the transaction exceeds 64 MiB; split it into smaller ones";
-    if (total > kMaxProgramBytes && !host.has_spare_memory())
+    if (total > kMaxTransactionBytes || transaction->count == kMaxTransactionCommands)
+      return "ERR the transaction exceeds 64 MiB or 1,048,576 commands; split it into smaller ones";
+    if (total > kSmallTransactionBytes && !host.try_make_room())
       return "OOM too many large requests are buffered; try again later";
   }
   return bytes > kMaxKeyBytes ? size_error(command, arguments) : std::string();
@@ -115,13 +141,33 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
     ++transaction->count;
     return host.respond(command_id, "+QUEUED\r\n");
   }
-  if (is_single_request(*command, arguments) && !must_create_database()) {
+  const bool must_wait = !jobs_.empty() && conflicts(scope_of(*command, arguments), jobs_.end());
+  if (!must_wait && is_single_request(*command, arguments) &&
+      !(command->has(Command::kWrites) && must_create_database())) {
     ++single_requests_;
+    if (writes_and_returns_value(*command, arguments)) large_reply_tags_.push_back(command_id << 1);
     return host.submit(command_id << 1, key_request(*command, arguments, std::string(encoded)));
   }
-  Job& job = *(jobs_[command_id] = std::make_unique<Job>(*this, *command, encoded));
-  job.start();
-  if (job.is_done()) finish_job(command_id);
+  jobs_.emplace_back(*this, command_id, *command, encoded);
+  if (!must_wait) advance(std::prev(jobs_.end()));
+}
+
+bool Session::conflicts(const CommandScope& scope, std::list<Job>::iterator end) {
+  return std::any_of(jobs_.begin(), end,
+                     [&](const Job& job) { return job.scope().conflicts_with(scope); });
+}
+
+void Session::advance(std::list<Job>::iterator job) {
+  if (is_disconnected_ && job->scope().is_read_only) {
+    job->output.clear();
+  } else {
+    job->run();
+    if (!job->is_done()) return;
+  }
+  const uint32_t command_id = job->command_id;
+  const std::string output = std::move(job->output);
+  jobs_.erase(job);
+  host.respond(command_id, output);
 }
 
 void Session::respond_error(uint32_t command_id, std::string_view error) {
@@ -131,6 +177,7 @@ void Session::respond_error(uint32_t command_id, std::string_view error) {
 void Session::complete(uint32_t tag, ClientReply&& reply) {
   if (tag % 2 == 0) {
     --single_requests_;
+    std::erase(large_reply_tags_, tag);
     finish_reply(client.database, &reply);
     return host.respond(tag >> 1, reply.value);
   }
@@ -155,36 +202,20 @@ void Session::submit_job_request(Job& job, size_t index, ClientRequest&& request
 }
 
 bool Session::has_ready_jobs() const {
-  return std::any_of(jobs_.begin(), jobs_.end(),
-                     [](const auto& entry) { return entry.second->is_ready(); });
+  return std::any_of(jobs_.begin(), jobs_.end(), [](const Job& job) { return job.is_ready(); });
 }
 
+// A queued job follows the jobs that it waits for, so it starts in the pass in which they finish.
 void Session::resume_jobs() {
-  for (auto at = jobs_.begin(); at != jobs_.end();) {
-    const auto& [command_id, job] = *at++;
-    if (!job->is_ready()) continue;
-    job->resume();
-    if (job->is_done()) finish_job(command_id);
+  for (auto next = jobs_.begin(); next != jobs_.end();) {
+    const auto job = next++;
+    if (job->is_started() ? job->is_ready() : !conflicts(job->scope(), job)) advance(job);
   }
-}
-
-void Session::cancel_ready_jobs() {
-  for (auto at = jobs_.begin(); at != jobs_.end();) {
-    const auto& [command_id, job] = *at++;
-    if (!job->is_ready()) continue;
-    job->output.clear();
-    finish_job(command_id);
-  }
-}
-
-void Session::finish_job(uint32_t command_id) {
-  const auto finished = jobs_.extract(command_id);
-  host.respond(command_id, finished.mapped()->output);
 }
 
 uint64_t Session::held_bytes() const {
   uint64_t bytes = transaction ? transaction->commands.size() : 0;
-  for (const auto& [command_id, job] : jobs_) bytes += job->held_bytes();
+  for (const Job& job : jobs_) bytes += job.held_bytes();
   return bytes;
 }
 

@@ -4,17 +4,18 @@
 // Most commands become a single request for one key. Such requests are pipelined, and the
 // coordinator keeps those on the same key in order. Any other command, such as MGET or PING, is
 // implemented by a coroutine that may send any number of requests. A running instance of such a
-// coroutine is a job (job.h). While a job is active, later commands wait, unless both they and all
-// active jobs are read-only.
+// coroutine is a job (job.h). A command waits for the earlier jobs that it conflicts with. Two
+// commands conflict unless both are read-only, or each is confined to one key and the keys differ.
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "core/redis/commands/command_table.h"
 #include "core/redis/session/session_host.h"
@@ -26,6 +27,16 @@ struct Transaction {
   std::string commands;  // encoded with append_command()
   size_t count = 0;
   bool has_failed = false;  // a command could not be queued
+};
+
+// The data that a command may access.
+struct CommandScope {
+  bool is_read_only = false;
+  std::optional<std::string_view> key;  // nullopt: any key, and the state of the session
+
+  bool conflicts_with(const CommandScope& other) const {
+    return !(is_read_only && other.is_read_only) && (!key || !other.key || key == other.key);
+  }
 };
 
 class Session {
@@ -50,8 +61,9 @@ class Session {
   // Whether any job has received all replies that it waits for. resume_jobs() continues such jobs.
   bool has_ready_jobs() const;
   void resume_jobs();
-  // Ends such jobs with an empty reply instead. Call this after the connection has closed.
-  void cancel_ready_jobs();
+  // Reports that the client can no longer receive replies. Read-only jobs then end early with an
+  // empty reply. All others run to their end, so the host must keep calling resume_jobs().
+  void disconnect() { is_disconnected_ = true; }
 
   // The approximate memory usage of the jobs and the queued transaction.
   uint64_t held_bytes() const;
@@ -61,14 +73,16 @@ class Session {
   ClientInfo client;
   std::optional<Transaction> transaction;  // set between MULTI and EXEC
 
-  // Whether the command can be sent to the coordinator as one request, without a coroutine.
+  // Whether the command certainly fits into one request to the coordinator, and needs no coroutine.
   static bool is_single_request(const Command& command, Arguments arguments);
+  // The result points into `arguments`.
+  CommandScope scope_of(const Command& command, Arguments arguments) const;
   // Returns a request for `operation` on the selected database, on behalf of the session's user.
   ClientRequest make_database_request(Operation operation) const;
   // Returns the request that runs a single-key command. `encoded` is the command in RESP.
   ClientRequest key_request(const Command& command, Arguments arguments, std::string encoded);
-  // Whether the selected database has yet to be created. Numbered databases are created on first
-  // use.
+  // Whether the selected database has yet to be created. Numbered databases are created by their
+  // first write.
   bool must_create_database() const;
   // Passes a reply to the audit log. If it is an error, stores the RESP-encoded error in `value`.
   void finish_reply(const std::string& bucket, ClientReply* reply);
@@ -82,10 +96,17 @@ class Session {
   // otherwise an empty string.
   std::string admission_error(const Command& command, Arguments arguments, size_t bytes);
   void respond_error(uint32_t command_id, std::string_view error);
-  void finish_job(uint32_t command_id);
+  // Whether one of the jobs before `end` conflicts with `scope`.
+  bool conflicts(const CommandScope& scope, std::list<Job>::iterator end);
+  // Starts or resumes the job, and sends its reply if it finishes.
+  void advance(std::list<Job>::iterator job);
 
-  uint32_t single_requests_ = 0;                   // requests in flight that belong to no job
-  std::map<uint32_t, std::unique_ptr<Job>> jobs_;  // by command ID
+  bool is_disconnected_ = false;
+  uint32_t single_requests_ = 0;  // requests in flight that belong to no job
+  // The tags of those among them that are writes with a possibly large reply. Unlike the reply to a
+  // read, it cannot be dropped for lack of memory, so their number is limited.
+  std::vector<uint32_t> large_reply_tags_;
+  std::list<Job> jobs_;  // in the order of their commands
   // Maps the tag of each job's request in flight to the arguments of submit_job_request(). Jobs use
   // odd tags, and other requests use even ones.
   std::map<uint32_t, std::pair<Job*, size_t>> job_requests_;

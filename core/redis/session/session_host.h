@@ -51,8 +51,11 @@ class SessionHost {
   virtual void respond(uint32_t command_id, std::string_view reply) = 0;
   // Requests that the connection be closed after the pending replies.
   virtual void end_connection() = 0;
-  // Whether the node can afford to buffer a large reply.
-  virtual bool has_spare_memory() const = 0;
+  // Whether the node can afford to buffer a large request or reply. It may close other connections
+  // to make room.
+  virtual bool try_make_room() = 0;
+  // Whether a load balancer should send clients to this node.
+  virtual bool is_ready() const = 0;
 
   virtual const Configuration& configuration() const = 0;
   virtual uint64_t wall_us() const = 0;

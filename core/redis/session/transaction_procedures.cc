@@ -1,5 +1,6 @@
-// MULTI, EXEC and DISCARD. A transaction on one key runs as one request, and so is atomic on the
-// owner that executes it. Any other transaction runs like a pipeline.
+// MULTI, EXEC and DISCARD. The commands of a transaction on one key run as one request, and so are
+// atomic on the owner that executes them. If they exceed the limits of a request, the transaction
+// fails without effect. Any other transaction runs like a pipeline.
 #include <algorithm>
 #include <utility>
 
@@ -10,70 +11,168 @@ namespace vordb::redis::procedure {
 
 namespace {
 
+constexpr size_t kErrorBytes = 128;  // replacing a smaller reply with an error would save nothing
+constexpr std::string_view kTooLargeError =
+    "EXECABORT the transaction on one key is too large to be atomic, and had no effect; the limits "
+    "are 10,000 commands, 1,000 members and 10 MB; split it, or use a pipeline without MULTI";
+
+// The arguments are decoded on demand, because they need several times the memory of `encoded`.
 struct QueuedCommand {
   const Command* command = nullptr;
-  ArgumentList args;
   std::string_view encoded;
 
-  std::string_view key() const { return args[size_t(command->keys.first)]; }
-  bool is_single_request() const { return Session::is_single_request(*command, args); }
-  bool is_for_one_key() const {
-    return command->on_key && (command->needs == Needs::kAllMembers || is_single_request());
+  ArgumentList arguments() const {
+    ArgumentList decoded;
+    std::string_view input = encoded;
+    take_command(input, &decoded);
+    return decoded;
   }
+  bool accesses_data() const {
+    return command->has(Command::kReads) || command->has(Command::kWrites);
+  }
+  bool has_keys() const { return !keys_of(*command, arguments()).empty(); }
 };
+using Queue = std::span<const QueuedCommand>;
 
-std::vector<QueuedCommand> decode_queue(std::string_view encoded) {
+std::vector<QueuedCommand> decode_queue(const Transaction& transaction) {
   std::vector<QueuedCommand> queue;
+  queue.reserve(transaction.count);
   std::string unused_error;
-  while (!encoded.empty()) {
-    QueuedCommand& next = queue.emplace_back();
-    const std::string_view before = encoded;
-    take_command(encoded, &next.args);
-    next.command = resolve_command(next.args, &unused_error);
-    next.encoded = before.substr(0, before.size() - encoded.size());
+  ArgumentList arguments;
+  for (std::string_view rest = transaction.commands; !rest.empty();) {
+    const std::string_view before = rest;
+    arguments.clear();
+    take_command(rest, &arguments);
+    queue.push_back(
+        {resolve_command(arguments, &unused_error), before.substr(0, before.size() - rest.size())});
   }
   return queue;
 }
 
-bool fits_one_request(const std::vector<QueuedCommand>& queue, std::string_view encoded) {
-  return queue.size() > 1 && encoded.size() <= kMaxProgramBytes &&
-         std::all_of(queue.begin(), queue.end(),
-                     [&](const QueuedCommand& each) {
-                       return each.is_for_one_key() && each.key() == queue[0].key();
-                     }) &&
-         Program(encoded).is_valid();
+// Returns the range from the first command with a key to the last, if these are different commands
+// and the range accesses no other key. Otherwise returns an empty range. Commands such as PING may
+// be among them.
+Queue commands_on_one_key(Queue queue) {
+  while (!queue.empty() && !queue.front().has_keys()) queue = queue.subspan(1);
+  while (!queue.empty() && !queue.back().has_keys()) queue = queue.first(queue.size() - 1);
+  if (queue.size() < 2) return {};
+  const std::string_view key = keys_of(*queue[0].command, queue[0].arguments())[0];
+  for (const QueuedCommand& each : queue) {
+    const std::vector<std::string_view> keys = keys_of(*each.command, each.arguments());
+    if (keys.empty() ? each.accesses_data() || each.command->has(Command::kChangesSession)
+                     : size_t(std::count(keys.begin(), keys.end(), key)) != keys.size())
+      return {};
+  }
+  return queue;
 }
 
-ClientRequest combined_request(Job& job, const std::vector<QueuedCommand>& queue,
-                               const std::string& encoded) {
-  ClientRequest request = job.session.key_request(*queue[0].command, queue[0].args, encoded);
-  for (const QueuedCommand& each : queue) {
+// Appends the reply to one command, or an error if it is large and memory is scarce.
+void append_bounded(Job& job, std::string_view reply) {
+  const std::string error = reply.size() > kErrorBytes ? job.check_memory(reply.size()) : "";
+  job.output += error.empty() ? reply : error;
+}
+
+// Runs a command that is not a single request.
+Task run_procedure(Job& job, const QueuedCommand& each) {
+  // Commands such as INFO never suspend, and a transaction can have a million of them.
+  co_await job.yield();
+  const ArgumentList arguments = each.arguments();
+  const size_t before = job.output.size();
+  co_await job.execute(*each.command, arguments);
+  if (each.command->has(Command::kWrites)) co_return;
+  const std::string reply = job.output.substr(before);
+  job.output.resize(before);
+  append_bounded(job, reply);
+}
+
+// Sends consecutive single requests together, so that their writes share commits. The reply to a
+// write such as GETDEL must not be dropped, so it is sent only if its largest reply would fit.
+Task run_in_order(Job& job, Queue queue) {
+  while (!queue.empty()) {
+    size_t count = 0;
+    std::string error;
+    for (size_t reserved_bytes = 0; count < queue.size(); ++count) {
+      const ArgumentList arguments = queue[count].arguments();
+      if (writes_and_returns_value(*queue[count].command, arguments)) {
+        reserved_bytes += kMaxValueBytes;
+        if (job.output.size() + reserved_bytes > Job::kMaxReplyBytes) {
+          error = encode_error(Job::kReplyLimitError);
+        } else if (reserved_bytes == kMaxValueBytes) {
+          error = job.check_memory(0);
+        }
+      }
+      if (!error.empty() || !Session::is_single_request(*queue[count].command, arguments)) break;
+    }
+    const auto make = [&](size_t i) {
+      return job.session.key_request(*queue[i].command, queue[i].arguments(),
+                                     std::string(queue[i].encoded));
+    };
+    const auto take = [&](size_t, ClientReply& reply) {
+      reply.operation == Operation::kRedisRead ? append_bounded(job, reply.value)
+                                               : job.out().raw(reply.value);
+      return true;
+    };
+    if (count > 0) {
+      co_await job.send_all(count, make, take);
+    } else if (error.empty()) {
+      co_await run_procedure(job, queue[0]);
+    } else {
+      job.output += error;
+    }
+    queue = queue.subspan(std::max<size_t>(count, 1));
+  }
+}
+
+// Encodes those of `commands` that access their key. Returns an error if they are not a Program.
+std::string encode_program(Queue commands, std::string* program) {
+  for (const QueuedCommand& each : commands) {
+    if (each.command->on_key) {
+      *program += each.encoded;
+    } else if (each.accesses_data()) {
+      return concat({"EXECABORT ", to_upper(each.command->name),
+                     " cannot be part of a transaction on one key; use SMEMBERS or SCARD"});
+    }
+  }
+  return std::string(Program(*program).is_valid() ? "" : kTooLargeError);
+}
+
+ClientRequest program_request(Job& job, Queue commands, std::string program) {
+  ClientRequest request =
+      job.session.key_request(*commands[0].command, commands[0].arguments(), std::move(program));
+  for (const QueuedCommand& each : commands) {
     if (each.command->has(Command::kWrites)) request.operation = Operation::kRedisWrite;
-    request.returns_data |= returns_data(*each.command, each.args);
+    request.returns_data |= returns_data(*each.command, each.arguments());
   }
   return request;
 }
 
-// Sends consecutive single requests together, so that their writes share commits.
-Task run_in_order(Job& job, const std::vector<QueuedCommand>& queue) {
-  for (size_t first = 0; first < queue.size();) {
-    size_t end = first;
-    while (end < queue.size() && queue[end].is_single_request()) ++end;
-    const auto make = [&](size_t i) {
-      const QueuedCommand& each = queue[first + i];
-      return job.session.key_request(*each.command, each.args, std::string(each.encoded));
-    };
-    const auto take = [&](size_t, ClientReply& reply) {
-      const bool is_large_read =
-          reply.operation == Operation::kRedisRead && reply.value.size() > 1024;
-      const std::string error = is_large_read ? job.check_memory(reply.value.size()) : "";
-      job.output += error.empty() ? reply.value : error;
-      return true;
-    };
-    co_await job.send_all(end - first, make, take);
-    if (end < queue.size()) co_await job.execute(*queue[end].command, queue[end].args);
-    first = end + 1;
+// Runs a transaction of which `commands` is the part that accesses its only key.
+Task run_atomically(Job& job, Queue queue, Queue commands) {
+  std::string program;
+  if (const std::string error = encode_program(commands, &program); !error.empty()) {
+    job.output = encode_error(error);
+    co_return;
   }
+  const Queue before = queue.first(size_t(commands.data() - queue.data()));
+  co_await run_in_order(job, before);
+  ClientReply reply;
+  co_await job.send(program_request(job, commands, std::move(program)), &reply);
+  const bool had_effect = std::any_of(before.begin(), before.end(), [](const QueuedCommand& each) {
+    return each.command->has(Command::kWrites) || each.command->has(Command::kChangesSession);
+  });
+  if (is_too_large(reply) && !had_effect) {
+    job.output = encode_error(kTooLargeError);
+    co_return;
+  }
+  std::string_view replies = reply.value;
+  for (const QueuedCommand& each : commands) {
+    if (each.command->on_key) {
+      job.output += reply.kind == ClientReply::Kind::kError ? replies : take_reply(replies);
+    } else {
+      co_await run_procedure(job, each);
+    }
+  }
+  co_await run_in_order(job, queue.subspan(before.size() + commands.size()));
 }
 
 }  // namespace
@@ -96,18 +195,14 @@ Task exec(Job& job, Arguments) {
   job.session.transaction.reset();
   if (transaction.has_failed)
     co_return job.out().error("EXECABORT Transaction discarded because of previous errors.");
-  const std::vector<QueuedCommand> queue = decode_queue(transaction.commands);
+  const std::vector<QueuedCommand> queue = decode_queue(transaction);
+  job.input_bytes = transaction.commands.size() + queue.size() * sizeof(QueuedCommand);
   job.out().array(queue.size());
-  if (fits_one_request(queue, transaction.commands)) {
-    ClientReply reply;
-    co_await job.send(combined_request(job, queue, transaction.commands), &reply);
-    if (reply.kind != ClientReply::Kind::kError) co_return job.out().raw(reply.value);
-    if (reply.error.code != ErrorCode::kTooLarge) {
-      for (size_t i = 0; i < queue.size(); ++i) job.output += reply.value;
-      co_return;
-    }
+  if (const Queue commands = commands_on_one_key(queue); !commands.empty()) {
+    co_await run_atomically(job, queue, commands);
+  } else {
+    co_await run_in_order(job, queue);
   }
-  co_await run_in_order(job, queue);
 }
 
 }  // namespace vordb::redis::procedure

@@ -23,10 +23,11 @@ struct RedisLoad {
     uint64_t limit = 0;    // the number of members still wanted; 0: all
     Hlc since = {};        // entries of instances created before this time are skipped
     // Whether the fetch picks existing members, as for SPOP, rather than reading a page of a scan.
-    // It then skips removed entries and reset increments, and does not set `page_end`.
+    // It then does not set `page_end`.
     bool is_sample = false;
-    bool is_skipping = false;  // the last read found no member, so the next uses a full page
-    VORDB_FIELDS(Fetch, begin, end, limit, since, is_sample, is_skipping)
+    bool skips_removed = false;  // whether removed entries and reset subtotals are skipped
+    bool is_skipping = false;    // the last read found no member, so the next uses a full page
+    VORDB_FIELDS(Fetch, begin, end, limit, since, is_sample, skips_removed, is_skipping)
   };
   // The part of the key that is being read. The summary is the header entry with the member counts.
   enum class Stage : uint8_t { kStart, kSummary, kHeader, kMembers, kDone };
@@ -43,6 +44,7 @@ struct RedisLoad {
 
   absl::Status status;
   uint64_t bytes = 0;  // total size of the member records loaded
+  uint64_t skipped_entries = 0;
   bool is_too_large = false;
   bool is_deferred = false;        // postponed because the ExpansionBudget is exhausted
   bool has_header = false;         // the whole header is loaded
@@ -52,8 +54,8 @@ struct RedisLoad {
 
   bool is_done() const { return stage == Stage::kDone; }
   VORDB_FIELDS(RedisLoad, selection, page_bytes, max_bytes, stage, fetches, snapshot,
-               uncommitted_entries, status, bytes, is_too_large, is_deferred, has_header,
-               is_header_current, page_end, last_subkey)
+               uncommitted_entries, status, bytes, skipped_entries, is_too_large, is_deferred,
+               has_header, is_header_current, page_end, last_subkey)
 };
 
 }  // namespace vordb::vnode

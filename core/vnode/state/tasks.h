@@ -79,10 +79,11 @@ struct MutateTask {
   // A multi-step purge or deletion resumes after this subkey.
   std::optional<std::string> resume_after_subkey;
   uint32_t purge_steps = 0;
-  uint64_t deadline_us = UINT64_MAX;  // monotonic time; ignored once a dot is assigned
-  bool is_duplicate = false;          // the message was received before; only resend its result
-  uint64_t seed = 0;                  // random seed for Redis commands such as SPOP
-  std::string result;                 // the replies to the Redis commands
+  // Monotonic time. Once a dot is assigned, it determines only when progress is reported.
+  uint64_t deadline_us = UINT64_MAX;
+  bool is_duplicate = false;  // the message was received before; only resend its result
+  uint64_t seed = 0;          // random seed for Redis commands such as SPOP
+  std::string result;         // the replies to the Redis commands
   VORDB_FIELDS(MutateTask, mutation, dots, is_purging, is_purged, resume_after_subkey, purge_steps,
                deadline_us, is_duplicate, seed, result)
 };
@@ -166,9 +167,12 @@ struct ListTask {
   // Whether a key was omitted as expired although a restart could move the HLC back before its
   // expiration time. The reply must then wait for a commit (see DelayedReply).
   bool needs_durable_hlc = false;
-  std::string redis_key;  // the Redis key whose header is being read
-  KeyState redis_header;  // the header entries of `redis_key` read so far
-  VORDB_FIELDS(ListTask, list, from, keys, needs_durable_hlc, redis_key, redis_header)
+  std::string last_key;       // the key of the latest record
+  uint32_t scanned_keys = 0;  // including deleted and expired ones
+  uint64_t scanned_key_bytes = 0;
+  KeyState redis_header;  // the header entries of `last_key` read so far
+  VORDB_FIELDS(ListTask, list, from, keys, needs_durable_hlc, last_key, scanned_keys,
+               scanned_key_bytes, redis_header)
 };
 
 // Reads one page of a table for the garbage collector.

@@ -1,0 +1,194 @@
+"""Tests the Redis port at its limits: transactions, disconnects, memory, large values and garbage."""
+
+import socket
+import struct
+import threading
+import unittest
+from pathlib import Path
+
+from harness import wait_until
+from redis_harness import RedisTest, encode, plain
+
+
+def transaction(client, *commands):
+    """Returns the reply to EXEC."""
+    sender = threading.Thread(target=client.socket.sendall,
+                              args=(b"".join(encode(*each) for each in (["MULTI"], *commands, ["EXEC"])),))
+    sender.start()
+    replies = [client.read() for _ in range(len(commands) + 2)]
+    sender.join()
+    return plain(replies[-1])
+
+
+def peak_mib(node):
+    status = Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(status.split("VmHWM:")[1].split()[0]) >> 10
+
+
+class LimitTest(RedisTest):
+    def start(self, size=1, *flags):
+        self.nodes = self.start_cluster(size, "--durability", "buffered", *flags)
+        self.port = self.nodes[0].redis_port
+        client = self.connect(self.port)
+        self.assertEqual(client.call("DEL", "creates-the-database"), 0)
+        return client
+
+
+class TransactionTest(LimitTest):
+    def test_a_collector_loses_no_increment(self):
+        collector, writer = self.start(), self.connect(self.port)
+        rounds, collected = [], 0
+        thread = threading.Thread(target=lambda: rounds.extend(
+            writer.pipeline([["HINCRBY", "h", 10 * number + i, 1] for i in range(10)]) for number in range(400)))
+        thread.start()
+        while True:
+            is_last = not thread.is_alive()
+            reply = transaction(collector, ["HGETALL", "h"], ["PING"], ["DEL", "h"])
+            if isinstance(reply, str):
+                # The collector was delayed until the hash had too many live fields.
+                self.assertGreater(collector.call("HLEN", "h"), 1000, reply)
+                fields = collector.call("HKEYS", "h")
+                collected += collector.call("HDEL", "h", *fields)
+            else:
+                collected += sum(map(int, reply[0][1::2]))
+            if is_last:
+                break
+        self.assertEqual((len(rounds), collected), (400, 4000))
+
+    def test_garbage_does_not_count_toward_the_limit(self):
+        client = self.start(3)
+        client.call("SADD", "h", *range(3000))
+        client.pipeline([["SET", "h", "replaces the set"], ["DEL", "h"]])
+        for number in range(3):
+            client.pipeline([["HINCRBY", "h", f"{number}.{i}", 1] for i in range(1000)])
+            fields, deleted = transaction(client, ["HKEYS", "h"], ["DEL", "h"])
+            self.assertEqual((len(fields), deleted), (1000, 1))
+
+    def test_a_transaction_on_one_key_is_atomic_or_has_no_effect(self):
+        client = self.start()
+        client.call("SADD", "s", *range(1500))
+        client.call("SET", "v", b"v" * 7_000_000)
+        for commands in ([["SADD", "s", "x"], ["SMEMBERS", "s"], ["DEL", "s"]],
+                         [["SADD", "s", f"new{number}"] for number in range(1001)],
+                         [["SINTER", "s"], ["DEL", "s"]],
+                         [["GET", "v"]] * 3 + [["DEL", "v"]],
+                         [["APPEND", "v", "x"]] * 999):
+            self.assertRegex(str(transaction(client, *commands))[:100], "^EXECABORT", commands[0])
+        self.assertEqual([client.call("SCARD", "s"), client.call("STRLEN", "v")], [1500, 7_000_000])
+        self.assertEqual(transaction(client, ["DEL", "s"], ["SADD", "s", 1], ["SCARD", "s"]), [1, 1, 1])
+        self.assertEqual(transaction(client, ["SET", "v", b"v" * 7_000_000], ["EXPIRE", "v", 99]), [b"OK", 1])
+        self.assertEqual(transaction(client, *[["HINCRBY", "h", "f", 1]] * 5000)[-1], 5000)
+        self.assertEqual(transaction(client, ["MSETNX", "k", 1], ["ECHO", "e"], ["MGET", "k", "k"], ["DEL", "k", "k"]),
+                         [1, b"e", [b"1", b"1"], 1])
+
+    def test_the_reply_is_bounded(self):
+        client = self.start()
+        client.pipeline([["SET", key, b"v" * 4_000_000] for key in ("v", "last")])
+        before = peak_mib(self.nodes[0])
+        replies = transaction(client, *[["GETEX", "v"]] * 150, ["GETDEL", "last"], ["SET", "small", 1])
+        self.assertLessEqual(sum(len(reply) for reply in replies), 128 << 20)
+        self.assertIn("128 MiB", replies[-2])
+        self.assertEqual([replies[-1], client.call("EXISTS", "last")], [b"OK", 1])
+        self.assertIn("128 MiB", transaction(client, *[["ECHO", "e" * 1_000_000]] * 60, *[["MGET", "v", "last"]] * 12)[-1])
+        self.assertIn("128 MiB", client.call("MGET", *["small"] * 16, *["v"] * 256))
+        self.assertLess(peak_mib(self.nodes[0]) - before, 900)
+
+
+class ConnectionTest(LimitTest):
+    def test_received_writes_run_after_a_reset(self):
+        client = self.start()
+        for number in range(5):
+            keys = [f"{number}.{i}" for i in range(100)]
+            client.pipeline([["SET", "c", "old"]])
+            vanishing = self.connect(self.port)
+            commands = [["MULTI"], ["DEL", "c", "d"], ["HSET", "c", "f", "v"], *[["SET", key, 1] for key in keys[:50]],
+                        ["EXEC"], ["KEYS", "*"], *[["SET", key, 1] for key in keys[50:]]]
+            vanishing.socket.sendall(b"".join(encode(*command) for command in commands))
+            vanishing.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            vanishing.close()
+            wait_until("all writes have run", lambda: client.call("EXISTS", *keys) == 100, timeout=20)
+            self.assertEqual(client.call("HGET", "c", "f"), b"v")
+        wait_until("the connections are closed", lambda: client.call("CLIENT", "LIST").count(b"\n") == 1)
+
+    def test_idle_clients_cannot_keep_the_memory_budget(self):
+        client = self.start()
+        client.call("SET", "k", b"v" * 100_000)
+        open_transaction = encode("MULTI") + encode("SET", "t", b"v" * 3_000_000)
+        for hoard in open_transaction, encode("SET", "t", b"v" * 4_000_000)[:-9]:
+            holders = [self.connect(self.port) for _ in range(100)]
+            for holder in holders:
+                try:
+                    holder.socket.sendall(hoard)
+                except ConnectionError:
+                    pass
+
+            def is_served():
+                fresh = self.connect(self.port)
+                return fresh.call("SET", "large", b"v" * 7_000_000) == b"OK" and len(fresh.call("GET", "k")) == 100_000
+            wait_until("large commands succeed", is_served, timeout=20)
+            for holder in holders:
+                holder.close()
+
+    def test_only_connections_that_hold_memory_time_out(self):
+        pooled, holder = self.start(1, "--idle-timeout-ms", 200), self.connect(self.port)
+        holder.socket.settimeout(20)
+        self.assertEqual(holder.exchange(encode("MULTI") + encode("SET", "k", b"v" * 100_000))[:5], b"+OK\r\n")
+        self.assertEqual(pooled.call("EXISTS", "k"), 0)
+
+
+class DataTest(LimitTest):
+    def test_commands_on_many_large_fields(self):
+        client = self.start()
+        fields, value = [b"%d" % number for number in range(900)], b"v" * 40_000
+        for _ in range(2):
+            client.pipeline([["HSET", "h", *(word for field in fields[i:i + 300] for word in (field, value))]
+                             for i in range(0, 900, 300)])
+        self.assertEqual(client.call("HMGET", "h", *fields[:400]), [value] * 400)
+        self.assertEqual(sorted(client.call("HRANDFIELD", "h", 900)), sorted(fields))
+        sample = client.call("HRANDFIELD", "h", 500, "WITHVALUES")
+        self.assertEqual((len(set(sample[::2]) & set(fields)), set(sample[1::2])), (500, {value}))
+        self.assertEqual(len(client.call("HRANDFIELD", "h", -1000, "WITHVALUES")), 2000)
+        # The commands that follow a split one on the same key wait for it.
+        replies = client.pipeline([["HDEL", "h", *fields], ["HSET", "h", fields[-1], "new"], ["HGETALL", "h"]])
+        self.assertEqual([plain(reply) for reply in replies], [900, 1, [fields[-1], b"new"]])
+        members = {field.ljust(40_000) for field in fields}
+        for part in range(3):
+            client.call("SADD", "s", *sorted(members)[part::3])
+        self.assertEqual(set(client.call("SPOP", "s", 900)), members)
+
+    def test_set_operations_read_only_the_smallest_set(self):
+        client = self.start()
+        for number in range(10):
+            client.call("SADD", "big", *(b"%d.%d" % (number, i) + b"." * 900_000 for i in range(16)))
+        client.pipeline([["SADD", "big", "a", "b"], ["SADD", "small", "b", "c"], ["SET", "text", 1]])
+        # The large set exceeds the reply limit, so reading it would fail.
+        commands = (["SINTER", "big", "small"], ["SINTER", "missing", "big"], ["SDIFF", "small", "big"],
+                    ["SINTERCARD", 2, "big", "big", "LIMIT", 1])
+        self.assertEqual([client.call(*command) for command in commands], [[b"b"], [], [b"c"], 1])
+        self.assertRegex(client.call("SINTER", "missing", "text"), "^WRONGTYPE")
+
+    def test_scans_over_garbage_return_short_pages(self):
+        client = self.start(1, "--ttl-sweep-interval-seconds", 3600)
+        client.call("SADD", "s", *range(12_000))
+        client.pipeline([["SET", "s", "replaces the set"], ["DEL", "s"], ["SADD", "s", "x"]])
+        for first in range(0, 12_000, 1000):
+            client.pipeline([["SET", f"{{{key % 3}}}{key}", 1, "PXAT", 1] for key in range(first, first + 1000)])
+        for command, expected in (["SCAN"], [b"s"]), (["SSCAN", "s"], [b"x"]):
+            found, cursor, calls = [], None, 0
+            while cursor != b"0":
+                cursor, page = client.call(*command, cursor or 0, "COUNT", 10)
+                found, calls = found + page, calls + 1
+            self.assertEqual(found, expected)
+            self.assertIn(calls, range(2, 10))
+        self.assertEqual([client.call("RANDOMKEY"), client.call("DBSIZE")], [b"s", 1])
+
+    def test_only_a_write_creates_a_database(self):
+        client = self.start()
+        commands = (["SELECT", 4], ["DBSIZE"], ["GET", "k"], ["MGET", "a", "b"], ["SMEMBERS", "k"], ["SCAN", 0])
+        self.assertEqual([client.call(*command) for command in commands], [b"OK", 0, None, [None, None], [], [b"0", []]])
+        self.assertEqual(transaction(client, ["TTL", "k"], ["TYPE", "k"]), [-2, b"none"])
+        self.nodes[0].cli("bucket", "create", "redis-4", "--type", "redis")
+
+
+if __name__ == "__main__":
+    unittest.main()
