@@ -10,7 +10,7 @@
 #include "core/crdt/merge.h"
 #include "core/redis/commands/program.h"
 #include "core/redis/data/key_editor.h"
-#include "core/redis/testing/local_key.h"
+#include "core/redis/testing/redis_test_support.h"
 #include "properties/property.h"
 
 namespace vordb::properties::redis_delivery_test {

@@ -140,7 +140,8 @@ const char* describe_property(Property property) {
     case Property::kCpuCostBounded:
       return "After recovery, a write costs at most twice the CPU time that it did before.";
     case Property::kRedisNoLostWrites:
-      return "No acknowledged write is lost on an increment-only or add-only Redis key.";
+      return "No acknowledged Redis increment or addition is lost, even if transactions drain its "
+             "key.";
     case Property::kRedisSequential:
       return "With W+R > N, a Redis key with one client behaves as it would on a single server.";
     case Property::kRedisSummaries:

@@ -187,9 +187,9 @@ bool SimNode::submit_request(uint32_t client, UserId user, std::string bytes) {
   return true;
 }
 
-void SimNode::submit_redis_request(uint32_t client, ClientRequest request) {
+void SimNode::submit_redis_request(uint32_t client, uint32_t tag, ClientRequest request) {
   const uint64_t digest = digest_of(request.value);
-  schedule_request({client, kAdminUser, {}, Box<ClientRequest>(std::move(request))}, digest);
+  schedule_request({client, kAdminUser, {}, Box<ClientRequest>(std::move(request)), tag}, digest);
 }
 
 void SimNode::schedule_request(SentRequest request, uint64_t digest) {
@@ -279,7 +279,7 @@ void SimNode::deliver_reply(ClientId client, ClientReply reply) {
   }
   OpenRequest open = std::move(found->second);
   open_requests_.erase(found);
-  if (open.is_redis) return host_->on_redis_reply(open.client, reply);
+  if (open.is_redis) return host_->on_redis_reply(open.client, open.request_id, reply);
   if (open.access) {
     // The shard may have switched configurations in the same call that produced the response.
     open.access->on_configuration(shards_[open.shard].configuration());
@@ -370,8 +370,8 @@ void SimNode::trace_input(const std::string& description) const {
 }
 
 void SimNode::handle_request(uint16_t shard, uint64_t slot) {
-  auto [client, user, bytes, redis] = requests_.take(slot);
-  uint32_t request_id = 0;
+  auto [client, user, bytes, redis, redis_tag] = requests_.take(slot);
+  uint32_t request_id = redis_tag;
   ClientRequest request;
   if (redis) request = std::move(*redis);
   std::optional<ClientError> error =

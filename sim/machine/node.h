@@ -60,7 +60,7 @@ class NodeHost {
   virtual void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) = 0;
   // Takes the payload of a kPeerMessage event; nullopt if it was lost. Call once per event.
   virtual std::optional<PeerBytes> take_peer_message(const Event& event) = 0;
-  virtual void on_redis_reply(uint32_t client, const ClientReply& reply) = 0;
+  virtual void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) = 0;
   virtual void on_operator_response(uint32_t node, ClusterChangeReply&& reply) = 0;
   // Reports that the node has reached a crash point (a step at which crashes are injected).
   virtual void on_crash_point(uint32_t node, CrashPoint point) = 0;
@@ -94,7 +94,11 @@ class SimNode : public SimNetworkHost, private Buggify {
   // Schedules the arrival of a client request. Returns false if the node is down.
   bool submit_request(uint32_t client, UserId user, std::string bytes);
   // Like submit_request(), for a request of a Redis session. The node must be up.
-  void submit_redis_request(uint32_t client, ClientRequest request);
+  void submit_redis_request(uint32_t client, uint32_t tag, ClientRequest request);
+  // The configuration of the shard that serves the client's connection. The node must be up.
+  std::shared_ptr<const Configuration> configuration_for(uint32_t client) const {
+    return shards_[client % options_.shards].configuration();
+  }
   // Submits an administrative request to shard 0. Returns false if the node is down.
   bool change_cluster(const ClusterChange& change);
   // Starts a scrub, which compares all partitions with their other owners. The node must be up.
@@ -145,6 +149,7 @@ class SimNode : public SimNetworkHost, private Buggify {
     UserId user = kAdminUser;
     std::string bytes;
     Box<ClientRequest> redis = {};  // if set, a Redis request that is used instead of `bytes`
+    uint32_t redis_tag = 0;
   };
   struct OpenRequest {
     uint32_t client = 0;

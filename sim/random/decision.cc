@@ -151,6 +151,9 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "is_clock_behind",
                                           "flush_database",
                                           "clone_from_backup",
+                                          "redis_command_count",
+                                          "redis_received_bytes",
+                                          "use_large_key",
                                           "send_redis_request"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);

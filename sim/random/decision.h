@@ -219,6 +219,9 @@ enum class Decision : uint8_t {
   kIsClockBehind,
   kFlushDatabase,
   kCloneFromBackup,
+  kRedisCommandCount,
+  kRedisReceivedBytes,  // the input that a node receives before the client disconnects
+  kUseLargeKey,
   kSendRedisRequest,
 };
 inline constexpr size_t kDecisions = size_t(Decision::kSendRedisRequest) + 1;

@@ -42,7 +42,8 @@ struct OpenLoopPlan {
 struct RedisPlan {
   uint32_t clients = 0;
   uint32_t activity_per_million = 500'000;  // the chance that an idle client acts, every 5 ms
-  VORDB_FIELDS(RedisPlan, clients, activity_per_million)
+  uint32_t large_key_per_million = 0;
+  VORDB_FIELDS(RedisPlan, clients, activity_per_million, large_key_per_million)
 };
 
 struct Scenario {

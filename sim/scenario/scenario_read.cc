@@ -241,6 +241,8 @@ Scenario read_scenario(const Json& json) {
   read_open_loop(child_of(json, "open_loop"), scenario.open_loop);
   read_number(child_of(json, "redis"), "clients", scenario.redis.clients);
   read_number(child_of(json, "redis"), "activity_per_million", scenario.redis.activity_per_million);
+  read_number(child_of(json, "redis"), "large_key_per_million",
+              scenario.redis.large_key_per_million);
   read_cost(child_of(json, "cost"), scenario.cost);
   read_faults(child_of(json, "faults"), scenario.faults);
   read_timeline(json, scenario);

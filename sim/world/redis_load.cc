@@ -1,64 +1,130 @@
 #include "sim/world/redis_load.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "core/api/redis_database.h"
-#include "core/redis/commands/program.h"
+#include "core/env/knobs.h"
 
 namespace vordb::sim {
 
 namespace {
 
 constexpr size_t kStrictDatabase = 2;
-constexpr uint64_t kMaxTallyMembers = 900;  // so that one request can check them
-constexpr uint64_t kModelTimeMs = 1'000'000;
+// Short-lived tallies give many checks, and an unknown outcome weakens only one of them.
+constexpr uint64_t kTallyUpdates = 24;
+constexpr uint32_t kRedisDisconnectPerMillion = 100'000;
+constexpr size_t kLargeSetMembers = 1100;  // more than one request can hold
 
-// In a command, `#` stands for a random digit. These have the same replies at any time.
-constexpr const char* kTimelessCommands[] = {"GET k",
-                                             "SET k #",
-                                             "SET k v# GET",
-                                             "SET k # NX",
-                                             "SET k # KEEPTTL",
-                                             "APPEND k #",
-                                             "INCRBY k #",
-                                             "DECR k",
-                                             "GETDEL k",
-                                             "DEL k",
-                                             "DEL k",
-                                             "TYPE k",
-                                             "EXPIREAT k 999999999#",
-                                             "EXPIREAT k 1",
-                                             "PERSIST k",
-                                             "EXPIRETIME k",
-                                             "SADD k m# m# m#",
-                                             "SREM k m# m#",
-                                             "SCARD k",
-                                             "SISMEMBER k m#",
-                                             "SMEMBERS k",
-                                             "HSET k f# # f# v",
-                                             "HINCRBY k f# #",
-                                             "HDEL k f# f#",
-                                             "HGET k f#",
-                                             "HLEN k",
-                                             "HGETALL k",
-                                             "INCR k;EXPIREAT k 999999999#;GET k",
-                                             "SMEMBERS k;DEL k;SADD k m#"};
-constexpr const char* kOtherCommands[] = {
-    "PEXPIRE k 1#0",   "PEXPIRE k 1#00",    "SET k # PX 1#0",        "SET k # PX 1#00", "SPOP k #",
-    "SRANDMEMBER k #", "HSCAN k 0 COUNT 2", "INCR k;PEXPIRE k 1#00", "HRANDFIELD k -#"};
+// In a command, `#` stands for a random digit, `@` for the main key, `?` for a random key, and `&`
+// for a key that is only ever a set, possibly a large one. `*` stands for that many members.
+// These have the same replies at any time.
+constexpr const char* kTimelessCommands[] = {"GET @",
+                                             "SET @ #",
+                                             "SET @ v# GET",
+                                             "SET @ # NX",
+                                             "SET @ # KEEPTTL",
+                                             "APPEND @ #",
+                                             "INCRBY @ #",
+                                             "INCRBY @ -1",
+                                             "GETDEL @",
+                                             "DEL @",
+                                             "DEL @",
+                                             "TYPE @",
+                                             "EXPIREAT @ 999999999#",
+                                             "EXPIREAT @ 1",
+                                             "PERSIST @",
+                                             "EXPIRETIME @",
+                                             "SADD @ m# m# m#",
+                                             "SADD @ m# m#",
+                                             "SREM @ m# m#",
+                                             "SCARD @",
+                                             "SISMEMBER @ m#",
+                                             "SMISMEMBER @ m# m#",
+                                             "SMEMBERS @",
+                                             "HSET @ f# # f# v",
+                                             "HSET @ f# # f# # f# # f# #",
+                                             "HINCRBY @ f# #",
+                                             "HINCRBY @ f# 1",
+                                             "HDEL @ f# f#",
+                                             "HDEL @ f# f# f# f#",
+                                             "HGET @ f#",
+                                             "HMGET @ f# f#",
+                                             "HLEN @",
+                                             "HGETALL @",
+                                             "HGETALL @;DEL @",
+                                             "SMEMBERS @;DEL @;SADD @ m#",
+                                             "DEL ? ?",
+                                             "EXISTS ? ? ?",
+                                             "MGET ? ?",
+                                             "MSET ? # ? #",
+                                             "MSETNX ? # ? #",
+                                             "MSET @ #",
+                                             "ECHO #"};
+// A transaction on one key cannot contain these.
+constexpr const char* kSetCommands[] = {"SINTER ? ?", "SUNION ? ? ?", "SDIFF ? ?", "SINTER @ &"};
+// The size of a large set is approximate, so they do not ask for it.
+constexpr const char* kLargeSetCommands[] = {"SADD & *;SMEMBERS &", "SADD & *;DEL &;SMEMBERS &",
+                                             "SREM & *;SMEMBERS &", "DEL &;SADD & m#;SMEMBERS &",
+                                             "SMISMEMBER & *"};
+constexpr const char* kUncheckedCommands[] = {
+    "PEXPIRE @ 1#0",   "PEXPIRE @ 1#00",  "SET @ # PX 1#0",    "SET @ # PX 1#00",
+    "SPOP @ #",        "SRANDMEMBER @ #", "HSCAN @ 0 COUNT 2", "INCR @;PEXPIRE @ 1#00",
+    "HRANDFIELD @ -#", "SCAN 0 COUNT 2",  "RANDOMKEY"};
 
-std::string random_commands(const ChoiceStream& choices, bool is_timeless) {
-  const size_t timeless = std::size(kTimelessCommands);
-  const size_t index =
-      choices.below(Decision::kOperation, timeless + (is_timeless ? 0 : std::size(kOtherCommands)));
-  std::string commands =
-      index < timeless ? kTimelessCommands[index] : kOtherCommands[index - timeless];
-  for (char& c : commands) c = c == '#' ? char('0' + choices.below(Decision::kElement, 6)) : c;
-  return commands;
+const char* pick_command(const ChoiceStream& choices, std::span<const char* const> commands) {
+  return commands[choices.below(Decision::kOperation, commands.size())];
+}
+
+// Returns a few commands and transactions, with placeholders.
+std::string random_pipeline(const ChoiceStream& choices, bool is_checked) {
+  std::string text;
+  const auto add_commands = [&](uint64_t count) {
+    for (; count > 0; --count) {
+      const bool is_timeless = is_checked || choices.below(Decision::kOperation, 4) != 0;
+      absl::StrAppend(&text,
+                      is_timeless ? pick_command(choices, kTimelessCommands)
+                                  : pick_command(choices, kUncheckedCommands),
+                      ";");
+    }
+  };
+  for (uint64_t left = 1 + choices.below(Decision::kRedisCommandCount, 3); left > 0; --left) {
+    const uint64_t kind = choices.below(Decision::kOperation, 16);
+    if (kind < 11) {
+      add_commands(1);
+    } else if (kind == 11) {
+      absl::StrAppend(&text, pick_command(choices, kSetCommands), ";");
+    } else {
+      text += "MULTI;";
+      add_commands(1 + choices.below(Decision::kRedisCommandCount, 4));
+      text += kind == 12 && left == 1 ? "DISCARD;" : "EXEC;";
+    }
+  }
+  return text;
+}
+
+// Replaces the placeholders. The names of the keys start with `prefix`.
+std::vector<RedisCommand> fill_placeholders(const std::string& text, const std::string& prefix,
+                                            const ChoiceStream& choices) {
+  const auto random_key = [&] { return prefix + char('a' + choices.below(Decision::kKey, 3)); };
+  const std::string main_key = random_key();
+  std::string filled;
+  for (const char c : text) {
+    if (c == '#') {
+      filled += char('0' + choices.below(Decision::kElement, 6));
+    } else if (c == '@' || c == '?' || c == '&') {
+      filled += c == '@' ? main_key : c == '?' ? random_key() : prefix + "large";
+    } else if (c == '*') {
+      const uint64_t first = choices.below(Decision::kElement, kLargeSetMembers);
+      for (size_t i = 0; i < kLargeSetMembers; ++i) absl::StrAppend(&filled, " m", first + i);
+    } else {
+      filled += c;
+    }
+  }
+  return split_redis_commands(filled);
 }
 
 }  // namespace
@@ -84,19 +150,21 @@ BucketConfig RedisLoad::config_of(size_t database) const {
 bool RedisLoad::is_idle() const {
   return unaudited_tallies_.empty() &&
          std::none_of(clients_.begin(), clients_.end(),
-                      [](const Client& client) { return client.request.has_value(); });
+                      [](const Client& client) { return client.connection.has_value(); });
 }
 
 void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings) {
   const std::vector<uint32_t> machines = host.machines_in_service();
+  for (const uint32_t machine : machines) {
+    max_transaction_members_ =
+        std::min(max_transaction_members_, host.machine(machine).knobs().max_step_entries);
+  }
   for (uint32_t index = 0; index < clients_.size(); ++index) {
     Client& client = clients_[index];
-    if (client.request) {
-      const SimNode& node = host.machine(client.request->node);
-      if (node.is_up() && node.start_id() == client.request->start_id) continue;
-      end_request(client,
-                  ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kUnknown, "", ""}),
-                  findings);
+    if (client.connection) {
+      const SimNode& node = host.machine(client.connection->node);
+      if (node.is_up() && node.start_id() == client.connection->start_id) continue;
+      end_connection(client, true, findings);
     }
     const ChoiceStream choices = chooser.stream(StreamKind::kRedis, index);
     const bool audits = !unaudited_tallies_.empty();
@@ -105,162 +173,157 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Finding
       continue;
     SimNode& node = host.machine(machines[choices.below(Decision::kNode, machines.size())]);
     if (!node.is_up() || !host.accepts_clients(node.number())) continue;
-    Request request = audits ? audit_request(unaudited_tallies_.back()) : next_request(choices);
-    if (audits) unaudited_tallies_.pop_back();
-    request.node = node.number();
-    request.start_id = node.start_id();
-    const bool flushes = request.action == Action::kShared &&
-                         request.database == kCheckedDatabases &&
-                         choices.chance(Decision::kFlushDatabase, 10'000);
-    node.submit_redis_request(first_connection_ + index,
-                              to_client_request(request, index, flushes));
-    client.request = std::move(request);
+    if (audits) {
+      const size_t tally = unaudited_tallies_.back();
+      unaudited_tallies_.pop_back();
+      client.connection = {Action::kAudit, tallies_[tally].database, tally,
+                           split_redis_commands(tallies_[tally].oracle.audit())};
+    } else {
+      client.connection = plan_connection(choices, index);
+    }
+    // A database reads as empty on a node that has not learned of its creation yet.
+    const std::string name = redis::database_name(int(client.connection->database));
+    if (client.connection->action == Action::kPrivate &&
+        !node.configuration_for(first_connection_ + index)->bucket(name))
+      client.connection->commands.clear();
+    connect(node, index, choices);
+    if (client.connection->requests_in_flight == 0) end_connection(client, false, findings);
   }
 }
 
-RedisLoad::Request RedisLoad::next_request(const ChoiceStream& choices) {
-  Request request;
-  request.database = choices.below(Decision::kBucket, is_created_.size());
-  if (!is_created_[request.database]) return request;
+RedisLoad::Connection RedisLoad::plan_connection(const ChoiceStream& choices, uint32_t client) {
+  const size_t database = choices.below(Decision::kBucket, kCheckedDatabases + 1);
+  const bool is_checked = database < kCheckedDatabases;
+  if (is_checked && !is_created_[database]) return {Action::kCreate, database};
   const uint64_t kind = choices.below(Decision::kKey, 6);
-  if (request.database < kCheckedDatabases && kind >= 4)
-    return tally_request(choices, request.database);
-  const BucketConfig config = config_of(request.database);
+  if (is_checked && kind >= (database == kStrictDatabase ? 4 : 2))
+    return plan_tally(choices, database);
+  const BucketConfig config = config_of(database);
   const bool is_sequential = config.write_quorum + config.read_quorum > config.replication_n ||
                              scenario_.nodes.count + scenario_.nodes.spare_count == 1;
-  const bool is_private = request.database == kStrictDatabase && is_sequential && kind > 0;
-  request.action = is_private ? Action::kPrivate : Action::kShared;
-  request.amount = int64_t(kind % 2);
-  request.commands = random_commands(choices, is_private);
-  return request;
+  const bool is_private = database == kStrictDatabase && is_sequential && kind > 0;
+  std::string text = random_pipeline(choices, is_private);
+  if (is_private && choices.chance(Decision::kUseLargeKey, scenario_.redis.large_key_per_million))
+    text += pick_command(choices, kLargeSetCommands);
+  if (!is_checked && choices.chance(Decision::kFlushDatabase, 10'000)) text += "FLUSHDB";
+  const std::string prefix =
+      is_private ? absl::StrCat("private", client, ".", clients_[client].generation) : "shared";
+  return {is_private ? Action::kPrivate : Action::kShared, database, 0,
+          fill_placeholders(text, prefix, choices)};
 }
 
-RedisLoad::Request RedisLoad::tally_request(const ChoiceStream& choices, size_t database) {
-  Request request{.action = Action::kTally, .database = database};
-  size_t kind = choices.below(Decision::kOperation, kTallyKinds);
-  if (tallies_[database * kTallyKinds + size_t(TallyKind::kSet)].sent == kMaxTallyMembers)
-    kind %= 2;
-  request.tally = database * kTallyKinds + kind;
-  const uint64_t number = tallies_[request.tally].sent++;
-  request.amount = TallyKind(kind) == TallyKind::kSet
-                       ? int64_t(number)
-                       : int64_t(choices.below(Decision::kAmount, 9)) - 3;
-  constexpr const char* kCommands[] = {"INCRBY k ", "HINCRBY k f ", "SADD k "};
-  request.commands = absl::StrCat(kCommands[kind], request.amount);
-  return request;
+RedisLoad::Connection RedisLoad::plan_tally(const ChoiceStream& choices, size_t database) {
+  const size_t kind = choices.below(Decision::kOperation, RedisTally::kKinds);
+  std::optional<size_t>& open = open_tallies_[database * RedisTally::kKinds + kind];
+  if (!open || tallies_[*open].oracle.update_count() >= kTallyUpdates) {
+    open = tallies_.size();
+    tallies_.push_back({database, {absl::StrCat("tally", *open), RedisTally::Kind(kind)}});
+  }
+  RedisTally& tally = tallies_[*open].oracle;
+  if (tally.kind() == RedisTally::Kind::kDrained && choices.below(Decision::kOperation, 3) == 0)
+    return {Action::kTally, database, *open, split_redis_commands(tally.drain())};
+  std::string text;
+  for (uint64_t left = 1 + choices.below(Decision::kRedisCommandCount, 3); left > 0; --left)
+    text += tally.next_update(int64_t(choices.below(Decision::kAmount, 9)) - 3);
+  return {Action::kTally, database, *open, split_redis_commands(text)};
 }
 
 void RedisLoad::begin_audit() {
-  for (size_t tally = 0; tally < tallies_.size(); ++tally) {
-    if (tallies_[tally].sent != 0) unaudited_tallies_.push_back(tally);
+  for (size_t tally = 0; tally < tallies_.size(); ++tally) unaudited_tallies_.push_back(tally);
+}
+
+void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choices) {
+  Connection& connection = *clients_[client].connection;
+  connection.node = node.number();
+  connection.start_id = node.start_id();
+  if (connection.action == Action::kCreate) {
+    ClientRequest request;
+    request.operation = Operation::kCreateBucket;
+    request.config = config_of(connection.database);
+    connection.requests_in_flight = 1;
+    return node.submit_redis_request(first_connection_ + client, 0, std::move(request));
+  }
+  std::string input;
+  for (const RedisCommand& command : connection.commands) input += to_resp(command);
+  if (connection.action != Action::kAudit && !input.empty() &&
+      choices.chance(Decision::kDisconnect, kRedisDisconnectPerMillion)) {
+    connection.replies_until_disconnect = choices.below(Decision::kDisconnectDelay, 4);
+    const size_t received = std::min<size_t>(
+        input.size(), choices.below(Decision::kRedisReceivedBytes, 4 * input.size()));
+    for (size_t bytes = input.size(); bytes > received; connection.commands.pop_back())
+      bytes -= to_resp(connection.commands.back()).size();
+    input.resize(received);
+  }
+  connection.session.emplace(redis::database_name(int(connection.database)), std::move(input),
+                             choices.below(Decision::kElement, UINT32_MAX));
+  run_session(node, client, {});
+}
+
+void RedisLoad::run_session(SimNode& node, uint32_t client, SimRedisSession::Event event) {
+  Connection& connection = *clients_[client].connection;
+  event.configuration = node.configuration_for(first_connection_ + client);
+  event.is_disconnected = connection.replies_until_disconnect == 0;
+  for (auto& [tag, request] : connection.session->handle(std::move(event))) {
+    ++connection.requests_in_flight;
+    node.submit_redis_request(first_connection_ + client, tag, std::move(request));
   }
 }
 
-RedisLoad::Request RedisLoad::audit_request(size_t tally) const {
-  Request request{.action = Action::kAudit, .database = tally / kTallyKinds, .tally = tally};
-  constexpr const char* kCommands[] = {"GET k", "HGET k f", "SCARD k"};
-  request.commands = kCommands[tally % kTallyKinds];
-  for (const uint64_t member : tallies_[tally].members)
-    absl::StrAppend(&request.commands, ";SISMEMBER k ", member);
-  return request;
-}
-
-ClientRequest RedisLoad::to_client_request(const Request& request, uint32_t client,
-                                           bool flushes) const {
-  ClientRequest out;
-  out.config = config_of(request.database);
-  out.operation = Operation::kCreateBucket;
-  if (request.action == Action::kCreate) return out;
-  out.bucket = std::exchange(out.config, {}).name;
-  out.operation = Operation::kRedisFlush;
-  if (flushes) return out;
-  const std::string key =
-      request.action == Action::kShared ? absl::StrCat("shared", request.amount)
-      : request.action == Action::kPrivate
-          ? absl::StrCat("private", client, ".", clients_[client].private_key_number)
-          : absl::StrCat("tally", request.tally);
-  out.key = redis::stored_key(key);
-  out.value = encode_inline_commands(absl::StrReplaceAll(request.commands, {{" k", " " + key}}));
-  out.operation = redis::Program(out.value).has(redis::Command::kWrites) ? Operation::kRedisWrite
-                                                                         : Operation::kRedisRead;
-  return out;
-}
-
-void RedisLoad::record_reply(uint32_t connection, const ClientReply& reply, Findings& findings) {
-  end_request(clients_[connection - first_connection_], reply, findings);
-}
-
-void RedisLoad::end_request(Client& client, const ClientReply& reply, Findings& findings) {
-  const Request request = *std::exchange(client.request, std::nullopt);
+void RedisLoad::record_reply(FaultHost& host, uint32_t connection_number, uint32_t tag,
+                             const ClientReply& reply, Findings& findings) {
+  const uint32_t client = connection_number - first_connection_;
+  Connection& connection = *clients_[client].connection;
   const bool has_failed = reply.kind == ClientReply::Kind::kError;
-  if (request.action == Action::kCreate) {
-    is_created_[request.database] |= !has_failed || reply.error.code == ErrorCode::kBucketExists;
-  } else if (request.action == Action::kAudit) {
-    has_failed ? unaudited_tallies_.push_back(request.tally)
-               : check_tally(request, reply.value, findings);
-  } else if (has_failed && reply.error.outcome == Outcome::kRejected) {
-    return;
-  } else if (request.action == Action::kTally) {
-    record_tally(request, !has_failed && !request.may_be_lost);
-  } else if (request.action == Action::kPrivate && (has_failed || request.may_be_lost)) {
-    ++client.private_key_number;
-    client.model = {};
-  } else if (request.action == Action::kPrivate) {
-    const std::string expected =
-        client.model.execute(encode_inline_commands(request.commands), kModelTimeMs);
-    findings.record_check(Property::kRedisSequential, true);
-    if (reply.value == expected) return;
-    findings.record_violation(
-        Property::kRedisSequential,
-        absl::StrCat(request.commands, " on private", &client - clients_.data(), ".",
-                     client.private_key_number, " returned \"", absl::CEscape(reply.value),
-                     "\" instead of \"", absl::CEscape(expected), "\""));
+  connection.has_failed_request |= has_failed;
+  --connection.requests_in_flight;
+  if (connection.replies_until_disconnect > 0) --*connection.replies_until_disconnect;
+  if (connection.action == Action::kCreate) {
+    is_created_[connection.database] |= !has_failed || reply.error.code == ErrorCode::kBucketExists;
+  } else {
+    run_session(host.machine(connection.node), client, {nullptr, false, tag, reply});
   }
+  if (connection.requests_in_flight == 0) end_connection(clients_[client], false, findings);
 }
 
-void RedisLoad::record_tally(const Request& request, bool is_certain) {
-  Tally& tally = tallies_[request.tally];
-  const bool is_set = TallyKind(request.tally % kTallyKinds) == TallyKind::kSet;
-  if (is_set && is_certain) tally.members.insert(uint64_t(request.amount));
-  if (request.amount < 0) {
-    (is_certain ? tally.certain_decrements : tally.possible_decrements) -= request.amount;
-  } else {
-    (is_certain ? tally.certain_increments : tally.possible_increments) +=
-        is_set ? 1 : request.amount;
+void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findings) {
+  Connection& connection = *client.connection;
+  RedisExchange exchange{std::move(connection.commands), {}, false};
+  if (connection.replies_until_disconnect) {
+    exchange.has_run_unobserved = !has_crashed && !connection.has_failed_request;
+  } else if (!has_crashed && connection.session) {
+    const auto& replies = connection.session->replies();
+    for (size_t i = 0; i < exchange.commands.size(); ++i) {
+      const std::string encoded = i < replies.size() ? replies[i].value_or("") : "";
+      const std::optional<RedisValue> reply = RedisValue::parse(encoded);
+      exchange.replies.push_back(reply.value_or(RedisValue{'-', "UNCERTAIN"}));
+      if (reply) continue;
+      findings.record_violation(Property::kExactlyOneResponse,
+                                absl::StrCat("the Redis command ", exchange.commands[i][0],
+                                             " got the reply \"", absl::CEscape(encoded), "\""));
+    }
   }
+  if (connection.action == Action::kTally) {
+    tallies_[connection.tally].oracle.record(exchange, connection.may_be_lost);
+  } else if (connection.action == Action::kAudit) {
+    if (!tallies_[connection.tally].oracle.check(exchange, findings))
+      unaudited_tallies_.push_back(connection.tally);
+  } else if (connection.action == Action::kPrivate &&
+             (connection.may_be_lost ||
+              !check_private_keys(exchange, max_transaction_members_, client.model, findings))) {
+    ++client.generation;
+    client.model = {};
+  }
+  client.connection.reset();
 }
 
 void RedisLoad::record_disk_loss() {
-  for (size_t index = 0; index < tallies_.size(); ++index) {
-    if (config_of(index / kTallyKinds).write_quorum > 1) continue;
-    Tally& tally = tallies_[index];
-    tally.possible_increments += std::exchange(tally.certain_increments, 0);
-    tally.possible_decrements += std::exchange(tally.certain_decrements, 0);
-    tally.members.clear();
+  for (Tally& tally : tallies_) {
+    if (config_of(tally.database).write_quorum == 1) tally.oracle.record_disk_loss();
   }
   for (Client& client : clients_) {
-    if (client.request && config_of(client.request->database).write_quorum == 1)
-      client.request->may_be_lost = true;
+    if (client.connection && config_of(client.connection->database).write_quorum == 1)
+      client.connection->may_be_lost = true;
   }
-}
-
-void RedisLoad::check_tally(const Request& request, std::string_view reply,
-                            Findings& findings) const {
-  const Tally& tally = tallies_[request.tally];
-  const int64_t total = reply.starts_with(':')
-                            ? redis::take_number(reply)
-                            : redis::parse_integer(redis::take_bulk(reply)).value_or(0);
-  const int64_t certain = tally.certain_increments - tally.certain_decrements;
-  findings.record_check(Property::kRedisNoLostWrites, tally.certain_increments != 0);
-  const bool lacks_member = reply.find(":0") != std::string_view::npos;
-  if (!lacks_member && total >= certain - tally.possible_decrements &&
-      total <= certain + tally.possible_increments)
-    return;
-  findings.record_violation(
-      Property::kRedisNoLostWrites,
-      absl::StrCat("key tally", request.tally, " has the total ", total, " instead of ",
-                   certain - tally.possible_decrements, " to ", certain + tally.possible_increments,
-                   lacks_member ? ", and lacks an acknowledged member" : ""));
 }
 
 }  // namespace vordb::sim

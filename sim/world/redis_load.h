@@ -1,23 +1,22 @@
-// Simulates Redis clients and checks their replies. Each client has one request in flight, which it
-// sends to a random node. There is one database per consistency level, with three kinds of keys:
-// - A *tally* key only accumulates: it receives only INCRBY, only HINCRBY or only SADD. Once the
-//   cluster has converged, the key must reflect every acknowledged command.
-// - A *private* key is used by one client, and only if read and write quorums overlap. Every reply
-//   must equal the reply of a sequential model.
-// - A *shared* key receives commands of all types from all clients, with short TTLs. Replies are
-//   not checked; the conflicts exercise the convergence and storage checks.
-// An additional database has only shared keys and is occasionally flushed.
+// Simulates Redis clients. An idle client connects to a random node and sends a pipeline of RESP
+// commands to the real session code. It may disconnect at any byte of its input, or at any point of
+// the execution. There is one database per consistency level, with three kinds of keys:
+// - *Private* and *tally* keys, whose replies are checked (sim/checkers/redis_oracle.h).
+// - *Shared* keys, which receive commands of all types from all clients, with short TTLs. Their
+//   replies must only be well-formed; the conflicts exercise the convergence and storage checks.
+// An additional database has only shared keys. Its first write creates it, and it is occasionally
+// flushed.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "core/redis/testing/local_key.h"
 #include "sim/checkers/findings.h"
+#include "sim/checkers/redis_oracle.h"
+#include "sim/machine/redis_session.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/fault_injector.h"
 
@@ -31,9 +30,11 @@ class RedisLoad {
   // `scenario` must outlive the object.
   explicit RedisLoad(const Scenario& scenario);
 
-  // Fails the requests whose node has crashed. If `is_loading`, idle clients may send new requests.
+  // Ends the connections whose node has crashed. If `is_loading`, idle clients may connect.
   void step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings);
-  void record_reply(uint32_t connection, const ClientReply& reply, Findings& findings);
+  // Passes the coordinator's reply to the session that sent the request with `tag`.
+  void record_reply(FaultHost& host, uint32_t connection, uint32_t tag, const ClientReply& reply,
+                    Findings& findings);
   // Records that a disk was lost, so that writes acknowledged with W = 1 may be lost too.
   void record_disk_loss();
   // Starts to read the tally keys. Called once the cluster has converged.
@@ -41,53 +42,50 @@ class RedisLoad {
   bool is_idle() const;
 
  private:
-  // A request creates a database, uses one of the three kinds of keys, or makes the final read of a
-  // tally key.
+  // A connection creates a database, uses one of the three kinds of keys, or makes the final read
+  // of a tally key.
   enum class Action : uint8_t { kCreate, kShared, kPrivate, kTally, kAudit };
-  enum class TallyKind : uint8_t { kCounter, kField, kSet };
-  static constexpr size_t kTallyKinds = 3;
   static constexpr size_t kCheckedDatabases = 3;
 
-  // The expected value of a tally key. "Certain" commands were acknowledged, and "possible"
-  // commands may or may not have taken effect. Each added set element counts as an increment of 1.
   struct Tally {
-    int64_t certain_increments = 0;
-    int64_t certain_decrements = 0;
-    int64_t possible_increments = 0;
-    int64_t possible_decrements = 0;
-    std::set<uint64_t> members;  // the set elements that must be present
-    uint64_t sent = 0;           // the number of commands sent
+    size_t database = 0;
+    RedisTally oracle;
   };
-  struct Request {
+  struct Connection {
     Action action = Action::kCreate;
+    size_t database = 0;
+    size_t tally = 0;  // index into `tallies_`
+    std::vector<RedisCommand> commands = {};
     uint32_t node = 0;
     uint32_t start_id = 0;  // identifies the node's process, to detect a restart
-    size_t database = 0;
-    size_t tally = 0;           // index into `tallies_`
-    int64_t amount = 0;         // the increment, the set element, or the number of the shared key
-    bool may_be_lost = false;   // a disk was lost while this W = 1 request was in flight
-    std::string commands = {};  // separated by semicolons
+    std::optional<SimRedisSession> session = {};
+    size_t requests_in_flight = 0;
+    // The client disconnects once the session has received this many more replies.
+    std::optional<uint64_t> replies_until_disconnect = {};
+    bool has_failed_request = false;
+    bool may_be_lost = false;  // a disk was lost while this connection was writing with W = 1
   };
   struct Client {
-    std::optional<Request> request;
-    uint64_t private_key_number = 0;  // changes after an unknown outcome, to start with a fresh key
-    LocalKey model;                   // the expected state of the private key
+    std::optional<Connection> connection;
+    uint64_t generation = 0;  // names the private keys; changes once their state is unknown
+    RedisModel model;         // the expected state of the private keys
   };
 
   BucketConfig config_of(size_t database) const;
-  Request next_request(const ChoiceStream& choices);
-  Request tally_request(const ChoiceStream& choices, size_t database);
-  Request audit_request(size_t tally) const;
-  ClientRequest to_client_request(const Request& request, uint32_t client, bool flushes) const;
-  void end_request(Client& client, const ClientReply& reply, Findings& findings);
-  void record_tally(const Request& request, bool is_certain);
-  void check_tally(const Request& request, std::string_view reply, Findings& findings) const;
+  Connection plan_connection(const ChoiceStream& choices, uint32_t client);
+  Connection plan_tally(const ChoiceStream& choices, size_t database);
+  void connect(SimNode& node, uint32_t client, const ChoiceStream& choices);
+  void run_session(SimNode& node, uint32_t client, SimRedisSession::Event event);
+  void end_connection(Client& client, bool has_crashed, Findings& findings);
 
   const Scenario& scenario_;
   uint32_t first_connection_;  // Redis clients are numbered after all other clients
   std::vector<Client> clients_;
-  std::array<bool, kCheckedDatabases + 1> is_created_{};  // by database
-  std::array<Tally, kCheckedDatabases * kTallyKinds> tallies_;
+  std::array<bool, kCheckedDatabases> is_created_{};  // by database
+  uint64_t max_transaction_members_ = UINT64_MAX;     // the lowest limit of any node so far
+  std::vector<Tally> tallies_;
+  // The tally that currently receives updates, by database and kind.
+  std::array<std::optional<size_t>, kCheckedDatabases * RedisTally::kKinds> open_tallies_;
   std::vector<size_t> unaudited_tallies_;
 };
 

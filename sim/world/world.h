@@ -127,8 +127,8 @@ class World : public ClientHost,
   void schedule(Event event) override { queue_.push(event); }
   void send_to_client(uint32_t node, uint32_t client, std::string bytes) override;
   void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) override;
-  void on_redis_reply(uint32_t client, const ClientReply& reply) override {
-    redis_load_.record_reply(client, reply, findings_);
+  void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) override {
+    redis_load_.record_reply(*this, client, tag, reply, findings_);
   }
   void on_operator_response(uint32_t node, ClusterChangeReply&& reply) override;
   void on_crash_point(uint32_t node, CrashPoint point) override {

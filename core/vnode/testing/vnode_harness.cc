@@ -11,7 +11,7 @@
 #include "core/crdt/set.h"
 #include "core/redis/data/key_layout.h"
 #include "core/redis/data/summary.h"
-#include "core/redis/testing/local_key.h"
+#include "core/redis/testing/redis_test_support.h"
 #include "core/storage/causal_token.h"
 #include "core/storage/codec.h"
 #include "core/storage/hlc_upper_bounds.h"
@@ -125,6 +125,7 @@ void VnodeHarness::start(Node& node) {
 void VnodeHarness::collect_replies(Node& node) {
   for (Envelope& envelope : node.outbox) {
     if (auto* reply = std::get_if<KeyMutationReply>(&envelope.message)) {
+      progress_reports += reply->is_in_progress;
       if (!reply->error) ack_timestamps_[reply->op] = reply->timestamp_ms;
     } else if (auto* ack = std::get_if<KeyAck>(&envelope.message)) {
       if (!ack->is_rejected) replica_acks_.insert({ack->op, node.number});
@@ -428,6 +429,7 @@ std::string VnodeHarness::divergence() {
 // The client operations of VnodeHarness.
 
 OpId VnodeHarness::mutate(NodeNumber node, KeyMutation mutation) {
+  if (mutation.timeout_ms == 0) mutation.timeout_ms = mutation_timeout_ms;
   if (mutation.op == 0) mutation.op = next_op_++;
   mutation.partition_version = configuration_.partitions[0].partition_version;
   mutation.wants_acks = true;

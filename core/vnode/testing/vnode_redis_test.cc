@@ -407,6 +407,22 @@ TEST_CASE("redis: small commands that write large values wait for earlier commit
   CHECK(redis::KeyView(state, 0).string()->text().size() == 7'000'008);
 }
 
+TEST_CASE("redis: a deletion that outlasts its timeout reports its progress") {
+  RedisOwners owners(2);
+  owners.run_everywhere(1, "SADD k a b c d e f g h i j k l");
+  VnodeHarness& harness = owners.harness;
+  harness.mutation_timeout_ms = 1000;
+  const OpId op = harness.redis_write(1, owners.bucket, "DEL k");
+  for (int round = 0; round < 100 && harness.ack_timestamp(op) == 0; ++round) {
+    harness.complete_reads(1);
+    harness.flush(1);
+    harness.advance_time(300);
+    harness.make_one_durable(1);
+  }
+  CHECK(harness.ack_timestamp(op) != 0);
+  CHECK(harness.progress_reports >= 4);
+}
+
 TEST_CASE("redis: a large key is deleted and purged in steps") {
   for (const char* removal : {"DEL k", "SET k v PX 1", "EXPIRE k 1"}) {
     INFO(std::string(removal));

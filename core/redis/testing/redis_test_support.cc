@@ -1,11 +1,11 @@
-#include "core/redis/testing/local_key.h"
+#include "core/redis/testing/redis_test_support.h"
 
 #include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
-#include "core/base/assert.h"
-#include "core/redis/commands/program.h"
+#include "core/redis/commands/resp.h"
+#include "core/redis/data/summary.h"
 
 namespace vordb::sim {
 
@@ -17,21 +17,6 @@ std::string encode_inline_commands(std::string_view commands) {
     redis::append_command(redis::ArgumentList(words.begin(), words.end()), &encoded);
   }
   return encoded;
-}
-
-std::string LocalKey::execute(std::string_view encoded, uint64_t now_ms) {
-  const redis::Program program(encoded);
-  VORDB_ASSERT(program.is_valid(), "the model runs only valid single-key commands");
-  const Instant now{now_ms, 0};
-  const crdt::Dot dot{{}, clock_.highest_of({}) + 1};
-  const Hlc hlc = hlc_.tick(now);
-  redis::KeyEditor editor(state_);
-  redis::KeyWriter writer(editor, clock_, dot, hlc);
-  const std::optional<std::string> replies = program.run(state_, &writer, {hlc.ms()});
-  editor.finish();
-  clock_.add(dot);
-  hlc_.observe(writer.hlc(), now);
-  return replies.value_or("");
 }
 
 std::string describe_summary_mismatch(const KeyState& state) {

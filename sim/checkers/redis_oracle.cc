@@ -1,0 +1,158 @@
+#include "sim/checkers/redis_oracle.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace vordb::sim {
+
+namespace {
+
+// The errors that, according to docs/guide/redis.md, mean that a command had no effect.
+bool is_redis_rejection(const RedisValue& reply) {
+  return reply.is_error("NOREPLICAS") || reply.is_error("CLUSTERDOWN") ||
+         reply.is_error("LOADING") || reply.is_error("READONLY") || reply.is_error("OOM");
+}
+
+bool is_redis_failure(const RedisValue& reply) {
+  return is_redis_rejection(reply) || reply.is_error("UNCERTAIN") ||
+         std::any_of(reply.items.begin(), reply.items.end(), is_redis_failure);
+}
+
+std::string describe_redis_commands(const std::vector<RedisCommand>& commands, size_t count) {
+  std::string text;
+  for (size_t i = 0; i < count; ++i)
+    absl::StrAppend(&text, i == 0 ? "" : "; ", absl::StrJoin(commands[i], " ").substr(0, 100));
+  return text;
+}
+
+}  // namespace
+
+bool check_private_keys(const RedisExchange& exchange, size_t max_members, RedisModel& model,
+                        Findings& findings) {
+  if (exchange.has_run_unobserved) {
+    for (const RedisCommand& command : exchange.commands) model.execute(command);
+    model.discard_transaction();
+    return true;
+  }
+  for (size_t i = 0; i < exchange.replies.size(); ++i) {
+    const RedisValue& actual = exchange.replies[i];
+    if (is_redis_rejection(actual) ||
+        (actual.is_error("EXECABORT") && model.transaction_members() > max_members)) {
+      model.discard_transaction();
+      continue;
+    }
+    if (is_redis_failure(actual)) return false;
+    const RedisValue expected = model.execute(exchange.commands[i]);
+    findings.record_check(Property::kRedisSequential, true);
+    if (expected.matches(actual)) continue;
+    findings.record_violation(
+        Property::kRedisSequential,
+        absl::StrCat("the last command of `", describe_redis_commands(exchange.commands, i + 1),
+                     "` returned ", actual.describe().substr(0, 500), " instead of ",
+                     expected.describe().substr(0, 500)));
+    return false;
+  }
+  return exchange.replies.size() == exchange.commands.size();
+}
+
+std::string RedisTally::next_update(int64_t amount) {
+  const uint64_t number = update_count_++;
+  switch (kind_) {
+    case Kind::kCounter:
+      return absl::StrCat("INCRBY ", key_, " ", amount, ";");
+    case Kind::kField:
+      return absl::StrCat("HINCRBY ", key_, " f ", amount, ";");
+    case Kind::kSet:
+      return absl::StrCat("SADD ", key_, " m", number, ";");
+    case Kind::kDrained:
+      break;
+  }
+  return absl::StrCat("HINCRBY ", key_, " f", number, " 1;");
+}
+
+std::string RedisTally::drain() const {
+  return absl::StrCat("MULTI;HKEYS ", key_, ";DEL ", key_, ";EXEC");
+}
+
+std::string RedisTally::audit() const {
+  constexpr const char* kReads[] = {"GET ", "HGET ", "SMEMBERS ", "HKEYS "};
+  std::string read = absl::StrCat(kReads[size_t(kind_)], key_, kind_ == Kind::kField ? " f" : "");
+  return kind_ == Kind::kSet ? absl::StrCat(read, ";KEYS ", key_) : read;
+}
+
+void RedisTally::record(const RedisExchange& exchange, bool may_be_lost) {
+  if (!exchange.commands.empty() && exchange.commands[0][0] == "MULTI")
+    return record_drain(exchange);
+  for (size_t i = 0; i < exchange.commands.size(); ++i) {
+    const RedisValue* reply = exchange.replies.empty() ? nullptr : &exchange.replies[i];
+    if (reply && is_redis_rejection(*reply)) continue;
+    const bool has_run = reply ? !reply->is_error("UNCERTAIN") : exchange.has_run_unobserved;
+    record_update(exchange.commands[i], has_run && !may_be_lost);
+  }
+}
+
+void RedisTally::record_update(const RedisCommand& command, bool is_certain) {
+  int64_t amount = 0;
+  if (kind_ == Kind::kSet || kind_ == Kind::kDrained) {
+    (is_certain ? certain_members_ : possible_members_).insert(command[2]);
+  } else if (absl::SimpleAtoi(command.back(), &amount) && amount < 0) {
+    (is_certain ? certain_decrements_ : possible_decrements_) -= amount;
+  } else {
+    (is_certain ? certain_increments_ : possible_increments_) += amount;
+  }
+}
+
+void RedisTally::record_drain(const RedisExchange& exchange) {
+  if (exchange.replies.empty()) {
+    has_unobserved_drain_ = true;
+    return;
+  }
+  const std::vector<RedisValue>& results = exchange.replies.back().items;
+  if (results.empty()) return;
+  has_unobserved_drain_ |= results[0].is_error("UNCERTAIN");
+  for (const RedisValue& field : results[0].items) drained_members_.insert(field.text);
+}
+
+void RedisTally::record_disk_loss() {
+  possible_increments_ += std::exchange(certain_increments_, 0);
+  possible_decrements_ += std::exchange(certain_decrements_, 0);
+  possible_members_.merge(certain_members_);
+}
+
+bool RedisTally::check(const RedisExchange& exchange, Findings& findings) const {
+  const std::vector<RedisValue>& replies = exchange.replies;
+  if (replies.empty() || std::any_of(replies.begin(), replies.end(), is_redis_failure))
+    return false;
+  const auto report = [&](const std::string& problem) {
+    findings.record_violation(Property::kRedisNoLostWrites, absl::StrCat("key ", key_, problem));
+  };
+  findings.record_check(
+      Property::kRedisNoLostWrites,
+      certain_increments_ != 0 || (!certain_members_.empty() && !has_unobserved_drain_));
+  if (replies[0].type == '-') report(" cannot be read: " + replies[0].text);
+  int64_t total = 0;
+  if (!absl::SimpleAtoi(replies[0].text, &total)) total = 0;
+  const int64_t low = certain_increments_ - certain_decrements_ - possible_decrements_;
+  const int64_t high = certain_increments_ - certain_decrements_ + possible_increments_;
+  if (total < low || total > high)
+    report(absl::StrCat(" has the total ", total, " instead of ", low, " to ", high));
+  std::set<std::string> seen = drained_members_;
+  for (const RedisValue& member : replies[0].items) seen.insert(member.text);
+  for (const std::string& member : certain_members_) {
+    if (!seen.contains(member) && !has_unobserved_drain_)
+      report(" has lost the acknowledged member " + member);
+  }
+  for (const std::string& member : seen) {
+    if (!certain_members_.contains(member) && !possible_members_.contains(member))
+      report(" has the member " + member + ", whose addition was rejected or never sent");
+  }
+  if (replies.size() > 1 && replies[1].items.size() != size_t{!replies[0].items.empty()})
+    report(absl::StrCat(" is listed ", replies[1].items.size(), " times by KEYS"));
+  return true;
+}
+
+}  // namespace vordb::sim

@@ -1,0 +1,81 @@
+// Checks the replies to Redis commands, for two kinds of keys:
+// - The *private* keys of a client are used by no other, in a database whose quorums overlap. Every
+//   reply must equal that of the sequential model (redis_model.h).
+// - A *tally* key receives one kind of update from all clients. Once the cluster has converged, it
+//   must reflect every acknowledged update.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sim/checkers/findings.h"
+#include "sim/checkers/redis_model.h"
+
+namespace vordb::sim {
+
+// The commands that a node has received completely on one connection, and their results.
+struct RedisExchange {
+  std::vector<RedisCommand> commands;
+  // One reply per command, or none if the connection ended early.
+  std::vector<RedisValue> replies;
+  // The connection ended early, but the node neither failed nor rejected anything, so every command
+  // must have run.
+  bool has_run_unobserved = false;
+};
+
+// Applies the exchange to `model` and checks the replies. A transaction may be rejected as too
+// large only if its key has more than `max_members` members. Returns false if the state of the
+// keys has become unknown.
+bool check_private_keys(const RedisExchange& exchange, size_t max_members, RedisModel& model,
+                        Findings& findings);
+
+class RedisTally {
+ public:
+  enum class Kind : uint8_t {
+    kCounter,  // INCRBY
+    kField,    // HINCRBY of one field
+    kSet,      // SADD of new members
+    kDrained,  // HINCRBY of new fields, which transactions read and delete atomically
+  };
+  static constexpr size_t kKinds = 4;
+
+  RedisTally(std::string key, Kind kind) : key_(std::move(key)), kind_(kind) {}
+
+  Kind kind() const { return kind_; }
+  uint64_t update_count() const { return update_count_; }
+  // These return commands in the form of split_redis_commands(). Only counters use `amount`.
+  std::string next_update(int64_t amount);
+  std::string drain() const;
+  std::string audit() const;
+
+  // Records an exchange that consists of updates, or of one drain(). If `may_be_lost`, a disk was
+  // lost meanwhile that may have had the only copy.
+  void record(const RedisExchange& exchange, bool may_be_lost);
+  // Records that the updates acknowledged so far may have been lost.
+  void record_disk_loss();
+  // Checks the replies to audit(). Returns false if the commands failed and must be repeated.
+  bool check(const RedisExchange& exchange, Findings& findings) const;
+
+ private:
+  void record_update(const RedisCommand& command, bool is_certain);
+  void record_drain(const RedisExchange& exchange);
+
+  std::string key_;
+  Kind kind_;
+  uint64_t update_count_ = 0;
+  // "Certain" updates were acknowledged, and "possible" ones may or may not have taken effect.
+  int64_t certain_increments_ = 0;
+  int64_t certain_decrements_ = 0;
+  int64_t possible_increments_ = 0;
+  int64_t possible_decrements_ = 0;
+  std::set<std::string> certain_members_;
+  std::set<std::string> possible_members_;
+  std::set<std::string> drained_members_;
+  bool has_unobserved_drain_ = false;
+};
+
+}  // namespace vordb::sim

@@ -1,0 +1,56 @@
+#include "sim/checkers/redis_oracle.h"
+
+#include <doctest/doctest.h>
+
+namespace vordb::sim::redis_oracle_test {
+
+RedisExchange exchange(std::string_view commands, const std::vector<std::string>& replies) {
+  RedisExchange result{split_redis_commands(commands), {}, replies.empty()};
+  for (const std::string& reply : replies)
+    result.replies.push_back(RedisValue::parse(reply + "\r\n").value());
+  return result;
+}
+
+bool accepts(const std::vector<RedisExchange>& history) {
+  RedisModel model;
+  Findings findings;
+  for (const RedisExchange& each : history) {
+    if (!check_private_keys(each, 2, model, findings)) break;
+  }
+  return findings.has_no_violations();
+}
+
+TEST_CASE("redis oracle: private keys follow the sequential model") {
+  CHECK(accepts({exchange("SADD s a b;SMEMBERS s", {":2", "*2\r\n$1\r\nb\r\n$1\r\na"})}));
+  CHECK_FALSE(accepts({exchange("SADD s a b;SMEMBERS s", {":2", "*1\r\n$1\r\nb"})}));
+  CHECK_FALSE(accepts({exchange("SET k 1;GET k", {"-NOREPLICAS", "$1\r\n1"})}));
+  CHECK(accepts({exchange("SET k 1;GET k", {"-UNCERTAIN", "$1\r\n1"})}));
+}
+
+TEST_CASE("redis oracle: a transaction runs after a disconnect only if EXEC was received") {
+  const RedisExchange absent = exchange("EXISTS k", {":0"});
+  CHECK(accepts({exchange("MULTI;SET k 1", {}), absent}));
+  CHECK_FALSE(accepts({exchange("MULTI;SET k 1;EXEC", {}), absent}));
+}
+
+TEST_CASE("redis oracle: only a transaction on a large key may be aborted") {
+  const RedisExchange aborted = exchange("MULTI;DEL s;EXEC", {"+OK", "+QUEUED", "-EXECABORT"});
+  CHECK(accepts({exchange("SADD s a b c", {":3"}), aborted, exchange("SCARD s", {":3"})}));
+  CHECK_FALSE(accepts({exchange("SADD s a b", {":2"}), aborted}));
+}
+
+TEST_CASE("redis oracle: an acknowledged field is either drained or still present") {
+  RedisTally tally("t", RedisTally::Kind::kDrained);
+  for (int i = 0; i < 2; ++i) tally.record(exchange(tally.next_update(1), {":1"}), false);
+  tally.record(exchange(tally.drain(), {"+OK", "+QUEUED", "+QUEUED", "*2\r\n*1\r\n$2\r\nf0\r\n:1"}),
+               false);
+  const auto passes = [&](const std::string& fields) {
+    Findings findings;
+    return tally.check(exchange(tally.audit(), {fields}), findings) && findings.has_no_violations();
+  };
+  CHECK(passes("*1\r\n$2\r\nf1"));
+  CHECK_FALSE(passes("*0"));
+  CHECK_FALSE(passes("*2\r\n$2\r\nf1\r\n$2\r\nf2"));
+}
+
+}  // namespace vordb::sim::redis_oracle_test
