@@ -141,6 +141,20 @@ std::optional<std::string> argument_or_stdin(Cli& cli, const std::string& text) 
   return std::nullopt;
 }
 
+bool confirm_data_loss(Cli& cli, bool yes, const std::string& warning) {
+  if (yes) return true;
+  if (!cli.in_is_terminal) {
+    print_error(cli, "BAD_USAGE", warning, "Pass --yes to confirm.", "rejected");
+    return false;
+  }
+  cli.err << warning << "\nContinue? [y/N] " << std::flush;
+  std::string input;
+  std::getline(cli.in, input);
+  if (input == "y" || input == "yes") return true;
+  cli.err << "Aborted.\n";
+  return false;
+}
+
 void print_line(Cli& cli, const std::string& bytes) {
   cli.out << (cli.out_is_terminal ? printable(bytes) : bytes) << '\n';
 }

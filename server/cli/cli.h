@@ -121,6 +121,10 @@ int cli_call(Cli& cli, const pb::Request& request, pb::Response* response);
 // returns nullopt; the caller then exits with kCliUsage.
 std::optional<std::string> argument_or_stdin(Cli& cli, const std::string& text);
 
+// Returns whether the user accepts the loss that `warning` describes, either with --yes or at a
+// prompt. Without a terminal, --yes is required. On false, the caller exits with kCliUsage.
+bool confirm_data_loss(Cli& cli, bool yes, const std::string& warning);
+
 // Prints `bytes` and a newline. Control characters are escaped only on a terminal.
 void print_line(Cli& cli, const std::string& bytes);
 

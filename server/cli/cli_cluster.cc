@@ -6,7 +6,6 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
-#include <istream>
 #include <map>
 #include <memory>
 #include <ostream>
@@ -251,22 +250,6 @@ struct ChangeArguments {
   bool accept_loss = false;
   bool yes = false;
 };
-
-// Returns whether the user accepts the possible loss of acknowledged writes, either with --yes or
-// at a prompt. Without a terminal, --yes is required.
-bool confirm_data_loss(Cli& cli, bool yes, const std::string& warning) {
-  if (yes) return true;
-  if (!cli.in_is_terminal) {
-    print_error(cli, "BAD_USAGE", warning, "Pass --yes to confirm.", "rejected");
-    return false;
-  }
-  cli.err << warning << "\nContinue? [y/N] " << std::flush;
-  std::string input;
-  std::getline(cli.in, input);
-  if (input == "y" || input == "yes") return true;
-  cli.err << "Aborted.\n";
-  return false;
-}
 
 void add_plan(CLI::App& app, Cli& cli) {
   const auto arguments = std::make_shared<ChangeArguments>();
