@@ -127,20 +127,21 @@ struct ClientReply {
   uint64_t expires_at_ms = 0;  // Unix time; 0: the key does not expire
   BucketId bucket_id = 0;      // list_keys
   std::string value;           // a register's value, or the RESP-encoded replies to Redis commands
-  std::vector<std::string> items;   // set elements or keys, in byte order
+  std::vector<std::string> items;   // set elements or keys, in byte order; list_buckets: grants
   std::optional<std::string> next;  // the `after` value for the next page; nullopt: last page
   bool contains = false;
   int64_t counter = 0;
-  bool saturated = false;  // the counter's true value is outside int64
-  std::string context;     // causal context for the client's next request
+  bool saturated = false;     // the counter's true value is outside int64
+  bool is_disk_full = false;  // list_buckets: the node has less free space than min_free_mb
+  std::string context;        // causal context for the client's next request
   std::vector<BucketConfig> buckets;
   std::vector<std::string> missing_replicas;  // node IDs; only for `all_replicas`
   ClientError error;
 
   static ClientReply from_error(ClientError error);
   VORDB_FIELDS(ClientReply, kind, operation, progress, member_count, timestamp_ms, expires_at_ms,
-               bucket_id, value, items, next, contains, counter, saturated, context, buckets,
-               missing_replicas, error)
+               bucket_id, value, items, next, contains, counter, saturated, is_disk_full, context,
+               buckets, missing_replicas, error)
 };
 
 }  // namespace vordb

@@ -474,6 +474,12 @@ void Coordinator::serve_bucket_query(const AdmittedRequest& request, Turn& turn)
   reply.operation = request.operation;
   if (request.operation == Operation::kListBuckets) {
     reply.member_count = uint32_t(remaining_members(turn.configuration).size());
+    reply.is_disk_full = turn.env.disk.free_space() != FreeSpace::kEnough;
+    if (request.user == kAdminUser) {
+      reply.items.emplace_back(to_string(Permission::kAdmin));
+    } else if (const User* user = turn.configuration.user(request.user)) {
+      for (const Grant& grant : user->grants) reply.items.push_back(to_string(grant));
+    }
     for (const auto& [name, id] : turn.configuration.bucket_names) {
       if (!can_see_bucket(turn.configuration, request.user, name)) continue;
       reply.buckets.push_back(turn.configuration.bucket(id)->config);

@@ -412,6 +412,8 @@ void Coordinator::read(AdmittedRequest&& request, const Bucket& bucket, Turn& tu
   // A request with an r below the bucket's R gets no consistency guarantee.
   quorum.is_strict = is_strict(bucket) && r >= bucket.config.read_quorum &&
                      !(r == 1 && is_sole_owner(read.placement, turn));
+  // A backup of the last replica must be possible, even if R is 1 and W is higher.
+  if (request.all_replicas && request.r == 1) quorum.is_strict = false;
   quorum.w = quorum.is_strict ? bucket.config.write_quorum : 0;
   quorum.responses_needed = std::max(r, quorum.w);
   quorum.read = std::move(read);

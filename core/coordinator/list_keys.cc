@@ -53,6 +53,10 @@ void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
   const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
   if (!bucket) return handle_missing_bucket(request, turn);
   if (!check_type(request, *bucket, turn)) return;
+  if (request.r > bucket->config.replication_n) {
+    return reject(request, ErrorCode::kBadRequest, "r is too large: " + std::to_string(request.r),
+                  "use a value from 1 to the bucket's replication_n", turn);
+  }
   ListingState listing;
   std::string after;
   const std::string cursor = request.after.value_or("");  // a valid cursor is never empty
@@ -70,7 +74,7 @@ void Coordinator::list_keys(AdmittedRequest&& request, Turn& turn) {
   // SCAN has no option for this, so it follows the database's consistency level.
   listing.wants_all_replicas =
       request.all_replicas || (bucket->is_redis() && bucket->config.read_quorum > 1);
-  listing.min_responses = bucket->config.read_quorum;
+  listing.min_responses = request.r == 0 ? bucket->config.read_quorum : uint8_t(request.r);
   RequestState pending;
   pending.client = request.client;
   pending.locks = request.locks;

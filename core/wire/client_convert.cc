@@ -241,6 +241,9 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
       for (const BucketConfig& bucket : reply.buckets)
         to_pb(bucket, message->mutable_buckets()->add_buckets());
       message->mutable_buckets()->set_member_count(reply.member_count);
+      message->mutable_buckets()->set_disk_full(reply.is_disk_full);
+      for (std::string& grant : reply.items)
+        message->mutable_buckets()->add_grants(std::move(grant));
       break;
     case ClientReply::Kind::kKeys: {
       pb::KeysResponse* body = message->mutable_keys();

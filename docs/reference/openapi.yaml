@@ -1057,6 +1057,7 @@ components:
         uptime_ms: { type: integer, format: int64 }
         replication_lag_ms: { type: integer, format: int64 }
         disk_free_bytes: { type: integer, format: int64 }
+        disk_reserve_bytes: { type: integer, format: int64 }
         certificate_expires_seconds: { type: integer, format: int64 }
     Members:
       type: object

@@ -25,6 +25,7 @@ OrderedJson member_json(const MemberHealth& health) {
   json["uptime_ms"] = seen.report->uptime_ms();
   json["replication_lag_ms"] = seen.report->replication_lag_ms();
   json["disk_free_bytes"] = seen.report->disk_free_bytes();
+  json["disk_reserve_bytes"] = seen.report->disk_reserve_bytes();
   if (seen.report->has_certificate_seconds_left())
     json["certificate_expires_seconds"] = seen.report->certificate_seconds_left();
   return json;
