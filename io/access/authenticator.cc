@@ -128,7 +128,7 @@ void Login::record_rejection(UserId user, std::string action, std::string object
 AuditEntry Login::audit_entry(UserId user, std::string action, std::string object) const {
   std::string name;
   if (user == kAdminUser) {
-    name = kAdminName;
+    if (authenticator_.is_enabled()) name = kAdminName;
   } else if (const User* const known = authenticator_.configuration().user(user)) {
     name = known->name;
   } else if (user != kNoUser) {

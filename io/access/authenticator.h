@@ -83,7 +83,11 @@ class Login {
   // changes. For the anonymous user, replaces kForbidden with kUnauthenticated.
   void audit_reply(UserId user, Operation operation, const std::string& bucket,
                    ClientReply* reply) {
-    if (authenticator_.is_enabled()) audit_reply_impl(user, operation, bucket, reply);
+    if (is_audited(operation)) audit_reply_impl(user, operation, bucket, reply);
+  }
+  // Bucket changes are audited even if authentication is disabled.
+  bool is_audited(Operation operation) const {
+    return authenticator_.is_enabled() || (!row_of(operation).is_key_op && mutates(operation));
   }
 
   void record_rejection(UserId user, std::string action, std::string object, std::string reason);

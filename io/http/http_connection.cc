@@ -391,7 +391,6 @@ AdminCallback<AdminOutcome> HttpConnection::audited_callback(const char* action)
           result.warnings.push_back(std::move(warning));
         return to_http(result, action);
       });
-  if (!shared_->access.authenticator.is_enabled()) return callback;
   AuditEntry entry =
       login_.audit_entry(login_.user(), admin_route_->action, changed_object(admin_route_->change));
   return [callback, entry, name = admin_route_->change.user.name,

@@ -126,7 +126,7 @@ void FrameConnection::handle_frame(std::string_view frame) {
   pending.key.assign(mutates(request.operation) ? std::string_view()
                                                 : std::string_view(request.key));
   pending.user = request.user;
-  if (shared_->access.authenticator.is_enabled())
+  if (login_.is_audited(request.operation))
     pending.bucket.assign(coordinator::target_bucket_name(request));
   in_flight_bytes_ += pending.bytes;
   adjust_held_bytes(pending.bytes);
