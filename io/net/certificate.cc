@@ -231,6 +231,16 @@ absl::StatusOr<CertificateAndKey> issue_certificate(const CertificateAndKey& aut
   if (!signer.ok())
     return absl::InvalidArgumentError(
         absl::StrCat("invalid certificate authority: ", signer.status().message()));
+  // Clients would reject every certificate that such an authority issues.
+  const CertificateInfo info = *parse_certificate(authority.certificate);
+  if (info.seconds_left() <= 0)
+    return absl::FailedPreconditionError("the certificate authority expired at " +
+                                         info.expiry_text());
+  if (info.valid_from > std::time(nullptr))
+    return absl::FailedPreconditionError("the certificate authority is not valid before " +
+                                         utc_text(info.valid_from));
+  if (X509_check_ca(signer->chain.front().get()) == 0)
+    return absl::FailedPreconditionError("the certificate authority may not sign certificates");
   return create_certificate("VorDB node", days,
                             {{NID_basic_constraints, "critical,CA:FALSE"},
                              {NID_key_usage, "critical,digitalSignature"},

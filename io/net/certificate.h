@@ -35,7 +35,8 @@ struct CertificateInfo {
 CertificateAndKey new_certificate_authority();
 // Creates a key and a certificate for these host names and IP addresses. It expires after `days`,
 // or with the authority if that is earlier. Returns InvalidArgument for an invalid name or
-// authority, and Internal if OpenSSL fails.
+// authority, FailedPrecondition if clients would reject the authority now, and Internal if OpenSSL
+// fails.
 absl::StatusOr<CertificateAndKey> issue_certificate(const CertificateAndKey& authority,
                                                     const std::vector<std::string>& names,
                                                     int days);

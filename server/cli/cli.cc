@@ -28,8 +28,8 @@ namespace {
 constexpr const char* kFooter =
     "Pass - as a value or element to read it from standard input.\n"
     "Exit status: 0 success, 1 not found, contains is false or invalid dump, 2 invalid arguments,\n"
-    "3 rejected (not applied), 4 unknown outcome (may have been applied), 5 connection failed.\n"
-    "See docs/reference/cli.md for details.";
+    "3 rejected (not applied), 4 unknown outcome (may have been applied), 5 connection failed,\n"
+    "7 incomplete result. See docs/reference/cli.md for details.";
 
 int report_connect_error(Cli& cli, const absl::Status& status) {
   if (absl::IsFailedPrecondition(status)) return report_tls_error(cli, status);
@@ -147,12 +147,16 @@ bool confirm_data_loss(Cli& cli, bool yes, const std::string& warning) {
     print_error(cli, "BAD_USAGE", warning, "Pass --yes to confirm.", "rejected");
     return false;
   }
-  cli.err << warning << "\nContinue? [y/N] " << std::flush;
+  cli.err << printable(warning) << "\nContinue? [y/N] " << std::flush;
   std::string input;
   std::getline(cli.in, input);
   if (input == "y" || input == "yes") return true;
   cli.err << "Aborted.\n";
   return false;
+}
+
+void declare_yes_flag(CLI::App& command, bool& yes) {
+  command.add_flag("--yes", yes, "Do not prompt for confirmation");
 }
 
 void print_line(Cli& cli, const std::string& bytes) {

@@ -34,6 +34,7 @@ enum CliExit : int {
   kCliUnknown = 4,      // unknown outcome: it may have been applied, or may still be
   kCliUnreachable = 5,  // connection failed: nothing was sent
   kCliCritical = 6,     // check: requests are failing
+  kCliIncomplete = 7,   // the command took effect, but its result is incomplete
 };
 
 // The timeout for cluster configuration changes, to which a node responds within 40 s.
@@ -124,6 +125,7 @@ std::optional<std::string> argument_or_stdin(Cli& cli, const std::string& text);
 // Returns whether the user accepts the loss that `warning` describes, either with --yes or at a
 // prompt. Without a terminal, --yes is required. On false, the caller exits with kCliUsage.
 bool confirm_data_loss(Cli& cli, bool yes, const std::string& warning);
+void declare_yes_flag(CLI::App& command, bool& yes);
 
 // Prints `bytes` and a newline. Control characters are escaped only on a terminal.
 void print_line(Cli& cli, const std::string& bytes);

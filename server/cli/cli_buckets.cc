@@ -1,5 +1,6 @@
 // The vordb-cli commands `bucket` and `ping`.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <ostream>
@@ -58,6 +59,23 @@ int change_buckets(Cli& cli, const pb::Request& request) {
   if (cli.json) return print_json(cli, {{"ok", true}});
   cli.out << "ok\n";
   return kCliOk;
+}
+
+int delete_bucket(Cli& cli, const std::string& name, bool yes) {
+  pb::Request request;
+  if (!yes) {
+    pb::Response response;
+    request.mutable_get_bucket()->set_name(name);
+    if (const int status = cli_call(cli, request, &response); status != kCliOk) return status;
+    // The node rejects the deletion of a default bucket.
+    const bool is_default = std::ranges::any_of(
+        kNativeBucketTypes, [&](const BucketTypeRow& row) { return name == row.default_bucket; });
+    const std::string warning =
+        fmt::format("The bucket {} and all of its keys will be deleted permanently.", name);
+    if (!is_default && !confirm_data_loss(cli, false, warning)) return kCliUsage;
+  }
+  request.mutable_delete_bucket()->set_name(name);
+  return change_buckets(cli, request);
 }
 
 int ping(Cli& cli) {
@@ -146,12 +164,10 @@ void declare_bucket_commands(CLI::App& app, Cli& cli) {
       [&cli, name] { cli.action = [&cli, name] { return show_bucket(cli, *name); }; });
   command = bucket->add_subcommand("delete", "Delete a bucket and all its keys");
   command->add_option("name", *name, "Bucket name")->required();
-  command->callback([&cli, name] {
-    cli.action = [&cli, name] {
-      pb::Request request;
-      request.mutable_delete_bucket()->set_name(*name);
-      return change_buckets(cli, request);
-    };
+  const auto yes = std::make_shared<bool>(false);
+  declare_yes_flag(*command, *yes);
+  command->callback([&cli, name, yes] {
+    cli.action = [&cli, name, yes] { return delete_bucket(cli, *name, *yes); };
   });
 }
 

@@ -267,8 +267,15 @@ int list_keys(Cli& cli, const KeyArguments& arguments) {
   if (arguments.after) from_base64(*arguments.after, body->mutable_after());
   Json keys = Json::array();
   pb::Response response;
+  std::optional<uint64_t> bucket_id;
   do {
     if (const int status = cli_call(cli, request, &response); status != kCliOk) return status;
+    if (bucket_id && bucket_id != response.keys().bucket_id()) {
+      print_error(cli, "INCOMPLETE", "the bucket was deleted and created again during the listing",
+                  "Repeat the command.", nullptr);
+      return kCliIncomplete;
+    }
+    bucket_id = response.keys().bucket_id();
     for (const std::string& key : response.keys().keys()) {
       if (cli.json) {
         keys.push_back(key);

@@ -22,6 +22,7 @@ struct CertArguments {
   std::string location;  // a directory, a file or host:port
   std::vector<std::string> names;
   int days = 5 * 365;
+  bool yes = false;
 };
 
 bool path_exists(const std::string& path) {
@@ -60,46 +61,79 @@ int print_certificate(Cli& cli, const io::CertificateInfo& info) {
   return kCliOk;
 }
 
-// Replaces the file atomically, so that a running node never reads a partial one.
-absl::Status replace_file(const std::string& path, const std::string& text, mode_t mode) {
-  const std::string temp_path = path + ".new";
+// Replaces each file atomically, so that a running node never reads a partial one. Both are written
+// before either is replaced, so that a full disk does not separate a key from its certificate.
+absl::Status replace_node_files(const std::string& directory, const io::CertificateAndKey& pair) {
+  const std::string key = directory + "/node.key", certificate = directory + "/node.crt";
   std::error_code error;
-  std::filesystem::remove(temp_path, error);
-  if (absl::Status created = io::create_file(temp_path, text, mode); !created.ok()) return created;
-  std::filesystem::rename(temp_path, path, error);
-  return error ? absl::InternalError(path + ": " + error.message()) : absl::OkStatus();
+  for (const std::string& path : {key, certificate}) {
+    if (std::filesystem::is_directory(path, error))
+      return absl::InvalidArgumentError(path + " is a directory");
+    std::filesystem::remove(path + ".new", error);
+  }
+  absl::Status status = io::create_file(key + ".new", pair.key, 0600);
+  if (status.ok()) status = io::create_file(certificate + ".new", pair.certificate, 0644);
+  for (const std::string& path : {key, certificate}) {
+    if (status.ok()) {
+      std::filesystem::rename(path + ".new", path, error);
+      if (error) status = absl::InternalError(path + ": " + error.message());
+    }
+    std::filesystem::remove(path + ".new", error);
+  }
+  return status;
 }
 
-// Loads the CA certificate and key from the directory, creating them if neither exists.
-absl::StatusOr<io::CertificateAndKey> load_or_create_ca(const std::string& directory) {
-  const std::string certificate_path = directory + "/ca.crt", key_path = directory + "/ca.key";
-  if (!path_exists(certificate_path) && !path_exists(key_path)) {
-    std::error_code ignored;
-    std::filesystem::create_directories(directory, ignored);
-    const io::CertificateAndKey generated = io::new_certificate_authority();
-    absl::Status written = io::create_file(key_path, generated.key, 0400);
-    if (written.ok()) written = io::create_file(certificate_path, generated.certificate, 0644);
-    if (!written.ok()) return written;
-  }
-  const absl::StatusOr<std::string> certificate = io::read_small_file(certificate_path);
+absl::StatusOr<io::CertificateAndKey> read_ca(const std::string& directory) {
+  const absl::StatusOr<std::string> certificate = io::read_small_file(directory + "/ca.crt");
   if (!certificate.ok()) return certificate.status();
-  const absl::StatusOr<std::string> key = io::read_private_file(key_path);
+  const absl::StatusOr<std::string> key = io::read_private_file(directory + "/ca.key");
   if (!key.ok()) return key.status();
   return io::CertificateAndKey{*certificate, *key};
+}
+
+absl::Status write_ca(const std::string& directory, const io::CertificateAndKey& authority) {
+  std::error_code ignored;
+  std::filesystem::create_directories(directory, ignored);
+  const absl::Status status = io::create_file(directory + "/ca.key", authority.key, 0400);
+  return status.ok() ? io::create_file(directory + "/ca.crt", authority.certificate, 0644) : status;
+}
+
+std::string describe_replacement(const std::string& directory, bool has_ca) {
+  const absl::StatusOr<std::string> text = io::read_small_file(directory + "/node.crt");
+  const auto old = text.ok() ? io::parse_certificate(*text) : text.status();
+  return fmt::format(
+      "{0}/node.key and {0}/node.crt{1} will be replaced.{2}", directory,
+      old.ok() ? fmt::format(" (for {}, expires {})", old->names_text(), old->expiry_text()) : "",
+      has_ca ? "" : " The new certificate comes from a new CA, which no client trusts yet.");
 }
 
 int create_certificate(Cli& cli, const CertArguments& arguments) {
   const std::string& directory = arguments.location;
   if (directory.empty())
     return report_usage_error(cli, absl::InvalidArgumentError("the directory name is empty"));
-  const absl::StatusOr<io::CertificateAndKey> authority = load_or_create_ca(directory);
+  const bool has_ca = path_exists(directory + "/ca.crt") || path_exists(directory + "/ca.key");
+  const absl::StatusOr<io::CertificateAndKey> authority =
+      has_ca ? read_ca(directory) : io::new_certificate_authority();
   if (!authority.ok()) return report_usage_error(cli, authority.status());
   const absl::StatusOr<io::CertificateAndKey> pair =
       io::issue_certificate(*authority, arguments.names, arguments.days);
+  if (absl::IsFailedPrecondition(pair.status()))
+    return report_usage_error(cli, pair.status(),
+                              "Create a new CA by passing an empty directory, and give its ca.crt "
+                              "to the clients.");
   if (!pair.ok()) return report_usage_error(cli, pair.status());
-  absl::Status written = replace_file(directory + "/node.key", pair->key, 0600);
-  if (written.ok()) written = replace_file(directory + "/node.crt", pair->certificate, 0644);
+  if ((path_exists(directory + "/node.key") || path_exists(directory + "/node.crt")) &&
+      !confirm_data_loss(cli, arguments.yes, describe_replacement(directory, has_ca)))
+    return kCliUsage;
+  absl::Status written = has_ca ? absl::OkStatus() : write_ca(directory, *authority);
+  if (written.ok()) written = replace_node_files(directory, *pair);
   if (!written.ok()) return report_usage_error(cli, written);
+  if (const io::CertificateInfo ca = *io::parse_certificate(authority->certificate);
+      ca.seconds_left() / 86400 + 1 < arguments.days) {
+    cli.err << fmt::format(
+        "warning: the certificate expires with its CA at {}, before the {} days\n",
+        ca.expiry_text(), arguments.days);
+  }
   if (!cli.json) {
     cli.out << fmt::format(
         "Install {0}/node.crt and {0}/node.key on the nodes, and {0}/ca.crt on the clients. Do not "
@@ -148,6 +182,7 @@ void declare_security_commands(CLI::App& app, Cli& cli) {
   create->add_option("--days", arguments->days, "Set the validity period in days")
       ->check(CLI::Range(1, 3650))
       ->capture_default_str();
+  declare_yes_flag(*create, arguments->yes);
   create->callback([&cli, arguments] {
     cli.action = [&cli, arguments] { return create_certificate(cli, *arguments); };
   });

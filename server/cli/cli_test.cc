@@ -3,9 +3,13 @@
 
 #include <doctest/doctest.h>
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "io/access/secret_file.h"
+#include "io/net/certificate.h"
 #include "server/process_tests/process_harness.h"
 
 namespace vordb::server::cli_test {
@@ -352,7 +356,13 @@ TEST_CASE("buckets and their keys from the shell") {
   CHECK(cli.json({"keys", "b", "--limit", "2", "--after", page["next"].get<std::string>()})["keys"]
             .size() == 1);
   CHECK(cli({"put", "k", "v", "--bucket", "b"}).status == kCliRejected);
-  CHECK(cli({"bucket", "delete", "b"}).status == kCliOk);
+  CHECK(cli({"bucket", "delete", "b"}).status == kCliUsage);
+  CHECK(cli({"bucket", "delete", "b"}, "n\n", true).status == kCliUsage);
+  CHECK(cli({"bucket", "delete", "absent"}).status == kCliRejected);
+  CHECK(cli({"bucket", "delete", "b"}, "y\n", true).status == kCliOk);
+  CHECK(poll_until(10000, [&] {
+    return contains(cli.node().log(), R"("action":"delete_bucket","object":"b","outcome":"ok")");
+  }));
   CHECK(cli({"add", "x", "e", "--bucket", "b"}).status == kCliRejected);
 }
 
@@ -416,6 +426,45 @@ TEST_CASE("commands that may lose writes require confirmation or --yes") {
   CHECK(cli({"cluster", "force", "--yes"}).status == kCliOk);
   CHECK(cli.json({"cluster", "ring"})["version"] > version);
   CHECK(cli.json({"cluster", "members"})["members"].size() == 1);
+}
+
+TEST_CASE("deleting a user or a secret requires confirmation, and is logged") {
+  Client cli;
+  REQUIRE(poll_until(30000, [&] {
+    return cli({"user", "create", "u", "--grant", "monitor"}).status == kCliOk;
+  }));
+  CHECK(cli({"user", "rotate", "u", "--finish"}).status == kCliRejected);
+  CHECK(cli({"user", "delete", "nobody"}).status == kCliRejected);
+  CHECK(cli({"user", "rotate", "u"}).status == kCliOk);
+  const nlohmann::json before = cli.json({"user", "list"});
+  CHECK(cli({"user", "rotate", "u", "--finish"}).status == kCliUsage);
+  CHECK(contains(cli({"user", "delete", "u"}, "n\n", true).err, "monitor"));
+  CHECK(cli.json({"user", "list"}) == before);
+  CHECK(cli({"user", "rotate", "u", "--finish"}, "y\n", true).status == kCliOk);
+  CHECK(cli({"user", "delete", "u", "--yes"}).status == kCliOk);
+  CHECK(poll_until(10000, [&] { return contains(cli.node().log(), "admin/users/delete"); }));
+}
+
+TEST_CASE("cert create replaces a certificate only with consent and with a usable authority") {
+  const TempDir directory;
+  const std::string& path = directory.path();
+  REQUIRE(run({"cert", "create", path, "first"}).status == kCliOk);
+  const std::string key = read_file(path + "/node.key");
+  const CliResult unconfirmed = run({"cert", "create", path, "second"});
+  CHECK(unconfirmed.status == kCliUsage);
+  CHECK(contains(unconfirmed.err, "for first"));
+
+  const io::CertificateAndKey authority{read_file(path + "/ca.crt"), read_file(path + "/ca.key")};
+  for (const auto& [days, problem] : {std::pair{-1, "expired at"}, {30, "may not sign"}}) {
+    const io::CertificateAndKey unusable = io::issue_certificate(authority, {"ca"}, days).value();
+    std::filesystem::remove(path + "/ca.key");
+    REQUIRE(io::create_file(path + "/ca.key", unusable.key, 0400).ok());
+    std::ofstream(path + "/ca.crt") << unusable.certificate;
+    const CliResult result = run({"cert", "create", path, "second", "--yes"});
+    CHECK(result.status == kCliUsage);
+    CHECK(contains(result.err, problem));
+  }
+  CHECK((read_file(path + "/node.key") == key));
 }
 
 TEST_CASE("a join through a closed port fails and changes nothing") {

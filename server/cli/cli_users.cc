@@ -10,6 +10,7 @@
 #include "io/access/secret_file.h"
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
+#include "server/cli/command_error.h"
 #include "server/cli/text_table.h"
 #include "server/common/parse_arguments.h"
 #include "server/common/printable.h"
@@ -25,6 +26,7 @@ struct UserArguments {
   std::vector<std::string> grants;
   std::string secret_file;
   bool finish = false;
+  bool yes = false;
 };
 
 int list_users(Cli& cli) {
@@ -58,7 +60,35 @@ int print_change(Cli& cli, Json response, const std::string& secret) {
   return kCliOk;
 }
 
+// Describes the loss that deleting the user or finishing its rotation causes.
+std::string describe_loss(Cli& cli, const std::string& name, bool is_deletion) {
+  Json response;
+  exit_on_failure(cli_http_call(cli, "GET", "/admin/users", "", cli.timeout_ms, &response));
+  for (const Json& user : response.at("users")) {
+    if (user.at("name") != name) continue;
+    if (is_deletion) {
+      const auto grants = user.at("grants").get<std::vector<std::string>>();
+      return fmt::format(
+          "The user {} will be deleted with its secrets and grants ({}), and its connections will "
+          "be closed.",
+          name, grants.empty() ? "none" : fmt::format("{}", fmt::join(grants, " ")));
+    }
+    if (user.at("secrets_sha256").size() < 2)
+      throw CommandError(kCliRejected, "CONFLICT", "no rotation is in progress",
+                         "Start one with `vordb-cli user rotate " + name + "`.");
+    return fmt::format(
+        "The older secret of the user {} will be revoked, and the clients that still use it will "
+        "be locked out.",
+        name);
+  }
+  throw CommandError(kCliRejected, "NOT_FOUND", "no such user: " + name,
+                     "`vordb-cli user list` shows the users.");
+}
+
 int change_user(Cli& cli, const std::string& verb, const UserArguments& arguments) {
+  const bool is_irreversible = verb == "delete" || arguments.finish;
+  if (is_irreversible && !arguments.yes)
+    require_confirmation(cli, false, describe_loss(cli, arguments.name, verb == "delete"));
   Json body = {{"name", arguments.name}};
   if (!arguments.grants.empty()) body["grants"] = arguments.grants;
   std::string generated;
@@ -74,7 +104,13 @@ int change_user(Cli& cli, const std::string& verb, const UserArguments& argument
   const int status = cli_http_call(cli, "POST", "/admin/users/" + verb,
                                    body.dump(-1, ' ', false, Json::error_handler_t::replace),
                                    std::max(cli.timeout_ms, kChangeTimeoutMs), &response);
-  if (status == kCliOk) return print_change(cli, std::move(response), generated);
+  if (status == kCliOk) {
+    // A member that has not confirmed a revocation still allows the access.
+    const bool is_complete = (!is_irreversible && verb != "revoke") ||
+                             response.value("unconfirmed", Json::array()).empty();
+    print_change(cli, std::move(response), generated);
+    return is_complete ? kCliOk : kCliIncomplete;
+  }
   // The change may still take effect, and this is the only copy of the secret.
   if (status == kCliUnknown && !generated.empty()) print_change(cli, Json::object(), generated);
   return status;
@@ -118,7 +154,8 @@ void declare_user_commands(CLI::App& app, Cli& cli) {
       add("rotate", "Add and print a new secret; the old one stays valid until --finish");
   rotate->add_flag("--finish", arguments->finish, "Revoke the old secret")
       ->excludes(add_secret_file(rotate));
-  add("delete", "Delete a user and close its connections");
+  declare_yes_flag(*rotate, arguments->yes);
+  declare_yes_flag(*add("delete", "Delete a user and close its connections"), arguments->yes);
 }
 
 }  // namespace vordb::server

@@ -31,4 +31,9 @@ inline void exit_on_failure(int status) {
   if (status != 0) throw CommandError(status, "", "");
 }
 
+// Ends the command unless the user confirms the loss.
+inline void require_confirmation(Cli& cli, bool yes, const std::string& warning) {
+  if (!confirm_data_loss(cli, yes, warning)) exit_on_failure(kCliUsage);
+}
+
 }  // namespace vordb::server

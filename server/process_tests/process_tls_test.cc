@@ -20,7 +20,7 @@ struct TlsNode {
     node.start(flags);
   }
   void renew(const std::string& name) {
-    REQUIRE(node.cli({"cert", "create", dir, name, "127.0.0.1"}).exit_status == 0);
+    REQUIRE(node.cli({"cert", "create", dir, name, "127.0.0.1", "--yes"}).exit_status == 0);
   }
   std::string show_certificate() { return node.cli({"cert", "show", http}).out; }
 
@@ -71,7 +71,7 @@ TEST_CASE("tls: a verification error names the certificate's hosts and the reque
     CHECK(has_substring(t.node.cli({command}).err, "this port requires TLS"));
     CHECK(has_substring(plain.cli({"--tls", command}).err, "does not accept TLS"));
   }
-  REQUIRE(t.node.cli({"cert", "create", t.dir, "10.0.0.2"}).exit_status == 0);
+  REQUIRE(t.node.cli({"cert", "create", t.dir, "10.0.0.2", "--yes"}).exit_status == 0);
   t.node.reload("10.0.0.2");
   CHECK(has_substring(t.node.cli({"--ca-file", t.ca, "ping"}).err,
                       "for 10.0.0.2, which does not match the host 127.0.0.1"));

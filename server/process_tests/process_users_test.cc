@@ -83,7 +83,7 @@ const std::map<std::string, CommandPermission> kCommands = {
     {"incr", {"write", " k"}},
     {"decr", {"write", " k"}},
     {"bucket create", {"buckets", " b"}},
-    {"bucket delete", {"buckets", " b"}},
+    {"bucket delete", {"buckets", " b --yes"}},
     {"bucket show", {"any", " b"}},
     {"bucket list", {"", ""}},
     {"status", {"monitor", ""}},
@@ -106,7 +106,7 @@ const std::map<std::string, CommandPermission> kCommands = {
     {"user grant", {"admin", " u monitor"}},
     {"user revoke", {"admin", " u monitor"}},
     {"user rotate", {"admin", " u"}},
-    {"user delete", {"admin", " u"}},
+    {"user delete", {"admin", " u --yes"}},
     {"ping", {"", ""}},
     {"secret", {"", ""}},
     {"cert create", {"", " --help"}},
@@ -163,15 +163,15 @@ TEST_CASE("users: a user is created, changed and deleted in a cluster with an un
   io::FrameClient old_session = auth.connect("shop", 2);
   const std::string next = auth.run("admin", "user rotate shop").out;
   CHECK(auth.run("shop", "get k --bucket carts", 2).out == "v\n");
-  CHECK(auth.run("admin", "user rotate shop --finish").exit_status == 0);
+  CHECK(auth.run("admin", "user rotate shop --finish --yes").exit_status == 0);
   CHECK(gets_closed(old_session));
   CHECK(has_substring(auth.run("shop", "get k --bucket carts", 2).err, "UNAUTHENTICATED"));
   std::ofstream(auth.file("shop")) << next;
 
   io::FrameClient on_live_node = auth.connect("shop", 2), on_paused_node = auth.connect("shop", 3);
   auth.cluster.node(3).signal(SIGSTOP);
-  const ProgramResult deleted = auth.run("admin", "user delete shop");
-  CHECK(deleted.exit_status == 0);
+  const ProgramResult deleted = auth.run("admin", "user delete shop --yes");
+  CHECK(deleted.exit_status == kCliIncomplete);
   CHECK(deleted.err.starts_with("node3 has not confirmed this change"));
   CHECK(gets_closed(on_live_node));
   auth.cluster.node(3).signal(SIGCONT);
@@ -263,7 +263,7 @@ TEST_CASE("users: the audit log shows the resulting grants") {
 TEST_CASE("users: a revocation names the grant through which access remains") {
   AuthCluster auth(1);
   const auto revoke = [&](const std::string& grant, const std::string& kept) {
-    auth.run("admin", "user delete shop");
+    auth.run("admin", "user delete shop --yes");
     auth.run("admin", "user create shop --grant " + grant + " --grant " + kept);
     const ProgramResult result = auth.run("admin", "user revoke shop " + grant);
     CHECK(result.exit_status == 0);
@@ -276,7 +276,8 @@ TEST_CASE("users: a revocation names the grant through which access remains") {
   CHECK(revoke("read:carts", "read:cart") == "");
   auth.run("admin", "user create anonymous --grant read:*");
   CHECK(has_substring(revoke("read:carts", "monitor"), "grant read:* of user anonymous"));
-  CHECK(has_substring(auth.run("admin", "user delete shop").err, "grant read:* of user anonymous"));
+  CHECK(has_substring(auth.run("admin", "user delete shop --yes").err,
+                      "grant read:* of user anonymous"));
 }
 
 TEST_CASE("users: a bucket name cannot widen the grant that a hint suggests") {
