@@ -20,16 +20,16 @@ constexpr size_t kMaxWindowResponseBytes = 8 << 20;
 constexpr std::chrono::milliseconds kMinBackoff(20);
 constexpr std::chrono::milliseconds kMaxBackoff(1000);
 
-pb::Request probe_request(const pb::BucketConfig& bucket, const std::string& context) {
-  constexpr const char* kKey = "vordb-cli-probe";
+pb::Request probe_request(const pb::BucketConfig& bucket, const std::string& context,
+                          const std::string& key = "vordb-cli-probe") {
   pb::Request request;
   if (is_redis(bucket)) {
-    request = redis_request(bucket.name(), kKey, {"EXISTS", ""});
+    request = redis_request(bucket.name(), key, {"EXISTS", ""});
     request.mutable_redis()->set_all_replicas(true);
+    request.mutable_redis()->set_r(1);
     request.mutable_redis()->set_context(context);
   } else {
-    request.mutable_get()->set_bucket(bucket.name());
-    request.mutable_get()->set_key(kKey);
+    request = read_all_replicas(bucket.name(), key, 1);
     request.mutable_get()->set_r(1);
     request.mutable_get()->set_context(context);
   }
@@ -152,11 +152,16 @@ pb::Response BulkClient::call(const pb::Request& request) {
   return result;
 }
 
+uint32_t BulkClient::read_quorum(const pb::BucketConfig& bucket) const {
+  return std::min(read_quorum_, uint32_t(bucket.replication_n()));
+}
+
 pb::Response BulkClient::list_keys(const pb::BucketConfig& bucket, const std::string& after,
                                    uint32_t limit) {
   const auto fill = [&](auto* list) {
     list->set_bucket(bucket.name());
     list->set_all_replicas(true);
+    list->set_r(read_quorum(bucket));
     list->set_limit(limit);
     if (!after.empty()) list->set_after(after);
   };
@@ -167,6 +172,26 @@ pb::Response BulkClient::list_keys(const pb::BucketConfig& bucket, const std::st
   }
 }
 
+std::optional<uint64_t> BulkClient::bucket_id(const pb::BucketConfig& bucket) {
+  const pb::Response page = list_keys(bucket, "", 1);
+  if (page.error().code() == "NOT_FOUND") return std::nullopt;
+  require_success(page, "list the bucket " + bucket.name());
+  return page.keys().bucket_id();
+}
+
+std::set<std::string> BulkClient::unreachable_members(const pb::BucketConfig& bucket) {
+  // This many keys involve every member, except with a negligible probability.
+  std::vector<pb::Request> requests;
+  for (uint32_t i = 0; i < 16 * buckets_.member_count(); ++i)
+    requests.push_back(probe_request(bucket, "", fmt::format("vordb-cli-probe-{}", i)));
+  std::set<std::string> members;
+  run(requests, [&](size_t, const pb::Response& response) {
+    require_success(response, "read the bucket " + bucket.name());
+    members.insert(response.missing_replicas().begin(), response.missing_replicas().end());
+  });
+  return members;
+}
+
 std::string BulkClient::cluster_token(const pb::BucketConfig& bucket) {
   const pb::Response response = call(probe_request(bucket, ""));
   require_success(response, "read the bucket " + bucket.name());
@@ -175,10 +200,13 @@ std::string BulkClient::cluster_token(const pb::BucketConfig& bucket) {
 
 bool BulkClient::is_same_cluster(const std::string& bucket, const std::string& token) {
   return std::any_of(buckets_.buckets().begin(), buckets_.buckets().end(), [&](const auto& found) {
-    if (found.name() != bucket) return false;
-    const std::string code = call(probe_request(found, token)).error().code();
-    return code != "BAD_REQUEST" && code != "NOT_FOUND";
+    return found.name() == bucket && accepts_token(found, token);
   });
+}
+
+bool BulkClient::accepts_token(const pb::BucketConfig& bucket, const std::string& token) {
+  const std::string code = call(probe_request(bucket, token)).error().code();
+  return code != "BAD_REQUEST" && code != "NOT_FOUND";
 }
 
 std::vector<pb::DumpUser> BulkClient::list_users() {

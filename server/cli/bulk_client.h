@@ -8,6 +8,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,13 +38,25 @@ class BulkClient {
            OnUnknown on_unknown = OnUnknown::kRetry);
   pb::Response call(const pb::Request& request);
 
+  // Overrides the read quorum of all buckets, for list_keys() and the callers of read_quorum().
+  void set_read_quorum(uint32_t r) { read_quorum_ = r; }
+  // The `r` of a request to this bucket; 0 selects the bucket's quorum.
+  uint32_t read_quorum(const pb::BucketConfig& bucket) const;
+
   // Lists a page of keys on all replicas. `after` is empty for the first page.
   pb::Response list_keys(const pb::BucketConfig& bucket, const std::string& after, uint32_t limit);
+  // Returns a number that changes if the bucket is deleted or flushed, or nullopt if it does not
+  // exist.
+  std::optional<uint64_t> bucket_id(const pb::BucketConfig& bucket);
+  // Returns the node IDs of the members that do not respond to reads in this bucket.
+  std::set<std::string> unreachable_members(const pb::BucketConfig& bucket);
   // Returns an opaque token that identifies this cluster, so that a resumed dump or load can check
   // that it is connected to the same one. The user must be able to read `bucket`.
   std::string cluster_token(const pb::BucketConfig& bucket);
   // Returns whether `token` came from cluster_token() for this bucket on this cluster.
   bool is_same_cluster(const std::string& bucket, const std::string& token);
+  // Returns whether `token` came from cluster_token() for any bucket on this cluster.
+  bool accepts_token(const pb::BucketConfig& bucket, const std::string& token);
   std::vector<pb::DumpUser> list_users();
 
   // The number of attempts so far whose outcome was unknown.
@@ -67,6 +80,7 @@ class BulkClient {
   std::optional<io::FrameClient> connection_;
   Clock::time_point last_use_;
   size_t window_ = 4;  // the pipeline depth, which adapts to failures and response sizes
+  uint32_t read_quorum_ = 0;
   uint64_t unknown_outcomes_ = 0;
   std::string last_error_;
 };

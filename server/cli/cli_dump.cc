@@ -6,8 +6,10 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "io/node/system_clock.h"
 #include "server/cli/bulk_client.h"
@@ -30,20 +32,25 @@ struct DumpArguments : TransferOptions {
   std::string format = "binary";
   bool users = false;
   bool resume = false;
+  bool yes = false;
+  uint32_t r = 0;
 };
 
 class Dumper final : RedisKeyReader {
  public:
   Dumper(Cli& cli, const DumpArguments& arguments)
-      : RedisKeyReader(true),
-        cli_(cli),
+      : cli_(cli),
         arguments_(arguments),
         client_(cli, arguments.retry_seconds),
-        progress_(cli, arguments.quiet) {}
+        progress_(cli, arguments.quiet) {
+    client_.set_read_quorum(arguments.r);
+  }
 
   int write_dump() {
     header_ = make_header();
-    if (!arguments_.output.empty()) file_.emplace(arguments_.output);
+    const bool replaces_file = has_earlier_file();
+    if (replaces_file) confirm_replacement();
+    if (!arguments_.output.empty()) file_.emplace(arguments_.output, arguments_.resume);
     const DumpPosition position = arguments_.resume ? find_last_checkpoint() : DumpPosition{};
     writer_.emplace(file_ ? file_->write_from(position.bytes) : cli_.out,
                     arguments_.format == "jsonl" ? DumpFormat::kJsonLines : DumpFormat::kBinary,
@@ -53,18 +60,68 @@ class Dumper final : RedisKeyReader {
       while (checkpoint_.bucket() < uint32_t(header_.buckets_size())) dump_page();
       writer_->write_trailer(totals());
     } catch (CommandError& error) {
+      if (error.code == "UNAVAILABLE" && arguments_.r != 1)
+        error.hint += " If too few replicas are left for the read quorum, pass --r 1.";
       if (file_ && arguments_.format != "jsonl")
         error.hint += " To continue the dump, repeat the command with --resume.";
       throw;
     }
+    const std::vector<std::string> warnings = trailer_warnings(totals());
+    for (const std::string& warning : warnings) progress_.warn(warning);
+    if (file_ && has_earlier_file() && (!warnings.empty() || !(replaces_file || arguments_.yes))) {
+      file_->sync_file();
+      progress_.warn(
+          fmt::format("kept the earlier {}; this dump is in {} until the next one starts",
+                      arguments_.output, StagedFile::partial_path(arguments_.output)));
+      return print_summary(false);
+    }
     if (file_) file_->commit();
-    return print_summary();
+    return print_summary(warnings.empty());
   }
 
  private:
   pb::DumpTrailer& totals() { return *checkpoint_.mutable_totals(); }
   const pb::BucketConfig& config() const { return header_.buckets(int(checkpoint_.bucket())); }
   const std::string& bucket() const { return config().name(); }
+
+  bool has_earlier_file() const {
+    std::error_code ignored;
+    return exists(std::filesystem::symlink_status(arguments_.output, ignored));
+  }
+
+  void confirm_replacement() {
+    std::string token;
+    try {
+      std::ifstream in(arguments_.output, std::ios::binary);
+      token = DumpReader(in).header().cluster_token();
+    } catch (const CommandError&) {
+      token.clear();  // the file is not a dump
+    }
+    // A node that has lost its disk may have started a new, empty cluster at the same address.
+    if (!token.empty() && !client_.accepts_token(header_.buckets(0), token))
+      throw CommandError(kCliRejected, "CONFLICT",
+                         arguments_.output + " is a dump of another cluster",
+                         "Check the cluster with `vordb-cli check`. If it is the right one, move "
+                         "the file away or use another name.");
+    require_confirmation(cli_, arguments_.yes,
+                         fmt::format("The file {} will be replaced.", arguments_.output));
+  }
+
+  void check_read_quorum(const pb::BucketConfig& bucket) const {
+    const uint32_t members = client_.initial_buckets().member_count();
+    const int64_t r = arguments_.r == 0 ? bucket.read_quorum() : client_.read_quorum(bucket);
+    // In a bucket with overlapping quorums, a read also writes its result to W replicas.
+    const bool writes_back = arguments_.r != 1 && r >= bucket.read_quorum() &&
+                             (r > 1 || members > 1) &&
+                             bucket.write_quorum() + bucket.read_quorum() > bucket.replication_n();
+    const int64_t needed = std::max(r, writes_back ? bucket.write_quorum() : 0);
+    if (needed <= members) return;
+    throw CommandError(
+        kCliRejected, "UNAVAILABLE",
+        fmt::format("reading the bucket {} needs {} replicas, but the cluster has {}",
+                    bucket.name(), needed, members),
+        "Pass --r 1 to dump the data of the remaining replicas.");
+  }
 
   pb::DumpHeader make_header() {
     pb::DumpHeader header;
@@ -82,6 +139,7 @@ class Dumper final : RedisKeyReader {
     if (header.buckets().empty())
       throw CommandError(kCliRejected, "FORBIDDEN",
                          "the user lacks the permission to read any bucket", "Grant it read:*.");
+    for (const pb::BucketConfig& bucket : header.buckets()) check_read_quorum(bucket);
     header.set_cluster_token(client_.cluster_token(header.buckets(0)));
     header.set_includes_users(arguments_.users);
     if (arguments_.users) {
@@ -115,8 +173,10 @@ class Dumper final : RedisKeyReader {
 
   void dump_page() {
     pb::Response page = client_.list_keys(config(), checkpoint_.after(), kKeysPerPage);
-    const bool was_recreated = page.has_keys() && !checkpoint_.after().empty() &&
-                               page.keys().bucket_id() != checkpoint_.bucket_id();
+    const bool was_recreated =
+        checkpoint_.after().empty()
+            ? has_other_settings()
+            : page.has_keys() && page.keys().bucket_id() != checkpoint_.bucket_id();
     if (was_recreated || page.error().code() == "NOT_FOUND") {
       page.clear_keys();
       totals().add_deleted_buckets(bucket());
@@ -126,8 +186,12 @@ class Dumper final : RedisKeyReader {
       if (std::exchange(is_first_page_, false))
         progress_.restart_estimate(page.keys().progress() / 1000.0);
       if (page.keys().has_next()) fraction_ = page.keys().progress() / 1000.0;
-      // If the bucket was deleted, listing the same page again reports that.
-      if (!dump_keys(page.keys())) return;
+      // In a bucket that was created again, the keys of the last page merely appear to be absent.
+      if (!dump_keys(page.keys()) ||
+          (!page.keys().has_next() && client_.bucket_id(config()) != page.keys().bucket_id())) {
+        page.clear_keys();
+        totals().add_deleted_buckets(bucket());
+      }
     }
     checkpoint_.set_after(page.keys().next());
     checkpoint_.set_bucket_id(page.keys().bucket_id());
@@ -139,6 +203,15 @@ class Dumper final : RedisKeyReader {
     writer_->write_checkpoint(checkpoint_);
   }
 
+  // Settings never change, so such a bucket was deleted after the header was written.
+  bool has_other_settings() {
+    pb::Request request;
+    request.mutable_get_bucket()->set_name(bucket());
+    const pb::Response response = client_.call(request);
+    return !response.buckets().buckets().empty() &&
+           response.buckets().buckets(0).SerializeAsString() != config().SerializeAsString();
+  }
+
   // Returns false if the bucket has been deleted.
   bool dump_keys(const pb::KeysResponse& page) {
     if (is_redis(config())) {
@@ -148,8 +221,10 @@ class Dumper final : RedisKeyReader {
     }
     const bool has_sets = type_of(config()) == BucketType::kOrswot;
     std::vector<pb::Request> requests;
-    for (const std::string& key : page.keys())
+    for (const std::string& key : page.keys()) {
       requests.push_back(read_all_replicas(bucket(), key, has_sets ? kMaxFrameItems : 0));
+      requests.back().mutable_get()->set_r(client_.read_quorum(config()));
+    }
     std::vector<size_t> large_sets;
     bool is_deleted = false;
     client_.run(requests, [&](size_t index, pb::Response& response) {
@@ -202,19 +277,23 @@ class Dumper final : RedisKeyReader {
     } else {
       return false;
     }
-    return consume_record(std::move(record));
+    consume_record(std::move(record));
+    return true;
   }
 
-  bool consume_record(pb::DumpRecord&& record) override {
+  void consume_record(pb::DumpRecord&& record) override {
     progress_.advance(bucket(), item_count(record), fraction_);
     writer_->add(bucket(), std::move(record));
-    return true;
   }
 
   void run(const std::vector<RedisCall>& calls, const ReplyCallback& take) override {
     std::vector<pb::Request> requests;
-    for (const RedisCall& call : calls)
-      requests.emplace_back(redis_request(bucket(), call)).mutable_redis()->set_all_replicas(true);
+    for (const RedisCall& call : calls) {
+      pb::RedisRequest& read =
+          *requests.emplace_back(redis_request(bucket(), call)).mutable_redis();
+      read.set_all_replicas(true);
+      read.set_r(client_.read_quorum(config()));
+    }
     client_.run(requests, [&](size_t index, const pb::Response& response) {
       if (response.error().code() == "NOT_FOUND") {
         is_bucket_deleted_ = true;
@@ -234,6 +313,7 @@ class Dumper final : RedisKeyReader {
   }
 
   void skip_key(const std::string& key, const std::string& reason) override {
+    totals().set_skipped_keys(totals().skipped_keys() + 1);
     progress_.warn(fmt::format("the key {} in the bucket {} {}, so it is incomplete or missing",
                                key, bucket(), reason));
   }
@@ -246,20 +326,21 @@ class Dumper final : RedisKeyReader {
     }
   }
 
-  int print_summary() {
-    for (const std::string& warning : trailer_warnings(totals())) progress_.warn(warning);
+  int print_summary(bool is_complete) {
     if (cli_.json) {
-      return print_json(cli_, {{"ok", true},
-                               {"buckets", header_.buckets_size()},
-                               {"keys", totals().keys()},
-                               {"bytes", writer_->bytes()},
-                               {"missing_replicas", totals().missing_replicas()},
-                               {"deleted_buckets", totals().deleted_buckets()}});
+      print_json(cli_, {{"ok", is_complete},
+                        {"buckets", header_.buckets_size()},
+                        {"keys", totals().keys()},
+                        {"bytes", writer_->bytes()},
+                        {"missing_replicas", totals().missing_replicas()},
+                        {"deleted_buckets", totals().deleted_buckets()},
+                        {"skipped_keys", totals().skipped_keys()}});
+    } else {
+      progress_.inform(fmt::format("dumped {} keys from {} buckets ({:.1f} MB) in {:.1f} s",
+                                   totals().keys(), header_.buckets_size(),
+                                   double(writer_->bytes()) / 1e6, progress_.elapsed_seconds()));
     }
-    progress_.inform(fmt::format("dumped {} keys from {} buckets ({:.1f} MB) in {:.1f} s",
-                                 totals().keys(), header_.buckets_size(),
-                                 double(writer_->bytes()) / 1e6, progress_.elapsed_seconds()));
-    return kCliOk;
+    return is_complete ? kCliOk : kCliIncomplete;
   }
 
   Cli& cli_;
@@ -316,6 +397,9 @@ void declare_dump_command(CLI::App& app, Cli& cli) {
                     "Include users, their grants and the hashes of their secrets");
   command->add_flag("--resume", arguments->resume,
                     "Continue an interrupted dump to the --output file");
+  command->add_option("--r", arguments->r, "Override the read quorum of all buckets")
+      ->check(CLI::Range(1, 9));
+  declare_yes_flag(*command, arguments->yes);
   declare_transfer_options(*command, *arguments);
   command->callback(
       [&cli, arguments] { cli.action = [&cli, arguments] { return dump(cli, *arguments); }; });

@@ -3,102 +3,111 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <map>
 #include <memory>
-#include <regex>
+#include <optional>
+#include <ostream>
+#include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "core/api/redis_database.h"
-#include "core/base/host_port.h"
+#include "core/redis/data/key_layout.h"
 #include "io/access/secret_file.h"
+#include "io/node/system_clock.h"
 #include "server/cli/cli_json.h"
 #include "server/cli/command_error.h"
 #include "server/cli/dump_file.h"
 #include "server/cli/load_target.h"
 #include "server/cli/record_loader.h"
 #include "server/cli/redis_records.h"
+#include "server/cli/redis_source.h"
 #include "server/common/parse_arguments.h"
 
 namespace vordb::server {
 namespace {
 
 constexpr size_t kMaxReportedKeys = 100;
+constexpr uint64_t kItemOverheadBytes = 32;  // in a reply
 
-struct ImportArguments : TransferOptions {
+struct ImportArguments : TransferOptions, LoadOptions {
   std::string url;
   std::string into;
   std::string ca_file;
   std::string password_file;
-  bool replace = false;
 };
 
-struct RedisUrl {
-  bool uses_tls = false;
-  std::string user;
-  std::optional<std::string> password;
-  std::string host;
-  uint16_t port = 6379;
-  int database = 0;
+// Chooses the COUNT of a scan from the size of its items, so that a page fits a number of bytes.
+class PageSizer {
+ public:
+  // `item_bytes` is an estimate of the mean, or 0 if there is none.
+  explicit PageSizer(uint64_t item_bytes)
+      : estimate_(item_bytes), max_count_(item_bytes == 0 ? 1 : kMaxFrameItems) {}
+
+  std::string next_count(uint64_t page_bytes) {
+    const uint64_t item_bytes = std::max({estimate_, bytes_ / items_, kItemOverheadBytes});
+    // A scan may return more than COUNT items.
+    const uint64_t count = std::clamp<uint64_t>(page_bytes / 2 / item_bytes, 1, max_count_);
+    max_count_ = std::min<uint64_t>(2 * count, kMaxFrameItems);
+    return std::to_string(count);
+  }
+
+  void add(const ScanPage& page, size_t strings_per_item) {
+    for (const std::string_view text : page.items) bytes_ += text.size() + kItemOverheadBytes;
+    items_ += page.items.size() / strings_per_item;
+  }
+
+ private:
+  uint64_t estimate_;
+  uint64_t max_count_;
+  uint64_t bytes_ = 0;
+  uint64_t items_ = 1;
 };
 
-std::string percent_decode(const std::string& text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const bool is_escape = text[i] == '%' && i + 2 < text.size() &&
-                           absl::ascii_isxdigit(uint8_t(text[i + 1])) &&
-                           absl::ascii_isxdigit(uint8_t(text[i + 2]));
-    decoded += is_escape ? char(std::stoi(text.substr(i + 1, 2), nullptr, 16)) : text[i];
-    if (is_escape) i += 2;
-  }
-  return decoded;
-}
+// A key whose contents have yet to be read.
+struct SourceKey {
+  enum class Type : uint8_t { kString, kSet, kHash };
 
-// The error does not repeat the URL, which may contain a password.
-RedisUrl parse_redis_url(const std::string& text) {
-  const std::regex pattern(
-      R"(redis(s?)://(?:(?:([^:@]*):)?(.*)@)?(\[[^\]]+\]|[^:/@]+)(?::(\d{1,5}))?(?:/(\d{0,6}))?)");
-  std::smatch parts;
-  if (text.size() > 4096 || !std::regex_match(text, parts, pattern) ||
-      (parts[5].matched && std::stoi(parts[5]) > 65535)) {
-    fail_usage("the URL is invalid",
-               "Use redis://[[USER:]PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS.");
-  }
-  RedisUrl url;
-  url.uses_tls = parts[1].length() > 0;
-  url.user = percent_decode(parts[2]);
-  if (parts[3].matched) url.password = percent_decode(parts[3]);
-  url.host = without_brackets(parts[4].str());
-  if (parts[5].matched) url.port = uint16_t(std::stoi(parts[5]));
-  if (parts[6].length() > 0) url.database = std::stoi(parts[6]);
-  return url;
-}
+  pb::DumpRecord header;  // the key and its expiration time
+  Type type = Type::kString;
+  uint64_t items = 1;
+  std::optional<uint64_t> bytes = {};  // an estimate for a set or hash
 
-class RedisImporter final : RedisKeyReader {
+  const std::string& name() const { return header.key(); }
+  bool is_string() const { return type == Type::kString; }
+  bool is_hash() const { return type == Type::kHash; }
+  const char* size_command() const { return is_string() ? "STRLEN" : is_hash() ? "HLEN" : "SCARD"; }
+  const char* read_command() const {
+    return is_string() ? "GET" : is_hash() ? "HGETALL" : "SMEMBERS";
+  }
+};
+
+class RedisImporter {
  public:
   RedisImporter(Cli& cli, const ImportArguments& arguments, const RedisUrl& url)
-      : RedisKeyReader(false),
-        cli_(cli),
+      : cli_(cli),
         arguments_(arguments),
-        url_(url),
         client_(cli, arguments.retry_seconds),
-        progress_(cli, arguments.quiet) {}
+        progress_(cli, arguments.quiet),
+        target_(cli, client_, progress_, arguments),
+        source_(url, arguments.ca_file, cli.timeout_ms) {}
 
   int copy_keys() {
-    connect();
-    source_keys_ = uint64_t(call({"DBSIZE"})->integer);
-    call({"SCAN", "0", "COUNT", "1"});  // a missing permission must fail before --replace deletes
-    prepare_bucket();
+    pb::BucketConfig bucket;
+    bucket.set_name(arguments_.into);
+    bucket.set_type(to_string(BucketType::kRedis));
+    check_source();
+    target_.check_buckets({{bucket, {}}},
+                          "--replace deletes existing data, and --into selects another bucket.");
+    target_.confirm_replacement({{bucket, {}}}, {},
+                                fmt::format("Redis has {} keys.", source_keys_));
+    source_.check();  // the prompt may have taken long
     try {
-      std::string cursor = "0";
-      do {
-        const RedisReply reply = call({"SCAN", cursor, "COUNT", "500"});
-        const ScanPage page(*reply);
-        imported_keys_ += read({page.items.begin(), page.items.end()});
-        write_batch();
-        cursor = page.cursor;
-      } while (cursor != "0");
+      const uint64_t bucket_id = target_.prepare_bucket(bucket);
+      copy_all_pages();
+      target_.require_same_bucket(bucket.name(), bucket_id);
     } catch (CommandError& error) {
+      target_.report_deletions(error);
       error.hint += " The import is incomplete; to start again, repeat the command with --replace.";
       throw;
     }
@@ -106,82 +115,218 @@ class RedisImporter final : RedisKeyReader {
   }
 
  private:
-  void check_source(const absl::Status& status) const {
-    if (status.ok()) return;
-    throw CommandError(kCliUnreachable, "UNREACHABLE",
-                       "cannot read from Redis: " + std::string(status.message()),
-                       "Check the URL, and --source-ca-file if it starts with rediss://.");
-  }
-
-  void connect() {
-    std::optional<io::TrustOptions> tls;
-    if (url_.uses_tls) tls = {.ca_file = arguments_.ca_file, .fingerprint = {}};
-    auto stream = io::ClientStream::connect(url_.host, url_.port, cli_.timeout_ms, tls);
-    check_source(stream.status());
-    source_ = *std::move(stream);
-    if (url_.password)
-      url_.user.empty() ? call({"AUTH", *url_.password})
-                        : call({"AUTH", url_.user, *url_.password});
-    if (url_.database != 0) call({"SELECT", std::to_string(url_.database)});
-    const RedisReply info = call({"INFO"});
-    if (reply_text(*info).find("cluster_enabled:1") != std::string_view::npos)
+  void check_source() {
+    source_keys_ = uint64_t(source_.call({"DBSIZE"})->integer);
+    source_.call({"SCAN", "0", "COUNT", "1"});
+    if (source_.is_one_of_several_shards())
       progress_.warn("the source is a node of a Redis Cluster; only its own keys are imported");
+    if (source_.do_reads_affect_eviction())
+      progress_.warn(
+          "the source lacks CLIENT NO-TOUCH (Redis 7.2), so the import counts as a use of every "
+          "key and changes which keys it evicts first; import from a replica to avoid this");
+    if (!arguments_.replace) return;
     // --replace would delete the source.
-    if (arguments_.replace && reply_text(*info).find("vordb_version:") != std::string_view::npos)
+    if (source_.is_vordb())
       fail_usage("--replace cannot be used with a VorDB node as the source",
                  "Use `vordb-cli dump` and `vordb-cli load` instead.");
+    if (source_keys_ == 0)
+      throw CommandError(kCliRejected, "SOURCE_ERROR",
+                         "the Redis database has no keys, so --replace would only delete data",
+                         "Check the host and the database number in the URL.");
+    source_.check_permissions({{"TYPE", ""},
+                               {"PTTL", ""},
+                               {"STRLEN", ""},
+                               {"GET", ""},
+                               {"GETRANGE", "", "0", "0"},
+                               {"SCARD", ""},
+                               {"SMEMBERS", ""},
+                               {"SSCAN", "", "0"},
+                               {"HLEN", ""},
+                               {"HGETALL", ""},
+                               {"HSCAN", "", "0"}});
+    if (source_.has_expiring_fields())
+      source_.check_permissions({{"HPTTL", "", "FIELDS", "1", ""}});
   }
 
-  void prepare_bucket() {
-    pb::BucketConfig bucket;
-    bucket.set_name(arguments_.into);
-    bucket.set_type(to_string(BucketType::kRedis));
-    LoadTarget target(cli_, client_, progress_, arguments_.replace);
-    target.check_buckets({bucket},
-                         "--replace deletes existing data, and --into selects another bucket.");
-    target.prepare_bucket(bucket);
+  void copy_all_pages() {
+    PageSizer sizer(0);
+    std::string cursor = "0";
+    do {
+      const RedisReply reply =
+          source_.call({"SCAN", cursor, "COUNT", sizer.next_count(source_.max_bytes_in_flight())});
+      const ScanPage page(*reply);
+      sizer.add(page, 1);
+      copy_contents(read_sizes(read_types(page.items)));
+      write_batch();
+      source_.check();
+      cursor = page.cursor;
+    } while (cursor != "0");
   }
 
-  void send(std::string_view commands) {
-    std::string received;
-    check_source(source_->send(commands, &received));
-    parser_.feed(received);
-  }
-
-  RedisReply receive() {
-    for (;;) {
-      if (RedisReply reply = parser_.next()) return reply;
-      std::string received;
-      check_source(source_->receive(&received));
-      parser_.feed(received);
+  // Returns the keys that still exist and have a supported type.
+  std::vector<SourceKey> read_types(const std::vector<std::string_view>& names) {
+    std::vector<RedisCall> calls(names.size());
+    for (size_t i = 0; i < names.size(); ++i) {
+      calls[i].add({"TYPE", names[i]});
+      calls[i].add({"PTTL", names[i]});  // PEXPIRETIME would need Redis 7
     }
+    std::vector<SourceKey> keys;
+    source_.run(calls, [&](size_t index, const std::vector<RedisReply>& replies) {
+      require_redis_success(*replies[0], "TYPE");
+      require_redis_success(*replies[1], "PTTL");
+      const std::string_view type = reply_text(*replies[0]);
+      const int64_t ttl_ms = replies[1]->integer;  // -1: none; -2: the key does not exist
+      if (type == "none" || ttl_ms == -2) return;
+      if (type != "string" && type != "set" && type != "hash")
+        return skip_key(std::string(names[index]),
+                        fmt::format("has the unsupported type {}", type));
+      SourceKey& key = keys.emplace_back();
+      key.header.set_key(std::string(names[index]));
+      if (type != "string")
+        key.type = type == "set" ? SourceKey::Type::kSet : SourceKey::Type::kHash;
+      if (ttl_ms >= 0)
+        key.header.set_expires_at(
+            std::min<uint64_t>(io::SystemClock().wall_ms() + uint64_t(ttl_ms), INT64_MAX));
+    });
+    return keys;
   }
 
-  void run(const std::vector<RedisCall>& calls, const ReplyCallback& take) override {
-    std::string commands;
-    for (const RedisCall& each : calls) commands += each.commands;
-    send(commands);
-    for (size_t index = 0; index < calls.size(); ++index) {
-      std::vector<RedisReply> replies;
-      while (replies.size() < calls[index].count) replies.push_back(receive());
-      take(index, replies);
+  // Returns the keys that can be read, with their sizes.
+  std::vector<SourceKey> read_sizes(std::vector<SourceKey> keys) {
+    std::vector<RedisCall> calls(keys.size());
+    for (size_t i = 0; i < keys.size(); ++i) {
+      calls[i].add({keys[i].size_command(), keys[i].name()});
+      // The samples bound the time for which Redis is blocked.
+      if (!keys[i].is_string())
+        calls[i].add({"MEMORY", "USAGE", keys[i].name(), "SAMPLES", "1000"});
     }
+    std::vector<SourceKey> readable;
+    source_.run(calls, [&](size_t index, const std::vector<RedisReply>& replies) {
+      SourceKey& key = keys[index];
+      if (!check_reply(key, *replies[0], key.size_command())) return;
+      const auto size = uint64_t(replies[0]->integer);
+      if (key.is_string()) {
+        if (size > redis::kMaxValueBytes)
+          return skip_key(key.name(),
+                          fmt::format("has a value of more than {} bytes", redis::kMaxValueBytes));
+        key.bytes = size;
+      } else if (replies[1]->type == REDIS_REPLY_INTEGER) {  // some servers lack MEMORY USAGE
+        key.items = std::max<uint64_t>(size, 1);
+        key.bytes = uint64_t(replies[1]->integer) + size * kItemOverheadBytes;
+        if (!source_.has_room_for(*key.bytes / key.items))
+          return skip_key(key.name(), "has members that do not fit the free memory of Redis");
+      }
+      readable.push_back(std::move(key));
+    });
+    return readable;
   }
 
-  RedisReply call(std::initializer_list<std::string_view> arguments) {
-    RedisCall command;
-    command.add(arguments);
-    send(command.commands);
-    RedisReply reply = receive();
-    if (reply->type != REDIS_REPLY_ERROR) return reply;
-    throw CommandError(kCliRejected, "SOURCE_ERROR",
-                       fmt::format("Redis rejected {}: {}", *arguments.begin(), reply_text(*reply)),
-                       reply_text(*reply).starts_with("NOPERM")
-                           ? "The user needs the permissions `~* +@read +@connection +info`."
-                           : "Check the user, password and database in the URL.");
+  void copy_contents(const std::vector<SourceKey>& keys) {
+    std::vector<const SourceKey*> small;
+    std::vector<RedisCall> calls;
+    for (const SourceKey& key : keys) {
+      if (!key.bytes || *key.bytes > source_.max_bytes_in_flight() || key.items > kMaxFrameItems) {
+        imported_keys_ += key.is_string() ? copy_large_string(key) : copy_large_collection(key);
+        continue;
+      }
+      small.push_back(&key);
+      calls.emplace_back().add({key.read_command(), key.name()});
+      calls.back().reply_bytes = *key.bytes;
+    }
+    source_.run(calls, [&](size_t index, const std::vector<RedisReply>& replies) {
+      const SourceKey& key = *small[index];
+      const redisReply& reply = *replies[0];
+      if (!check_reply(key, reply, key.read_command()) || reply.type == REDIS_REPLY_NIL) return;
+      if (key.is_string()) {
+        imported_keys_ += add_string(key, std::string(reply_text(reply)));
+      } else if (reply.elements > 0) {
+        imported_keys_ += add_members(key, reply_strings(reply));
+      }
+    });
   }
 
-  bool consume_record(pb::DumpRecord&& record) override {
+  // The parts could belong to different values, so two consecutive reads must agree.
+  bool copy_large_string(const SourceKey& key) {
+    constexpr int kMaxReads = 4;
+    std::optional<std::string> previous;
+    for (int reads = 0; reads < kMaxReads; ++reads) {
+      std::string value;
+      for (size_t end = 0; value.size() == end && end <= redis::kMaxValueBytes;) {
+        source_.check_periodically();
+        end += source_.max_bytes_in_flight();
+        const RedisReply part = source_.try_call(
+            {"GETRANGE", key.name(), std::to_string(value.size()), std::to_string(end - 1)});
+        if (!check_reply(key, *part, "GETRANGE")) return false;
+        value += reply_text(*part);
+      }
+      // GETRANGE does not distinguish an empty string from a missing key.
+      if (value.empty() && source_.call({"PTTL", key.name()})->integer == -2) return false;
+      if (value == previous) return add_string(key, std::move(value));
+      previous = std::move(value);
+    }
+    skip_key(key.name(), "kept changing while being read");
+    return false;
+  }
+
+  bool copy_large_collection(const SourceKey& key) {
+    const char* const command = key.is_hash() ? "HSCAN" : "SSCAN";
+    PageSizer sizer(key.bytes.value_or(0) / key.items);
+    bool has_members = false;
+    std::string cursor = "0";
+    do {
+      source_.check_periodically();
+      const RedisReply reply = source_.try_call(
+          {command, key.name(), cursor, "COUNT", sizer.next_count(source_.max_bytes_in_flight())});
+      if (!check_reply(key, *reply, command)) return false;
+      const ScanPage page(*reply);
+      sizer.add(page, key.is_hash() ? 2 : 1);
+      if (!page.items.empty() && !add_members(key, page.items)) return false;
+      has_members = has_members || !page.items.empty();
+      cursor = page.cursor;
+    } while (cursor != "0");
+    return has_members;
+  }
+
+  // Returns false if the key was skipped, as do the following functions.
+  bool check_reply(const SourceKey& key, const redisReply& reply, std::string_view command) {
+    if (is_type_mismatch(reply)) return skip_key(key.name(), kChangedType), false;
+    require_redis_success(reply, command);
+    return true;
+  }
+
+  bool add_string(const SourceKey& key, std::string value) {
+    pb::DumpRecord record = key.header;
+    record.set_value(std::move(value));
+    return add_record(std::move(record));
+  }
+
+  bool add_members(const SourceKey& key, const std::vector<std::string_view>& items) {
+    if (!add_record(collection_record(key.header, key.is_hash(), items))) return false;
+    if (key.is_hash() && source_.has_expiring_fields()) report_expiring_fields(key.name(), items);
+    return true;
+  }
+
+  void report_expiring_fields(const std::string& key, const std::vector<std::string_view>& items) {
+    if (key == last_key_with_field_ttls_) return;
+    const std::string count = std::to_string(items.size() / 2);
+    std::vector<std::string_view> command = {"HPTTL", key, "FIELDS", count};
+    for (size_t i = 0; i < items.size(); i += 2) command.push_back(items[i]);
+    const RedisReply reply = source_.try_call(command);
+    if (!is_type_mismatch(*reply)) require_redis_success(*reply, "HPTTL");
+    if (std::none_of(reply->element, reply->element + reply->elements,
+                     [](const redisReply* ttl) { return ttl->integer != -1; }))
+      return;
+    last_key_with_field_ttls_ = key;
+    if (++keys_with_field_ttls_ <= kMaxReportedKeys)
+      progress_.warn(fmt::format(
+          "the hash {} has fields with a TTL, which will not expire in VorDB", quoted_key(key)));
+  }
+
+  static std::string quoted_key(const std::string& key) {
+    return '"' + absl::CHexEscape(key.substr(0, 200)) + '"';
+  }
+
+  bool add_record(pb::DumpRecord&& record) {
     if (const std::string problem = check_redis_size_limits(record); !problem.empty()) {
       skip_key(record.key(), problem);
       return false;
@@ -203,11 +348,10 @@ class RedisImporter final : RedisKeyReader {
     progress_.advance(arguments_.into, std::exchange(batch_items_, 0), std::min(fraction, 1.0));
   }
 
-  void skip_key(const std::string& key, const std::string& reason) override {
+  void skip_key(const std::string& key, const std::string& reason) {
     ++skipped_by_reason_[reason];
     if (++skipped_keys_ <= kMaxReportedKeys)
-      progress_.warn(fmt::format("skipped the key \"{}\", which {}",
-                                 absl::CHexEscape(key.substr(0, 200)), reason));
+      progress_.warn(fmt::format("skipped the key {}, which {}", quoted_key(key), reason));
     if (key != last_taken_key_) return;
     // Remove the members that were copied before the problem was found.
     write_batch();
@@ -216,31 +360,39 @@ class RedisImporter final : RedisKeyReader {
   }
 
   int print_summary() {
+    const bool is_complete =
+        skipped_keys_ == 0 && keys_with_field_ttls_ == 0 && !source_.is_one_of_several_shards();
     if (cli_.json) {
-      return print_json(cli_, {{"ok", true},
-                               {"bucket", arguments_.into},
-                               {"keys", imported_keys_},
-                               {"skipped_keys", skipped_keys_},
-                               {"skipped_by_reason", skipped_by_reason_}});
+      print_json(cli_, {{"ok", is_complete},
+                        {"bucket", arguments_.into},
+                        {"keys", imported_keys_},
+                        {"skipped_keys", skipped_keys_},
+                        {"skipped_by_reason", skipped_by_reason_},
+                        {"keys_with_field_ttls", keys_with_field_ttls_}});
+    } else {
+      for (const auto& [reason, count] : skipped_by_reason_)
+        progress_.warn(fmt::format("skipped keys: {} (the key {})", count, reason));
+      if (keys_with_field_ttls_ > 0)
+        progress_.warn(fmt::format("hashes that lost TTLs of fields: {}", keys_with_field_ttls_));
+      progress_.inform(fmt::format("imported {} keys into {} in {:.1f} s; skipped {}",
+                                   imported_keys_, arguments_.into, progress_.elapsed_seconds(),
+                                   skipped_keys_));
     }
-    for (const auto& [reason, count] : skipped_by_reason_)
-      progress_.warn(fmt::format("skipped keys: {} (the key {})", count, reason));
-    progress_.inform(fmt::format("imported {} keys into {} in {:.1f} s; skipped {}", imported_keys_,
-                                 arguments_.into, progress_.elapsed_seconds(), skipped_keys_));
-    return kCliOk;
+    return is_complete ? kCliOk : kCliIncomplete;
   }
 
   Cli& cli_;
   const ImportArguments& arguments_;
-  const RedisUrl& url_;
   BulkClient client_;
   TransferProgress progress_;
-  std::unique_ptr<io::ClientStream> source_;
-  RedisReplyParser parser_;
+  LoadTarget target_;
+  RedisSource source_;
   pb::DumpData batch_;
   size_t batch_bytes_ = 0;
   size_t batch_items_ = 0;
   std::optional<std::string> last_taken_key_;
+  std::optional<std::string> last_key_with_field_ttls_;
+  uint64_t keys_with_field_ttls_ = 0;
   uint64_t source_keys_ = 0;
   uint64_t imported_keys_ = 0;
   uint64_t skipped_keys_ = 0;
@@ -249,6 +401,10 @@ class RedisImporter final : RedisKeyReader {
 
 int import_redis(Cli& cli, ImportArguments arguments) {
   RedisUrl url = parse_redis_url(arguments.url);
+  // With a password file, a single word before the @ is the user.
+  if (url.password && (arguments.password_file.empty() || !url.user.empty()))
+    cli.err << "warning: other users of this machine may see a password in the URL; pass it with "
+               "--source-password-file\n";
   if (!arguments.password_file.empty()) {
     const absl::StatusOr<std::string> text = io::read_small_file(arguments.password_file);
     if (!text.ok()) fail_usage(std::string(text.status().message()));
@@ -281,6 +437,7 @@ void declare_import_redis_command(CLI::App& app, Cli& cli) {
   command->add_option("--into", arguments->into, "Write to this bucket; default: redis-DATABASE")
       ->check(reject_empty);
   command->add_flag("--replace", arguments->replace, "Delete the bucket's existing keys");
+  declare_yes_flag(*command, arguments->yes);
   command
       ->add_option("--source-password-file", arguments->password_file,
                    "Read the Redis password from this file; the URL is then redis://[USER@]HOST")

@@ -1,13 +1,18 @@
 // The vordb-cli command `load`. It writes the records of a dump as new writes, so the target may
 // have any size and history. A state file records its progress for --resume.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
+#include <fstream>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -32,14 +37,14 @@ constexpr const char* kConflictRemedy =
     "--replace deletes existing data, --bucket with --into loads under another name, and "
     "--quorums W,R,N changes the quorums of new buckets.";
 
-struct LoadArguments : TransferOptions {
+struct LoadArguments : TransferOptions, LoadOptions {
   std::string file = "-";
   std::vector<std::string> buckets;
   std::string into;
   std::vector<int> quorums;  // W, R, N
   std::string state_file;
   bool check = false;
-  bool replace = false;
+  bool allow_incomplete = false;
   bool resume = false;
   bool users = false;
 };
@@ -69,14 +74,19 @@ struct DumpSummary {
   pb::DumpTrailer trailer;
   uint64_t keys = 0;
   uint64_t bytes = 0;
+  std::map<std::string, RecordTotals> records;  // by bucket
 };
 
 DumpSummary verify_dump(std::istream& in) {
   DumpReader reader(in);
   KeyCounter keys;
-  for (pb::DumpFrame frame; reader.next(&frame);) keys.add(frame.data());
-  return {reader.buckets(), reader.header(), reader.trailer(), keys.count(),
-          reader.position().bytes};
+  std::map<std::string, RecordTotals> records;
+  for (pb::DumpFrame frame; reader.next(&frame);) {
+    keys.add(frame.data());
+    records[frame.data().bucket()].add(frame.data());
+  }
+  return {reader.buckets(), reader.header(),         reader.trailer(),
+          keys.count(),     reader.position().bytes, std::move(records)};
 }
 
 int check_dump(Cli& cli, std::istream& in) {
@@ -85,22 +95,25 @@ int check_dump(Cli& cli, std::istream& in) {
   if (cli.json) {
     Json buckets = Json::array();
     for (const auto& [name, bucket] : summary.buckets) buckets.push_back(name);
-    return print_json(cli, {{"ok", true},
-                            {"created_at", summary.header.created_at()},
-                            {"buckets", buckets},
-                            {"keys", summary.keys},
-                            {"users", summary.header.users_size()},
-                            {"warnings", warnings}});
+    print_json(cli, {{"ok", warnings.empty()},
+                     {"created_at", summary.header.created_at()},
+                     {"buckets", buckets},
+                     {"keys", summary.keys},
+                     {"users", summary.header.users_size()},
+                     {"warnings", warnings}});
+  } else {
+    for (const std::string& warning : warnings)
+      cli.err << "warning: " << printable(warning) << '\n';
+    cli.out << fmt::format("{}: {} keys in {} buckets, {} users\n",
+                           warnings.empty() ? "ok" : "incomplete", summary.keys,
+                           summary.buckets.size(), summary.header.users_size());
   }
-  for (const std::string& warning : warnings) cli.err << "warning: " << printable(warning) << '\n';
-  cli.out << fmt::format("ok: {} keys in {} buckets, {} users\n", summary.keys,
-                         summary.buckets.size(), summary.header.users_size());
-  return kCliOk;
+  return warnings.empty() ? kCliOk : kCliIncomplete;
 }
 
 class Loader {
  public:
-  // `summary` is null for a pipe, which can be read only once.
+  // `summary` is null for a pipe, which can be read only once. --replace needs a summary.
   Loader(Cli& cli, const LoadArguments& arguments, std::istream& in, const DumpSummary* summary)
       : cli_(cli),
         arguments_(arguments),
@@ -108,10 +121,13 @@ class Loader {
         reader_(in),
         client_(cli, arguments.retry_seconds),
         progress_(cli, arguments.quiet),
-        target_(cli, client_, progress_, arguments.replace) {}
+        target_(cli, client_, progress_, arguments) {}
 
   int run() {
-    if (arguments_.resume) read_state();
+    if (arguments_.resume) {
+      read_state();
+      require_same_buckets();
+    }
     check_target();
     try {
       load_frames();
@@ -120,8 +136,10 @@ class Loader {
       }
       require_selected_buckets(reader_.buckets());
       verify_unverified_counters();
+      require_same_buckets();
       if (arguments_.users) target_.load_users(reader_.header());
     } catch (CommandError& error) {
+      target_.report_deletions(error);
       if (state_.prepared_buckets().empty()) throw;
       error.hint += " The load is incomplete; to continue it, repeat the command with --resume.";
       throw;
@@ -158,34 +176,66 @@ class Loader {
     }
   }
 
+  // Describes the ways in which the selected buckets may be incomplete in the dump.
+  std::vector<std::string> dump_warnings(pb::DumpTrailer trailer) const {
+    auto& deleted = *trailer.mutable_deleted_buckets();
+    deleted.erase(std::remove_if(deleted.begin(), deleted.end(),
+                                 [&](const std::string& name) { return !is_selected(name); }),
+                  deleted.end());
+    return trailer_warnings(trailer);
+  }
+
   void check_target() {
     const auto& buckets = summary_ ? summary_->buckets : reader_.buckets();
     if (summary_ || reader_.format() == DumpFormat::kBinary) require_selected_buckets(buckets);
-    std::vector<pb::BucketConfig> unprepared;
+    const std::vector<std::string> warnings =
+        summary_ ? dump_warnings(summary_->trailer) : std::vector<std::string>();
+    if (!warnings.empty() && !arguments_.allow_incomplete)
+      throw CommandError(kCliDumpError, "INCOMPLETE_DUMP",
+                         fmt::format("the dump is incomplete: {}", fmt::join(warnings, "; ")),
+                         "Use another dump, or pass --allow-incomplete.");
+    std::vector<BucketLoad> unprepared;
     for (const auto& [name, bucket] : buckets) {
       const pb::BucketConfig config = target_config(bucket);
       if (!is_selected(name) || prepared_.contains(config.name())) continue;
-      unprepared.push_back(config);
+      const bool is_known = summary_ && summary_->records.contains(name);
+      unprepared.push_back({config, is_known ? summary_->records.at(name) : RecordTotals{}});
       checked_.insert(config.name());
     }
     target_.check_buckets(unprepared, kConflictRemedy);
-    if (!arguments_.users) return;
-    if (!reader_.header().includes_users())
+    if (arguments_.users && !reader_.header().includes_users())
       fail_usage("the dump does not include users",
                  "Omit --users, or use a dump that was made with --users.");
-    target_.check_users(reader_.header());
+    std::vector<std::string> replaced_users;
+    if (arguments_.users) replaced_users = target_.check_users(reader_.header());
+    if (arguments_.replace)
+      target_.confirm_replacement(unprepared, replaced_users,
+                                  fmt::format("The dump has {} keys.", summary_->keys));
   }
 
   void prepare_bucket(const pb::BucketConfig& source) {
     const pb::BucketConfig config = target_config(source);
     if (prepared_.contains(config.name())) return;
-    if (!checked_.contains(config.name())) target_.check_buckets({config}, kConflictRemedy);
+    if (!checked_.contains(config.name())) target_.check_buckets({{config, {}}}, kConflictRemedy);
     if (prepared_.empty()) save_state();  // fails early if the file cannot be written
-    target_.prepare_bucket(config);
+    const uint64_t id = target_.prepare_bucket(config);
     if (prepared_.empty()) state_.set_cluster_token(client_.cluster_token(config));
     prepared_.insert(config.name());
     state_.add_prepared_buckets(config.name());
+    state_.add_bucket_ids(id);
     save_state();
+  }
+
+  void require_same_buckets() {
+    try {
+      for (int i = 0; i < std::min(state_.bucket_ids_size(), state_.prepared_buckets_size()); ++i)
+        target_.require_same_bucket(state_.prepared_buckets(i), state_.bucket_ids(i));
+    } catch (CommandError& error) {
+      if (error.exit_status != kCliIncomplete) throw;
+      state_.clear_prepared_buckets();  // --resume would not help
+      error.hint += " Then start again with --replace instead of --resume.";
+      throw;
+    }
   }
 
   void load_frames() {
@@ -202,6 +252,9 @@ class Loader {
         progress_.restart_estimate(fraction());
         continue;
       }
+      BucketLoad load{target_config(source), {}};
+      load.records.add(data);
+      target_.check_ttl(load);  // the records of a pipe were not known earlier
       prepare_bucket(source);
       load_frame(type_of(source), std::move(data));
       state_.set_frames(frames);
@@ -302,23 +355,27 @@ class Loader {
   }
 
   int print_summary() {
-    for (const std::string& warning : trailer_warnings(reader_.trailer())) progress_.warn(warning);
+    const std::vector<std::string> warnings = dump_warnings(reader_.trailer());
+    for (const std::string& warning : warnings) progress_.warn(warning);
+    // Only a pipe gets this far with an incomplete dump that the user has not accepted.
+    const int status = warnings.empty() || arguments_.allow_incomplete ? kCliOk : kCliIncomplete;
     const int users = arguments_.users ? reader_.header().users_size() : 0;
     if (!arguments_.users && !reader_.header().users().empty())
       progress_.inform("the users in the dump were skipped; --users loads them");
     if (cli_.json) {
-      return print_json(cli_, {{"ok", true},
-                               {"buckets", prepared_.size()},
-                               {"keys", keys_.count()},
-                               {"users", users},
-                               {"expired_records", expired_records_}});
+      print_json(cli_, {{"ok", status == kCliOk},
+                        {"buckets", prepared_.size()},
+                        {"keys", keys_.count()},
+                        {"users", users},
+                        {"expired_records", expired_records_}});
+      return status;
     }
     progress_.inform(fmt::format(
         "loaded {} keys into {} buckets in {:.1f} s{}", keys_.count(), prepared_.size(),
         progress_.elapsed_seconds(),
         expired_records_ == 0 ? ""
                               : fmt::format("; skipped {} expired records", expired_records_)));
-    return kCliOk;
+    return status;
   }
 
   Cli& cli_;
@@ -353,6 +410,33 @@ void check_arguments(const Cli& cli, const LoadArguments& arguments) {
         "another load is running or was interrupted: " + arguments.state_file + " exists",
         "Continue it with --resume, start again with --replace, or pass another --state file.");
   }
+  // The load would overwrite this file and then delete it.
+  pb::LoadState state;
+  if (std::ifstream file(arguments.state_file, std::ios::binary);
+      file && !arguments.check &&
+      (!state.ParseFromIstream(&file) ||
+       !pb::LoadState::GetReflection()->GetUnknownFields(state).empty()))
+    fail_usage(arguments.state_file + " is not the state file of a load",
+               "Pass another --state file.");
+}
+
+// Copies a pipe to a file without a name, next to the state file, so that it can be read twice.
+std::fstream copy_to_file(std::istream& in, const std::string& state_file) {
+  std::string path = state_file + ".XXXXXX";
+  std::fstream copy;
+  if (const int fd = ::mkstemp(path.data()); fd >= 0) {
+    copy.open(path, std::ios::in | std::ios::out | std::ios::binary);
+    ::unlink(path.c_str());
+    ::close(fd);
+  }
+  for (char buffer[1 << 16]; in && copy.is_open() && copy;)
+    copy.write(buffer, in.read(buffer, sizeof buffer).gcount());
+  if (!in.bad() && copy.is_open() && copy.flush() && copy.seekg(0)) return copy;
+  throw CommandError(
+      kCliDumpError, "IO_ERROR",
+      fmt::format("cannot copy the dump to {}: {}", path, std::generic_category().message(errno)),
+      "--replace verifies the whole dump first. Pass a file instead of a pipe, or a "
+      "--state file in a directory with enough space.");
 }
 
 int load(Cli& cli, LoadArguments arguments) {
@@ -368,8 +452,12 @@ int load(Cli& cli, LoadArguments arguments) {
     const std::string reason = std::generic_category().message(errno);
     fail_usage(fmt::format("cannot open {}: {}", arguments.file, reason));
   }
-  std::istream& in = is_stdin ? cli.in : file;
-  if (arguments.check) return check_dump(cli, in);
+  std::istream& input = is_stdin ? cli.in : file;
+  if (arguments.check) return check_dump(cli, input);
+  std::fstream copy;
+  if (arguments.replace && input.tellg() == std::streampos(-1))
+    copy = copy_to_file(input, arguments.state_file);
+  std::istream& in = copy.is_open() ? copy : input;
   std::optional<DumpSummary> summary;
   if (const std::streampos start = in.tellg(); start != std::streampos(-1)) {
     summary = verify_dump(in);
@@ -399,6 +487,11 @@ void declare_load_command(CLI::App& app, Cli& cli) {
       ->check(CLI::Range(1, 9));
   command->add_flag("--replace", arguments->replace,
                     "Delete the existing contents of the loaded buckets");
+  declare_yes_flag(*command, arguments->yes);
+  command->add_flag("--allow-incomplete", arguments->allow_incomplete,
+                    "Load a dump that is marked as incomplete");
+  command->add_flag("--use-bucket-ttl", arguments->use_bucket_ttl,
+                    "Proceed even if the TTL of a bucket changes when its keys expire");
   command->add_flag("--users", arguments->users, "Also load the users");
   command->add_flag("--resume", arguments->resume, "Continue an interrupted load");
   command

@@ -57,11 +57,15 @@ std::vector<std::string> trailer_warnings(const pb::DumpTrailer& trailer) {
   for (const std::string& node : trailer.missing_replicas())
     warnings.push_back(node +
                        " did not respond during part of the dump. Writes stored only on that node "
-                       "may be missing from the dump");
+                       "may be missing from the dump, and keys that it deleted may be present");
   for (const std::string& bucket : trailer.deleted_buckets())
     warnings.push_back(
         "the bucket " + bucket +
         " was deleted during the dump. The dump contains only some of the bucket's keys");
+  if (trailer.skipped_keys() > 0)
+    warnings.push_back(
+        fmt::format("{} keys changed their type during the dump, and are incomplete or missing",
+                    trailer.skipped_keys()));
   return warnings;
 }
 
@@ -317,7 +321,21 @@ void DumpReader::validate(const std::string& bucket_name, const pb::DumpRecord& 
   } else if (record.expires_at() > Hlc::kMaxMs) {
     fail(fmt::format("expires_at must be at most {}", Hlc::kMaxMs));
   }
+  if (format_ == DumpFormat::kJsonLines) check_duplicate(bucket_name, record);
   current_bucket_ = bucket_name;
+}
+
+void DumpReader::check_duplicate(const std::string& bucket, const pb::DumpRecord& record) {
+  enum Kind : uint8_t { kSingle, kSet, kHash };
+  const Kind kind = !record.elements().empty() ? kSet : !record.fields().empty() ? kHash : kSingle;
+  const XXH128_hash_t hash =
+      XXH3_128bits_withSeed(record.key().data(), record.key().size(), checksum_of(bucket, 0));
+  for (const Kind earlier : {kSingle, kSet, kHash}) {
+    if ((earlier != kind || kind == kSingle) && keys_.contains({hash.high64, hash.low64 + earlier}))
+      fail(fmt::format("the key {} occurs more than once in the bucket {}",
+                       record.key().substr(0, 200), bucket));
+  }
+  keys_.insert({hash.high64, hash.low64 + kind});
 }
 
 void DumpReader::add_bucket(const pb::BucketConfig& bucket) {

@@ -1,8 +1,9 @@
 // Reads and writes dumps, in the binary format (proto/dump.proto) or as JSON Lines
 // (docs/operations/backup.md). A dump is a sequence of frames: a header, data frames with the
 // records, checkpoints from which an interrupted dump can resume, and a trailer. Memory use does
-// not depend on the size of the dump. All functions throw CommandError, with the exit status
-// kCliDumpError, on invalid input or an I/O error.
+// not depend on the size of the dump, except that reading JSON Lines takes up to 60 bytes per key.
+// All functions throw CommandError, with the exit status kCliDumpError, on invalid input or an I/O
+// error.
 #pragma once
 
 #include <cstdint>
@@ -11,8 +12,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "core/api/operations.h"
 #include "proto/dump.pb.h"
 
@@ -98,6 +101,8 @@ class DumpReader {
   bool read_json_frame(pb::DumpFrame* frame);
   void validate(const pb::DumpFrame& frame);
   void validate(const std::string& bucket_name, const pb::DumpRecord& record);
+  // Only a set or a hash may span several records.
+  void check_duplicate(const std::string& bucket, const pb::DumpRecord& record);
   void add_bucket(const pb::BucketConfig& bucket);
 
   std::istream& in_;
@@ -109,6 +114,7 @@ class DumpReader {
   pb::DumpTrailer trailer_;
   std::map<std::string, pb::BucketConfig> buckets_;
   std::string current_bucket_;
+  absl::flat_hash_set<std::pair<uint64_t, uint64_t>> keys_;  // hashes of bucket, key and type
 };
 
 }  // namespace vordb::server

@@ -97,8 +97,12 @@ TEST_CASE("dump file: every truncation, changed byte and appended byte is detect
 
 TEST_CASE("dump file: JSON Lines need no header, and an invalid line is reported with its number") {
   const std::string good =
-      R"({"bucket":"b","key":"k","value":")" + std::string(50'000, 'v') + "\"}\n\n";
-  CHECK(read_all(good + good).at(0).records(1).value().size() == 50'000);
+      R"({"bucket":"b","key":"g","value":")" + std::string(50'000, 'v') + "\"}\n\n";
+  CHECK(read_all("{\"bucket\":\"b\",\"key\":\"a\",\"value\":\"\"}\n" + good)
+            .at(0)
+            .records(1)
+            .value()
+            .size() == 50'000);
   for (const std::string& bad : std::vector<std::string>{
            R"({"bucket":"b","key":"k"})", R"({"bucket":"b","key":"","value":""})",
            R"({"bucket":"b","key":"k","counter":1})", R"({"bucket":"b","key":"k","value":1})",
@@ -106,7 +110,7 @@ TEST_CASE("dump file: JSON Lines need no header, and an invalid line is reported
            R"({"bucket":"b","key":"k","value_base64":"*"})",
            R"({"bucket":"c","key":"k","counter":9223372036854775808})",
            R"({"bucket":"s","key":"k","elements":[]})", R"({"bucket":"","key":"k","value":""})",
-           R"({"header":{"buckets":7}})", R"({"key":)" + std::string(100'000, '[')}) {
+           good, R"({"header":{"buckets":7}})", R"({"key":)" + std::string(100'000, '[')}) {
     CAPTURE(bad.substr(0, 60));
     CHECK(error_of(good + bad).find("in line 3") != std::string::npos);
   }

@@ -130,7 +130,8 @@ std::string to_json_lines(const pb::DumpFrame& frame) {
   if (frame.has_trailer()) {
     const Json trailer = {{"keys", frame.trailer().keys()},
                           {"missing_replicas", array_of(frame.trailer().missing_replicas())},
-                          {"deleted_buckets", array_of(frame.trailer().deleted_buckets())}};
+                          {"deleted_buckets", array_of(frame.trailer().deleted_buckets())},
+                          {"skipped_keys", frame.trailer().skipped_keys()}};
     return Json{{"trailer", trailer}}.dump() + '\n';
   }
   std::string lines;

@@ -6,10 +6,16 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <thread>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "core/cluster/access/authorization.h"
+#include "core/cluster/config/configuration.h"
+#include "io/http/http_client.h"
+#include "io/node/system_clock.h"
 #include "server/cli/cli_json.h"
-#include "server/cli/command_error.h"
 #include "server/cli/dump_file.h"
 #include "server/cli/redis_records.h"
 
@@ -35,10 +41,50 @@ pb::Request delete_request(const pb::BucketConfig& bucket, const std::string& ke
   return request;
 }
 
+// Returns the error with which the node would reject the creation of the user.
+absl::Status check_dump_user(const pb::DumpUser& source) {
+  User user{.name = source.name(), .secret_hashes = {}, .grants = {}};
+  for (const std::string& hex : source.secrets_sha256()) {
+    if (hex.size() != 2 * kSecretHashBytes ||
+        !std::all_of(hex.begin(), hex.end(), absl::ascii_isxdigit))
+      return absl::InvalidArgumentError("a secret must be given as 64 hex digits");
+    user.secret_hashes.push_back(absl::HexStringToBytes(hex));
+  }
+  std::map<std::string, uint32_t> permissions;  // by pattern
+  for (const std::string& text : source.grants()) {
+    const absl::StatusOr<Grant> grant = parse_grant(text);
+    if (!grant.ok()) return grant.status();
+    permissions[grant->pattern] |= grant->permissions;
+  }
+  for (const auto& [pattern, mask] : permissions) user.grants.push_back({mask, pattern});
+  return check_user(user);
+}
+
+std::string describe_settings(const pb::BucketConfig& bucket) {
+  return fmt::format(
+      "{}, N={}, W={}, R={}",
+      bucket.ttl_seconds() == 0 ? "no TTL" : fmt::format("TTL {} s", bucket.ttl_seconds()),
+      bucket.replication_n(), bucket.write_quorum(), bucket.read_quorum());
+}
+
+// An unset replication_n selects the node's default, which is not known here.
+int64_t replica_count(const pb::BucketConfig& bucket, int64_t members) {
+  return bucket.replication_n() == 0 ? members : std::min(bucket.replication_n(), members);
+}
+
 }  // namespace
 
-LoadTarget::LoadTarget(Cli& cli, BulkClient& client, TransferProgress& progress, bool replace)
-    : cli_(cli), client_(client), progress_(progress), replace_(replace) {
+void RecordTotals::add(const pb::DumpData& data) {
+  for (const pb::DumpRecord& record : data.records()) {
+    bytes += record.ByteSizeLong();
+    last_expiry_ms = std::max(last_expiry_ms, record.expires_at());
+    has_permanent_keys = has_permanent_keys || record.expires_at() == 0;
+  }
+}
+
+LoadTarget::LoadTarget(Cli& cli, BulkClient& client, TransferProgress& progress,
+                       const LoadOptions& options)
+    : cli_(cli), client_(client), progress_(progress), options_(options) {
   for (const pb::BucketConfig& bucket : client.initial_buckets().buckets())
     existing_[bucket.name()] = bucket;
 }
@@ -48,7 +94,12 @@ const pb::BucketConfig* LoadTarget::retained_bucket(const pb::BucketConfig& buck
   const auto at = existing_.find(bucket.name());
   if (at == existing_.end()) return nullptr;
   const bool is_default = bucket.name() == row_of(type_of(at->second)).default_bucket;
-  return !replace_ || is_default || !bucket.has_ttl_seconds() ? &at->second : nullptr;
+  return !options_.replace || is_default || !bucket.has_ttl_seconds() ? &at->second : nullptr;
+}
+
+const pb::BucketConfig& LoadTarget::effective_config(const pb::BucketConfig& bucket) const {
+  const pb::BucketConfig* retained = retained_bucket(bucket);
+  return retained ? *retained : bucket;
 }
 
 bool LoadTarget::has_ttl(const std::string& bucket) const {
@@ -57,14 +108,63 @@ bool LoadTarget::has_ttl(const std::string& bucket) const {
 }
 
 bool LoadTarget::is_empty(const pb::BucketConfig& bucket) {
-  const pb::Response page = client_.list_keys(bucket, "", 1);
-  require_success(page, "list the bucket " + bucket.name());
-  return page.keys().keys().empty();
+  for (std::string after;;) {
+    const pb::Response page = client_.list_keys(bucket, after, 1);
+    require_success(page, "list the bucket " + bucket.name());
+    if (!page.keys().keys().empty() || !page.keys().has_next()) return page.keys().keys().empty();
+    after = page.keys().next();
+  }
+}
+
+bool LoadTarget::has_permission(Permission permission, const std::string& bucket) const {
+  const auto& grants = client_.initial_buckets().grants();
+  // An older node reports no grants. A user without any sees no bucket, and so can delete none.
+  return grants.empty() || std::any_of(grants.begin(), grants.end(), [&](const std::string& text) {
+           const absl::StatusOr<Grant> grant = parse_grant(text);
+           return grant.ok() && (grant->allows(Permission::kAdmin) ||
+                                 (grant->allows(permission) &&
+                                  (!is_bucket_scoped(permission) || grant->covers(bucket))));
+         });
+}
+
+void LoadTarget::check_permissions(const pb::BucketConfig& bucket) const {
+  for (const Permission permission :
+       {Permission::kRead, Permission::kWrite, Permission::kBuckets}) {
+    if (has_permission(permission, bucket.name()) ||
+        (permission == Permission::kBuckets && retained_bucket(bucket)))
+      continue;
+    const ClientError error = forbidden_error(permission, bucket.name());
+    throw CommandError(kCliRejected, "FORBIDDEN",
+                       fmt::format("cannot load the bucket {}: {}", bucket.name(), error.message),
+                       error.hint);
+  }
+}
+
+void LoadTarget::check_ttl(const BucketLoad& load) const {
+  const int64_t ttl = effective_config(load.config).ttl_seconds();
+  if (options_.use_bucket_ttl || is_redis(load.config) ||
+      (ttl != 0 && ttl == load.config.ttl_seconds()))
+    return;
+  const uint64_t last_possible_ms = io::SystemClock().wall_ms() + uint64_t(ttl) * 1000;
+  std::string problem;
+  if (ttl != 0 && load.records.has_permanent_keys) {
+    problem =
+        fmt::format("a TTL of {} s, so keys that are permanent in the dump would expire", ttl);
+  } else if (load.records.last_expiry_ms > last_possible_ms) {
+    problem =
+        ttl == 0 ? "no TTL, so keys that expire in the dump would become permanent"
+                 : fmt::format("a TTL of {} s, so keys would expire earlier than in the dump", ttl);
+  } else {
+    return;
+  }
+  throw CommandError(
+      kCliRejected, "CONFLICT", fmt::format("the bucket {} has {}", load.config.name(), problem),
+      "Load into a bucket with a suitable TTL (`vordb-cli bucket create --ttl`, --bucket "
+      "and --into), or pass --use-bucket-ttl to accept this.");
 }
 
 std::string LoadTarget::check_bucket(const pb::BucketConfig& bucket) {
-  const pb::BucketConfig* retained = retained_bucket(bucket);
-  const pb::BucketConfig& effective = retained ? *retained : bucket;
+  const pb::BucketConfig& effective = effective_config(bucket);
   if (type_of(effective) != type_of(bucket))
     return fmt::format("exists with the type {} instead of {}", effective.type(),
                        to_string(type_of(bucket)));
@@ -72,19 +172,109 @@ std::string LoadTarget::check_bucket(const pb::BucketConfig& bucket) {
   const uint32_t members = client_.initial_buckets().member_count();
   if (quorum > members)
     return fmt::format("needs {} replicas, but the cluster has {}", quorum, members);
-  return retained && !replace_ && !is_empty(bucket) ? "is not empty" : "";
+  return retained_bucket(bucket) && !options_.replace && !is_empty(bucket) ? "is not empty" : "";
 }
 
-void LoadTarget::check_buckets(const std::vector<pb::BucketConfig>& buckets,
-                               const std::string& remedy) {
+void LoadTarget::check_buckets(const std::vector<BucketLoad>& loads, const std::string& remedy) {
   std::vector<std::string> problems;
-  for (const pb::BucketConfig& bucket : buckets) {
-    if (const std::string problem = check_bucket(bucket); !problem.empty())
-      problems.push_back(fmt::format("the bucket {} {}", bucket.name(), problem));
+  for (const BucketLoad& load : loads) {
+    check_permissions(load.config);
+    if (const std::string problem = check_bucket(load.config); !problem.empty())
+      problems.push_back(fmt::format("the bucket {} {}", load.config.name(), problem));
   }
-  if (problems.empty()) return;
-  throw CommandError(kCliRejected, "CONFLICT", fmt::format("{}", fmt::join(problems, "; ")),
-                     remedy);
+  if (!problems.empty())
+    throw CommandError(kCliRejected, "CONFLICT", fmt::format("{}", fmt::join(problems, "; ")),
+                       remedy);
+  for (const BucketLoad& load : loads) check_ttl(load);
+  if (!loads.empty() && client_.initial_buckets().disk_full())
+    throw CommandError(kCliRejected, "DISK_FULL",
+                       "the node has less free disk space than min_free_mb",
+                       "Free some disk space.");
+}
+
+void LoadTarget::check_replicas(const std::vector<BucketLoad>& loads) {
+  const pb::BucketConfig* probed = nullptr;
+  for (const auto& [name, bucket] : existing_) {
+    if (has_permission(Permission::kRead, name) &&
+        (!probed || bucket.replication_n() > probed->replication_n()))
+      probed = &bucket;
+  }
+  const int64_t members = client_.initial_buckets().member_count();
+  if (!probed || members == 1) return;
+  const std::set<std::string> missing = client_.unreachable_members(*probed);
+  const int64_t missing_count = std::ssize(missing);
+  if (missing.empty()) return;
+  const auto fail = [&](const std::string& need) {
+    throw CommandError(
+        kCliRejected, "UNAVAILABLE",
+        fmt::format("{}, but these members do not respond: {}", need, fmt::join(missing, ", ")),
+        "Start or replace them. Nothing has been deleted.");
+  };
+  if (2 * missing_count >= members) fail("replacing data needs a majority of the members");
+  for (const BucketLoad& load : loads) {
+    const pb::BucketConfig& bucket = effective_config(load.config);
+    const int64_t quorum = std::max({bucket.write_quorum(), bucket.read_quorum(), int64_t{1}});
+    if (replica_count(bucket, members) - missing_count < quorum)
+      fail(fmt::format("the bucket {} needs {} replicas of every key", bucket.name(), quorum));
+  }
+}
+
+// The space of deleted data is reclaimed only later, so it does not count.
+void LoadTarget::check_space(const std::vector<BucketLoad>& loads) {
+  const int64_t members = client_.initial_buckets().member_count();
+  uint64_t needed = 0;
+  for (const BucketLoad& load : loads)
+    needed += load.records.bytes * uint64_t(replica_count(effective_config(load.config), members)) /
+              uint64_t(members);
+  Json health;
+  if (has_permission(Permission::kMonitor, "")) {
+    const auto response = io::http_call(cli_.host, cli_.http_port, "GET", "/admin/health", "",
+                                        cli_.timeout_ms, *cli_.client);
+    if (response.ok() && response->status == 200)
+      health = Json::parse(response->body, nullptr, false);
+  }
+  if (!health.contains("members"))
+    return progress_.warn(
+        "cannot check that all members have space for the new data; this needs --http-port and the "
+        "permission 'monitor'");
+  for (const Json& member : health.at("members")) {
+    const uint64_t free = member.value("disk_free_bytes", UINT64_MAX);
+    const uint64_t reserve = member.value("disk_reserve_bytes", uint64_t{0});
+    if (free >= reserve + needed) continue;
+    throw CommandError(
+        kCliRejected, "DISK_FULL",
+        fmt::format("{} has {} MiB of free disk space, but needs {} MiB for min_free_mb and "
+                    "about {} MiB for the new data",
+                    member.value("node_id", ""), free >> 20, reserve >> 20, needed >> 20),
+        "Free some disk space, or load fewer buckets at a time. Nothing has been deleted.");
+  }
+}
+
+void LoadTarget::confirm_replacement(const std::vector<BucketLoad>& loads,
+                                     const std::vector<std::string>& replaced_users,
+                                     const std::string& source) {
+  std::vector<std::string> losses;
+  for (const BucketLoad& load : loads) {
+    if (options_.replace && existing_.contains(load.config.name()))
+      losses.push_back("all keys of the bucket " + load.config.name());
+  }
+  for (const std::string& user : replaced_users)
+    losses.push_back("the secrets and grants of the user " + user);
+  if (losses.empty()) return;
+  check_replicas(loads);
+  check_space(loads);
+  require_confirmation(
+      cli_, options_.yes,
+      fmt::format("--replace will permanently delete {}. {}", fmt::join(losses, ", "), source));
+}
+
+void LoadTarget::report_deletions(CommandError& error) {
+  if (deletions_.empty()) return;
+  const std::string text =
+      fmt::format("--replace has already deleted some or all of the earlier data of {}.",
+                  fmt::join(deletions_, ", "));
+  if (error.code.empty()) return progress_.warn(text);
+  error.hint += " " + text;
 }
 
 void LoadTarget::delete_keys(const pb::BucketConfig& bucket) {
@@ -110,31 +300,24 @@ void LoadTarget::delete_keys(const pb::BucketConfig& bucket) {
   }
 }
 
-void LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
-  const pb::BucketConfig* retained = retained_bucket(bucket);
+void LoadTarget::recreate_bucket(const pb::BucketConfig& bucket) {
   const uint64_t unknown_before = client_.unknown_outcomes();
   // A Redis client would recreate a deleted database at once, with other settings.
   const auto existing = existing_.find(bucket.name());
-  const bool is_atomic =
-      replace_ && is_redis(bucket) && (existing == existing_.end() || is_redis(existing->second));
+  const bool is_atomic = options_.replace && is_redis(bucket) &&
+                         (existing == existing_.end() || is_redis(existing->second));
   pb::Request request;
-  if (retained && replace_) {
-    delete_keys(bucket);
-  } else if (!retained && existing != existing_.end() && !is_atomic) {
+  if (existing != existing_.end() && !is_atomic) {
     request.mutable_delete_bucket()->set_name(bucket.name());
     const pb::Response response = client_.call(request);
     if (response.error().code() != "NOT_FOUND")
       require_success(response, "delete the bucket " + bucket.name());
+    // A deletion that is applied late would remove loaded data.
+    if (client_.unknown_outcomes() != unknown_before) client_.wait_for_requests_in_flight();
   }
-  // A deletion that is applied late would remove loaded data.
-  if (client_.unknown_outcomes() != unknown_before) client_.wait_for_requests_in_flight();
-  if (retained) {
-    if (bucket.has_ttl_seconds() && !MessageDifferencer::Equals(*retained, bucket))
-      progress_.warn("the bucket " + bucket.name() +
-                     " keeps its settings, which differ from those in the dump");
-    return;
-  }
-  *request.mutable_create_bucket()->mutable_config() = bucket;
+  pb::BucketConfig& config = *request.mutable_create_bucket()->mutable_config() = bucket;
+  // The node's default TTL would apply otherwise.
+  if (!config.has_ttl_seconds() && !options_.use_bucket_ttl) config.set_ttl_seconds(0);
   request.mutable_create_bucket()->set_replace(is_atomic);
   pb::Response response = client_.call(request);
   const bool was_retried = client_.unknown_outcomes() != unknown_before;
@@ -148,20 +331,56 @@ void LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
     existing_[bucket.name()] = created;
 }
 
-void LoadTarget::check_users(const pb::DumpHeader& header) {
+uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
+  const pb::BucketConfig* retained = retained_bucket(bucket);
+  if (retained && bucket.has_ttl_seconds() && !MessageDifferencer::Equals(*retained, bucket))
+    progress_.warn(fmt::format("the bucket {} keeps its settings ({}); the dump has {}",
+                               bucket.name(), describe_settings(*retained),
+                               describe_settings(bucket)));
+  if (options_.replace && existing_.contains(bucket.name()))
+    deletions_.push_back("the bucket " + bucket.name());
+  if (!retained) {
+    recreate_bucket(bucket);
+  } else if (options_.replace) {
+    const uint64_t unknown_before = client_.unknown_outcomes();
+    delete_keys(bucket);
+    // A deletion that is applied late would remove loaded data.
+    if (client_.unknown_outcomes() != unknown_before) client_.wait_for_requests_in_flight();
+  }
+  return client_.bucket_id(bucket).value_or(0);
+}
+
+void LoadTarget::require_same_bucket(const std::string& bucket, uint64_t id) {
+  if (const auto at = existing_.find(bucket);
+      at != existing_.end() && client_.bucket_id(at->second) == id)
+    return;
+  throw CommandError(kCliIncomplete, "INCOMPLETE",
+                     "another client has deleted or flushed the bucket " + bucket,
+                     "Stop all other loads and clients that change it.");
+}
+
+std::vector<std::string> LoadTarget::check_users(const pb::DumpHeader& header) {
   const std::vector<pb::DumpUser> users = client_.list_users();
+  std::vector<std::string> replaced;
   for (const pb::DumpUser& user : header.users()) {
+    if (const absl::Status status = check_dump_user(user); !status.ok())
+      throw CommandError(
+          kCliDumpError, "INVALID_DUMP",
+          fmt::format("the user {} is invalid: {}", user.name(), std::string(status.message())),
+          "Correct the dump, or omit --users.");
     const pb::DumpUser* found = find_user(users, user.name());
     if (!found || MessageDifferencer::Equals(*found, user)) continue;
     if (cli_.client->credentials && cli_.client->credentials->user == user.name())
       throw CommandError(kCliRejected, "CONFLICT",
                          "the user " + user.name() + " cannot replace itself",
                          "Run the command as admin.");
-    if (replace_) continue;
-    throw CommandError(kCliRejected, "CONFLICT",
-                       "the user " + user.name() + " exists with different grants or secrets",
-                       "Delete the user, pass --replace, or omit --users.");
+    if (!options_.replace)
+      throw CommandError(kCliRejected, "CONFLICT",
+                         "the user " + user.name() + " exists with different grants or secrets",
+                         "Delete the user, pass --replace, or omit --users.");
+    replaced.push_back(user.name());
   }
+  return replaced;
 }
 
 // A negative `secret_index` sends no secret.
@@ -180,7 +399,10 @@ void LoadTarget::load_users(const pb::DumpHeader& header) {
   for (const pb::DumpUser& user : header.users()) {
     const pb::DumpUser* found = find_user(users, user.name());
     if (found && MessageDifferencer::Equals(*found, user)) continue;
-    if (found) change_user("delete", user, -1);
+    if (found) {
+      deletions_.push_back("the user " + user.name());
+      change_user("delete", user, -1);
+    }
     change_user("create", user, 0);
     if (user.secrets_sha256_size() > 1) change_user("rotate", user, 1);
   }

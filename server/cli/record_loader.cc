@@ -103,6 +103,41 @@ std::optional<CounterValues> read_counters(BulkClient& client, const pb::DumpDat
   return is_complete ? std::optional(values) : std::nullopt;
 }
 
+// Another load may have found the bucket empty at the same time. Whichever updates a counter second
+// sees the sum, and reverts its own updates, so that the other load can still succeed.
+void require_sole_writer(BulkClient& client, const pb::DumpData& data,
+                         const pb::DumpData& unknown) {
+  std::set<std::string> unknown_keys;
+  for (const pb::DumpRecord& record : unknown.records()) unknown_keys.insert(record.key());
+  pb::DumpData reverted;
+  reverted.set_bucket(data.bucket());
+  CounterValues written;
+  std::vector<pb::Request> requests;
+  for (const pb::DumpRecord& record : data.records()) {
+    if (unknown_keys.contains(record.key())) continue;
+    written.emplace_back(record.counter());
+    reverted.mutable_records()->Add(pb::DumpRecord(record));
+    reverted.mutable_records()->rbegin()->set_counter(0);
+    requests.emplace_back(read_all_replicas(data.bucket(), record.key())).mutable_get()->set_r(1);
+  }
+  std::string conflict;
+  client.run(requests, [&](size_t index, const pb::Response& response) {
+    require_success(response, "read a counter in the bucket " + data.bucket());
+    const int64_t value = response.counter_value().value(), expected = written[index].value_or(0);
+    if (!response.has_counter_value() || value == expected) return;
+    // The replica that did not respond may be the only one with this load's updates.
+    if (!response.missing_replicas().empty() &&
+        (expected == 0 || value != 2 * absl::int128(expected)))
+      return;
+    conflict = fmt::format("the counter {} in the bucket {} is {} instead of {}",
+                           requests[index].get().key(), data.bucket(), value, expected);
+  });
+  if (conflict.empty()) return;
+  update_counters(client, reverted, written);
+  throw CommandError(kCliRejected, "CONFLICT", conflict + ", so another client is writing to it",
+                     "Stop all other loads and clients that write to the bucket.");
+}
+
 }  // namespace
 
 bool has_expired(const pb::DumpRecord& record) {
@@ -121,6 +156,7 @@ void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
   if (data.records(0).has_counter()) {
     pb::DumpData unknown =
         update_counters(client, data, CounterValues(size_t(data.records_size())));
+    require_sole_writer(client, data, unknown);
     if (!unknown.records().empty()) unverified.Add(std::move(unknown));
     return;
   }

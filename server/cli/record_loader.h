@@ -14,8 +14,8 @@ namespace vordb::server {
 
 using UnverifiedCounters = google::protobuf::RepeatedPtrField<pb::DumpData>;
 
-// Writes the records to a bucket of this type. Counters must not exist yet. Appends
-// unverified counters to `unverified`.
+// Writes the records to a bucket of this type. Counters must not exist yet, and are read back
+// to detect another writer. Appends unverified counters to `unverified`.
 void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
                   UnverifiedCounters& unverified);
 

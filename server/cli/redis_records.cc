@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "core/redis/commands/program.h"
-#include "io/node/system_clock.h"
 #include "server/cli/command_error.h"
 #include "server/cli/dump_file.h"
 
@@ -22,13 +22,21 @@ void require_type(const redisReply& reply, int type) {
     fail_reply(reply.type == REDIS_REPLY_ERROR ? reply_text(reply) : "it has the wrong type");
 }
 
+}  // namespace
+
 bool is_type_mismatch(const redisReply& reply) {
   return reply.type == REDIS_REPLY_ERROR && reply_text(reply).starts_with("WRONGTYPE");
 }
 
-constexpr const char* kChangedType = "changed type while being read";
-
-}  // namespace
+std::vector<std::string_view> reply_strings(const redisReply& reply) {
+  require_type(reply, REDIS_REPLY_ARRAY);
+  std::vector<std::string_view> strings;
+  for (const redisReply* item : std::span(reply.element, reply.elements)) {
+    require_type(*item, REDIS_REPLY_STRING);
+    strings.push_back(reply_text(*item));
+  }
+  return strings;
+}
 
 void RedisReplyParser::feed(std::string_view bytes) {
   if (redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) != REDIS_OK)
@@ -45,12 +53,8 @@ ScanPage::ScanPage(const redisReply& reply) {
   require_type(reply, REDIS_REPLY_ARRAY);
   if (reply.elements != 2) fail_reply("a page must have a cursor and a list");
   require_type(*reply.element[0], REDIS_REPLY_STRING);
-  require_type(*reply.element[1], REDIS_REPLY_ARRAY);
   cursor = reply_text(*reply.element[0]);
-  for (const redisReply* item : std::span(reply.element[1]->element, reply.element[1]->elements)) {
-    require_type(*item, REDIS_REPLY_STRING);
-    items.push_back(reply_text(*item));
-  }
+  items = reply_strings(*reply.element[1]);
 }
 
 void RedisCall::add(std::initializer_list<std::string_view> arguments) {
@@ -77,7 +81,8 @@ size_t RedisKeyReader::read(const std::vector<std::string>& keys) {
     if (const ScanPage page(*replies[0]); !page.is_last()) {
       large.push_back(index);  // read again below, so that its records are consecutive
     } else if (!page.items.empty()) {
-      count += consume_page(collections[index], page);
+      consume_page(collections[index], page);
+      ++count;
     }
   });
   for (const size_t index : large) count += read_large_collection(collections[index]);
@@ -90,7 +95,7 @@ size_t RedisKeyReader::read_headers(const std::vector<std::string>& keys,
   for (const std::string& key : keys) {
     RedisCall& call = calls.emplace_back(RedisCall{key, {}});
     call.add({"TYPE", key});
-    call.add({has_pexpiretime_ ? "PEXPIRETIME" : "PTTL", key});
+    call.add({"PEXPIRETIME", key});
     call.add({"GET", key});
   }
   size_t strings = 0;
@@ -102,19 +107,16 @@ size_t RedisKeyReader::read_headers(const std::vector<std::string>& keys,
     if (type == "none" || expiry == -2 || replies[2]->type == REDIS_REPLY_NIL) return;
     pb::DumpRecord record;
     record.set_key(keys[index]);
-    if (expiry >= 0) {
-      const uint64_t base = has_pexpiretime_ ? 0 : io::SystemClock().wall_ms();
-      record.set_expires_at(std::min<uint64_t>(base + uint64_t(expiry), INT64_MAX));
-    }
+    if (expiry >= 0) record.set_expires_at(uint64_t(expiry));
     if (!is_type_mismatch(*replies[2])) {
       require_type(*replies[2], REDIS_REPLY_STRING);
       record.set_value(std::string(reply_text(*replies[2])));
-      strings += consume_record(std::move(record));
+      consume_record(std::move(record));
+      ++strings;
     } else if (type == "set" || type == "hash") {
       collections->push_back({std::move(record), type == "hash"});
     } else {
-      skip_key(keys[index],
-               type == "string" ? kChangedType : fmt::format("has the unsupported type {}", type));
+      skip_key(keys[index], kChangedType);
     }
   });
   return strings;
@@ -125,19 +127,8 @@ bool RedisKeyReader::validate_scan_reply(const Collection& collection, const red
   return !is_type_mismatch(reply);
 }
 
-bool RedisKeyReader::consume_page(const Collection& collection, const ScanPage& page) {
-  pb::DumpRecord record = collection.header;
-  if (collection.is_hash && page.items.size() % 2 != 0) fail_reply("a field has no value");
-  for (size_t i = 0; i < page.items.size(); ++i) {
-    if (collection.is_hash) {
-      pb::DumpField& field = *record.add_fields();
-      field.set_name(std::string(page.items[i]));
-      field.set_value(std::string(page.items[++i]));
-    } else {
-      record.add_elements(std::string(page.items[i]));
-    }
-  }
-  return consume_record(std::move(record));
+void RedisKeyReader::consume_page(const Collection& collection, const ScanPage& page) {
+  consume_record(collection_record(collection.header, collection.is_hash, page.items));
 }
 
 bool RedisKeyReader::read_large_collection(const Collection& collection) {
@@ -152,10 +143,26 @@ bool RedisKeyReader::read_large_collection(const Collection& collection) {
           const ScanPage page(*replies[0]);
           cursor = page.cursor;
           has_members |= !page.items.empty();
-          has_failed = !page.items.empty() && !consume_page(collection, page);
+          if (!page.items.empty()) consume_page(collection, page);
         });
   } while (cursor != "0" && !has_failed);
   return has_members && !has_failed;
+}
+
+pb::DumpRecord collection_record(const pb::DumpRecord& header, bool is_hash,
+                                 const std::vector<std::string_view>& items) {
+  pb::DumpRecord record = header;
+  if (is_hash && items.size() % 2 != 0) fail_reply("a field has no value");
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (is_hash) {
+      pb::DumpField& field = *record.add_fields();
+      field.set_name(std::string(items[i]));
+      field.set_value(std::string(items[++i]));
+    } else {
+      record.add_elements(std::string(items[i]));
+    }
+  }
+  return record;
 }
 
 std::string check_redis_size_limits(const pb::DumpRecord& record) {

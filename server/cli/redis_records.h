@@ -24,6 +24,12 @@ inline std::string_view reply_text(const redisReply& reply) {
   return {reply.str, size_t(reply.len)};
 }
 
+// Returns the elements of an array of strings. They point into the reply.
+std::vector<std::string_view> reply_strings(const redisReply& reply);
+bool is_type_mismatch(const redisReply& reply);
+// The reason for skipping a key after such a reply.
+inline constexpr const char* kChangedType = "changed type while being read";
+
 // Parses a stream of RESP2 replies.
 class RedisReplyParser {
  public:
@@ -50,12 +56,13 @@ struct RedisCall {
   void add(std::initializer_list<std::string_view> arguments);
 
   std::string key;
-  std::string commands;  // in RESP form
-  size_t count = 0;      // the number of commands
+  std::string commands;    // in RESP form
+  size_t count = 0;        // the number of commands
+  size_t reply_bytes = 0;  // the expected size of the data in the replies
 };
 
-// Reads Redis keys and converts them to dump records. A subclass sends the commands, to VorDB or to
-// Redis, and consumes the records. The reader holds at most one page of each key in memory.
+// Reads the keys of a Redis database in VorDB and converts them to dump records. A subclass sends
+// the commands and consumes the records. The reader holds at most one page of each key in memory.
 class RedisKeyReader {
  public:
   using ReplyCallback = std::function<void(size_t index, const std::vector<RedisReply>& replies)>;
@@ -63,19 +70,14 @@ class RedisKeyReader {
   virtual ~RedisKeyReader() = default;
 
   // Reads `keys` and passes their records to consume_record(). Returns the number of keys that were
-  // read and accepted. Keys that no longer exist are omitted.
+  // read. Keys that no longer exist are omitted.
   size_t read(const std::vector<std::string>& keys);
 
  protected:
-  // `has_pexpiretime` selects PEXPIRETIME for reading expiration times. It is exact, but needs
-  // Redis 7. Otherwise the reader uses PTTL.
-  explicit RedisKeyReader(bool has_pexpiretime) : has_pexpiretime_(has_pexpiretime) {}
-
   // Runs the calls in any order, and passes the replies of each to `take`.
   virtual void run(const std::vector<RedisCall>& calls, const ReplyCallback& take) = 0;
-  // Consumes a record. A large key yields several consecutive records. Returns false to skip the
-  // rest of the key.
-  virtual bool consume_record(pb::DumpRecord&& record) = 0;
+  // Consumes a record. A large key yields several consecutive records.
+  virtual void consume_record(pb::DumpRecord&& record) = 0;
   // Reports a key that cannot be copied. `reason` completes the phrase "the key ...".
   virtual void skip_key(const std::string& key, const std::string& reason) = 0;
 
@@ -88,12 +90,14 @@ class RedisKeyReader {
   };
 
   size_t read_headers(const std::vector<std::string>& keys, std::vector<Collection>* collections);
-  bool consume_page(const Collection& collection, const ScanPage& page);
+  void consume_page(const Collection& collection, const ScanPage& page);
   bool validate_scan_reply(const Collection& collection, const redisReply& reply);
   bool read_large_collection(const Collection& collection);
-
-  bool has_pexpiretime_;
 };
+
+// Returns `header` with the elements of a set, or with the alternating fields and values of a hash.
+pb::DumpRecord collection_record(const pb::DumpRecord& header, bool is_hash,
+                                 const std::vector<std::string_view>& items);
 
 // If the record exceeds a VorDB size limit, returns a `reason` for skip_key(). Otherwise returns
 // an empty string.

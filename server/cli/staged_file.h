@@ -4,17 +4,19 @@
 #pragma once
 
 #include <cstdint>
-#include <fstream>
+#include <ostream>
+#include <streambuf>
 #include <string>
 
 namespace vordb::server {
 
-class StagedFile {
+class StagedFile : private std::streambuf {
  public:
-  // Opens or creates PATH.partial without changing its contents. Fails if another process has it
-  // open as a StagedFile.
-  explicit StagedFile(std::string path);
-  ~StagedFile();
+  // Creates PATH.partial, in place of any existing one, whose owner and mode could expose the data.
+  // With `resume`, opens the existing one instead, which must belong to this user. Fails if another
+  // process has it open as a StagedFile.
+  explicit StagedFile(std::string path, bool resume = false);
+  ~StagedFile() override;
   StagedFile(const StagedFile&) = delete;
   StagedFile& operator=(const StagedFile&) = delete;
 
@@ -22,15 +24,22 @@ class StagedFile {
 
   // Discards everything after the first `bytes`, and returns a stream that appends.
   std::ostream& write_from(uint64_t bytes);
+  // Syncs PATH.partial.
+  void sync_file();
   // Syncs the file and renames it to PATH, durably.
   void commit();
 
  private:
+  // The stream writes to the descriptor, since the path may come to name another file.
+  std::streamsize xsputn(const char* bytes, std::streamsize count) override;
+  int_type overflow(int_type byte) override;
+
+  void open_and_lock(int flags);
   [[noreturn]] void fail(const char* action) const;
 
   std::string path_;
   int fd_ = -1;
-  std::ofstream stream_;
+  std::ostream stream_{this};
 };
 
 }  // namespace vordb::server

@@ -2,6 +2,8 @@
 
 import shutil
 import socket
+import socketserver
+import threading
 
 from harness import Node, SystemTest, free_port, wait_until
 
@@ -59,6 +61,17 @@ def plain(reply):
     return content.decode(errors="replace") if kind == "-" else content
 
 
+def encode_reply(reply):
+    kind, content = reply
+    if content is None:
+        return b"$-1\r\n"
+    if kind == "*":
+        return b"*%d\r\n" % len(content) + b"".join(map(encode_reply, content))
+    if kind == "$":
+        return b"$%d\r\n%s\r\n" % (len(content), content)
+    return kind.encode() + (b"%d" % content if kind == ":" else content) + b"\r\n"
+
+
 class RedisTest(SystemTest):
     def connect(self, port, **options):
         client = Client(port, **options)
@@ -88,6 +101,24 @@ class RedisTest(SystemTest):
         self.spawn("redis", program, "--port", port, "--save", "", "--dir", self.directory, *flags)
         wait_until("Redis is ready", lambda: socket.create_connection(("127.0.0.1", port)).close() or True)
         return port
+
+    def start_proxy(self, port, edit):
+        """Returns the port of a proxy that answers with `edit(command, reply) or reply`."""
+
+        class Handler(socketserver.StreamRequestHandler):
+            def handle(handler):
+                server = self.connect(port)
+                while line := handler.rfile.readline():
+                    command = [handler.rfile.read(int(handler.rfile.readline()[1:]) + 2)[:-2]
+                               for _ in range(int(line[1:]))]
+                    (reply,) = server.pipeline([command])
+                    handler.wfile.write(encode_reply(edit(command, reply) or reply))
+
+        proxy = socketserver.TCPServer(("127.0.0.1", free_port()), Handler)
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        self.addCleanup(proxy.server_close)
+        self.addCleanup(proxy.shutdown)
+        return proxy.server_address[1]
 
 
 def contents(client):

@@ -1,6 +1,7 @@
 """Tests the Redis port of real nodes: Debian's clients, security, faults, dump, load and import."""
 
 import os
+import re
 import select
 import socket
 import ssl
@@ -344,7 +345,7 @@ class TransferTest(RedisTest):
                           source.cli("dump", "redis-0", "--format", format_name, "-o", dump))
             client.call("SET", "old", 1)
             self.assertIn("is not empty", target.cli("load", dump, status=3, cwd=self.directory))
-            target.cli("load", dump, "--replace", cwd=self.directory)
+            target.cli("load", dump, "--replace", "--yes", cwd=self.directory)
             self.assertEqual(contents(client), expected)
 
     def test_load_replaces_a_database_that_clients_are_reading(self):
@@ -355,7 +356,7 @@ class TransferTest(RedisTest):
         client.call("MSET", "k", "newer", "other", 1)
         self.spawn("reader", "redis-cli", "-p", nodes[0].redis_port, "-r", -1, "GET", "k")
         for _ in range(3):
-            nodes[0].cli("load", "dump", "--replace", "--quorums", "2,2,3", cwd=self.directory)
+            nodes[0].cli("load", "dump", "--replace", "--yes", "--quorums", "2,2,3", cwd=self.directory)
         self.assertRegex(nodes[0].cli("bucket", "list"), r"redis-0 +redis +- +3 +2 +2")
         self.assertEqual(contents(client), {b"k": (b"string", b"dumped", -1)})
 
@@ -364,6 +365,7 @@ class TransferTest(RedisTest):
         self.connect(port).pipeline([
             ["SET", "new", 1],
             ["ACL", "SETUSER", "reader", "on", ">secret", "~*", "+@read", "+@connection", "+info"],
+            ["ACL", "SETUSER", "noget", "on", ">secret", "~*", "+@all", "-get"],
             ["ACL", "SETUSER", "noscan", "on", ">secret", "~*", "+@all", "-scan"]])
         (self.directory / "password").write_text("secret\n")
         (node,) = self.start_cluster(1)
@@ -371,11 +373,19 @@ class TransferTest(RedisTest):
         client.call("SET", "old", 1)
 
         def import_as(user, *flags, **options):
-            return node.cli("import-redis", f"redis://{user}@127.0.0.1:{port}", "--replace",
+            return node.cli("import-redis", f"redis://{user}@127.0.0.1:{port}", "--replace", "--yes",
                             "--source-password-file", self.directory / "password", *flags, **options)
 
         self.assertIn("+@read", import_as("noscan", status=3))
         self.assertIn("rediss://", import_as("reader", "--source-ca-file", "ca.crt", status=2))
+        self.assertIn("GET", import_as("noget", status=3))
+        url = f"redis://127.0.0.1:{port}"
+        self.assertIn("all keys of the bucket redis-0", node.cli("import-redis", url, "--replace", status=2))
+        self.assertIn("has no keys",
+                      node.cli("import-redis", url + "/1", "--into", "redis-0", "--replace", "--yes", status=3))
+        self.connect(port).call("REPLICAOF", "127.0.0.1", free_port())
+        self.assertIn("master_link_status:down", import_as("reader", status=3))
+        self.connect(port).call("REPLICAOF", "NO", "ONE")
         self.assertEqual(client.call("KEYS", "*"), [b"old"])
         import_as("reader")
         self.assertEqual(client.call("KEYS", "*"), [b"new"])
@@ -390,7 +400,7 @@ class TransferTest(RedisTest):
         (node,) = self.start_cluster(1)
         self.assertIn("WRONGPASS", node.cli("import-redis", f"redis://:wrong@127.0.0.1:{port}", status=3))
         url = f"redis://:p%40ss@127.0.0.1:{port}/3"
-        output = node.cli("import-redis", url)
+        output = node.cli("import-redis", url, status=7)
         self.assertRegex(output, f"imported {len(expected)} keys into redis-3 .* skipped 4")
         for key in "queue", "ranks", "huge", "wide":
             self.assertIn(f'skipped the key "{key}"', output)
@@ -398,12 +408,93 @@ class TransferTest(RedisTest):
         client.call("SELECT", 3)
         self.assertIn("is not empty", node.cli("import-redis", url, status=3))
         client.call("SET", "old", 1)
-        node.cli("import-redis", url, "--replace")
+        node.cli("import-redis", url, "--replace", "--yes", status=7)
         imported = contents(client)
         self.assertEqual(imported.keys(), expected.keys())
         for key, (kind, value, deadline) in expected.items():
             self.assertEqual(imported[key][:2], (kind, value))
             self.assertAlmostEqual(imported[key][2], deadline, delta=60_000)
+
+    def limit_memory(self, source, free_bytes):
+        """Makes a Redis evict keys when its memory grows by `free_bytes`."""
+        source.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        source.call("CONFIG", "SET", "maxmemory", self.info(source, "used_memory") + free_bytes)
+
+    def info(self, client, name):
+        return int(re.search(rf"\n{name}:(\d+)", client.call("INFO").decode())[1])
+
+    def test_import_does_not_make_redis_evict_keys(self):
+        port = self.start_redis()
+        source = self.connect(port)
+        source.pipeline([*(["SET", f"k{n}", "v" * 10_000] for n in range(600)),
+                         *(["HSET", f"h{n % 200}", n, "v" * 5_000] for n in range(600)),
+                         *(["HSET", "large hash", n, "v" * 20_000] for n in range(200)),
+                         *(["SET", f"{n:020000}", 1] for n in range(200)),
+                         *(["SET", f"large{n}", os.urandom(2_500_000)] for n in range(2))])
+        expected = contents(source)
+        source.call("QUIT")  # frees the buffers of this connection
+        source = self.connect(port)
+        (node,) = self.start_cluster(1)
+        url = f"redis://127.0.0.1:{port}"
+        self.limit_memory(source, 1_000_000)
+        # The client's own commands would not find its replies in the buffer, but those of others do.
+        self.spawn("other", "redis-cli", "-p", port, "-r", -1, "-i", 0.001, "PING")
+        node.cli("import-redis", url)
+        self.assertEqual(self.info(source, "evicted_keys"), 0)
+        self.assertTrue(contents(self.connect(node.redis_port)) == expected)
+
+        self.limit_memory(source, 400_000)
+        self.assertIn("maxmemory", node.cli("import-redis", url, "--replace", "--yes", status=3))
+        self.assertEqual(self.info(source, "evicted_keys"), 0)
+
+    def test_import_fails_if_redis_evicts_keys(self):
+        port = self.start_redis()
+        source = self.connect(port)
+        source.call("SET", "k", "v")
+
+        def evict(command, reply):
+            if command[0] == b"GET" and command[1] == b"k":
+                source.pipeline([["CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", 1], ["PING"],
+                                 ["CONFIG", "SET", "maxmemory", 0]])
+
+        (node,) = self.start_cluster(1)
+        self.connect(node.redis_port).call("SET", "old", 1)
+        url = f"redis://127.0.0.1:{self.start_proxy(port, evict)}"
+        output = node.cli("import-redis", url, "--replace", "--yes", status=7)
+        self.assertRegex(output, "evicted 1 keys(.|\n)*already deleted")
+
+    def test_import_reports_field_ttls_and_changing_values(self):
+        port = self.start_redis()
+        source = self.connect(port)
+        source.pipeline([["HSET", "session", "a", 1, "token", 2], ["HSET", "plain", "a", 1],
+                         ["SET", "changing", "v" * 1_000_000]])
+        changes = iter(range(1000))
+
+        def emulate(command, reply):
+            """Debian 12 has no Redis 7.4, which introduced the TTLs of fields."""
+            if command[0] == b"INFO":
+                return "$", reply[1].replace(b"avg_ttl=0", b"avg_ttl=0,subexpiry=1")
+            if command[0] == b"HPTTL":
+                return "*", [(":", 5000 if field == b"token" else -1) for field in command[4:]]
+            if command[0] == b"GETRANGE":
+                source.call("SETRANGE", "changing", 0, next(changes))
+            return None
+
+        (node,) = self.start_cluster(1)
+        output = node.cli("import-redis", f"redis://127.0.0.1:{self.start_proxy(port, emulate)}", status=7)
+        self.assertIn('the hash "session" has fields with a TTL', output)
+        self.assertIn('skipped the key "changing"', output)
+        self.assertNotIn("plain", output)
+
+    def test_import_hides_a_password_in_the_url(self):
+        (node,) = self.start_cluster(1)
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            url = f"redis://user:hunter2@127.0.0.1:{server.getsockname()[1]}"
+            process = self.spawn("import", *node.cli_command("--timeout-ms", 600_000, "import-redis", url))
+            server.settimeout(60)
+            with server.accept()[0] as connection:
+                self.assertIn(b"hunter2", connection.recv(1000))
+                self.assertNotIn(b"hunter2", Path(f"/proc/{process.pid}/cmdline").read_bytes())
 
 
 if __name__ == "__main__":
