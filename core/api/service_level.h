@@ -24,11 +24,14 @@ enum class ServiceLevel : uint8_t {
   kClone,
   // The node's timestamps are too far ahead of the other members' (C35). It rejects requests.
   kQuarantined,
+  // The cluster that clients expect at this address does not include this disk (C37, C38). The node
+  // keeps its data, but rejects requests.
+  kDisplaced,
 };
 
 inline bool is_waiting_to_serve(ServiceLevel service) {
   return service == ServiceLevel::kStarting || service == ServiceLevel::kUnconfirmed ||
-         service == ServiceLevel::kQuarantined;
+         service == ServiceLevel::kQuarantined || service == ServiceLevel::kDisplaced;
 }
 inline bool has_no_vnodes(ServiceLevel service) {
   return service == ServiceLevel::kNoData || service == ServiceLevel::kClone;

@@ -40,6 +40,7 @@ Membership::Membership(const StartupState& start, const NodeOptions& options)
       peer_processes_(start.peer_processes),
       clone_detector_(start.history, start.service, start.hlc_upper_bound.ms()),
       prober_(options),
+      displaced_by_(start.displaced_by),
       bootstrap_leader_(start.bootstrap.leader_disk_id),
       move_tracker_(start.node, options.shards) {
   if (current_->epoch != 0) {
@@ -72,26 +73,56 @@ void Membership::step(ClusterChange change, Turn& turn) {
   using Kind = ClusterChange::Kind;
   if (change.kind == Kind::kJoin) return begin_join(change, turn);
   if (current_->epoch == 0) return reply_operator(change.request, kNotAMember, turn);
-  if (change.kind == Kind::kForceSingleNode) return force(change, turn);
-  ConfigOperation operation;
   if (change.kind == Kind::kUser) {
+    ConfigOperation operation;
     operation.kind = ConfigOperation::Kind::kChangeUser;
     operation.user = std::move(change.user);
     return enqueue(std::move(operation), {Requester::Kind::kOperator, change.request}, turn);
   }
-  const Member* member = change.node.empty() && change.kind == Kind::kLeave
-                             ? self()
-                             : member_by_id(*current_, change.node);
-  if (!member) {
-    const ClientError unknown{ErrorCode::kBadRequest, Outcome::kRejected, "no such member", ""};
-    return reply_operator(change.request, unknown, turn);
+  if (change.kind != Kind::kDown) return guard_change(std::move(change), turn);
+  if (auto error = check_request(change)) return reply_operator(change.request, error, turn);
+  change_member(change, member_by_id(*current_, change.node)->node, turn);
+}
+
+std::optional<ClientError> Membership::check_request(const ClusterChange& change) const {
+  const bool is_force = change.kind == ClusterChange::Kind::kForceSingleNode;
+  if (is_force && !change.node.empty() && self()->node_id != change.node) {
+    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
+                       "force applies only to the node that receives the request",
+                       "send the request to the named node"};
   }
-  if (change.kind == Kind::kLeave && member->node == self_) rebuild_.set_leaving(false);
+  if (!is_member()) return kHasLeft;
+  if (is_joining()) return kIsJoining;
+  const bool is_self =
+      change.node.empty() && (is_force || change.kind == ClusterChange::Kind::kLeave);
+  if (!is_self && !member_by_id(*current_, change.node)) {
+    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "no such member: " + change.node,
+                       "`vordb-cli cluster members` lists the members"};
+  }
+  // Members ignore such a node, so it cannot tell which of them are running.
+  if (has_no_vnodes(clone_detector_.service())) {
+    return ClientError{ErrorCode::kNotReady, Outcome::kRejected,
+                       "this node's disk is a stale clone of a member's disk",
+                       is_force ? "to use this copy, start it where it cannot reach any member"
+                                : "send the request to a member"};
+  }
+  if (is_force && !change.accept_loss) {
+    return ClientError{ErrorCode::kConflict, Outcome::kRejected,
+                       "data that only other members hold would be lost",
+                       "set accept_loss to proceed"};
+  }
+  return std::nullopt;
+}
+
+void Membership::change_member(const ClusterChange& change, NodeNumber node, Turn& turn) {
+  using Kind = ClusterChange::Kind;
+  if (change.kind == Kind::kLeave && node == self_) rebuild_.set_leaving(false);
+  ConfigOperation operation;
   operation.kind = change.kind == Kind::kLeave    ? ConfigOperation::Kind::kLeave
                    : change.kind == Kind::kDown   ? ConfigOperation::Kind::kMarkDown
                    : change.kind == Kind::kRemove ? ConfigOperation::Kind::kRemove
                                                   : ConfigOperation::Kind::kReplace;
-  operation.node = member->node;
+  operation.node = node;
   operation.accept_loss = change.accept_loss;
   enqueue(std::move(operation), {Requester::Kind::kOperator, change.request}, turn);
 }
@@ -100,6 +131,11 @@ void Membership::enqueue(ConfigOperation operation, Requester requester, Turn& t
   if (current_->epoch == 0) return respond(requester, kNotAMember, turn);
   if (!is_member()) return respond(requester, kHasLeft, turn);
   if (is_joining()) return respond(requester, kIsJoining, turn);
+  if (is_displaced() && requester.kind != Requester::Kind::kInternal) {
+    const ClientError displaced{ErrorCode::kNotReady, Outcome::kRejected,
+                                "the node is displaced: " + displacement_reason(), ""};
+    return respond(requester, displaced, turn);
+  }
   operation.id = turn.env.random.next();
   change_queue_.add(std::move(operation), std::move(requester), turn.env.clock.monotonic_us());
   propose_next(turn);
@@ -110,10 +146,14 @@ void Membership::enqueue_internal(ConfigOperation operation, Turn& turn) {
     enqueue(std::move(operation), {}, turn);
 }
 
+bool Membership::can_propose() const {
+  return is_member() && clone_detector_.can_vote() && !installing_configuration_ &&
+         !paxos_->is_proposing();
+}
+
 // Proposes the next queued change, unless a proposal is in progress.
 void Membership::propose_next(Turn& turn) {
-  while (is_member() && clone_detector_.can_vote() && !installing_configuration_ &&
-         !paxos_->is_proposing() && change_queue_.has_next()) {
+  while (can_propose() && change_queue_.has_next()) {
     apply_effects(change_queue_.advance(*current_, turn.env.clock.monotonic_us()), turn);
   }
 }
@@ -124,10 +164,13 @@ void Membership::apply_effects(ChangeEffects effects, Turn& turn) {
   if (effects.abandon_proposal) paxos_->abandon();
   for (ChangeEffects::Response& response : effects.responses)
     respond(response.to, std::move(response.error), turn);
-  if (!effects.successor) return;
+  if (effects.successor) propose(std::move(effects.successor), turn);
+}
+
+void Membership::propose(std::shared_ptr<const Configuration> value, Turn& turn) {
   PaxosEffects proposed;
   paxos_->propose(
-      std::move(effects.successor),
+      std::move(value),
       {turn.env.clock.monotonic_us(), turn.env.random.next(), turn.env.knobs.membership}, proposed);
   apply_effects(std::move(proposed), turn);
   deliver_to_self(turn);
@@ -263,6 +306,7 @@ void Membership::step(const DiskEvent& event, Turn& turn) {
 void Membership::on_installed(bool is_chosen_locally, Turn& turn) {
   current_ = std::exchange(installing_configuration_, nullptr);
   paxos_->advance_to(current_);
+  update_displacement(turn);
   notify_shards(ConfigurationChosen{current_}, turn);
   if (is_chosen_locally) {
     for (const Member& m : current_->members) {
@@ -284,6 +328,7 @@ void Membership::notify_shards(const Message& message, Turn& turn) {
 
 void Membership::set_service_level(ServiceLevel service, Turn& turn) {
   clone_detector_.set_service(service);
+  if (is_displaced() && !has_no_vnodes(service)) service = ServiceLevel::kDisplaced;
   if (service == ServiceLevel::kNormal && is_quarantined()) service = ServiceLevel::kQuarantined;
   notify_shards(ServiceLevelChanged{service}, turn);
 }
@@ -297,23 +342,10 @@ void Membership::step(ConfigurationInUse in_use, Turn& turn) {
 // Recovers from the permanent loss of a majority (C10). Creates a new cluster ID with this node as
 // the only member. Data that only the other members hold is lost.
 void Membership::force(const ClusterChange& change, Turn& turn) {
-  if (!change.node.empty() && (!self() || self()->node_id != change.node)) {
-    const ClientError other{ErrorCode::kBadRequest, Outcome::kRejected,
-                            "force applies only to the node that receives the request",
-                            "send the request to the named node"};
-    return reply_operator(change.request, other, turn);
-  }
-  if (!is_member()) return reply_operator(change.request, kHasLeft, turn);
   if (installing_configuration_) {
     const ClientError busy{ErrorCode::kUnavailable, Outcome::kRejected,
                            "the node is storing a new configuration", "try again"};
     return reply_operator(change.request, busy, turn);
-  }
-  if (!change.accept_loss) {
-    const ClientError rejected{ErrorCode::kConflict, Outcome::kRejected,
-                               "data that only other members hold would be lost",
-                               "set accept_loss to proceed"};
-    return reply_operator(change.request, rejected, turn);
   }
   std::string cluster_id = current_->cluster_id;
   const uint64_t generation = turn.env.random.next();
@@ -339,6 +371,8 @@ void Membership::tick(Turn& turn) {
   if (current_->epoch == 0) return;
   log_removal(turn);
   tick_rebuild(turn);
+  outsiders_.expire(now_us, timeouts(turn).wait_us);
+  update_displacement(turn);
   send_heartbeats(turn);
   run_clone_check(turn);
   publish_suspects(turn);
@@ -350,6 +384,7 @@ void Membership::tick(Turn& turn) {
     apply_effects(std::move(effects), turn);
   }
   apply_effects(change_queue_.expire(now_us), turn);
+  run_guards(turn);
   run_maintenance(turn);
   propose_next(turn);
   deliver_to_self(turn);
@@ -364,6 +399,7 @@ void Membership::check() const {
   failure_detector_.check();
   rebuild_.check();
   move_tracker_.check();
+  outsiders_.check();
   if (join_) join_->check();
   VORDB_ASSERT((current_->epoch == 0) == !paxos_,
                "Paxos must be active if and only if the node is in a cluster");

@@ -7,6 +7,8 @@
 // implementation is split by subject:
 //
 // - core/cluster/membership.cc: configuration changes (Paxos, ChangeQueue)
+// - core/cluster/membership_guards.cc: safety checks of operators' commands
+// - core/cluster/membership_outsiders.cc: non-members that claim this node (OutsiderTracker)
 // - core/cluster/membership_messaging.cc: messages and health (FailureDetector, ClockMonitor)
 // - core/cluster/membership_handshake.cc: handshakes (AddressProber, CloneDetector)
 // - core/cluster/membership_join.cc: joining and admission (JoinAttempt)
@@ -38,6 +40,7 @@
 #include "core/cluster/membership/clone_detector.h"
 #include "core/cluster/membership/failure_detector.h"
 #include "core/cluster/membership/join_attempt.h"
+#include "core/cluster/membership/outsider_tracker.h"
 #include "core/cluster/membership/peer_process_tracker.h"
 #include "core/cluster/membership/process_history.h"
 #include "core/cluster/rebalancing/move_tracker.h"
@@ -95,6 +98,13 @@ class Membership {
   // Explains why a join has not completed; empty if the node is not joining.
   std::string join_wait_reason() const { return join_ ? join_->wait_reason() : ""; }
 
+  // The other members from which no messages arrive.
+  const std::vector<NodeNumber>& unresponsive_members() const { return health_.unresponsive_nodes; }
+  // Describes each node that wrongly treats this node as a member of its cluster.
+  std::vector<std::string> outsider_problems() const { return outsiders_.problems(); }
+  // Explains ServiceLevel::kDisplaced, with the remedy; empty if the node is not displaced.
+  std::string displacement_reason() const;
+
   // Whether the node has corrupt data and is leaving in order to rejoin empty.
   bool is_rebuilding() const { return rebuild_.is_corrupt(); }
 
@@ -133,11 +143,28 @@ class Membership {
     OpId op = 0;
     VORDB_FIELDS(PendingWrite, kind, responses, node, is_chosen_locally, handshake, op)
   };
+  // An operator's command that waits until it is known which members are running.
+  struct GuardedChange {
+    ClusterChange change;
+    uint64_t since_us = 0;
+    VORDB_FIELDS(GuardedChange, change, since_us)
+  };
+
+  // ---- Guards
+  // Returns the error for a request that this node cannot execute in its current state.
+  std::optional<ClientError> check_request(const ClusterChange& change) const;
+  void guard_change(ClusterChange change, Turn& turn);
+  void run_guards(Turn& turn);
+  // Executes or rejects the change, or returns false if it must wait.
+  bool try_decide(const GuardedChange& guarded, Turn& turn);
 
   // ---- Configuration changes
+  void change_member(const ClusterChange& change, NodeNumber node, Turn& turn);
   void enqueue(ConfigOperation operation, Requester requester, Turn& turn);
   void enqueue_internal(ConfigOperation operation, Turn& turn);
+  bool can_propose() const;
   void propose_next(Turn& turn);
+  void propose(std::shared_ptr<const Configuration> value, Turn& turn);
   void apply_effects(ChangeEffects effects, Turn& turn);
   void respond(const Requester& to, std::optional<ClientError> error, Turn& turn);
   void apply_effects(PaxosEffects effects, Turn& turn);
@@ -169,6 +196,9 @@ class Membership {
   void receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Turn& turn);
   void receive_config_update(const pb::ConfigurationUpdate& update, uint64_t epoch, NodeNumber from,
                              Turn& turn);
+  // Returns null, and logs a warning, if the update's configuration is malformed.
+  std::shared_ptr<const Configuration> decode_update(const pb::ConfigurationUpdate& update,
+                                                     Turn& turn) const;
   void receive_paxos_message(NodeNumber from, const pb::ClusterMessage& message, Turn& turn);
   pb::Heartbeat heartbeat(NodeNumber to, Turn& turn) const;
   void send_heartbeat(NodeNumber to, Turn& turn);
@@ -185,6 +215,18 @@ class Membership {
     return clock_monitor_.verdict() == ClockMonitor::Verdict::kQuarantined;
   }
   bool is_unresponsive(NodeNumber node, const Turn& turn) const;
+
+  // ---- Outsiders
+  // Whether this node and the members that it receives messages from are a majority.
+  bool reaches_majority(const Turn& turn) const;
+  void receive_foreign_message(const IncomingMessage& incoming, Turn& turn);
+  // Whether a message from this cluster comes from a disk that the configuration does not list.
+  bool is_from_outsider(const pb::PeerMessage& message) const;
+  void receive_from_outsider(const pb::PeerMessage& message, Turn& turn);
+  void receive_rejection(NodeNumber from, Turn& turn);
+  bool is_displaced() const { return !displaced_by_.empty() || is_contested_; }
+  void displace(std::string other_node, Turn& turn);
+  void update_displacement(Turn& turn);
 
   // ---- Handshakes
   Timeouts timeouts(const Turn& turn) const;
@@ -257,6 +299,7 @@ class Membership {
   std::shared_ptr<const Configuration> current_;  // the latest durable configuration
   std::optional<Paxos> paxos_;                    // nullopt while the node is not in a cluster
 
+  std::vector<GuardedChange> guarded_changes_;
   ChangeQueue change_queue_;
   std::shared_ptr<const Configuration> installing_configuration_;
   std::deque<PendingWrite> pending_writes_;  // in commit order
@@ -273,6 +316,10 @@ class Membership {
   PeerProcessTracker peer_processes_;
   CloneDetector clone_detector_;
   AddressProber prober_;
+  OutsiderTracker outsiders_;
+  std::string displaced_by_;  // the name and address of the node that revealed the displacement
+  // Another cluster sends heartbeats to this address, and has yet to name the member it expects.
+  bool is_contested_ = false;
 
   std::optional<JoinAttempt> join_;
   std::optional<Bootstrap> bootstrap_;  // present until the node becomes a member
@@ -286,7 +333,8 @@ class Membership {
                installing_configuration_, pending_writes_, last_op_, messages_to_self_,
                deferred_paxos_requests_, failure_detector_, clock_monitor_, health_, slow_until_us_,
                peer_processes_, clone_detector_, prober_, join_, bootstrap_, bootstrap_leader_,
-               move_tracker_, features_up_to_date_us_, missing_features_logged_us_, removal_logged_)
+               move_tracker_, features_up_to_date_us_, missing_features_logged_us_, removal_logged_,
+               guarded_changes_, outsiders_, displaced_by_, is_contested_)
 };
 
 }  // namespace vordb::cluster

@@ -77,6 +77,7 @@ void Membership::send_handshake(const HandshakeStep& next, Turn& turn) {
   handshake->mutable_heartbeat()->set_serving(clone_detector_.is_serving());
   to_pb(clone_detector_.history().last_serving, handshake->mutable_last_serving());
   handshake->set_is_clone(has_no_vnodes(clone_detector_.service()));
+  handshake->set_member_nonce(self()->nonce);
   handshake->set_step(next.step);
   handshake->set_echo_nonce(next.echo_nonce);
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -112,11 +113,21 @@ void Membership::receive_handshake(const pb::PeerMessage& message, Turn& turn) {
       prober_.nonce_sent_us(handshake.address(), handshake.echo_nonce(), now_us);
   if (handshake.step() > 1 && !nonce_sent_us) return;
   const HandshakeStep next{handshake.address(), from, handshake.step() + 1, handshake.nonce()};
-  if (from == self_) return handle_duplicate(handshake, history, next, turn);
+  const bool is_known = !is_from_outsider(message);
+  if (is_known && from == self_) return handle_duplicate(handshake, history, next, turn);
   for (const std::string& address : handshake.member_addresses()) prober_.add_hint(address);
-  const bool is_known = current_->member(from) != nullptr;
-  if (is_known) clone_detector_.record_handshake(from, self_, handshake, nonce_sent_us, now_us);
-  if (!handshake.is_clone()) record_clock(from, handshake.heartbeat(), turn);
+  if (is_known) {
+    clone_detector_.record_handshake(from, self_, handshake, nonce_sent_us, now_us);
+  } else {
+    const pb::KnownStart& reported = handshake.receiver();
+    Outsider& outsider = outsiders_.record(message.cluster(), from, now_us);
+    outsider.address = handshake.address();
+    outsider.has_handshake = true;
+    outsider.saw_newer_disk |=
+        reported.node() == self_ &&
+        !descends_from(clone_detector_.history(), from_pb(reported.last_serving()));
+  }
+  if (is_known && !handshake.is_clone()) record_clock(from, handshake.heartbeat(), turn);
   const bool changed =
       is_known && (handshake.is_clone()
                        ? peer_processes_.record_clone(from, history.current.id)

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "core/base/assert.h"
 #include "core/base/host_port.h"
 #include "core/cluster/consensus/change_errors.h"
 #include "core/cluster/membership.h"
@@ -61,6 +62,8 @@ void Membership::begin_join(const ClusterChange& change, Turn& turn) {
   if (has_no_vnodes(clone_detector_.service())) {
     return reject(not_empty("the node holds data that it is not serving"));
   }
+  if (is_displaced() && !can_be_displaced(*current_))
+    return reject(not_empty(displacement_reason()));
   for (const Member& m : current_->members) {
     if (m.node == self_ || m.status == MemberStatus::kRemoved || !is_member()) continue;
     if (m.address == address) return reply_operator(change.request, std::nullopt, turn);
@@ -198,6 +201,9 @@ void Membership::become_member(NodeNumber node, Turn& turn) {
   peer_processes_ = {};
   clone_detector_ = CloneDetector(clone_detector_.history(), ServiceLevel::kNormal, 0);
   prober_ = AddressProber(options_);
+  outsiders_ = {};
+  displaced_by_.clear();
+  is_contested_ = false;
   removal_logged_ = false;
   move_tracker_.reset(self_);
   change_queue_ = ChangeQueue(options_.shards, 0);
@@ -225,7 +231,7 @@ void Membership::receive_join(const pb::JoinRequest& request, Turn& turn) {
     reply_to_joiner(request.reply_address(), request.nonce(),
                     ClientError{code, Outcome::kRejected, std::move(message), ""}, turn);
   };
-  if (!is_member() || has_status(MemberStatus::kJoining) || join_) {
+  if (!is_member() || has_status(MemberStatus::kJoining) || join_ || is_displaced()) {
     return reject(ErrorCode::kNotReady, "the seed is not currently a member of a cluster");
   }
   if (!request.seed().empty() && request.seed() != options_.node_id) {
@@ -240,7 +246,8 @@ void Membership::receive_join(const pb::JoinRequest& request, Turn& turn) {
     return reply_to_joiner(request.reply_address(), request.nonce(), std::nullopt, turn);
   }
   if (duplicate && duplicate->address != request.address() &&
-      (duplicate->node == self_ || !is_unresponsive(duplicate->node, turn))) {
+      (duplicate->node == self_ || !is_unresponsive(duplicate->node, turn) ||
+       failure_detector_.is_reached_by_peer(*current_, duplicate->node, now_us, timeouts(turn)))) {
     return reject(ErrorCode::kUnavailable,
                   absl::StrCat("a member with this name is running at ", duplicate->address));
   }

@@ -85,19 +85,13 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
   }
   if (is_bootstrap_message(body)) return receive_bootstrap(body, turn);
   const NodeNumber from = message.from_node();
-  // Ignore the message unless both nodes are in the same cluster.
-  if (current_->epoch == 0 || message.cluster() != current_->cluster_hash()) return;
-  if (from == 0) return;
+  if (current_->epoch == 0 || from == 0) return;
+  if (message.cluster() != current_->cluster_hash()) return receive_foreign_message(incoming, turn);
   if (body.has_handshake()) return receive_handshake(message, turn);
+  if (is_from_outsider(message)) return receive_from_outsider(message, turn);
   if (from == self_) return;
-  if (!current_->member(from)) {
-    // The sender was admitted by a configuration that this node lacks, so only a configuration
-    // update is processed. Meanwhile a starting node keeps waiting, because all members that know
-    // its disk may have been replaced.
-    if (body.body_case() == Body::kConfigUpdate)
-      receive_config_update(body.config_update(), message.epoch(), from, turn);
-    if (is_waiting_to_serve(clone_detector_.service()) && message.epoch() > current_->epoch)
-      clone_detector_.restart_wait(turn.env.clock.monotonic_us());
+  if (body.config_update().rejected_node() != 0) {
+    if (body.config_update().rejected_node() == self_) receive_rejection(from, turn);
     return;
   }
   record_message(incoming.addressing, from, message.epoch(), turn);
@@ -199,21 +193,25 @@ void Membership::receive_config_update(const pb::ConfigurationUpdate& update, ui
                                        NodeNumber from, Turn& turn) {
   if (update.is_request() && epoch < current_->epoch) send(from, make_config_update(false), turn);
   if (!update.has_configuration() || update.configuration().epoch() <= current_->epoch) return;
+  std::shared_ptr<const Configuration> received = decode_update(update, turn);
+  if (!received) return;
+  if (!can_follow(*current_, *received)) {
+    turn.env.telemetry.log(
+        LogLevel::kError,
+        absl::StrCat("rejected the configuration of ", current_->member(from)->node_id,
+                     ": it does not descend from this node's configuration; check whether only "
+                     "some members were restored from a backup"));
+    return;
+  }
+  install(std::move(received), false, turn);
+}
+
+std::shared_ptr<const Configuration> Membership::decode_update(
+    const pb::ConfigurationUpdate& update, Turn& turn) const {
   absl::StatusOr<Configuration> received = vordb::from_pb(update.configuration());
-  if (!received.ok() || received->cluster_id != current_->cluster_id || !received->member(self_) ||
-      received->ring_size != current_->ring_size) {
-    turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed configuration update");
-    return;
-  }
-  const bool forked =
-      received->epoch == current_->epoch + 1 && received->previous_checksum != checksum(*current_);
-  if (forked) {
-    turn.env.telemetry.log(LogLevel::kError,
-                           "rejected a configuration update: its predecessor checksum does not "
-                           "match the local configuration");
-    return;
-  }
-  install(std::make_shared<const Configuration>(*std::move(received)), false, turn);
+  if (received.ok()) return std::make_shared<const Configuration>(*std::move(received));
+  turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed configuration update");
+  return nullptr;
 }
 
 // An acceptor that already has the chosen configuration responds with it. A lagging acceptor first

@@ -402,6 +402,10 @@ bool Coordinator::reject_if_unready(const AdmittedRequest& request, Turn& turn) 
     reject(request, ErrorCode::kNotReady,
            "the node is quarantined: its timestamps are too far ahead",
            "retry on another node; see this node's log for the remedy", turn);
+  } else if (turn.service == ServiceLevel::kDisplaced) {
+    reject(request, ErrorCode::kNotReady,
+           "this node is displaced: it belongs to another cluster than the members that contact it",
+           "retry on another node; see /readyz on this node for the remedy", turn);
   } else if (has_no_vnodes(turn.service)) {
     reject(request, ErrorCode::kNotReady, "this node's disk is a stale clone and is not served",
            "retry on another node", turn);

@@ -12,7 +12,8 @@ struct MembershipKnobs {
   // A starting node serves nothing until all other members confirm that its disk is not a stale
   // clone (C24). It waits for unresponsive members for this many heartbeats beyond
   // max_missed_heartbeats. 0: the node serves at once, so a node on a stale clone of its disk may
-  // return old data and accept writes.
+  // return old data and accept writes. Nor do operators' commands wait to learn which members are
+  // running (C36).
   uint64_t start_wait_intervals = 4;
   uint64_t join_retry_us = 400'000;
   uint64_t join_empty_reports = 2;     // reports per shard before a joining node counts as empty

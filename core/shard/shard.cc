@@ -334,7 +334,9 @@ struct Shard::Call final : LocalVnodes {
     out.epoch = s.configuration->epoch;
     out.shards = s.options->shards;
     const bool quiescent = s.coordinator->unfinished_requests() == 0 && s.vnodes.is_idle();
-    out.is_paused = has_no_vnodes(s.service) || (s.service == ServiceLevel::kReadOnly && quiescent);
+    const bool rejects_writes =
+        s.service == ServiceLevel::kReadOnly || s.service == ServiceLevel::kDisplaced;
+    out.is_paused = has_no_vnodes(s.service) || (rejects_writes && quiescent);
     out.has_corruption = env.disk.has_corruption();
     s.vnodes.add_to(out, *s.configuration);
     const ShardReport& last = s.last_report;
@@ -384,7 +386,7 @@ absl::Status Shard::start(Env& env) {
     cluster::Turn startup_turn{env, s.outbox};
     s.membership->edit().announce_start(startup_turn);
   }
-  s.service = s.start_state.service;
+  s.service = s.start_state.shard_service();
   if (has_no_vnodes(s.service)) return absl::OkStatus();
   s.vnodes.reset(s.start_state);
   Call call(s, env);
@@ -579,6 +581,9 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   if (s.membership) {
     stats.is_rebuilding = (*s.membership)->is_rebuilding();
     stats.joining_reason = (*s.membership)->join_wait_reason();
+    stats.unresponsive_members = (*s.membership)->unresponsive_members();
+    stats.outsiders = (*s.membership)->outsider_problems();
+    stats.displacement_reason = (*s.membership)->displacement_reason();
     if (is_waiting_to_serve(s.service)) stats.awaited_members = (*s.membership)->awaited_members();
     for (const auto& [node, ahead_ms] : (*s.membership)->clock_skews_ms())
       stats.peers[node].clock_ahead_ms = ahead_ms;

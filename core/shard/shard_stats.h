@@ -79,7 +79,10 @@ struct ShardStats {
   // The members that must confirm that this node's disk is not a stale clone before it serves
   // (C24).
   std::vector<NodeNumber> awaited_members;
-  std::string joining_reason;                           // why the node is not a member yet
+  std::vector<NodeNumber> unresponsive_members;  // the suspected members that send no messages
+  std::vector<std::string> outsiders;  // describes non-members that treat this node as a member
+  std::string displacement_reason;     // for ServiceLevel::kDisplaced
+  std::string joining_reason;          // why the node is not a member yet
   std::map<ReceiverState, uint64_t> rejected_messages;  // rejected peer messages, by reason
 };
 

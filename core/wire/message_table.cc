@@ -168,13 +168,14 @@ constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
     paxos_message(Inner::kPromise),
     paxos_message(Inner::kAccept),
     paxos_message(Inner::kAccepted),
-    between_members(Inner::kHeartbeat, {{S::kStoring, S::kRejoining}, {}, {}}),
+    between_members(Inner::kHeartbeat, {{S::kStoring, S::kRejoining, S::kWrongCluster}, {}, {}}),
     // A chosen configuration is valid for any receiver, and may be the one that admits a sender
-    // that is still unknown.
-    between_members(Inner::kConfigUpdate, {{S::kStoring, S::kRejoining, S::kUnknownSender,
-                                            S::kWrongMember, S::kUnacceptedSender},
-                                           {},
-                                           {}}),
+    // that is still unknown. One from another cluster may displace the receiver (C37).
+    between_members(Inner::kConfigUpdate,
+                    {{S::kStoring, S::kRejoining, S::kUnknownSender, S::kWrongMember,
+                      S::kUnacceptedSender, S::kWrongCluster},
+                     {},
+                     {}}),
     between_members(Inner::kMoves, {{S::kStoring, S::kRejoining}, {}, {}}),
     // Handshakes locate members, so they are valid whichever member receives them.
     any_node_message(Inner::kHandshake, {{S::kStoring, S::kSwitchingCluster, S::kRejoining,

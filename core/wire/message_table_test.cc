@@ -126,7 +126,7 @@ TEST_CASE("message table: only requests can be rejected") {
 }
 
 // Any node with the cluster secret can connect. Messages not listed here require membership.
-TEST_CASE("message table: a non-member can send only join, bootstrap and discovery messages") {
+TEST_CASE("message table: a non-member can send only messages that establish membership") {
   using Names = std::set<std::string>;
   vordb::sim::ShardHarness harness;
   const auto allowed_from_non_member = [&](uint64_t cluster) {
@@ -150,10 +150,14 @@ TEST_CASE("message table: a non-member can send only join, bootstrap and discove
                     "bootstrap_entry",
                     "bootstrap_stored",
                     "bootstrap_rejection",
-                    "discovery_probe"};
-  CHECK(allowed_from_non_member(own + 1) == expected);
+                    "discovery_probe",
+                    "config_update"};
+  // Another cluster may regard this node as its member (C37).
+  Names foreign = expected;
+  foreign.insert("heartbeat");
+  CHECK(allowed_from_non_member(own + 1) == foreign);
   // The sender may have been admitted by a configuration that this node does not have yet.
-  expected.insert({"handshake", "config_update"});
+  expected.insert("handshake");
   CHECK(allowed_from_non_member(own) == expected);
 }
 

@@ -821,7 +821,7 @@ components:
   schemas:
     NodeState:
       type: string
-      enum: [running, leaving, starting, founding, joining, left, quarantined, disk_stalled, copy]
+      enum: [running, leaving, starting, founding, joining, left, quarantined, disk_stalled, copy, displaced]
     Severity: { type: string, enum: [ok, warning, critical] }
     ValueBody:
       type: object
@@ -853,7 +853,7 @@ components:
       type: object
       required: [change, node_id]
       properties:
-        change: { type: string, enum: [join, leave, remove, replace] }
+        change: { type: string, enum: [join, leave, remove, replace, force] }
         node_id: { type: string }
         zone: { type: string }
     JoinBody:
@@ -865,6 +865,7 @@ components:
       type: object
       properties:
         node_id: { type: string, description: "The default is the node that receives the request." }
+        accept_loss: { type: boolean, description: "Proceed even if requests will fail for lack of a quorum." }
     MemberBody:
       type: object
       required: [node_id]
@@ -1050,7 +1051,7 @@ components:
         node_id: { type: string }
         address: { type: string }
         zone: { type: string }
-        state: { type: string, description: "A NodeState, or unreachable." }
+        state: { type: string, description: "A NodeState, unreachable or other_cluster." }
         partitions: { type: integer }
         clock_offset_ms: { type: integer, format: int64 }
         version: { type: string }
@@ -1147,13 +1148,15 @@ components:
         corrupt_vnodes: { type: integer, format: int64 }
     Plan:
       type: object
-      required: [change, node_id, partitions_moved, replicas_moved, members]
+      required: [change, node_id, partitions_moved, replicas_moved, members, warnings, obstacles]
       properties:
-        change: { type: string, enum: [join, leave, remove, replace] }
+        change: { type: string, enum: [join, leave, remove, replace, force] }
         node_id: { type: string }
         partitions_moved: { type: integer }
         replicas_moved: { type: integer }
         members: { type: array, items: { $ref: "#/components/schemas/PlannedLoad" } }
+        warnings: { type: array, items: { type: string }, description: "The losses that the change causes." }
+        obstacles: { type: array, items: { type: string }, description: "Reasons for which the change may be rejected." }
     PlannedLoad:
       type: object
       required: [node_id, before, after]

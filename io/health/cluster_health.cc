@@ -8,6 +8,8 @@
 #include <span>
 #include <utility>
 
+#include "core/cluster/consensus/paxos.h"
+
 namespace vordb::io {
 namespace {
 
@@ -38,6 +40,10 @@ bool is_disk_full(const pb::NodeReport& report) {
   return report.disk_free_bytes() < report.disk_reserve_bytes();
 }
 
+bool is_serving(const MemberObservation& seen) {
+  return seen.is_reachable && (!seen.report || seen.report->is_serving());
+}
+
 class HealthEvaluator {
  public:
   explicit HealthEvaluator(const HealthInput& input)
@@ -61,6 +67,7 @@ class HealthEvaluator {
     check_local_node();
     check_quorums();
     for (const MemberHealth& member : health_.members) check_member(member);
+    check_outsiders();
     check_majority();
     check_handoff();
     check_replication();
@@ -82,7 +89,9 @@ class HealthEvaluator {
 
   bool is_available(NodeNumber node) const { return available_.contains(node); }
   bool are_all_writable() const { return writable_.size() == health_.members.size(); }
-  bool has_majority() const { return 2 * available_.size() > health_.members.size(); }
+  bool has_majority() const {
+    return cluster::has_acceptor_majority(configuration_, {available_.begin(), available_.end()});
+  }
 
   void list_members() {
     std::map<NodeNumber, uint32_t> owned;
@@ -94,7 +103,9 @@ class HealthEvaluator {
       const auto found = input_.members.find(member.node);
       const MemberObservation seen =
           found == input_.members.end() ? MemberObservation{} : found->second;
-      if (seen.is_reachable && (!seen.report || seen.report->is_serving()))
+      // A member that responds to the health check may still be unable to serve this node.
+      if (is_serving(seen) &&
+          std::ranges::count(input_.local.unreachable_members(), member.node_id) == 0)
         available_.insert(member.node);
       if (is_available(member.node) && !(seen.report && is_disk_full(*seen.report)))
         writable_.insert(member.node);
@@ -161,6 +172,15 @@ class HealthEvaluator {
 
   void check_member(const MemberHealth& health) {
     const std::string& name = health.member.node_id;
+    if (health.observation.is_in_other_cluster) {
+      warn("members", name,
+           fmt::format("The node at {}, the address of {}, belongs to another cluster.",
+                       health.member.address, name),
+           "It started with an empty data directory and without seed_nodes, or was forced. Restart "
+           "it with its original data directory, or once with --fresh-start and seed_nodes, which "
+           "deletes its data. If its cluster is the one to keep, do that on this node instead.");
+      return block_restart();
+    }
     if (!health.observation.is_reachable) {
       warn("members", name, fmt::format("{} does not respond at {}.", name, health.member.address),
            fmt::format(
@@ -185,7 +205,7 @@ class HealthEvaluator {
   void check_links(const pb::NodeReport& report) {
     std::vector<std::string> names;
     for (const MemberHealth& other : health_.members) {
-      if (is_available(other.member.node) &&
+      if (is_serving(other.observation) &&
           std::ranges::count(report.unreachable_members(), other.member.node_id) > 0)
         names.push_back(other.member.node_id);
     }
@@ -279,6 +299,15 @@ class HealthEvaluator {
                        fmt::join(report.missing_protections(), ", ")),
            "Set cluster_secret_file, tls_cert_file, tls_key_file and admin_secret_file, and unset "
            "accept_plaintext. See docs/operations/security.md.");
+    }
+  }
+
+  void check_outsiders() {
+    if (!input_.local.is_serving()) return;  // the reason already names them
+    for (const std::string& outsider : input_.outsiders) {
+      warn("members", "", outsider + ".",
+           "Stop that node, so that no client uses it. To add it to this cluster, start it once "
+           "with --fresh-start and seed_nodes, which deletes its data.");
     }
   }
 

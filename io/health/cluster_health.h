@@ -22,6 +22,8 @@ struct MemberObservation {
   // that does not send reports.
   std::optional<pb::NodeReport> report;
   std::optional<int64_t> clock_offset_ms;  // its wall clock minus this node's
+  // The node at the member's address has another cluster ID. The member is then unreachable.
+  bool is_in_other_cluster = false;
 };
 
 struct HealthInput {
@@ -29,6 +31,7 @@ struct HealthInput {
   pb::NodeReport local;  // this node's own status, even if it is not a member
   std::map<NodeNumber, MemberObservation> members;  // a missing member is unreachable
   uint64_t max_clock_drift_ms = 0;
+  std::vector<std::string> outsiders = {};  // see ShardStats
 };
 
 enum class Severity : uint8_t {

@@ -69,6 +69,14 @@ TEST_CASE("health: a lost member is a warning until a quorum cannot be met") {
   CHECK(f.health().summary == "Requests are failing: 1 of 3 members available.");
 }
 
+TEST_CASE("health: only the members that vote count toward the majority") {
+  Fixture f(4);
+  f.configuration.members[3].admission_epoch = kFirstEpoch + 1;
+  f.seen.erase(3);
+  f.seen.erase(4);
+  CHECK(f.problems() == "warning members n3!, warning members n4!, warning replicas");
+}
+
 TEST_CASE("health: only the partitions of the lost members are unavailable") {
   Fixture f(5);
   f.add_bucket("all", 3);
@@ -107,6 +115,13 @@ TEST_CASE("health: handoffs, failed links, corruption and slow disks block a res
     CHECK(f.problems() == "warning members n2!");
     f.seen.erase(3);
     CHECK(f.problems() == "warning members n3!, warning replicas");
+  }
+  SUBCASE("a member that responds, but cannot serve this node") {
+    f.add_bucket("carts", 2);
+    f.report(1).add_unreachable_members("n2");
+    CHECK(f.problems() == "warning members n1!, warning replicas");
+    f.seen.erase(3);
+    CHECK(f.health().severity == Severity::kCritical);
   }
   SUBCASE("corruption") {
     f.report(2).set_corrupt_vnodes(1);

@@ -13,7 +13,9 @@ void append_stats(OrderedJson& json, const std::vector<std::pair<std::string, ui
 
 OrderedJson member_json(const MemberHealth& health) {
   const MemberObservation& seen = health.observation;
-  const char* const state_without_report = seen.is_reachable ? "running" : "unreachable";
+  const char* const state_without_report = seen.is_in_other_cluster ? "other_cluster"
+                                           : seen.is_reachable      ? "running"
+                                                                    : "unreachable";
   OrderedJson json = {{"node_id", health.member.node_id},
                       {"address", health.member.address},
                       {"zone", health.member.zone},
@@ -175,7 +177,9 @@ HttpResponse to_http(const PlanInfo& plan) {
                              {"node_id", plan.node_id},
                              {"partitions_moved", plan.partitions_moved},
                              {"replicas_moved", plan.replicas_moved},
-                             {"members", std::move(loads)}});
+                             {"members", std::move(loads)},
+                             {"warnings", plan.warnings},
+                             {"obstacles", plan.obstacles}});
 }
 
 HttpResponse to_http(const AdminOutcome& outcome, const std::string& action) {

@@ -78,7 +78,7 @@ struct ChangeName {
 constexpr ChangeName kChangeNames[] = {
     {"join", Kind::kJoin, true},       {"leave", Kind::kLeave, true},
     {"down", Kind::kDown, false},      {"remove", Kind::kRemove, true},
-    {"replace", Kind::kReplace, true}, {"force", Kind::kForceSingleNode, false}};
+    {"replace", Kind::kReplace, true}, {"force", Kind::kForceSingleNode, true}};
 
 // A dry run of a membership change: {"change": "join", "node_id": name, "zone": name}.
 HttpRoute route_plan(HttpRequest& request) {
@@ -95,7 +95,7 @@ HttpRoute route_plan(HttpRequest& request) {
     routed.plan = {each.kind, *node, zone ? *zone : ""};
     return routed;
   }
-  return bad_request("change must be join, leave, remove or replace");
+  return bad_request("change must be join, leave, remove, replace or force");
 }
 
 // The body is {"name": name, "grants": [grant, ...], "secret_sha256": hex}. Required fields are

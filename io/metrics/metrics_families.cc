@@ -190,8 +190,9 @@ void append_peer_families(const PeerCounters& peers, std::vector<MetricFamily>* 
 
 void append_other_members(const ShardStats& stats, const std::vector<PeerSample>& others,
                           std::vector<MetricFamily>* families) {
-  MetricFamily up = family("vordb_peer_up", "1 if this node is connected to the peer, otherwise 0.",
-                           MetricType::Gauge);
+  MetricFamily up =
+      family("vordb_peer_up", "1 if this node exchanges messages with the peer, otherwise 0.",
+             MetricType::Gauge);
   MetricFamily dots =
       family("vordb_peer_unacknowledged_dots",
              "Writes (dots) stored on this node that the peer has not yet acknowledged.",

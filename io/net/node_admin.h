@@ -29,8 +29,9 @@ using AdminCallback = std::function<void(T)>;
 // The state of this node, for /status and /readyz.
 struct NodeStatus {
   // One of "starting", "founding" (bootstrapping a new cluster), "joining", "running", "leaving",
-  // "left", "quarantined" (its timestamps are too far ahead of its peers), "disk_stalled" or "copy"
-  // (its data directory is a stale clone, such as a restored backup).
+  // "left", "quarantined" (its timestamps are too far ahead of its peers), "disk_stalled", "copy"
+  // (its data directory is a stale clone, such as a restored backup) or "displaced" (the cluster
+  // that contacts it does not include its data directory).
   std::string state = "running";
   bool is_serving = true;    // data requests are served; reported by /readyz
   std::string reason;        // why requests are not served
@@ -53,7 +54,7 @@ struct MemberInfo {
   // Identifies the member's data directory. It changes when a node rejoins with an empty one.
   uint64_t incarnation = 0;
   uint32_t partitions_owned = 0;
-  bool is_connected = false;          // this node has a connection to the member, or is the member
+  bool is_connected = false;          // this node is connected to the member and hears it, or is it
   bool is_encrypted = false;          // that connection uses TLS
   std::vector<std::string> features;  // message and storage formats that its binary supports
 };
@@ -100,7 +101,7 @@ struct HandoffInfo {
 
 // A membership change to evaluate without applying it (a dry run).
 struct PlanRequest {
-  ClusterChange::Kind change = ClusterChange::Kind::kJoin;  // or kLeave, kRemove, kReplace
+  ClusterChange::Kind change = ClusterChange::Kind::kJoin;  // not kDown or kUser
   std::string node_id;
   std::string zone;  // for kJoin
 };
@@ -119,6 +120,8 @@ struct PlanInfo {
     uint32_t partitions_after = 0;
   };
   std::vector<Load> loads;
+  std::vector<std::string> warnings;   // the data and the buckets that the change loses
+  std::vector<std::string> obstacles;  // reasons for which the node may reject the change
 };
 
 // This node's replication and repair stats, as name and value, in display order.

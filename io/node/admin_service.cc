@@ -105,6 +105,11 @@ std::vector<const Member*> AdminService::other_members(const Configuration& conf
   return others;
 }
 
+bool AdminService::is_connected(const Member& member, const ShardStats& first_shard) const {
+  return peers_.is_connected(member.address) &&
+         !contains_node(first_shard.unresponsive_members, member.node);
+}
+
 bool AdminService::is_reachable(const Member& member, const ShardStats& first_shard) const {
   return peers_.is_connected(member.address) &&
          !contains_node(first_shard.suspected_members, member.node);
@@ -121,8 +126,9 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   if (own && stats.is_ready) available.insert(own->node);
   for (const Member* member : other_members(*configuration)) {
     const LinkStats link = peers_.stats(member->address);
-    stats.other_members.push_back({member->node, member->node_id, link.is_connected,
-                                   link.queued_bytes, link.queue_full_drops});
+    stats.other_members.push_back({member->node, member->node_id,
+                                   is_connected(*member, samples.front().stats), link.queued_bytes,
+                                   link.queue_full_drops});
     if (is_reachable(*member, samples.front().stats)) available.insert(member->node);
   }
   stats.unavailable_partitions = count_unavailable_partitions(
@@ -180,6 +186,7 @@ std::string AdminService::not_serving_reason(const std::string& state,
   if (state == "quarantined")
     return "this node's logical clock (HLC) is too far ahead of the other members; see its log for "
            "the remedy";
+  if (state == "displaced") return stats.displacement_reason;
   if (state == "copy")
     return "the data directory is a clone or an outdated copy, such as a restored backup; see the "
            "node's log";
@@ -206,6 +213,7 @@ NodeStatus AdminService::build_status(const std::vector<ShardSample>& samples) c
     if (service == ServiceLevel::kQuarantined) status.state = "quarantined";
     if (service == ServiceLevel::kNoData) status.state = "joining";
     if (service == ServiceLevel::kClone) status.state = "copy";
+    if (service == ServiceLevel::kDisplaced) status.state = "displaced";
     if (is_waiting_to_serve(service) || has_no_vnodes(service)) status.is_serving = false;
   }
   const ShardStats& first = samples.front().stats;
@@ -230,6 +238,7 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
   const uint64_t now_us = steady_us();
   pb::NodeReport report;
   report.set_node_id(options_.node_id);
+  report.set_cluster(shards_.front()->configuration()->cluster_hash());
   report.set_version(process_.version);
   report.set_uptime_ms((now_us - start_us_) / 1000);
   const NodeStatus status = build_status(samples);
@@ -308,7 +317,8 @@ ClusterHealth AdminService::build_health(const std::vector<ShardSample>& samples
                                          uint64_t reports_since_us) const {
   const std::shared_ptr<const Configuration> configuration = shards_.front()->configuration();
   const ShardStats& first = samples.front().stats;
-  HealthInput input{*configuration, build_report(samples), {}, options_.max_clock_drift_ms};
+  HealthInput input{
+      *configuration, build_report(samples), {}, options_.max_clock_drift_ms, first.outsiders};
   input.members[shards_.front()->node()] = {true, input.local, 0};
   for (const Member* member : other_members(*configuration)) {
     const PeerLink* link = peers_.link(member->address);
@@ -316,7 +326,10 @@ ClusterHealth AdminService::build_health(const std::vector<ShardSample>& samples
     MemberObservation& seen = input.members[member->node];
     seen.report = link->report_since(reports_since_us);
     // Another node may have taken over the member's address.
-    if (seen.report && seen.report->node_id() != member->node_id) seen.report.reset();
+    seen.is_in_other_cluster = seen.report && seen.report->cluster() != 0 &&
+                               seen.report->cluster() != input.local.cluster();
+    if (seen.is_in_other_cluster || (seen.report && seen.report->node_id() != member->node_id))
+      seen.report.reset();
     seen.is_reachable =
         link->supports_reports() ? seen.report.has_value() : is_reachable(*member, first);
     const auto peer = first.peers.find(member->node);
@@ -347,7 +360,7 @@ void AdminService::members(AdminCallback<MembersInfo> done) {
       info.partitions_owned = partitions_of(configuration, member.node);
       const bool is_self = member.node_id == options_.node_id;
       const LinkStats link = peers_.stats(member.address);
-      info.is_connected = is_self || link.is_connected;
+      info.is_connected = is_self || is_connected(member, samples.front().stats);
       info.is_encrypted = is_self ? peers_.shared().security.is_enabled() : link.is_encrypted;
       info.features = member.features;
       all.members.push_back(std::move(info));
@@ -415,10 +428,10 @@ void AdminService::repair_status(AdminCallback<RepairInfo> done) {
 }
 
 void AdminService::preview_change(PlanRequest request, AdminCallback<PlanInfo> done) {
-  with_configuration(
-      [request = std::move(request), done = std::move(done)](const Configuration& configuration) {
-        done(plan_change(configuration, request));
-      });
+  with_configuration([this, request = std::move(request),
+                      done = std::move(done)](const Configuration& configuration) {
+    done(plan_change(configuration, request, shards_.front()->stats().unresponsive_members));
+  });
 }
 
 // ---- admin commands
@@ -484,6 +497,10 @@ void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcom
   change.request = ++last_request_id_;
   PendingCommand pending;
   pending.done = std::move(done);
+  if (change.kind != ClusterChange::Kind::kJoin && change.kind != ClusterChange::Kind::kDown &&
+      change.kind != ClusterChange::Kind::kUser)
+    pending.warnings =
+        plan_change(*shards_.front()->configuration(), {change.kind, change.node, ""}, {}).warnings;
   if (change.kind != ClusterChange::Kind::kLeave) {
     pending.timeout_timer = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
     pending.timeout_timer->expires_after(kChangeTimeout);
@@ -500,8 +517,9 @@ void AdminService::complete_command(ClusterChangeReply reply) {
   const auto found = pending_commands_.find(reply.request);
   if (found == pending_commands_.end()) return;  // already timed out
   const AdminCallback<AdminOutcome> done = std::move(found->second.done);
+  std::vector<std::string> warnings = std::move(found->second.warnings);
   pending_commands_.erase(found);
-  done({std::move(reply.error)});
+  done({.error = std::move(reply.error), .warnings = std::move(warnings)});
 }
 
 void AdminService::start_scrub(AdminCallback<AdminOutcome> done) {

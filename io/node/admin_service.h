@@ -73,6 +73,7 @@ class AdminService final : public NodeAdmin {
   struct PendingCommand {
     AdminCallback<AdminOutcome> done;
     std::unique_ptr<boost::asio::steady_timer> timeout_timer;  // null if there is no timeout
+    std::vector<std::string> warnings;  // the command's losses, for its response
   };
 
   // Passes a command to the membership actor. Must be called on shard 0's thread.
@@ -96,6 +97,9 @@ class AdminService final : public NodeAdmin {
   const Member* local_member(const Configuration& configuration) const;
   // The members other than this node.
   std::vector<const Member*> other_members(const Configuration& configuration) const;
+  // Whether this node is connected to the member's address, and receives that member's messages. A
+  // connection alone may lead to any node, such as one of another cluster.
+  bool is_connected(const Member& member, const ShardStats& first_shard) const;
   // Whether this node is connected to another member and the failure detector does not suspect that
   // member.
   bool is_reachable(const Member& member, const ShardStats& first_shard) const;

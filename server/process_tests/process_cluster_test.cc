@@ -273,8 +273,8 @@ TEST_CASE("a concurrent join, leave and crash lose no writes" * doctest::test_su
   cluster.start(5);
   absl::StatusOr<io::HttpClientResponse> leave_response;
   std::thread leaving([&] {
-    leave_response =
-        io::http_call("127.0.0.1", cluster.node(2).http_port(), "POST", "/admin/leave", "", 90000);
+    leave_response = io::http_call("127.0.0.1", cluster.node(2).http_port(), "POST", "/admin/leave",
+                                   R"({"accept_loss":true})", 90000);
   });
   std::thread crashing([&] {
     cluster.node(3).kill_hard();

@@ -313,6 +313,7 @@ void SimOperator::send_request(Job& job) {
     }
     case FaultKind::kLeave:
       change.kind = ClusterChange::Kind::kLeave;
+      change.accept_loss = job.accept_loss;
       job.contact_machine = job.target_machine;
       break;
     default:
@@ -389,7 +390,7 @@ void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply)
     ++stats_.rejected;
     host_->trace_operator(description + " was rejected: " + reply.error->message);
     // The operator has now been warned about the data loss, and accepts it in the retry.
-    if (found->step == 1) found->accept_loss = true;
+    if (found->step == 1 || found->kind == FaultKind::kLeave) found->accept_loss = true;
     return;
   }
   host_->trace_operator(description + ", step " + std::to_string(found->step) + ": ok");

@@ -31,6 +31,37 @@ Configuration successor(const Configuration& current) {
   return next;
 }
 
+bool can_follow(const Configuration& current, const Configuration& later) {
+  if (later.epoch <= current.epoch || later.cluster_id != current.cluster_id ||
+      later.ring_size != current.ring_size || later.members.size() < current.members.size())
+    return false;
+  if (later.epoch == current.epoch + 1 && later.previous_checksum != checksum(current))
+    return false;
+  // Members are only appended, and a removal is final.
+  for (size_t i = 0; i < later.members.size(); ++i) {
+    const Member& after = later.members[i];
+    if (i >= current.members.size()) {
+      if (after.admission_epoch <= current.epoch) return false;
+      continue;
+    }
+    const Member& before = current.members[i];
+    if (after.node != before.node || after.nonce != before.nonce) return false;
+    if (before.status == MemberStatus::kRemoved && after.status != before.status) return false;
+  }
+  // The ID of a bucket or user is the epoch that created it.
+  return std::all_of(later.buckets.begin(), later.buckets.end(),
+                     [&](const auto& bucket) {
+                       return bucket.first > current.epoch || current.bucket(bucket.first);
+                     }) &&
+         std::all_of(later.users.begin(), later.users.end(), [&](const User& user) {
+           return user.id > current.epoch || current.user(user.id);
+         });
+}
+
+bool is_successor(const Configuration& current, const Configuration& next) {
+  return next.epoch == current.epoch + 1 && can_follow(current, next);
+}
+
 std::vector<const Member*> remaining_members(const Configuration& configuration) {
   std::vector<const Member*> staying;
   for (const Member& m : configuration.members) {
@@ -380,7 +411,8 @@ absl::Status check_user(const User& user) {
 
 absl::Status check_configuration(const Configuration& configuration) {
   const uint32_t ring_size = configuration.ring_size;
-  if (configuration.epoch < kFirstEpoch || ring_size == 0 || ring_size > 65536) {
+  if (configuration.epoch < kFirstEpoch || configuration.epoch >> 63 || ring_size == 0 ||
+      ring_size > 65536) {
     return absl::DataLossError("invalid configuration: epoch or ring size is out of range");
   }
   if (configuration.cluster_id.empty()) {

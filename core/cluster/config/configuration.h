@@ -159,6 +159,12 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
 // Returns a copy of `current` with the next epoch, linked to `current` by its checksum.
 Configuration successor(const Configuration& current);
 
+// Whether `later` can come after `current` in one log. Two configurations of a cluster that violate
+// this belong to different histories, which a restore from a backup creates (C38).
+bool can_follow(const Configuration& current, const Configuration& later);
+// Whether `next` can directly follow `current`.
+bool is_successor(const Configuration& current, const Configuration& next);
+
 // Returns the members that are neither leaving nor removed.
 std::vector<const Member*> remaining_members(const Configuration& configuration);
 // Returns the features that all remaining members support but that are not enabled yet.

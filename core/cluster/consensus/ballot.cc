@@ -31,8 +31,12 @@ absl::StatusOr<AcceptorState> from_pb(const pb::AcceptorRecord& from) {
   AcceptorState votes;
   votes.epoch = from.epoch();
   votes.promised_ballot = {from.promised_round(), from.promised_node(), from.promised_boot()};
+  if (from.promised_round() >> 63)
+    return absl::DataLossError("invalid vote: round is out of range");
   if (!from.has_accepted()) return votes;
   votes.accepted_ballot = {from.accepted_round(), from.accepted_node(), from.accepted_boot()};
+  if (votes.accepted_ballot == Ballot{} || votes.accepted_ballot > votes.promised_ballot)
+    return absl::DataLossError("invalid vote: the accepted ballot was not promised");
   absl::StatusOr<Configuration> value = vordb::from_pb(from.accepted());
   if (!value.ok()) return value.status();
   votes.value = std::make_shared<const Configuration>(*std::move(value));

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "core/base/assert.h"
 #include "core/cluster/access/user_changes.h"
 #include "core/cluster/config/partition_moves.h"
 #include "core/cluster/config/quorum.h"
@@ -91,7 +93,7 @@ size_t count_other_ring_members(const Configuration& configuration, NodeNumber n
   return count;
 }
 
-Result leave(NodeNumber node, const Configuration& current) {
+Result leave(NodeNumber node, bool accept_loss, const Configuration& current) {
   const Member* member = current.member(node);
   if (!member) return unknown_member();
   if (member->status == MemberStatus::kRemoved) return already_removed();
@@ -103,6 +105,13 @@ Result leave(NodeNumber node, const Configuration& current) {
   }
   Configuration next = successor(current);
   find(next, node)->status = MemberStatus::kLeaving;
+  if (const auto buckets = newly_unusable_buckets(current, next);
+      !buckets.empty() && !accept_loss) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("too few members would remain for the read or write quorum of these buckets: ",
+                     absl::StrJoin(buckets, ", "),
+                     "; add a member first, or set accept_loss (--accept-loss) to proceed"));
+  }
   rebalance(next);
   return next;
 }
@@ -119,7 +128,7 @@ Result begin_rebuild_leave(NodeNumber node, bool exclusive, const Configuration&
     if (p.move_epoch != 0 || (exclusive && !p.draining_owners.empty()))
       return absl::FailedPreconditionError("partitions are moving; the rebuild must wait");
   }
-  return leave(node, current);
+  return leave(node, true, current);  // the node returns as a new member
 }
 
 Result finish_leave(NodeNumber node, const Configuration& current) {
@@ -186,7 +195,7 @@ Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
   if (!accept_loss && loses_data(next)) {
     return absl::FailedPreconditionError(
         "acknowledged writes may be lost because too few of their owners would remain; set "
-        "accept_loss to proceed");
+        "accept_loss (--accept-loss) to proceed");
   }
   rebalance(next);
   return next;
@@ -269,7 +278,7 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
     case Kind::kConfirm:
       return confirm(operation.node, operation.nonce, current);
     case Kind::kLeave:
-      return leave(operation.node, current);
+      return leave(operation.node, operation.accept_loss, current);
     case Kind::kLeaveForRebuild:
       return begin_rebuild_leave(operation.node, operation.is_exclusive, current);
     case Kind::kFinishLeave:
@@ -345,6 +354,22 @@ Configuration force_single_member(const Configuration& current, NodeNumber node,
   return next;
 }
 
+bool can_be_displaced(const Configuration& configuration) {
+  return configuration.members.size() == 1 && configuration.epoch < kForcedEpochSkip;
+}
+
+std::vector<std::string> newly_unusable_buckets(const Configuration& current,
+                                                const Configuration& next) {
+  const size_t before = ring_members(current).size();
+  const size_t after = ring_members(next).size();
+  std::vector<std::string> names;
+  for (const auto& [id, bucket] : next.buckets) {
+    const size_t quorum = std::max(bucket.config.read_quorum, bucket.config.write_quorum);
+    if (after < quorum && quorum <= before) names.push_back(bucket.config.name);
+  }
+  return names;
+}
+
 const Member* member_by_id(const Configuration& configuration, std::string_view node_id) {
   for (const Member& m : configuration.members) {
     if (m.node_id == node_id && m.status != MemberStatus::kRemoved) return &m;
@@ -352,9 +377,8 @@ const Member* member_by_id(const Configuration& configuration, std::string_view 
   return nullptr;
 }
 
-absl::StatusOr<std::vector<PlannedMove>> plan(const Configuration& configuration,
-                                              PlannedChange change, std::string_view node_id,
-                                              std::string_view zone) {
+absl::StatusOr<Plan> plan(const Configuration& configuration, PlannedChange change,
+                          std::string_view node_id, std::string_view zone) {
   const Member* member = member_by_id(configuration, node_id);
   if (change != PlannedChange::kJoin && !member) return unknown_member();
   ConfigOperation operation;
@@ -371,20 +395,28 @@ absl::StatusOr<std::vector<PlannedMove>> plan(const Configuration& configuration
     operation.kind = ConfigOperation::Kind::kConfirm;
     operation.node = current.last_node;
   } else {
-    operation.kind = change == PlannedChange::kLeave ? ConfigOperation::Kind::kLeave
-                                                     : ConfigOperation::Kind::kRemove;
+    operation.kind = change == PlannedChange::kLeave     ? ConfigOperation::Kind::kLeave
+                     : change == PlannedChange::kReplace ? ConfigOperation::Kind::kReplace
+                                                         : ConfigOperation::Kind::kRemove;
     operation.node = member->node;
-    operation.accept_loss = true;
   }
-  Result next = apply(operation, current);
+  Plan result;
+  Result next = change == PlannedChange::kForce
+                    ? force_single_member(current, member->node, current.cluster_id)
+                    : apply(operation, current);
+  if (absl::IsFailedPrecondition(next.status())) {
+    result.needs_accept_loss = operation.accept_loss = true;
+    next = apply(operation, current);
+  }
+  if (change == PlannedChange::kLeave && absl::IsAlreadyExists(next.status())) return result;
   if (!next.ok()) return next.status();
+  result.unusable_buckets = newly_unusable_buckets(configuration, *next);
   const OwnerLists from = target_owners(configuration);
   const OwnerLists to = target_owners(*next);
-  std::vector<PlannedMove> moves;
   for (size_t p = 0; p < from.size(); ++p) {
-    if (from[p] != to[p]) moves.push_back({uint16_t(p), from[p], to[p]});
+    if (from[p] != to[p]) result.moves.push_back({uint16_t(p), from[p], to[p]});
   }
-  return moves;
+  return result;
 }
 
 // Quorums for partition moves, over all buckets of a placement (C18, C20). A majority is always

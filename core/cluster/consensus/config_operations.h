@@ -66,7 +66,7 @@ struct ConfigOperation {
     kDeleteBucket,     // deletes the bucket named `bucket.name`
     kAdmit,            // adds `joiner` as a member that has no partitions and no vote yet
     kConfirm,          // gives partitions to `node`, which has stored its admission with `nonce`
-    kLeave,            // makes `node` start handing off its partitions
+    kLeave,            // makes `node` start handing off its partitions; see `accept_loss`
     kLeaveForRebuild,  // like kLeave, but rejected while partitions move; see `is_exclusive`
     kFinishLeave,      // removes `node` after its handoff
     kMarkDown,         // marks `node` as down
@@ -86,7 +86,7 @@ struct ConfigOperation {
   Joiner joiner;
   NodeNumber node = 0;
   uint64_t nonce = 0;
-  bool accept_loss = false;   // proceed even if acknowledged writes may be lost
+  bool accept_loss = false;   // proceed even if writes may be lost, or buckets become unusable
   bool is_exclusive = false;  // fail if another member is joining or leaving
   std::string address;
   std::string zone;
@@ -116,6 +116,15 @@ inline constexpr uint64_t kForcedEpochSkip = 1 << 20;
 Configuration force_single_member(const Configuration& current, NodeNumber node,
                                   std::string cluster_id);
 
+// Whether this is a cluster that a node with a lost disk may have created by accident: it has never
+// had a second member, and was not forced (C37).
+bool can_be_displaced(const Configuration& configuration);
+
+// Returns the names of the buckets whose read or write quorum can be met by the members that own
+// partitions in `current`, but not by those in `next`.
+std::vector<std::string> newly_unusable_buckets(const Configuration& current,
+                                                const Configuration& next);
+
 // Returns the member with this node ID, ignoring removed members; null if there is none.
 const Member* member_by_id(const Configuration& configuration, std::string_view node_id);
 
@@ -125,11 +134,15 @@ struct PlannedMove {
   std::vector<NodeNumber> to;
   VORDB_FIELDS(PlannedMove, partition, from, to)
 };
-enum class PlannedChange : uint8_t { kJoin, kLeave, kRemove };
-// Performs a dry run of a membership change. Returns the moves that it would cause, or the error of
-// apply(). `zone` applies to kJoin only.
-absl::StatusOr<std::vector<PlannedMove>> plan(const Configuration& configuration,
-                                              PlannedChange change, std::string_view node_id,
-                                              std::string_view zone);
+struct Plan {
+  std::vector<PlannedMove> moves;
+  std::vector<std::string> unusable_buckets;  // see newly_unusable_buckets()
+  bool needs_accept_loss = false;
+};
+enum class PlannedChange : uint8_t { kJoin, kLeave, kRemove, kReplace, kForce };
+// Performs a dry run of a membership change, as if with `accept_loss`. Returns its effects, or the
+// error of apply(). `zone` applies to kJoin only.
+absl::StatusOr<Plan> plan(const Configuration& configuration, PlannedChange change,
+                          std::string_view node_id, std::string_view zone);
 
 }  // namespace vordb::cluster

@@ -293,11 +293,11 @@ TEST_CASE("operations: a plan lists the moves without changing the configuration
   const Configuration three = cluster_of(3);
   const auto join = plan(three, PlannedChange::kJoin, "n9", "");
   REQUIRE(join.ok());
-  CHECK(join->size() >= kRing * 3 / 5);
+  CHECK(join->moves.size() >= kRing * 3 / 5);
   const auto removal = plan(three, PlannedChange::kRemove, "n2", "");
   REQUIRE(removal.ok());
-  CHECK(removal->size() == kRing);
-  CHECK_FALSE(set_of(removal->front().to).contains(2));
+  CHECK(removal->moves.size() == kRing);
+  CHECK_FALSE(set_of(removal->moves.front().to).contains(2));
   CHECK(absl::IsNotFound(plan(three, PlannedChange::kLeave, "n7", "").status()));
 }
 

@@ -22,6 +22,15 @@ std::vector<NodeNumber> acceptors(const Configuration& configuration) {
   return nodes;
 }
 
+bool has_acceptor_majority(const Configuration& configuration,
+                           const std::vector<NodeNumber>& nodes) {
+  const std::vector<NodeNumber> voters = acceptors(configuration);
+  const auto present = std::count_if(voters.begin(), voters.end(), [&](NodeNumber voter) {
+    return std::find(nodes.begin(), nodes.end(), voter) != nodes.end();
+  });
+  return is_majority(size_t(present), voters.size());
+}
+
 Paxos::Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration> current,
              AcceptorState votes)
     : self_(self), boot_(boot), votes_(std::move(votes)) {
@@ -34,7 +43,6 @@ Paxos::Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration
 void Paxos::advance_to(std::shared_ptr<const Configuration> current) {
   current_ = std::move(current);
   acceptors_ = acceptors(*current_);
-  checksum_ = checksum(*current_);
   proposal_ = {};
   votes_ = {};
   votes_.epoch = epoch();
@@ -43,12 +51,6 @@ void Paxos::advance_to(std::shared_ptr<const Configuration> current) {
 
 bool Paxos::is_acceptor(NodeNumber node) const {
   return std::binary_search(acceptors_.begin(), acceptors_.end(), node);
-}
-
-bool Paxos::is_successor(const Configuration& value) const {
-  return value.epoch == epoch() && value.previous_checksum == checksum_ &&
-         value.cluster_id == current_->cluster_id && value.ring_size == current_->ring_size &&
-         value.member(self_) != nullptr;
 }
 
 // ---- Acceptor
@@ -94,7 +96,7 @@ void Paxos::on_accept(const pb::Accept& accept, NodeNumber from, PaxosEffects& e
   highest_round_ = std::max(highest_round_, ballot.round);
   if (ballot >= votes_.promised_ballot && ballot != votes_.accepted_ballot) {
     absl::StatusOr<Configuration> value = vordb::from_pb(accept.value());
-    if (!value.ok() || !is_successor(*value)) return;
+    if (!value.ok() || !is_successor(*current_, *value)) return;
     votes_.promised_ballot = votes_.accepted_ballot = ballot;
     votes_.value = std::make_shared<const Configuration>(*std::move(value));
     effects.votes_changed = true;
@@ -111,7 +113,7 @@ void Paxos::on_accept(const pb::Accept& accept, NodeNumber from, PaxosEffects& e
 
 void Paxos::propose(std::shared_ptr<const Configuration> value, const Inputs& inputs,
                     PaxosEffects& effects) {
-  VORDB_ASSERT(!is_proposing() && is_successor(*value),
+  VORDB_ASSERT(!is_proposing() && is_successor(*current_, *value),
                "already proposing, or the value is not a successor of the current configuration");
   // A sole acceptor decides by storing the value. Any value that it has accepted is already chosen.
   if (acceptors_.size() == 1 && acceptors_[0] == self_) {
@@ -167,7 +169,7 @@ void Paxos::on_promise(const pb::Promise& promise, NodeNumber from, PaxosEffects
   if (highest > ballot) return on_rejection();
   if (promise.has_value() && from_pb(promise.accepted()) > proposal_.accepted_ballot) {
     absl::StatusOr<Configuration> value = vordb::from_pb(promise.value());
-    if (!value.ok() || !is_successor(*value)) return;
+    if (!value.ok() || !is_successor(*current_, *value)) return;
     proposal_.accepted_ballot = from_pb(promise.accepted());
     proposal_.value = std::make_shared<const Configuration>(*std::move(value));
   }

@@ -28,6 +28,9 @@ namespace vordb::cluster {
 // Returns the members that vote on the next configuration, in ascending order: all that are neither
 // joining nor removed. If their number is even, the one admitted last is left out (C2).
 std::vector<NodeNumber> acceptors(const Configuration& configuration);
+// Whether `nodes` include a majority of those members.
+bool has_acceptor_majority(const Configuration& configuration,
+                           const std::vector<NodeNumber>& nodes);
 
 struct OutgoingMessage {
   NodeNumber to = 0;  // may be this node itself
@@ -98,18 +101,15 @@ class Paxos {
   void send(PaxosEffects& effects);
   void on_rejection();
   bool is_acceptor(NodeNumber node) const;
-  bool is_successor(const Configuration& value) const;
 
   NodeNumber self_;
   uint64_t boot_;
   std::shared_ptr<const Configuration> current_;
   std::vector<NodeNumber> acceptors_;
-  uint64_t checksum_ = 0;  // of current_
   AcceptorState votes_;
   Proposal proposal_;
   uint64_t highest_round_ = 0;  // highest round seen in this epoch
-  VORDB_FIELDS(Paxos, self_, boot_, current_, acceptors_, checksum_, votes_, proposal_,
-               highest_round_)
+  VORDB_FIELDS(Paxos, self_, boot_, current_, acceptors_, votes_, proposal_, highest_round_)
 };
 
 }  // namespace vordb::cluster

@@ -52,6 +52,35 @@ bool FailureDetector::was_seen_recently(NodeNumber node, uint64_t now_us,
   return last_us != 0 && now_us < last_us + timeouts.wait_us;
 }
 
+bool FailureDetector::is_reached_by_peer(const Configuration& current, NodeNumber node,
+                                         uint64_t now_us, const Timeouts& timeouts) const {
+  return std::any_of(peers_.begin(), peers_.end(), [&](const auto& peer) {
+    return peer.first != node && current.is_member(peer.first) &&
+           is_reachable(peer.first, now_us, timeouts) &&
+           !contains(peer.second.health.unresponsive_nodes, node);
+  });
+}
+
+FailureDetector::Liveness FailureDetector::liveness(const Configuration& current, NodeNumber self,
+                                                    uint64_t since_us, uint64_t now_us,
+                                                    const Timeouts& timeouts) const {
+  // An earlier message may have been in flight when its sender stopped.
+  const uint64_t fresh_us = since_us + timeouts.heartbeat_us / 2;
+  // A member that has just started, or all members if this node was paused, need time to be heard.
+  const bool has_listened = now_us >= since_us + 2 * timeouts.heartbeat_us;
+  Liveness result{{self}};
+  for (const Member& m : current.members) {
+    if (m.node == self || m.status == MemberStatus::kRemoved) continue;
+    const auto peer = peers_.find(m.node);
+    const bool is_heard = peer != peers_.end() && peer->second.last_message_us >= fresh_us;
+    const bool is_live = is_heard || !is_unresponsive(m.node, now_us, timeouts) ||
+                         is_reached_by_peer(current, m.node, now_us, timeouts);
+    if (is_live) result.live_nodes.push_back(m.node);
+    if (!is_heard && (is_live || !has_listened)) result.is_conclusive = false;
+  }
+  return result;
+}
+
 uint64_t FailureDetector::epoch_of(NodeNumber node) const {
   const auto peer = peers_.find(node);
   return peer == peers_.end() ? 0 : peer->second.epoch;

@@ -60,6 +60,17 @@ class FailureDetector {
   // Whether any process of the member, accepted or not, was seen within `timeouts.wait_us`. A node
   // that would replace the member must wait longer than a restart takes.
   bool was_seen_recently(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
+  // Whether a reachable member other than `node` reports that it receives messages from `node`.
+  bool is_reached_by_peer(const Configuration& current, NodeNumber node, uint64_t now_us,
+                          const Timeouts& timeouts) const;
+  struct Liveness {
+    // This node, and the members that are not unresponsive to it and to all its reachable peers.
+    std::vector<NodeNumber> live_nodes;
+    bool is_conclusive = true;  // false: the result may predate `since_us`
+  };
+  // Determines which members have been running since `since_us` (C36).
+  Liveness liveness(const Configuration& current, NodeNumber self, uint64_t since_us,
+                    uint64_t now_us, const Timeouts& timeouts) const;
   // The highest epoch that the member has reported; 0: none.
   uint64_t epoch_of(NodeNumber node) const;
   // Whether a majority of the acceptors of `current` have stored it (C9).

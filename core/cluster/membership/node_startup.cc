@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/cluster/consensus/config_operations.h"
 #include "core/env/membership_knobs.h"
 #include "core/schema/constraint_checker.h"
 #include "core/storage/codec.h"
@@ -169,6 +170,9 @@ absl::Status read_votes(Env& env, StartupState* state) {
   if (!status.ok()) return status;
   absl::StatusOr<cluster::AcceptorState> votes = cluster::from_pb(record);
   if (!votes.ok()) return votes.status();
+  const Configuration& current = *state->configuration;
+  if (votes->epoch == current.epoch + 1 && votes->value && !is_successor(current, *votes->value))
+    return absl::DataLossError("the stored vote does not match the stored configuration");
   state->votes = *std::move(votes);
   return absl::OkStatus();
 }
@@ -257,6 +261,7 @@ absl::StatusOr<StartupState> start_node(uint16_t shard, const NodeOptions& optio
   state.nonce = node.nonce();
   state.column_families = uint16_t(node.column_families());
   if (status = read_configuration(env, &state); !status.ok()) return status;
+  if (cluster::can_be_displaced(*state.configuration)) state.displaced_by = node.displaced_by();
   if (node.outdated()) {
     state.service = ServiceLevel::kNoData;
   } else if (env.knobs.membership.start_wait_intervals != 0 &&

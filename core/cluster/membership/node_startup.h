@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "core/api/node_options.h"
@@ -35,8 +36,15 @@ struct StartupState {
   bool has_corruption = false;                   // corruption was recorded: the node must rebuild
   cluster::AcceptorState votes;
   cluster::BootstrapRecord bootstrap;  // empty unless started with initial_members or seed_nodes
+  std::string displaced_by;            // see pb::NodeRecord
+
+  // The initial service level for the shards.
+  ServiceLevel shard_service() const {
+    return displaced_by.empty() ? service : ServiceLevel::kDisplaced;
+  }
   VORDB_FIELDS(StartupState, configuration, node, incarnation, history, peer_processes, nonce,
-               column_families, service, hlc_upper_bound, has_corruption, votes, bootstrap)
+               column_families, service, hlc_upper_bound, has_corruption, votes, bootstrap,
+               displaced_by)
 };
 
 // Returns the node's identity record, with member number 0.

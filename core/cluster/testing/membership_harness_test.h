@@ -185,7 +185,7 @@ class MembershipHarness {
     REQUIRE(started.ok());
     node.configuration = started->configuration;
     node.number = started->node;
-    node.is_paused = started->service != ServiceLevel::kNormal;
+    node.is_paused = started->shard_service() != ServiceLevel::kNormal;
     node.start_id = started->history.current.id;
     node.endpoints = started->peer_processes.endpoints();
     node.suspected_nodes.clear();
@@ -205,6 +205,8 @@ class MembershipHarness {
     node.membership.reset();
   }
   void wipe(size_t index) { nodes[index]->disk = {}; }
+  // A restore of all disks reuses the later epochs. Call this when switching between the histories.
+  void forget_chosen() { chosen_checksums_.clear(); }
 
   uint64_t submit_change(size_t index, ClusterChange::Kind kind, const std::string& subject,
                          bool accept_loss = false) {
@@ -346,6 +348,8 @@ class MembershipHarness {
     const auto use = [&](const std::shared_ptr<const Configuration>& configuration) {
       const bool same_cluster = node.configuration->cluster_id == configuration->cluster_id;
       REQUIRE((!same_cluster || node.configuration->epoch <= configuration->epoch));
+      if (same_cluster && node.configuration->epoch < configuration->epoch)
+        REQUIRE(can_follow(*node.configuration, *configuration));
       node.configuration = configuration;
       check_chosen(*configuration);
       node.membership->step(ConfigurationInUse{0, configuration->epoch}, turn);

@@ -174,8 +174,8 @@ TEST_CASE("membership: a minority cannot make changes and reports an unknown out
   const uint64_t epoch_before = harness.configuration_of(0).epoch;
   const uint64_t accepted = harness.submit_change(0, Kind::kForceSingleNode, "", true);
   const uint64_t concurrent = harness.submit_change(0, Kind::kForceSingleNode, "", true);
-  CHECK(harness.responses[concurrent]->code == ErrorCode::kUnavailable);
   REQUIRE(harness.run_until(5'000, [&] { return harness.has_response(accepted); }));
+  CHECK(harness.responses[concurrent]->code == ErrorCode::kUnavailable);
   CHECK(harness.has_succeeded(accepted));
   CHECK(harness.configuration_of(0).epoch == epoch_before + (1 << 20));
   const uint64_t alone = harness.create_bucket(0, "c");

@@ -140,7 +140,9 @@ TEST_CASE("membership: a corrupt node that leaves at an operator's request does 
   harness.nodes[1]->has_corruption = true;
   harness.run_ms(5'000);
   CHECK(harness.nodes[1]->status() == MemberStatus::kUp);
-  const uint64_t leave = harness.submit_change(0, Kind::kLeave, "n2");
+  const uint64_t leave = harness.submit_change(0, Kind::kLeave, "n2", true);
+  REQUIRE(
+      harness.run_until(5'000, [&] { return harness.nodes[1]->status() != MemberStatus::kUp; }));
   harness.isolate(2, false);
   REQUIRE(harness.run_until(20'000, [&] { return harness.has_response(leave); }));
   CHECK(harness.has_succeeded(leave));
@@ -269,7 +271,7 @@ TEST_CASE("membership: a node that missed the replacement of all other members c
     };
     REQUIRE(harness.run_until(20'000, both_serve));
     for (const size_t leaver : {0, 1}) {
-      const uint64_t leave = harness.submit_change(leaver, Kind::kLeave, "");
+      const uint64_t leave = harness.submit_change(leaver, Kind::kLeave, "", true);
       REQUIRE(harness.run_until(20'000, [&] { return harness.has_succeeded(leave); }));
       harness.crash(leaver);
     }
