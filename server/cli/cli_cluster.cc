@@ -160,6 +160,13 @@ void print_partitions(Cli& cli, const Json& response) {
   cli.out << table.to_string();
 }
 
+// Prints each sentence of the array `field` on its own line.
+void print_notes(std::ostream& out, const Json& response, const char* field, const char* label) {
+  if (!response.contains(field)) return;
+  for (const Json& note : response.at(field))
+    out << label << ": " << printable(cell_text(note)) << '\n';
+}
+
 void print_plan(Cli& cli, const Json& response) {
   cli.out << fmt::format(
       "{} {}: {} partitions would change owners, {} replicas would move\n",
@@ -171,6 +178,8 @@ void print_plan(Cli& cli, const Json& response) {
                std::to_string(load.value("after", 0))});
   }
   cli.out << table.to_string();
+  print_notes(cli.out, response, "warnings", "warning");
+  print_notes(cli.out, response, "obstacles", "obstacle");
 }
 
 std::string progress_bar(size_t done, size_t total) {
@@ -181,7 +190,7 @@ std::string progress_bar(size_t done, size_t total) {
 }
 
 // Shows progress until all joins and handoffs are complete. Redraws one line on a terminal, and
-// otherwise prints a line per change.
+// otherwise prints a line per change. With --json, prints only the final state.
 int watch_handoff(Cli& cli) {
   size_t total = 0;
   std::string shown;
@@ -199,11 +208,13 @@ int watch_handoff(Cli& cli) {
     const auto unresponsive = json.value("waits_for", std::vector<std::string>{});
     if (!unresponsive.empty())
       bar += fmt::format(", blocked by unresponsive nodes: {}", fmt::join(unresponsive, ", "));
-    if (cli.out_is_terminal)
+    const bool is_complete = remaining == 0 && joining.empty();
+    if (cli.json && is_complete) return print_json(cli, json);
+    if (!cli.json && cli.out_is_terminal)
       cli.out << fmt::format("\r{:<{}}", printable(bar), shown.size()) << std::flush;
-    if (!cli.out_is_terminal && bar != shown) cli.out << bar << std::endl;
+    if (!cli.json && !cli.out_is_terminal && bar != shown) cli.out << bar << std::endl;
     shown = bar;
-    if (remaining == 0 && joining.empty()) break;
+    if (is_complete) break;
     std::this_thread::sleep_for(kWatchInterval);
   }
   if (cli.out_is_terminal) cli.out << '\n';
@@ -237,7 +248,7 @@ void add_handoff(CLI::App& app, Cli& cli) {
   handoff->add_flag("--watch", *watch, "Show a progress bar until all handoffs are complete");
   handoff->callback([&cli, watch] {
     cli.action = [&cli, watch] {
-      if (*watch && !cli.json) return watch_handoff(cli);
+      if (*watch) return watch_handoff(cli);
       return call_and_print(cli, "GET", "/admin/handoff", "", cli.timeout_ms);
     };
   });
@@ -254,10 +265,11 @@ struct ChangeArguments {
 void add_plan(CLI::App& app, Cli& cli) {
   const auto arguments = std::make_shared<ChangeArguments>();
   CLI::App* plan = app.add_subcommand("plan", "Preview a membership change without applying it");
-  plan->add_option("change", arguments->change, "join, leave, remove or replace")
+  plan->add_option("change", arguments->change, "join, leave, remove, replace or force")
       ->required()
-      ->check(CLI::IsMember({"join", "leave", "remove", "replace"}));
-  plan->add_option("node", arguments->node, "Name of the node that would join or be removed")
+      ->check(CLI::IsMember({"join", "leave", "remove", "replace", "force"}));
+  plan->add_option("node", arguments->node,
+                   "Name of the node that would join, be removed or be forced")
       ->check(require_utf8)
       ->required();
   plan->add_option("--zone", arguments->zone, "Assume this zone for the joining node")
@@ -285,16 +297,6 @@ void add_join(CLI::App& app, Cli& cli) {
   });
 }
 
-void add_leave(CLI::App& app, Cli& cli) {
-  app.add_subcommand("leave", "Hand off all data and remove this node from the cluster")
-      ->callback([&cli] {
-        cli.action = [&cli] {
-          return call_and_print(cli, "POST", "/admin/leave", "",
-                                std::max(cli.timeout_ms, kLeaveTimeoutMs));
-        };
-      });
-}
-
 void add_down(CLI::App& app, Cli& cli) {
   const auto node = std::make_shared<std::string>();
   CLI::App* down = app.add_subcommand("down", "Mark a member as temporarily down");
@@ -307,46 +309,69 @@ void add_down(CLI::App& app, Cli& cli) {
   });
 }
 
-// Declares `remove` or `replace`, which remove another member whose disk is lost.
-void add_removal(CLI::App& app, Cli& cli, const char* name, const char* description) {
-  const auto arguments = std::make_shared<ChangeArguments>();
-  CLI::App* change = app.add_subcommand(name, description);
-  change->add_option("node", arguments->node, "Name of the member")
-      ->check(require_utf8)
-      ->required();
-  change->add_flag("--accept-loss", arguments->accept_loss,
-                   "Proceed even if acknowledged writes may be lost");
-  change->add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
-  const std::string target = std::string("/admin/") + name;
-  change->callback([&cli, arguments, target] {
-    cli.action = [&cli, arguments, target] {
-      Json body = {{"node_id", arguments->node}};
-      if (arguments->accept_loss) {
-        body["accept_loss"] = true;
-        const std::string warning =
-            "Writes stored only on " + arguments->node +
-            " or on other members removed with --accept-loss will be lost permanently.";
-        if (!confirm_data_loss(cli, arguments->yes, warning)) return int(kCliUsage);
-      }
-      return call_and_print(cli, "POST", target, body.dump(),
-                            std::max(cli.timeout_ms, kChangeTimeoutMs));
-    };
-  });
+// Shows the node's plan for a change, and asks for confirmation. Returns kCliOk to proceed.
+int confirm_change(Cli& cli, const ChangeArguments& arguments) {
+  std::string node = arguments.node;
+  Json json;
+  if (node.empty()) {
+    const int status = cli_http_call(cli, "GET", "/status", "", cli.timeout_ms, &json);
+    if (status != kCliOk) return status;
+    node = text_or(json, "node_id", "");
+  }
+  const Json request = {{"change", arguments.change}, {"node_id", node}};
+  const int status =
+      cli_http_call(cli, "POST", "/admin/plan", request.dump(), cli.timeout_ms, &json);
+  if (status != kCliOk) return status;
+  std::string warning = node;
+  warning += arguments.change == "leave"
+                 ? " will hand off its data, delete its copy and leave the cluster."
+             : arguments.change == "force"
+                 ? " will become a single-node cluster, and all other members will be removed."
+                 : " will be removed permanently, without a handoff of its data.";
+  for (const char* field : {"warnings", "obstacles"}) {
+    for (const Json& sentence : json.value(field, Json::array()))
+      warning += " " + cell_text(sentence);
+  }
+  return confirm_data_loss(cli, false, printable(warning)) ? kCliOk : kCliUsage;
 }
 
-void add_force(CLI::App& app, Cli& cli) {
-  const auto yes = std::make_shared<bool>(false);
-  CLI::App* force = app.add_subcommand(
-      "force", "Force a single-node cluster after permanently losing a majority");
-  force->add_flag("--yes", *yes, "Do not prompt for confirmation");
-  force->callback([&cli, yes] {
-    cli.action = [&cli, yes] {
-      const std::string warning =
-          "This node will become a single-node cluster. All other members will be removed, and "
-          "data stored only on them will be lost permanently.";
-      if (!confirm_data_loss(cli, *yes, warning)) return int(kCliUsage);
-      return call_and_print(cli, "POST", "/admin/force", Json({{"accept_loss", true}}).dump(),
-                            std::max(cli.timeout_ms, kChangeTimeoutMs));
+void print_change(Cli& cli, const Json& response) {
+  Json rest = response;
+  if (rest.is_object()) rest.erase("warnings");
+  print_response(cli, rest);
+  print_notes(cli.err, response, "warnings", "warning");
+}
+
+// Declares `leave`, `remove`, `replace` or `force`, none of which can be undone. The node checks
+// whether the change is safe.
+void add_removal(CLI::App& app, Cli& cli, const std::string& name, const char* description) {
+  const auto arguments = std::make_shared<ChangeArguments>();
+  arguments->change = name;
+  CLI::App* change = app.add_subcommand(name, description);
+  if (name == "remove" || name == "replace") {
+    change->add_option("node", arguments->node, "Name of the member")
+        ->check(require_utf8)
+        ->required();
+  }
+  if (name != "force") {
+    change->add_flag("--accept-loss", arguments->accept_loss,
+                     name == "leave"
+                         ? "Proceed even if requests will fail for lack of a quorum"
+                         : "Proceed even if writes acknowledged by a quorum may be lost");
+  }
+  change->add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
+  change->callback([&cli, arguments] {
+    cli.action = [&cli, arguments] {
+      const std::string& kind = arguments->change;
+      const int status = arguments->yes ? kCliOk : confirm_change(cli, *arguments);
+      if (status != kCliOk) return status;
+      Json body = Json::object();
+      if (kind == "remove" || kind == "replace") body["node_id"] = arguments->node;
+      if (arguments->accept_loss || kind == "force") body["accept_loss"] = true;
+      return call_and_print(
+          cli, "POST", "/admin/" + kind, body.dump(),
+          std::max(cli.timeout_ms, kind == "leave" ? kLeaveTimeoutMs : kChangeTimeoutMs),
+          print_change);
     };
   });
 }
@@ -356,11 +381,11 @@ void declare_cluster_operations(CLI::App& app, Cli& cli) {
   add_handoff(app, cli);
   add_plan(app, cli);
   add_join(app, cli);
-  add_leave(app, cli);
+  add_removal(app, cli, "leave", "Hand off all data and remove this node from the cluster");
   add_down(app, cli);
   add_removal(app, cli, "replace",
               "Remove a failed member and rebuild its replicas on other nodes");
-  add_force(app, cli);
+  add_removal(app, cli, "force", "Force a single-node cluster after permanently losing a majority");
   add_show(app, cli, "repair", "Show the replication backlog", "GET", "/admin/repair");
   add_show(app, cli, "full-sync", "Start a scrub: compare all of this node's data with its peers",
            "POST", "/admin/full-sync");

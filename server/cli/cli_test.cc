@@ -157,7 +157,7 @@ TEST_CASE("with --json every failure is one JSON object on standard output") {
   };
   check_failure(run({"--json", "--http-port", port, "status"}), kCliUnreachable, "UNREACHABLE",
                 "rejected");
-  for (const char* command : {"members", "ring", "repair", "leave", "full-sync"}) {
+  for (const char* command : {"members", "ring", "repair", "leave", "force", "full-sync"}) {
     CAPTURE(command);
     check_failure(run({"--json", "--http-port", port, "cluster", command}), kCliUnreachable,
                   "UNREACHABLE", "rejected");
@@ -406,23 +406,23 @@ TEST_CASE("ping, status and the cluster from the shell") {
 
 TEST_CASE("commands that may lose writes require confirmation or --yes") {
   Client cli;
-  const std::vector<std::string> remove = {"cluster", "remove", "nobody", "--accept-loss"};
-  CliResult result = cli(remove);
+  const uint64_t version = cli.json({"cluster", "ring"})["version"];
+  const std::vector<std::string> force = {"cluster", "force"};
+  CliResult result = cli(force);
   CHECK(result.status == kCliUsage);
   CHECK(contains(result.err, "--yes"));
   for (const char* no : {"", "n\n", "\n", "yesss\n"}) {
-    result = cli(remove, no, true);
+    result = cli(force, no, true);
     CHECK(result.status == kCliUsage);
     CHECK(contains(result.err, "Aborted."));
   }
-  // The request reaches the node, which rejects the unknown member.
-  for (const char* yes : {"y\n", "yes\n"}) CHECK(cli(remove, yes, true).status == kCliRejected);
+  // An impossible change fails before the prompt.
+  CHECK(cli({"cluster", "leave"}).status == kCliRejected);
   CHECK(cli({"cluster", "replace", "nobody", "--accept-loss", "--yes"}).status == kCliRejected);
   CHECK(cli({"cluster", "remove", "nobody"}).status == kCliRejected);
 
-  const uint64_t version = cli.json({"cluster", "ring"})["version"];
-  CHECK(cli({"cluster", "force"}).status == kCliUsage);
   CHECK(cli.json({"cluster", "ring"})["version"] == version);
+  for (const char* yes : {"y\n", "yes\n"}) CHECK(cli(force, yes, true).status == kCliOk);
   CHECK(cli({"cluster", "force", "--yes"}).status == kCliOk);
   CHECK(cli.json({"cluster", "ring"})["version"] > version);
   CHECK(cli.json({"cluster", "members"})["members"].size() == 1);
