@@ -168,6 +168,7 @@ void Membership::apply_effects(ChangeEffects effects, Turn& turn) {
 }
 
 void Membership::propose(std::shared_ptr<const Configuration> value, Turn& turn) {
+  VORDB_ASSERT(can_propose(), "a node that may not vote is proposing (C24)");
   PaxosEffects proposed;
   paxos_->propose(
       std::move(value),
@@ -210,6 +211,7 @@ void Membership::apply_effects(PaxosEffects effects, Turn& turn) {
     send(outgoing.to, std::move(outgoing.message), turn);
   }
   if (effects.votes_changed) {
+    VORDB_ASSERT(!installing_configuration_, "a vote for an epoch that is already decided (C5)");
     pb::AcceptorRecord record;
     to_pb(paxos_->votes(), &record);
     const std::string key = vnode::acceptor_record_key();
@@ -245,6 +247,8 @@ void Membership::deliver_to_self(Turn& turn) {
 void Membership::install(std::shared_ptr<const Configuration> chosen, bool is_chosen_locally,
                          Turn& turn) {
   if (installing_configuration_ || chosen->epoch <= current_->epoch) return;
+  VORDB_ASSERT(paxos_ && chosen->member(self_) && chosen->ring_size == current_->ring_size,
+               "the configuration cannot replace this node's current one");
   if (report_missing_features(*chosen, turn)) return;
   installing_configuration_ = std::move(chosen);
   paxos_->abandon();
@@ -304,6 +308,7 @@ void Membership::step(const DiskEvent& event, Turn& turn) {
 }
 
 void Membership::on_installed(bool is_chosen_locally, Turn& turn) {
+  VORDB_ASSERT(installing_configuration_, "no configuration was being installed");
   current_ = std::exchange(installing_configuration_, nullptr);
   paxos_->advance_to(current_);
   update_displacement(turn);
@@ -401,6 +406,18 @@ void Membership::check() const {
   move_tracker_.check();
   outsiders_.check();
   if (join_) join_->check();
+  if (paxos_) paxos_->check();
+  VORDB_ASSERT(!paxos_ || paxos_->epoch() == current_->epoch + 1,
+               "Paxos is not deciding the next epoch (C5)");
+  VORDB_ASSERT(!paxos_ || self(), "the configuration does not contain this node");
+  VORDB_ASSERT(!paxos_ || !installing_configuration_ || !paxos_->is_proposing(),
+               "a proposal is in progress for an epoch that is already decided");
+  VORDB_ASSERT(!paxos_ == bootstrap_.has_value(),
+               "a node must be able to bootstrap if and only if it is not in a cluster (C28)");
+  VORDB_ASSERT(paxos_ || (change_queue_.is_empty() && guarded_changes_.empty() && !is_displaced()),
+               "a node that is not in a cluster has pending changes, or is displaced");
+  VORDB_ASSERT(change_queue_.min_shard_epoch() <= current_->epoch,
+               "the shards use a configuration that is not durable (C6)");
   VORDB_ASSERT((current_->epoch == 0) == !paxos_,
                "Paxos must be active if and only if the node is in a cluster");
   VORDB_ASSERT(!installing_configuration_ || !pending_writes_.empty(),

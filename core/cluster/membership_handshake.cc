@@ -202,6 +202,8 @@ void Membership::run_clone_check(Turn& turn) {
 }
 
 void Membership::begin_serving(Turn& turn) {
+  VORDB_ASSERT(is_waiting_to_serve(clone_detector_.service()),
+               "only a process that is waiting for the clone check may begin to serve (C24)");
   if (is_in_flight(PendingWrite::Kind::kServing)) return;
   clone_detector_.mark_serving();
   Batch batch;

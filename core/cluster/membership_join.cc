@@ -157,6 +157,10 @@ void Membership::store_admission(std::shared_ptr<const Configuration> admission,
                                  Turn& turn) {
   // Another configuration is being stored. The node will retry its request.
   if (installing_configuration_) return;
+  VORDB_ASSERT(!paxos_ || !clone_detector_.is_serving() ||
+                   clone_detector_.service() == ServiceLevel::kReadOnly,
+               "the store would be erased while the node accepts writes");
+  VORDB_ASSERT(admission->is_member(node), "the admission does not contain this node");
   join_->begin_storing();
   if (paxos_) paxos_->abandon();
   Batch batch;
@@ -191,6 +195,7 @@ void Membership::on_admission_durable(NodeNumber node, Turn& turn) {
 
 // Assumes the identity `node`, once it is durable together with the configuration.
 void Membership::become_member(NodeNumber node, Turn& turn) {
+  VORDB_ASSERT(installing_configuration_, "no configuration was being installed");
   current_ = std::exchange(installing_configuration_, nullptr);
   self_ = node;
   paxos_.emplace(self_, clone_detector_.history().current.boot, current_, AcceptorState{});

@@ -47,6 +47,7 @@ void ChangeQueue::wait_for(uint64_t epoch, Requester requester) {
 }
 
 ChangeEffects ChangeQueue::advance(const Configuration& current, uint64_t now_us) {
+  VORDB_ASSERT(has_next(), "no change is queued");
   ChangeEffects effects;
   Change& first = queue_.front();
   if (current.has_applied(first.operation.id)) {

@@ -318,6 +318,7 @@ void update_idempotency_owners(const Configuration& current, Configuration& next
 }  // namespace
 
 void remove_member(Configuration& next, NodeNumber node) {
+  VORDB_ASSERT(next.is_member(node), "the member is unknown or already removed");
   find(next, node)->status = MemberStatus::kRemoved;
   next.removed_epoch = next.epoch;
   stop_draining(next, node);
@@ -327,6 +328,9 @@ absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
                                     const Configuration& current) {
   Result next = dispatch_operation(operation, current);
   if (!next.ok()) return next;
+  VORDB_ASSERT(next->epoch == current.epoch + 1 && next->cluster_id == current.cluster_id,
+               "an operation must append one entry to its cluster's log (C1)");
+  VORDB_ASSERT(next->last_node >= current.last_node, "member numbers would be reused (C3)");
   update_idempotency_owners(current, *next);
   std::vector<uint64_t>& recent = next->recent_operations;
   recent.push_back(operation.id);
@@ -336,6 +340,7 @@ absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
 
 Configuration force_single_member(const Configuration& current, NodeNumber node,
                                   std::string cluster_id) {
+  VORDB_ASSERT(current.is_member(node), "only a member can be forced");
   Configuration next = successor(current);
   next.epoch = current.epoch + kForcedEpochSkip;
   next.cluster_id = std::move(cluster_id);

@@ -41,6 +41,9 @@ Paxos::Paxos(NodeNumber self, uint64_t boot, std::shared_ptr<const Configuration
 }
 
 void Paxos::advance_to(std::shared_ptr<const Configuration> current) {
+  VORDB_ASSERT(current->member(self_), "the configuration does not contain this node");
+  VORDB_ASSERT(!current_ || current->epoch > current_->epoch,
+               "votes would be discarded for an undecided epoch (C5)");
   current_ = std::move(current);
   acceptors_ = acceptors(*current_);
   proposal_ = {};
@@ -51,6 +54,20 @@ void Paxos::advance_to(std::shared_ptr<const Configuration> current) {
 
 bool Paxos::is_acceptor(NodeNumber node) const {
   return std::binary_search(acceptors_.begin(), acceptors_.end(), node);
+}
+
+void Paxos::check() const {
+  VORDB_ASSERT(votes_.epoch == epoch(), "the votes are for another epoch");
+  VORDB_ASSERT(votes_.accepted_ballot <= votes_.promised_ballot,
+               "a ballot was accepted without being promised");
+  VORDB_ASSERT(!votes_.value == (votes_.accepted_ballot == Ballot{}),
+               "a vote must have both a ballot and a value, or neither");
+  VORDB_ASSERT(highest_round_ >= std::max(votes_.promised_ballot.round, proposal_.ballot.round),
+               "the next ballot would not exceed the known ballots (C4)");
+  VORDB_ASSERT(is_proposing() == bool(proposal_.own_value),
+               "a proposal must have a value if and only if it is in progress");
+  VORDB_ASSERT(!is_majority(proposal_.responders.size(), acceptors_.size()),
+               "a phase did not end when a majority had responded");
 }
 
 // ---- Acceptor
@@ -139,6 +156,11 @@ void Paxos::begin_ballot(const Inputs& inputs, PaxosEffects& effects) {
 
 // Sends the current phase's request to the acceptors that have not responded.
 void Paxos::send(PaxosEffects& effects) {
+  VORDB_ASSERT(proposal_.ballot.node == self_ && proposal_.ballot.boot == boot_,
+               "the ballot belongs to another process (C4)");
+  VORDB_ASSERT(proposal_.phase == Phase::kPreparing ||
+                   (proposal_.phase == Phase::kAccepting && proposal_.value),
+               "a request is sent outside a phase, or without a value");
   for (const NodeNumber acceptor : acceptors_) {
     if (proposal_.responders.contains(acceptor)) continue;
     OutgoingMessage& outgoing = effects.requests.emplace_back();

@@ -77,6 +77,8 @@ class Paxos {
   // The promised ballot and the accepted value of this node.
   const AcceptorState& votes() const { return votes_; }
 
+  void check() const;  // asserts the invariants
+
  private:
   enum class Phase : uint8_t { kNone, kBackingOff, kPreparing, kAccepting };
   struct Proposal {
