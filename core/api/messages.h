@@ -22,6 +22,7 @@
 #include "core/api/peer_health.h"
 #include "core/api/service_level.h"
 #include "core/api/users.h"
+#include "core/base/box.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/crdt/dot.h"
@@ -46,6 +47,12 @@ struct KeyMutation {
   // Whether `member_digest` covers all set elements or hash fields of the Redis key. Otherwise it
   // covers only those that the commands name.
   bool digest_covers_all_members = false;
+  // Whether the mutation must supersede what clients have seen through the coordinator's node
+  // (D19). It then passes through that node's shard for the key, which sets `min_hlc`.
+  bool uses_node_context = false;
+  // Whether that also requires the owner to have the writes in `node_context`, as for a removal.
+  bool checks_node_context = false;
+  bool has_read_first = false;  // the coordinator has reacted to KeyMutationReply::needs_read
   PlacementId placement;
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
@@ -65,10 +72,13 @@ struct KeyMutation {
   // For a Redis write that follows a quorum read: redis::member_digest() of the read's result. The
   // vnode compares it with its own data to detect that it is behind the quorum (C16).
   uint64_t member_digest = 0;
+  Hlc min_hlc;                                      // the mutation gets a higher timestamp
+  std::shared_ptr<const CausalToken> node_context;  // null: no writes
   VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3,
-               digest_covers_all_members, placement, bucket, key_hash, operation, key, value,
-               elements, amount, now_ms, causal_context, request_token, timeout_ms, expires_at_ms,
-               member_digest)
+               digest_covers_all_members, uses_node_context, checks_node_context, has_read_first,
+               placement, bucket, key_hash, operation, key, value, elements, amount, now_ms,
+               causal_context, request_token, timeout_ms, expires_at_ms, member_digest, min_hlc,
+               node_context)
 };
 
 // Vnode -> coordinator: the result of a KeyMutation.
@@ -82,11 +92,17 @@ struct KeyMutationReply {
   // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool has_version_changed = false;
+  // The owner rejected the mutation because it may lack writes of the key (D19). `context` then
+  // covers the writes that the mutation must observe.
+  bool needs_read = false;
   std::string result;  // for a Redis write: the RESP-encoded replies to its commands
   // Not a result: the mutation needs further steps, and the coordinator should keep waiting.
   bool is_in_progress = false;
+  // With `needs_read`, a vnode returns the mutation to a coordinator on its own node, which may
+  // have kept no copy.
+  Box<KeyMutation> mutation;
   VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed,
-               result, is_in_progress)
+               needs_read, result, is_in_progress, mutation)
 };
 
 // Selects the set elements or hash fields ("members") of a Redis key that a vnode loads with a
@@ -203,6 +219,18 @@ struct KeyAck {
   VORDB_FIELDS(KeyAck, op, node, source, is_rejected)
 };
 
+// Coordinator -> the key's shard on the same node: add the writes that a reply shows to the node
+// context (D19). The shard then returns this message to the coordinator.
+struct Observation {
+  OpId op = 0;
+  uint16_t shard = 0;  // the coordinator's shard
+  PlacementId placement;
+  uint64_t key_hash = 0;
+  Hlc hlc;                   // for a register
+  crdt::VersionVector dots;  // for a set or counter
+  VORDB_FIELDS(Observation, op, shard, placement, key_hash, hlc, dots)
+};
+
 // Coordinator -> membership: create, delete or flush (empty) a bucket.
 struct BucketChange {
   OpId op = 0;
@@ -310,10 +338,11 @@ struct ShardReport {
                has_data, has_corruption)
 };
 
-using Message = std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList,
-                             KeyListReply, KeyPush, KeyAck, BucketChange, BucketChangeReply,
-                             ConfigurationChosen, ConfigurationInUse, PeerHealth, MemberEndpoints,
-                             ClockStatus, NodeRejoined, ServiceLevelChanged, ShardReport>;
+using Message =
+    std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList, KeyListReply,
+                 KeyPush, KeyAck, BucketChange, BucketChangeReply, ConfigurationChosen,
+                 ConfigurationInUse, PeerHealth, MemberEndpoints, ClockStatus, NodeRejoined,
+                 ServiceLevelChanged, ShardReport, Observation>;
 
 // A message and its destination. `node` 0 is this node. Only messages between coordinators and
 // vnodes may be addressed to another node.

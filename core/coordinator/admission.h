@@ -107,6 +107,8 @@ class ByteBudget {
 };
 
 inline constexpr char kOverloadedMessage[] = "the node is overloaded";
+inline constexpr char kUnreachableWritesMessage[] =
+    "no reachable replica has all writes that were read or written through this node";
 
 // Sheds requests for very large values while the cluster is too slow to transfer them. ByteBudget
 // cannot do this, because it always lets each shard run one transfer of any size.

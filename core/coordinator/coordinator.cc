@@ -454,6 +454,7 @@ void Coordinator::finish(OpId op, ClientReply&& reply, Turn& turn) {
   if (pending.reserved_bytes != 0) release_when_replicated(op, pending, turn);
   record_latency(pending, reply.kind == ClientReply::Kind::kError, turn);
   reply.operation = pending.operation;
+  if (pending.quorum && pending.quorum->observation && hold_reply(op, pending, reply, turn)) return;
   respond(pending.client, pending.locks, std::move(reply), turn);
 }
 

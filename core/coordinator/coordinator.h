@@ -12,6 +12,7 @@
 //   key_request.cc  validation and dispatch of single-key requests
 //   read.cc         single-replica and quorum reads
 //   write.cc        mutations: one owner executes, W owners store the result
+//   node_context.cc what mutations observe of earlier requests through this node
 //   repair.cc       read repair and write-back
 //   reply.cc        builds the client's reply from the entries (units of storage) of a key
 //   list_keys.cc    key listing
@@ -98,6 +99,7 @@ class Coordinator {
   void step(KeyListReply reply, Turn& turn);
   void step(KeyAck ack, Turn& turn);
   void step(BucketChangeReply reply, Turn& turn);
+  void step(const Observation& recorded, Turn& turn);
   // Returns the state of the operation that a response from another node refers to.
   ReceiverState state_for(const pb::PeerMessage& response) const;
   // Applies a new configuration to pending operations. An operation starts a new attempt if its
@@ -112,11 +114,14 @@ class Coordinator {
   void release_completed_reads() { byte_budget_.release(std::exchange(completed_read_bytes_, 0)); }
 
   // Resets the hybrid logical clock (HLC). Only for a node that has joined another cluster.
-  void reset_clock() { hlc_ = HlcClock(); }
+  void reset_clock() {
+    hlc_ = HlcClock();
+    recorded_hlcs_.clear();
+  }
 
   // The number of requests that have not been replied to yet.
   size_t unfinished_requests() const {
-    return admission_.size() + pending_ops_.size() + locks_.waiter_count() +
+    return admission_.size() + pending_ops_.size() + held_replies_.size() + locks_.waiter_count() +
            (ready_requests_.size() - next_ready_);
   }
   // Whether so many requests are waiting that the caller should apply backpressure.
@@ -157,6 +162,14 @@ class Coordinator {
     uint64_t deadline_us = 0;
     std::vector<NodeNumber> nodes;  // the replicas that have not acknowledged
     VORDB_FIELDS(Replication, bytes, deadline_us, nodes)
+  };
+
+  // The reply to a completed request, while its Observation is on the way to the key's shard.
+  struct HeldReply {
+    ClientId client = 0;
+    LockRequest locks;
+    ClientReply reply;
+    VORDB_FIELDS(HeldReply, client, locks, reply)
   };
 
   // ---- coordinator.cc
@@ -241,11 +254,20 @@ class Coordinator {
   void begin_mutation(OpId op, Turn& turn);
   void wait_for_owner(OpId op, Turn& turn);
   void send_mutation(OpId op, Turn& turn);
-  void handle_rejection(OpId op, ClientError error, Turn& turn);
+  void handle_rejection(KeyMutationReply&& reply, Turn& turn);
   void check_write_quorum(OpId op, Turn& turn);
   // Copies to W owners the entries that the reply depends on but the mutation did not change.
   void write_back_unmodified(OpId op, Turn& turn);
   void handle_local_reply(KeyMutationReply&& reply, Turn& turn);
+
+  // ---- node_context.cc
+  // The observe_ methods record that the reply shows a write that the local replica may lack.
+  static void observe_entry(RequestState& pending, const crdt::Entry& entry, const Turn& turn);
+  static void observe_mutation(RequestState& pending, const Turn& turn);
+  bool hold_reply(OpId op, const RequestState& pending, ClientReply& reply, Turn& turn);
+  static bool plan_read_first(QuorumState& quorum, const KeyMutationReply& rejection);
+  void abandon_read_first(OpId op, Turn& turn);
+  bool try_complete_read_first(OpId op, Turn& turn);
 
   // ---- repair.cc
   // Asks QuorumState::senders to send their entries to the owners that are not up to date.
@@ -302,6 +324,8 @@ class Coordinator {
   TransferBackoff transfer_backoff_;
   ResponseSizes response_sizes_;
   std::map<OpId, Replication> replications_;  // acknowledged writes that still hold a reservation
+  std::map<OpId, HeldReply> held_replies_;
+  std::map<uint16_t, Hlc> recorded_hlcs_;  // by shard: a timestamp that its node context covers
   LoadStats load_;
   LockTable locks_;
   std::vector<AdmittedRequest> ready_requests_;  // a queue of requests that have their locks
@@ -313,8 +337,9 @@ class Coordinator {
   std::map<PlacementId, uint64_t> avoid_local_until_us_;
   VORDB_FIELDS(Coordinator, shard_, hlc_, pending_ops_, admission_, concurrency_limit_,
                exempt_count_, retry_budget_, byte_budget_, completed_read_bytes_, transfer_backoff_,
-               response_sizes_, replications_, load_, locks_, ready_requests_, next_ready_,
-               omitted_contexts_, read_repairs_, avoid_local_until_us_)
+               response_sizes_, replications_, held_replies_, recorded_hlcs_, load_, locks_,
+               ready_requests_, next_ready_, omitted_contexts_, read_repairs_,
+               avoid_local_until_us_)
 };
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.
@@ -323,6 +348,13 @@ std::string_view target_bucket_name(const ClientRequest& request);
 // Returns the placement of a key, where `key_hash` is its ring_hash().
 PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
                          const Configuration& configuration);
+
+// Returns the initial state for a mutation that involves other replicas.
+QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w,
+                          bool read_first, const Turn& turn);
+
+// Whether requests on the bucket update and use the node context (D19).
+bool uses_node_context(const Bucket& bucket, const Turn& turn);
 
 // Whether the user's grants allow the request.
 bool is_granted(const ClientRequest& request, const Configuration& configuration);

@@ -62,9 +62,8 @@ bool is_owned_here(PlacementId placement, const Turn& turn) {
          contains(turn.configuration.owners(placement), turn.node);
 }
 
-// Whether the mutation depends on the key's state and must read it from a quorum first (C16).
-bool reads_first(const KeyMutation& mutation, const Bucket& bucket) {
-  if (!is_strict(bucket)) return false;
+// Whether the effect of the mutation depends on the key's state (C16, D19).
+bool depends_on_state(const KeyMutation& mutation, const Bucket& bucket) {
   if (bucket.config.type == BucketType::kLww || can_expire(bucket)) return true;
   switch (mutation.operation) {
     case Operation::kSetRemove:
@@ -104,7 +103,8 @@ std::string scoped_request_token(const ClientRequest& request, BucketId bucket) 
   return token + request.request_token;
 }
 
-// Returns the initial state for a mutation that involves other replicas.
+}  // namespace
+
 QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w,
                           bool read_first, const Turn& turn) {
   QuorumState quorum;
@@ -121,7 +121,9 @@ QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uin
   return quorum;
 }
 
-}  // namespace
+bool uses_node_context(const Bucket& bucket, const Turn& turn) {
+  return turn.configuration.members.size() > 1 && !is_strict(bucket) && !bucket.is_redis();
+}
 
 PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
                          const Configuration& configuration) {
@@ -356,7 +358,10 @@ void Coordinator::mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& 
 
   const uint8_t w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);
   const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
-  const bool read_first = !sole && reads_first(mutation, bucket);
+  const bool is_dependent = depends_on_state(mutation, bucket);
+  const bool read_first = !sole && is_dependent && is_strict(bucket);
+  mutation.uses_node_context = is_dependent && uses_node_context(bucket, turn);
+  mutation.checks_node_context = mutation.uses_node_context && pending.type != BucketType::kLww;
   // A mutation with a context or an idempotency key may need another owner: one that has seen every
   // dot of the context, or the one that is responsible for idempotency keys (D17).
   const bool any_owner = sole || (!mutation.causal_context && mutation.request_token.empty());

@@ -12,8 +12,8 @@
 // byte allowance returns only its size, and the read is repeated with a reservation (I8). Later
 // reads make their reservation first (ResponseSizes).
 //
-// A mutation that depends on the key's state begins with the same read (C16). The result is sent to
-// the owner that will execute the mutation.
+// A mutation that depends on the key's state begins with the same read (C16, D19). The result is
+// sent to the owner that will execute the mutation.
 #include <algorithm>
 
 #include "core/base/prefetch.h"
@@ -213,6 +213,9 @@ void Coordinator::handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn) 
   const KeyState& state = or_absent(reply.state);
   if (quorum.redis_read)
     return finish(op, redis_reply(pending, state, reply.more, last_subkey(state)), turn);
+  if (reply.node != 0 && reply.node != turn.node) {
+    for (const KeyEntry& e : state.entries) observe_entry(pending, *e.entry, turn);
+  }
   ClientReply out = to_reply(pending.operation, state, pending.now_ms, pending.limit, reply.more,
                              last_subkey(state));
   out.context = std::move(reply.context);
@@ -240,7 +243,10 @@ void Coordinator::handle_quorum_read(OpId op, KeyReadReply&& reply, Turn& turn) 
   const OwnerMask bit = quorum.sets.bit(node) & quorum.sets.members;
   if (bit == 0 || reply.has_version_changed || (quorum.responders & bit) != 0) return;
   if (reply.error) {
-    if (reply.error->code == ErrorCode::kTooLarge) return fail(op, *reply.error, turn);
+    if (reply.error->code == ErrorCode::kTooLarge) {
+      if (quorum.mutation && quorum.mutation->has_read_first) return abandon_read_first(op, turn);
+      return fail(op, *reply.error, turn);
+    }
     quorum.error = *std::move(reply.error);
     quorum.tried_owners |= bit;  // it would reject a mutation too
     if (!quorum.wants_all_replicas) return;
@@ -254,6 +260,7 @@ bool Coordinator::try_merge_reads(OpId op, Turn& turn) {
   RequestState& pending = *pending_ops_.find(op);
   QuorumState& quorum = *pending.quorum;
   if (!quorum.sets.has_quorum(quorum.responders, quorum.responses_needed)) return false;
+  if (quorum.mutation && quorum.mutation->has_read_first) return try_complete_read_first(op, turn);
   if (quorum.wants_all_replicas && awaits_reachable_owner(pending, turn)) return false;
   const CausalToken* causal_context = quorum.causal_context.get();
   if (causal_context && causal_context->placement == pending.placement &&
@@ -307,7 +314,12 @@ void Coordinator::complete_read(OpId op, const MergedResponses& merged, Turn& tu
     }
   }
   OwnerMask holders = quorum.responders;
+  const OwnerMask local = quorum.sets.bit(turn.node);
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
+    if (!quorum.is_strict && (entry.holders & local) == 0) {
+      if (const crdt::Entry* shown = merged.state->find(entry.subkey))
+        observe_entry(pending, *shown, turn);
+    }
     if (!quorum.is_strict || quorum.sets.has_quorum(entry.holders, quorum.w)) continue;
     holders &= entry.holders;
     quorum.subkeys.push_back(entry.subkey);

@@ -53,7 +53,7 @@ struct QuorumState {
   uint8_t w = 1;                        // the write quorum W, required in each owner set
   bool is_strict = false;               // whether this is a read with W + R > N
   bool is_checking_set_exists = false;  // whether it is checking that a set exists (probe_set())
-  bool needs_read = false;              // whether a quorum read precedes the mutation (C16)
+  bool needs_read = false;              // whether a quorum read precedes the mutation (C16, D19)
   bool wants_all_replicas = false;      // whether the read waits for every reachable owner
   bool may_read_whole_key = true;       // false once a Redis key proved too large to read in full
 
@@ -109,7 +109,8 @@ struct QuorumState {
   bool is_applied() const { return dot.counter != 0; }  // false for a no-op
   bool may_be_applied() const { return stage == Stage::kMutating || is_applied(); }
 
-  ClientReply reply;  // sent when the request completes
+  ClientReply reply;             // sent when the request completes
+  Box<Observation> observation;  // the writes in the reply that the local replica may lack (D19)
 
   uint64_t retry_us = UINT64_MAX;  // monotonic time of the next retry
   uint8_t retry_round = 0;         // the number of retries so far, for exponential backoff
@@ -117,7 +118,8 @@ struct QuorumState {
                needs_read, wants_all_replicas, may_read_whole_key, read, causal_context, mutation,
                redis_read, tried_owners, responders, responses, merged_token, error, subkeys,
                senders, holders, acked_senders, mutator, was_resent, ignore_acks,
-               write_back_if_no_op, write_back_always, dot, reply, retry_us, retry_round)
+               write_back_if_no_op, write_back_always, dot, reply, observation, retry_us,
+               retry_round)
 };
 
 // The state of a key listing (list_keys.cc). Each partition is a separate operation (ListingPart).

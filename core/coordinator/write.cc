@@ -154,12 +154,13 @@ void Coordinator::step(KeyMutationReply&& reply, Turn& turn) {
   QuorumState& quorum = *pending->quorum;
   if (quorum.stage != Stage::kMutating || node != quorum.mutator) return;
   OpId op = reply.op;
-  if (reply.error) return handle_rejection(op, *std::move(reply.error), turn);
+  if (reply.error) return handle_rejection(std::move(reply), turn);
   hlc_.observe(Hlc::from_ms(reply.timestamp_ms), turn.env.clock.now());
   quorum.reply.timestamp_ms = reply.timestamp_ms;
   quorum.reply.context = std::move(reply.context);
   quorum.reply.value = std::move(reply.result);
   quorum.dot = reply.dot;
+  if (node != turn.node) observe_mutation(*pending, turn);
   if (!reply.has_version_changed && !quorum.ignore_acks) quorum.holders |= quorum.sets.bit(node);
   if (!quorum.is_applied()) return write_back_unmodified(op, turn);
   quorum.stage = Stage::kCollecting;
@@ -169,7 +170,9 @@ void Coordinator::step(KeyMutationReply&& reply, Turn& turn) {
   check_write_quorum(op, turn);
 }
 
-void Coordinator::handle_rejection(OpId op, ClientError error, Turn& turn) {
+void Coordinator::handle_rejection(KeyMutationReply&& reply, Turn& turn) {
+  const OpId op = reply.op;
+  ClientError error = *std::move(reply.error);
   RequestState& pending = *pending_ops_.find(op);
   QuorumState& quorum = *pending.quorum;
   // An attempt in the last quarter of the timeout would probably end with an unknown outcome.
@@ -180,6 +183,12 @@ void Coordinator::handle_rejection(OpId op, ClientError error, Turn& turn) {
   }
   quorum.error = std::move(error);
   quorum.stage = Stage::kWaiting;
+  if (plan_read_first(quorum, reply)) return begin_mutation(renew_id(op), turn);
+  if (reply.needs_read) {
+    // An attempt on a suspected owner would turn the rejection into an unknown outcome.
+    quorum.tried_owners |= suspected_replicas(quorum.sets, turn);
+    quorum.error->message = kUnreachableWritesMessage;
+  }
   if (!quorum.mutation->request_token.empty()) return wait_for_owner(op, turn);
   quorum.tried_owners |= quorum.sets.bit(quorum.mutator);
   begin_mutation(renew_id(op), turn);
@@ -190,6 +199,13 @@ void Coordinator::handle_local_reply(KeyMutationReply&& reply, Turn& turn) {
   const OpId op = reply.op;
   RequestState& pending = *pending_ops_.find(op);
   if (reply.error) {
+    const Bucket* bucket =
+        reply.mutation ? turn.configuration.bucket(reply.mutation->bucket) : nullptr;
+    if (bucket) {
+      pending.quorum = Box<QuorumState>(plan_mutation(*reply.mutation, *bucket, 1, false, turn));
+      pending.quorum->mutation = std::exchange(reply.mutation, {});
+      return handle_rejection(std::move(reply), turn);
+    }
     if (reply.error->code == ErrorCode::kNotReady || reply.error->code == ErrorCode::kCorrupt) {
       avoid_local_until_us_[pending.placement] =
           turn.env.clock.monotonic_us() + turn.env.knobs.coordinator.avoid_local_us;

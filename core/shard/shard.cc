@@ -183,12 +183,17 @@ struct Shard::Call final : LocalVnodes {
     const uint16_t shard = to.kind == ActorKind::kVnode        ? s.shard_of(to.placement)
                            : to.kind == ActorKind::kMembership ? 0
                                                                : to.shard;
-    if (node != 0 && node != s.start_state.node) return send_remote(to, message, node);
+    const bool is_remote = node != 0 && node != s.start_state.node;
+    KeyMutation* mutation = std::get_if<KeyMutation>(&message);
+    const bool via_key_shard = mutation && mutation->uses_node_context;
+    if (via_key_shard && shard == s.index)
+      s.node_context.attach(*mutation, s.vnodes.peek(to.placement), is_remote);
+    if (is_remote && (!via_key_shard || shard == s.index)) return send_remote(to, message, node);
     if (shard >= s.options->shards) return;  // a peer's request named an invalid reply shard
     if (shard != s.index) {
       env.telemetry.record_sent(to.kind, uint8_t(kTagMessages + message.index()));
       to.shard = shard;
-      env.network.send_local({to, std::move(message)});
+      env.network.send_local({to, std::move(message), node});
       return;
     }
     env.telemetry.record_received(to.kind, uint8_t(kTagMessages + message.index()));
@@ -203,6 +208,12 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, KeyReadReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, KeyListReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, const KeyAck& m) { step_coordinator(m); }
+  void handle(ActorId to, Observation&& m) {
+    if (to.kind == ActorKind::kCoordinator) return step_coordinator(m);
+    s.node_context.add(m);
+    const ActorId coordinator{ActorKind::kCoordinator, m.shard, {}};
+    s.outbox.push_back(Envelope{coordinator, std::move(m)});
+  }
   void handle(ActorId, BucketChangeReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, BucketChange&& m) { step_membership(std::move(m)); }
   void handle(ActorId, const ConfigurationInUse& m) { step_membership(m); }
@@ -231,6 +242,7 @@ struct Shard::Call final : LocalVnodes {
     s.cache.clear();
     s.endpoints.clear();
     s.coordinator.edit().reset_clock();  // its HLC may never have been confirmed (C35)
+    s.node_context = {};
     s.start_state.node = m.node;
     s.start_state.incarnation = m.configuration->member(m.node)->admission_epoch;
     s.vnodes.reset(s.start_state);

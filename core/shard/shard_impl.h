@@ -12,6 +12,7 @@
 #include "core/cluster/membership.h"
 #include "core/cluster/membership/node_startup.h"
 #include "core/coordinator/coordinator.h"
+#include "core/shard/node_context.h"
 #include "core/shard/shard.h"
 #include "core/shard/vnode_set.h"
 
@@ -42,6 +43,7 @@ struct Shard::Impl {
   std::optional<Cow<cluster::Membership>> membership;  // present on shard 0 only
   Cow<coordinator::Coordinator> coordinator;
   VnodeSet vnodes;
+  NodeContext node_context;
   PeerHealth peer_health;
   DiskBacklog backlog;  // the disk's write backlog at the last tick
   std::map<NodeNumber, MemberEndpoint> endpoints;
@@ -69,10 +71,10 @@ struct Shard::Impl {
   void add_to(Fingerprint& fingerprint) const;
 
   VORDB_FIELDS(Impl, index, options, start_state, configuration, membership, coordinator, vnodes,
-               peer_health, backlog, endpoints, service, clock, cache, ticks, last_config_tick,
-               last_converged_ms, last_report, last_report_tick, outbox, requests, queued_requests,
-               next_outbox_index, next_request, is_dispatching, has_membership_write, commits,
-               rejected_messages)
+               node_context, peer_health, backlog, endpoints, service, clock, cache, ticks,
+               last_config_tick, last_converged_ms, last_report, last_report_tick, outbox, requests,
+               queued_requests, next_outbox_index, next_request, is_dispatching,
+               has_membership_write, commits, rejected_messages)
 };
 
 }  // namespace vordb

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/types/span.h"
@@ -39,6 +40,17 @@ TokenTag compute_tag(std::string_view key, std::string_view token) {
 }
 
 }  // namespace
+
+CausalToken covering_token(PlacementId placement, crdt::VnodeClock dots) {
+  size_t ranges = 0;
+  crdt::VersionVector highest;
+  for (const crdt::VnodeClock::Replica& replica : dots.replicas()) {
+    ranges += replica.ranges.size();
+    if (!replica.ranges.empty()) highest.raise(replica.id, replica.ranges.back().last);
+  }
+  if (ranges > kMaxTokenRanges) dots.join(crdt::VnodeClock(highest));
+  return {placement, {}, crdt::CausalPast(std::move(dots))};
+}
 
 std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot) {
   MessageWriter out(2 * kMaxPartBytes);

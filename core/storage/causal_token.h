@@ -39,6 +39,10 @@ inline constexpr size_t kMaxTokenRanges = 64;
 // Larger tokens are not returned to clients, because a request could not carry them.
 inline constexpr size_t kMaxTokenBytes = 4096;
 
+// Returns a token that covers all of `dots` even after encoding: it fills their gaps if there are
+// more than kMaxTokenRanges.
+CausalToken covering_token(PlacementId placement, crdt::VnodeClock dots);
+
 std::string encode_token(const CausalToken& token);
 // Encodes a token that covers only the mutation `dot`.
 std::string encode_token(PlacementId placement, Hlc hlc, const crdt::Dot& dot);

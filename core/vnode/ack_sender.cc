@@ -90,6 +90,24 @@ void AckSender::report_progress(MutateTask& mutate) {
   turn.outbox.push_back(to_coordinator(vnode.self.node, mutate.mutation, std::move(reply)));
 }
 
+// Another owner may execute the next attempt, so the required writes include those that the
+// coordinator's own replica has shown. A remote coordinator has added these already.
+void AckSender::request_read(KeyMutation&& mutation) {
+  const bool is_local = mutation.from == 0;
+  crdt::VnodeClock required = is_local ? vnode.durable.exposed_dots() : crdt::VnodeClock();
+  if (mutation.node_context) required.join(mutation.node_context->past.clock());
+  KeyMutationReply reply;
+  reply.op = mutation.op;
+  reply.error = rejected(ErrorCode::kUnavailable,
+                         "the replica may not have received all writes of the key yet", "retry");
+  reply.needs_read = true;
+  reply.context = encode_token(covering_token(vnode.id, std::move(required)));
+  Envelope envelope = to_coordinator(vnode.self.node, mutation, std::move(reply));
+  if (is_local)
+    std::get<KeyMutationReply>(envelope.message).mutation = Box<KeyMutation>(std::move(mutation));
+  turn.outbox.push_back(std::move(envelope));
+}
+
 void AckSender::send_reply(Waiter&& waiter) {
   VORDB_ASSERT(waiter.dot.replica != vnode.self || vnode.durable.clock.contains(waiter.dot),
                "a mutation must be durable before its reply is sent");

@@ -28,6 +28,8 @@ class AckSender : Component {
   void report_progress(MutateTask& mutate);
   // Sends an error reply immediately.
   void reject(const KeyMutation& mutation, ClientError error);
+  // Rejects the mutation, and asks its coordinator to read the key from all owners first (D19).
+  void request_read(KeyMutation&& mutation);
   // Sends the reply to a mutation that has become durable.
   void send_reply(Waiter&& waiter);
   // Acknowledges data from another owner once all pending write batches are durable. If

@@ -10,7 +10,6 @@
 
 #include "core/base/assert.h"
 #include "core/base/big_endian.h"
-#include "core/cluster/config/quorum.h"
 #include "core/crdt/counter.h"
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
@@ -268,15 +267,13 @@ bool GarbageCollector::purge(KeyTask& task) {
   return true;
 }
 
-// If W+R > N, the purging owner must have every acknowledged renewal of the expiry, or it would
+// The purging owner must have every acknowledged renewal of the expiry, or it would
 // remove data that the renewal kept alive. W owners have such a renewal, so once all but W-1 owners
 // have announced a time after the expiry, one of their announcements includes it. A renewal that is
 // acknowledged later arrived after the key had expired.
 bool GarbageCollector::has_all_renewals(const Bucket& bucket, Hlc expiry) const {
   const size_t owners = vnode.roles.owners.size();
   const size_t w = std::min<size_t>(bucket.config.write_quorum, owners);
-  const size_t r = std::min<size_t>(bucket.config.read_quorum, owners);
-  if (!quorums_overlap(w, r, owners)) return true;
   const auto is_covered = [&](NodeNumber owner) {
     if (owner == vnode.self.node) return true;
     const PeerView* view = vnode.peers.find_current(owner, vnode.peer_context(turn.configuration));

@@ -43,6 +43,9 @@ class GarbageCollector : Component {
   // Whether the vnode lacks a mutation from a replica ID that is no longer in use, and the owners
   // have not yet agreed that this mutation is lost (D9). Tombstones must be kept until they have.
   bool has_unsealed_gaps() const;
+  // Whether this vnode has every acknowledged write that could have extended a TTL beyond `expiry`
+  // (D12).
+  bool has_all_renewals(const Bucket& bucket, Hlc expiry) const;
 
   // Starts a limited number of StripTasks, which remove redundant causality metadata from entries
   // (D6). Called when the gap-free prefix of the vnode clock grows, and periodically for the
@@ -61,9 +64,6 @@ class GarbageCollector : Component {
   void expire_results(const ReadResult& result);
   void trim_log(const crdt::Dot& last, const ReadResult& result);
   bool purge(KeyTask& task);
-  // Whether this vnode has every acknowledged write that could have extended the TTL beyond
-  // `expiry`. Always true if read and write quorums do not overlap (D12).
-  bool has_all_renewals(const Bucket& bucket, Hlc expiry) const;
 };
 
 }  // namespace vordb::vnode

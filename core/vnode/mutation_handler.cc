@@ -1,5 +1,6 @@
 #include "core/vnode/mutation_handler.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/crdt/register.h"
@@ -8,6 +9,7 @@
 #include "core/redis/commands/program.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/ack_sender.h"
+#include "core/vnode/garbage_collector.h"
 #include "core/vnode/mutation_applier.h"
 #include "core/vnode/redis_handler.h"
 #include "core/vnode/replies.h"
@@ -71,7 +73,8 @@ void MutationHandler::begin(KeyMutation&& mutation) {
     observe_token_time(*seen, turn.env.clock.now(), turn.options.max_clock_drift_ms,
                        vnode.time.clock());
   }
-  vnode.time.observe(Hlc::from_ms(mutation.now_ms), turn.env.clock.now());
+  vnode.time.observe(std::max(Hlc::from_ms(mutation.now_ms), mutation.min_hlc),
+                     turn.env.clock.now());
   KeyTask task;
   task.bucket = mutation.bucket;
   task.hash = mutation.key_hash;
@@ -178,10 +181,30 @@ bool MutationHandler::apply(KeyTask& task) {
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   const Entry* meta = task.load.state.find(crdt::meta_subkey());
   const bool expired = meta && !mutate.is_purged && crdt::is_expired_at(*meta, hlc.ms());
+  if (m.checks_node_context && may_lack_writes(mutate, *bucket, expired ? meta : nullptr)) {
+    AckSender(*this).request_read(std::move(mutate.mutation));
+    return true;
+  }
   if (mutate.is_purging || (expired && adds(m.operation))) {
     return clear_expired_key_step(task, hlc);
   }
   return MutationApplier(*this).apply(task, *bucket, hlc);
+}
+
+// D19: whether the mutation could miss data that it must remove, or the key's latest TTL.
+// `expired_meta` is null unless the key has expired here. Only the first step is checked.
+bool MutationHandler::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
+                                      const Entry* expired_meta) const {
+  const KeyMutation& m = mutate.mutation;
+  if (mutate.is_purging || mutate.is_purged || mutate.resume_after_subkey) return false;
+  const bool may_be_renewed =
+      expired_meta && !GarbageCollector(*this).has_all_renewals(
+                          bucket, Hlc::from_ms(crdt::meta_expiry_ms(*expired_meta)));
+  if (!m.has_read_first && (may_be_renewed || vnode.is_stale() || !vnode.status.can_serve_reads))
+    return true;
+  const bool is_removal = !adds(m.operation) && !m.causal_context;
+  return (is_removal || may_be_renewed) && m.node_context &&
+         !vnode.has_applied(m.node_context->past);
 }
 
 // The idempotency key has a stored result. A retry of the same request gets that result once it is

@@ -23,6 +23,8 @@ class MutationHandler : Component {
  private:
   std::optional<ClientError> admission_error(const KeyMutation& mutation) const;
   bool has_timed_out(const MutateTask& mutate) const;
+  bool may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
+                       const crdt::Entry* expired_meta) const;
   bool handle_retry(KeyTask& task);
   bool clear_expired_key_step(KeyTask& task, Hlc hlc);
 };

@@ -310,6 +310,7 @@ std::string ReadHandler::make_causal_token(const KeyState& state, uint64_t now_m
       if (token.decoded.past.contains(live.dot)) continue;
       if (!extended) extended = token.decoded;
       extended->past.add(live.dot);
+      if (e.subkey != crdt::kRegisterSubkey) vnode.durable.record_exposed(live.dot);
     }
   }
   if (now_ms != 0) {

@@ -35,7 +35,8 @@ inline constexpr std::array<const char*, kLoopEventCount + std::variant_size_v<M
                    "clock_checked",
                    "node_rejoined",
                    "service_changed",
-                   "shard_report"};
+                   "shard_report",
+                   "observation"};
 static_assert(kEventNames.back() != nullptr, "kEventNames must have an entry for every message");
 
 inline constexpr const char* kActorNames[] = {"membership", "coordinator", "vnode"};

@@ -109,6 +109,10 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_resp3(from.is_resp3);
   to->set_member_digest(from.member_digest);
   to->set_recounted(from.digest_covers_all_members);
+  to->set_checks_node_context(from.checks_node_context);
+  to->set_has_read_first(from.has_read_first);
+  to->set_min_hlc(from.min_hlc.word);
+  encode_context(from.node_context.get(), to->mutable_node_context());
 }
 
 void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
@@ -121,6 +125,7 @@ void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
   to->set_moved(from.has_version_changed);
   to->set_result(from.result);
   to->set_in_progress(from.is_in_progress);
+  to->set_needs_read(from.needs_read);
 }
 
 void encode_body(const KeyRead& from, pb::PeerMessage* out) {
@@ -229,6 +234,11 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   to->wants_acks = from.wants_acks();
   to->timeout_ms = from.timeout_ms();
   to->expires_at_ms = from.expires_at_ms();
+  to->checks_node_context = from.checks_node_context();
+  to->has_read_first = from.has_read_first();
+  to->min_hlc = Hlc{from.min_hlc()};
+  if (absl::Status status = decode_context(from.node_context(), &to->node_context); !status.ok())
+    return status;
   return decode_context(from.context(), &to->causal_context);
 }
 
@@ -244,6 +254,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
   to->has_version_changed = from.moved();
   to->result = from.result();
   to->is_in_progress = from.in_progress();
+  to->needs_read = from.needs_read();
   return absl::OkStatus();
 }
 

@@ -49,6 +49,7 @@ const char* to_string(Property property) {
                                                          "weak_expiry",
                                                          "session_read_your_writes",
                                                          "node_read_your_writes",
+                                                         "node_removal_effective",
                                                          "final_read_agreement",
                                                          "final_no_lost_writes",
                                                          "final_no_resurrection",

@@ -57,10 +57,11 @@ enum class Property : uint8_t {
   kWeakExpiry,             // I6
   kSessionReadYourWrites,  // I5
   kNodeReadYourWrites,
-  kFinalReadAgreement,   // I2
-  kFinalNoLostWrites,    // I1 I3
-  kFinalNoResurrection,  // I6
-  kTimestampsBounded,    // I7
+  kNodeRemovalEffective,  // I5
+  kFinalReadAgreement,    // I2
+  kFinalNoLostWrites,     // I1 I3
+  kFinalNoResurrection,   // I6
+  kTimestampsBounded,     // I7
   kProtocolConformance,
   kAssertionsHold,
   kMembersConnected,

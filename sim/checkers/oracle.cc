@@ -7,6 +7,7 @@
 #include "sim/checkers/counter_oracle.h"
 #include "sim/checkers/error_oracle.h"
 #include "sim/checkers/register_oracle.h"
+#include "sim/checkers/removal_oracle.h"
 #include "sim/checkers/set_oracle.h"
 #include "sim/checkers/timestamp_oracle.h"
 #include "sim/checkers/weak_counter_oracle.h"
@@ -51,6 +52,7 @@ struct OracleDispatcher::Impl {
         weak_registers(context),
         weak_sets(context),
         weak_counters(context),
+        removals(context),
         audit(context),
         buckets(context),
         timestamps(context),
@@ -64,6 +66,7 @@ struct OracleDispatcher::Impl {
     weak_registers.attach(context);
     weak_sets.attach(context);
     weak_counters.attach(context);
+    removals.attach(context);
     audit.attach(context);
     buckets.attach(context);
     timestamps.attach(context);
@@ -108,6 +111,7 @@ struct OracleDispatcher::Impl {
   WeakRegisterOracle weak_registers;
   WeakSetOracle weak_sets;
   WeakCounterOracle weak_counters;
+  RemovalOracle removals;
   AuditOracle audit;
   BucketOracle buckets;
   TimestampOracle timestamps;
@@ -127,6 +131,7 @@ OracleDispatcher::~OracleDispatcher() = default;
 void OracleDispatcher::on_begin(const Call& call) {
   impl_->record_table_change(call, call.span.begin);
   impl_->buckets.on_begin(call);
+  impl_->removals.on_begin(call);
   if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_begin(call);
   if (call.operation == Operation::kDeleteBucket) impl_->on_bucket_drop_begin(call);
 }
@@ -139,6 +144,7 @@ void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
   if (reply.kind == ClientReply::Kind::kError) {
     impl_->errors.on_response(call, reply.error, causes);
     impl_->buckets.on_rejected(call, reply.error.code);
+    impl_->removals.on_rejected(call);
     if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_rejected(call);
     if (call.operation == Operation::kDeleteBucket) {
       impl_->oracle_for(call.bucket).on_bucket_drop_end(call, true);
@@ -150,6 +156,7 @@ void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
   if (row_of(call.operation).is_key_op) {
     impl_->oracle_for(call.bucket).on_response(call, reply);
     if (call.is_mutation()) impl_->timestamps.on_response(call, reply);
+    impl_->removals.on_response(call, reply);
     if (call.is_audit) impl_->audit.on_response(call, reply);
   }
   if (call.operation == Operation::kDeleteBucket) {
@@ -250,7 +257,10 @@ void OracleDispatcher::on_tick(Step step, uint64_t now_us, bool quiescent) {
 
 void OracleDispatcher::on_converged(Step step) { impl_->buckets.mark_propagated(step, step); }
 
-void OracleDispatcher::on_crash(Step step) { impl_->context.last_crash = step; }
+void OracleDispatcher::on_crash(uint32_t node, Step step) {
+  impl_->context.last_crash = step;
+  impl_->removals.on_crash(node, step);
+}
 
 void OracleDispatcher::prune_before(Step horizon) {
   impl_->context.horizon = std::max(impl_->context.horizon, horizon);

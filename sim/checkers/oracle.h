@@ -158,7 +158,7 @@ class OracleDispatcher {
   // Checks a listing of all keys in a bucket. `names` holds the keys from all pages.
   void on_listing(const Call& call, const std::vector<std::string>& names);
 
-  void on_crash(Step step);
+  void on_crash(uint32_t node, Step step);
 
   // Called several times per second. `quiescent` means that since the previous tick every node was
   // up and reachable, and no node was joining or leaving.

@@ -157,6 +157,38 @@ TEST_CASE("cluster oracles: a weak read may be stale, but returns only written d
   CHECK(sum.violates(Property::kWeakNoPhantomValues));
 }
 
+TEST_CASE("cluster oracles: a removal cancels the writes that its node has shown") {
+  enum class Between { kNothing, kOtherNode, kCrash, kOtherCrash, kNewWrite };
+  for (const uint32_t bucket : {kSet, kCounter}) {
+    for (const Between between : {Between::kNothing, Between::kOtherNode, Between::kCrash,
+                                  Between::kOtherCrash, Between::kNewWrite}) {
+      CAPTURE(between);
+      HistoryBuilder history;
+      const Operation write = bucket == kSet ? Operation::kSetAdd : Operation::kCounterIncrement;
+      const auto read = [&] {
+        bucket == kSet ? history.read_set(kSet, 2, {1}) : history.read_counter(kCounter, 2, 1);
+      };
+      history.acknowledge(write, bucket, 0);
+      read();
+      if (between == Between::kCrash) history.oracles_.on_crash(2, ++history.step_);
+      if (between == Between::kOtherCrash) history.oracles_.on_crash(0, ++history.step_);
+      if (between == Between::kNewWrite) history.acknowledge(write, bucket, 0);
+      history.acknowledge(Operation::kDelete, bucket, between == Between::kOtherNode ? 1 : 2);
+      history.begin_audit();
+      read();
+      CHECK(history.violates(Property::kNodeRemovalEffective) ==
+            (between == Between::kNothing || between == Between::kOtherCrash));
+    }
+  }
+  HistoryBuilder put;
+  put.skew_ms_ = 5;
+  put.read_register(kLww, 2, put.acknowledge(Operation::kPut, kLww, 0, put.now_ms_ + 5).id);
+  put.acknowledge(Operation::kPut, kLww, 1);
+  CHECK(put.has_no_violations());
+  put.acknowledge(Operation::kPut, kLww, 2);
+  CHECK(put.violates(Property::kNodeRemovalEffective));
+}
+
 TEST_CASE("cluster oracles: a node returns the writes that it acknowledged") {
   HistoryBuilder put;
   const Call old = put.acknowledge(Operation::kPut, kLww, 0);

@@ -100,7 +100,7 @@ class History {
     end(std::move(call), ClientReply::from_error({code, Outcome::kRejected, "no", ""}));
   }
 
-  void crash() { oracles_.on_crash(++step_); }
+  void crash() { oracles_.on_crash(0, ++step_); }
   void mark_indeterminate(const Call& call) { oracles_.on_indeterminate(call, ++step_); }
   void finish_listing(Call call, const std::vector<std::string>& keys) {
     call.span.end = ++step_;

@@ -90,6 +90,9 @@ const char* describe_property(Property property) {
       return "A read sees the writes that its causal context covers.";
     case Property::kNodeReadYourWrites:
       return "A read through a node sees the writes that this node acknowledged.";
+    case Property::kNodeRemovalEffective:
+      return "A removal or overwrite through a node cancels the writes that this node has returned "
+             "or acknowledged.";
     case Property::kFinalReadAgreement:
       return "After the replicas have converged, every node returns the same result for a key.";
     case Property::kFinalNoLostWrites:

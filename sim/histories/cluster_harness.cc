@@ -62,7 +62,7 @@ struct ClusterHarness::Node {
   MemoryDisk disk;
   std::unique_ptr<NodeEnvironment> interfaces;
   std::vector<Shard> shards;
-  std::deque<std::pair<ActorId, Message>> local;
+  std::deque<Envelope> local;
   uint64_t rejected = 0;
   std::string last_rejection;
 
@@ -96,7 +96,7 @@ void ClusterHarness::NodeEnvironment::send_to(std::string_view address,
 }
 
 void ClusterHarness::NodeEnvironment::send_local(Envelope&& envelope) {
-  node_.local.emplace_back(envelope.to, std::move(envelope.message));
+  node_.local.push_back(std::move(envelope));
 }
 
 void ClusterHarness::NodeEnvironment::record_violation(std::string_view constraint) {
@@ -154,11 +154,11 @@ const std::string& ClusterHarness::last_rejection(size_t node) const {
   return nodes_.at(node)->last_rejection;
 }
 
-ClientId ClusterHarness::submit(size_t node, ClientRequest request) {
+ClientId ClusterHarness::submit(size_t node, ClientRequest request, uint16_t shard) {
   request.client = next_client_++;
   const ClientId client = request.client;
   Env env = nodes_.at(node)->env();
-  nodes_.at(node)->shards[0].submit(std::move(request), env);
+  nodes_.at(node)->shards.at(shard).submit(std::move(request), env);
   return client;
 }
 
@@ -232,9 +232,10 @@ bool ClusterHarness::settle(Node& node) {
       shard.on_disk(std::move(event), env);
     }
     while (!node.local.empty()) {
-      auto [to, message] = std::move(node.local.front());
+      Envelope envelope = std::move(node.local.front());
       node.local.pop_front();
-      node.shard_of(to).on_message({to, std::move(message)}, env);
+      Shard& shard = node.shard_of(envelope.to);
+      shard.on_message(std::move(envelope), env);
     }
   }
 }

@@ -39,7 +39,7 @@ class ClusterHarness {
   absl::Status restart(size_t node);
 
   // ---- clients
-  ClientId submit(size_t node, ClientRequest request);
+  ClientId submit(size_t node, ClientRequest request, uint16_t shard = 0);
   // Returns null while the request is pending.
   const ClientReply* reply(ClientId client) const;
   // Submits the request, calls settle(), and returns reply().

@@ -61,6 +61,11 @@ void add(Mixer& mixer, const KeyAck& m) {
   mixer.add(m.is_rejected);
 }
 
+void add(Mixer& mixer, const Observation& m) {
+  mixer.add(m.op);
+  mixer.add(m.key_hash);
+}
+
 void add(Mixer& mixer, const BucketChange& m) {
   mixer.add(m.op);
   mixer.add(uint64_t(m.kind));

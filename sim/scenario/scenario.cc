@@ -144,6 +144,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "permanent-faults",
                                                  "redis",
                                                  "rolling-upgrade",
+                                                 "stale-replicas",
                                                  "three-node-crashes",
                                                  "ttl-and-deletes",
                                                  "users"};

@@ -6,6 +6,7 @@
 #include "core/cluster/config/quorum.h"
 #include "core/cluster/config/ring.h"
 #include "core/cluster/consensus/paxos.h"
+#include "core/coordinator/admission.h"
 #include "core/env/knobs.h"
 
 namespace vordb::sim {
@@ -243,6 +244,8 @@ void PermanentFaultInjector::check_response(FaultHost& host, const Call& call,
   if (code != ErrorCode::kUnavailable && code != ErrorCode::kNotReady &&
       code != ErrorCode::kPurging)
     return;
+  // The node may have shown a write that only a faulty replica has (D19).
+  if (reply.error.message == coordinator::kUnreachableWritesMessage) return;
   findings.record_violation(Property::kQuorumAvailable,
                             absl::StrCat(name_of(call), " failed although its quorum is healthy: ",
                                          reply.error.message, description_));

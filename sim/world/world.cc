@@ -592,7 +592,7 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   machine.node->crash(kind);
   machine.last_crash_us = last_unhealthy_us_ = now_us_;
   disk_oracle_.inspect(index, machine.node->disk());
-  oracles_->on_crash(step());
+  oracles_->on_crash(index, step());
   sim_operator_->on_crash(index);
   scripted_steps_.record_crash(*this, index);
   for (uint32_t client = 0; client < clients_.size(); ++client) {

@@ -298,12 +298,16 @@ class CoordinatorHarness {
   void drain_outbox() {
     Turn current_turn = turn();
     coordinator_.release_completed_reads();
-    while (coordinator_.has_ready()) coordinator_.run_ready(current_turn);
-    for (Envelope& e : outbox_) {
-      if (e.to.kind != ActorKind::kVnode) continue;
-      sent_messages_.emplace_back(e.node == 0 ? node_ : e.node, std::move(e.message));
+    while (coordinator_.has_ready() || !outbox_.empty()) {
+      while (coordinator_.has_ready()) coordinator_.run_ready(current_turn);
+      for (Envelope& e : std::exchange(outbox_, {})) {
+        if (const auto* observation = std::get_if<Observation>(&e.message)) {
+          coordinator_.step(*observation, current_turn);
+        } else if (e.to.kind == ActorKind::kVnode) {
+          sent_messages_.emplace_back(e.node == 0 ? node_ : e.node, std::move(e.message));
+        }
+      }
     }
-    outbox_.clear();
   }
 
   EmptyCache vnodes_;

@@ -54,6 +54,13 @@ void DurableState::advance(const CommitGroup& group) {
   hlc = std::max(hlc, group.highest_hlc);
   ++read_state_.durable_commit_count;
   read_state_.token.reset();
+  if (!read_state_.exposed_dots.empty()) read_state_.exposed_dots.remove_covered(clock.base());
+}
+
+crdt::VnodeClock DurableState::exposed_dots() const {
+  crdt::VnodeClock dots = clock_without_voids();
+  dots.join(crdt::VnodeClock(read_state_.exposed_dots));
+  return dots;
 }
 
 const std::shared_ptr<const ReadToken>& DurableState::token(PlacementId placement) {

@@ -71,6 +71,11 @@ struct DurableState {
   // owner has those mutations, so peers must not wait for them.
   crdt::VnodeClock clock_without_voids() const { return status.seals.without_voids(clock); }
 
+  // Records that a read returned a dot of a set or counter that is not in `clock`.
+  void record_exposed(const crdt::Dot& dot) { read_state_.exposed_dots.raise(dot); }
+  // Returns at least the dots of all set and counter entries that responses have shown (D19).
+  crdt::VnodeClock exposed_dots() const;
+
   // The number of batches that have become durable since the vnode started.
   uint64_t durable_commit_count() const { return read_state_.durable_commit_count; }
   // Returns the causal token for a read of the current durable state.
@@ -81,8 +86,9 @@ struct DurableState {
   struct ReadState {
     uint64_t durable_commit_count = 0;
     std::shared_ptr<const ReadToken> token;  // built lazily
+    crdt::VersionVector exposed_dots;
     void add_to(Fingerprint&) const {}
-    VORDB_FIELDS(ReadState, durable_commit_count, token)
+    VORDB_FIELDS(ReadState, durable_commit_count, token, exposed_dots)
   };
   ReadState read_state_;
   VORDB_FIELDS(DurableState, has_batch, clock, status, unstripped_contexts, hlc, read_state_)

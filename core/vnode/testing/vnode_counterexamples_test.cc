@@ -342,17 +342,21 @@ TEST_CASE("D12: a purge that has not seen an element leaves the deadline in plac
   for (const bool deletes : {false, true}) {
     CAPTURE(deletes);
     VnodeHarness harness(3);
+    // With W = 3, an owner purges without waiting for the others.
+    const vordb::BucketId set =
+        harness.create_bucket(vordb::BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, 3);
+    for (const uint32_t node : kNodes) harness.apply_configuration(node);
     harness.quiesce();
-    harness.add(2, "s", {"unseen"}, VnodeHarness::kTtlSet);
+    harness.add(2, "s", {"unseen"}, set);
     harness.run_until_idle(2);
     harness.drop_packets_to(3);
     harness.deliver_all();
-    harness.add(1, "s", {"seen"}, VnodeHarness::kTtlSet);
+    harness.add(1, "s", {"seen"}, set);
     harness.run_until_idle(1);
     harness.deliver_all();
-    CHECK(harness.members(3, "s", VnodeHarness::kTtlSet) == Members{"seen"});
+    CHECK(harness.members(3, "s", set) == Members{"seen"});
     if (deletes) {
-      harness.erase(3, "s", VnodeHarness::kTtlSet);
+      harness.erase(3, "s", set);
     } else {
       harness.advance_time(VnodeHarness::kTtlMs + 200'000);
       harness.sweep(3);
@@ -363,7 +367,7 @@ TEST_CASE("D12: a purge that has not seen an element leaves the deadline in plac
     harness.advance_time(VnodeHarness::kTtlMs + 200'000);
     check_converges(harness);
     for (const uint32_t node : kNodes) {
-      CHECK(harness.members(node, "s", VnodeHarness::kTtlSet).empty());
+      CHECK(harness.members(node, "s", set).empty());
       CHECK(harness.entry_count(node) == 0);
     }
   }

@@ -25,7 +25,7 @@ void sweep(VnodeHarness& harness, uint32_t node) {
   harness.run_until_idle(node);
 }
 
-void check_ends_empty(VnodeHarness& harness) {
+void check_ends_empty(VnodeHarness& harness, BucketId set = kSet) {
   harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
   for (int i = 0; i < 4; ++i) {
     harness.quiesce(4);
@@ -34,7 +34,7 @@ void check_ends_empty(VnodeHarness& harness) {
   harness.quiesce(4);
   CHECK(harness.divergence() == "");
   for (const uint32_t node : kNodes) {
-    CHECK(harness.members(node, "s", kSet).empty());
+    CHECK(harness.members(node, "s", set).empty());
     CHECK(harness.entry_count(node) == 0);
   }
 }
@@ -45,34 +45,40 @@ void check_ends_empty(VnodeHarness& harness) {
 // missing element's dot holds back the stable time.
 TEST_CASE("D12: a deadline is kept for an older element even if every owner has every removal") {
   VnodeHarness harness(3);
+  // With W = 3, an owner purges without waiting for the others.
+  const BucketId set = harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, 3);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
   harness.quiesce();
-  harness.add(2, "s", {"unseen"}, kSet);
+  harness.add(2, "s", {"unseen"}, set);
   harness.run_until_idle(2);
   harness.deliver_filtered([](const auto& p, const auto&) { return p.to == 1; });
-  harness.add(1, "s", {"seen"}, kSet);
+  harness.add(1, "s", {"seen"}, set);
   harness.run_until_idle(1);
   const PacketFilter announcements = [](const VnodeHarness::Packet& p, const pb::PeerMessage& m) {
     return p.to != 3 || m.has_announcement() || m.has_delta();
   };
   harness.deliver_filtered(announcements);
-  REQUIRE(harness.live_elements(3, "s", kSet) == Members{"seen"});
+  REQUIRE(harness.live_elements(3, "s", set) == Members{"seen"});
   harness.advance_time(kPastTtlMs + kPurgeStaggerMs);
   for (int i = 0; i < 3; ++i) {
     sweep(harness, 3);
     harness.deliver_filtered(announcements);
     harness.run_rounds(3, announcements);
   }
-  CHECK(harness.live_elements(1, "s", kSet) == Members{"unseen"});
-  CHECK(harness.members(1, "s", kSet).empty());
-  check_ends_empty(harness);
+  CHECK(harness.live_elements(1, "s", set) == Members{"unseen"});
+  CHECK(harness.members(1, "s", set).empty());
+  check_ends_empty(harness, set);
 }
 
 // The purge of the expired data reaches no other owner, and later all owners announce a timestamp
 // after the deadline. Then the purging owner loses its disk.
 TEST_CASE("D12: a deadline is kept while another owner lacks a removal") {
   VnodeHarness harness(3);
+  // With W = 3, an owner purges without waiting for the others.
+  const BucketId set = harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, 3);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
   harness.quiesce();
-  harness.add(1, "s", {"x"}, kSet);
+  harness.add(1, "s", {"x"}, set);
   harness.run_until_idle(1);
   harness.deliver_all();
   harness.quiesce(8);
@@ -80,20 +86,19 @@ TEST_CASE("D12: a deadline is kept while another owner lacks a removal") {
   harness.advance_time(kPastTtlMs);
   sweep(harness, 1);
   harness.drop_packets();
-  REQUIRE(harness.live_elements(1, "s", kSet).empty());
+  REQUIRE(harness.live_elements(1, "s", set).empty());
   harness.run_rounds(4, [](const auto&, const auto& m) { return m.has_announcement(); });
   sweep(harness, 1);
   harness.deliver_filtered([](const auto&, const auto& m) { return m.has_delta(); });
   harness.wipe(1);
   harness.run_until_idle(1);
   harness.quiesce(8);
-  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s", kSet).empty());
-  check_ends_empty(harness);
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s", set).empty());
+  check_ends_empty(harness, set);
 }
 
-// Node 1 is isolated while node 2 renews the deadline and node 3 receives the renewal. If W+R <= N,
-// node 1 purges the data that it has observed, based on its stale deadline.
-TEST_CASE("D12: if W+R > N, a purge waits for the owners that may have a renewal") {
+// Node 1 is isolated while node 2 renews the deadline and node 3 receives the renewal.
+TEST_CASE("D12: a purge waits for the owners that may have a renewal") {
   for (const uint8_t quorum : {1, 2}) {
     CAPTURE(int(quorum));
     VnodeHarness harness(3);
@@ -111,12 +116,11 @@ TEST_CASE("D12: if W+R > N, a purge waits for the owners that may have a renewal
     harness.advance_time(VnodeHarness::kTtlMs / 2 + 1000);
     sweep(harness, 1);
     harness.drop_packets();
-    CHECK(harness.live_elements(1, "s", set) == (quorum == 1 ? Members{} : Members{"x"}));
+    CHECK(harness.live_elements(1, "s", set) == Members{"x"});
     harness.quiesce(8);
     sweep(harness, 1);
     harness.quiesce(8);
-    for (const uint32_t node : kNodes)
-      CHECK(harness.members(node, "s", set) == (quorum == 1 ? Members{"y"} : Members{"x", "y"}));
+    for (const uint32_t node : kNodes) CHECK(harness.members(node, "s", set) == Members{"x", "y"});
 
     harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
     for (int i = 0; i < 4; ++i) {

@@ -1,0 +1,41 @@
+// The node context: the writes that this node's clients have seen in the responses of other nodes'
+// replicas. Together with the local replica, it acts as a causal context for mutations that have
+// none (D19, docs/internals/replication.md). Each shard keeps the part for its own partitions.
+//
+// To bound its size, it has one timestamp for all registers, and the sets and counters of a
+// placement share kSlots version vectors. Sharing can only make a context cover more writes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <utility>
+
+#include "core/api/messages.h"
+#include "core/base/fields.h"
+#include "core/base/ids.h"
+#include "core/crdt/hlc.h"
+#include "core/crdt/version_vector.h"
+#include "core/vnode/vnode.h"
+
+namespace vordb {
+
+class NodeContext {
+ public:
+  void add(const Observation& observation);
+  // Sets the mutation's `min_hlc` and `node_context`. `local` is this node's replica of the key, or
+  // null. Its own state is included if another node executes the mutation (`is_remote`).
+  void attach(KeyMutation& mutation, const vnode::Vnode* local, bool is_remote);
+
+ private:
+  static constexpr uint64_t kSlots = 64;
+  using Slot = std::pair<PlacementId, uint8_t>;
+  static Slot slot_of(PlacementId placement, uint64_t key_hash) {
+    return {placement, uint8_t((key_hash >> 32) % kSlots)};
+  }
+
+  Hlc hlc_;
+  std::map<Slot, crdt::VersionVector> dots_;
+  VORDB_FIELDS(NodeContext, hlc_, dots_)
+};
+
+}  // namespace vordb
