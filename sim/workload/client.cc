@@ -502,6 +502,7 @@ constexpr size_t kContextsKept = 8;
 // of the next one.
 bool SimClient::should_issue_call() {
   if (call_choices_.yes(Decision::kSendRequest)) return true;
+  ++stats_->skipped;
   if (call_choices_.chance(Decision::kIsIdleLong, 0)) {
     const uint64_t until_us = call_choices_.below(Decision::kIdleTime, kMaxIdleUs);
     host_->schedule_wakeup(index_, std::max(until_us, host_->now_us()) - host_->now_us());

@@ -80,6 +80,7 @@ struct ClientStats {
   uint64_t contexts_sent = 0;   // calls with a causal context
   uint64_t timeouts = 0;        // calls abandoned after a client timeout
   uint64_t node_switches = 0;
+  uint64_t skipped = 0;  // calls that an edited recording omits
   std::array<uint64_t, kOperationCount> by_operation{};
 };
 

@@ -1,21 +1,35 @@
 #include "sim/world/run_result.h"
 
+#include <algorithm>
+
 #include "sim/scenario/scenario.h"
 
 namespace vordb::sim {
 namespace {
 
+// The limit of an extended load, as a multiple of `duration_ms`.
+constexpr uint64_t kMaxLoadFactor = 10;
+
+uint64_t required_writes(const Scenario& scenario) {
+  const Scenario::CoverageThresholds& minimum = scenario.minimum;
+  if (minimum.acknowledged_mutations == 0 || scenario.duration_ms >= minimum.full_run_ms)
+    return minimum.acknowledged_mutations;
+  return std::max<uint64_t>(
+      1, minimum.acknowledged_mutations * scenario.duration_ms / minimum.full_run_ms / 4);
+}
+
+bool has_write_operations(const WorkloadPlan& plan) {
+  for (size_t operation = 0; operation < plan.weights.size(); ++operation) {
+    if (plan.weights[operation] != 0 && mutates(Operation(operation))) return true;
+  }
+  return false;
+}
+
 // Adds a coverage gap if the load had too few writes. Returns true if it added a gap that a swarm
-// may tolerate: the run was slow but not stalled, or too short to expect a write.
-bool check_write_count(const Scenario::CoverageThresholds& minimum, bool full_length,
-                       RunResult& result) {
-  if (minimum.acknowledged_mutations == 0) return false;
-  uint64_t expected = result.is_node_lost ? 0 : minimum.acknowledged_mutations;
-  // A short run needs only a share of the minimum, proportional to the time for which a node was
-  // up.
-  if (!full_length)
-    expected = expected * std::min(result.uptime_us / 1000, minimum.full_run_ms) /
-               std::max<uint64_t>(minimum.full_run_ms, 1) / 4;
+// may tolerate: the run was slow but not stalled, or ended early.
+bool check_write_count(const Scenario& scenario, RunResult& result) {
+  if (scenario.minimum.acknowledged_mutations == 0) return false;
+  const uint64_t expected = result.is_node_lost ? 0 : required_writes(scenario);
   const uint64_t writes = result.clients.load_writes;
   if (writes == 0) {
     result.coverage_gaps.emplace_back(
@@ -46,6 +60,14 @@ const char* to_string(RunOutcome outcome) {
   return "";
 }
 
+bool is_load_complete(const Scenario& scenario, const ClientStats& clients, uint64_t elapsed_us) {
+  const uint64_t duration_us = scenario.duration_ms * 1000;
+  if (elapsed_us < duration_us) return false;
+  // Minimizing a recording removes calls, which must not make the run longer.
+  return clients.load_writes >= required_writes(scenario) || clients.skipped != 0 ||
+         elapsed_us >= kMaxLoadFactor * duration_us || !has_write_operations(scenario.workload);
+}
+
 void evaluate_outcome(const Scenario& scenario, RunResult& result) {
   result.coverage_gaps.clear();
   result.is_low_activity = false;
@@ -55,7 +77,7 @@ void evaluate_outcome(const Scenario& scenario, RunResult& result) {
   }
   const bool full_length =
       scenario.duration_ms >= scenario.minimum.full_run_ms && !result.is_node_lost;
-  const bool is_tolerable = check_write_count(scenario.minimum, full_length, result);
+  const bool is_tolerable = check_write_count(scenario, result);
   // Fault rates can be checked only over a swarm. A single run can detect a fault that is no longer
   // scheduled.
   for (int kind = 0; kind < kFaultKinds; ++kind) {

@@ -30,7 +30,6 @@ struct RunResult {
   uint64_t simulated_us = 0;
   uint32_t nodes = 1;  // machines, including spares
   uint64_t boots = 0;
-  uint64_t uptime_us = 0;       // the longest uptime of any machine during the load
   bool is_buffered = false;     // nodes acknowledged writes before fsync
   bool is_node_lost = false;    // unrecoverable disk corruption ended the run early
   bool is_interrupted = false;  // the caller ended the run early, and `outcome` is not valid
@@ -44,10 +43,14 @@ struct RunResult {
   Findings findings;
   std::vector<std::string> scripted_step_results;  // one line per finished step
   std::vector<std::string> coverage_gaps;          // the coverage thresholds that were missed
-  // The only coverage gap is the number of writes, and it is above zero unless the run was too
-  // short to expect a write.
+  // The only coverage gap is the number of writes, and it is above zero unless disk corruption
+  // ended the run.
   bool is_low_activity = false;
 };
+
+// Whether the load may end after `elapsed_us`. Random faults can stall the clients for most of a
+// run, so the load is extended, within a limit, until they have completed the required writes.
+bool is_load_complete(const Scenario& scenario, const ClientStats& clients, uint64_t elapsed_us);
 
 // Sets `outcome`, `coverage_gaps` and `is_low_activity` of a finished run from its findings
 // (property checks and violations) and the scenario's coverage thresholds.

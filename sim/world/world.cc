@@ -587,7 +587,6 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   Machine& machine = machines_[index];
   if (!machine.node->is_up()) return;
   trace_.note(now_us_, {EventSource::Kind::kNode, index, kNodeStop}, reason);
-  add_uptime(machine);
   record_clock_lead(machine.node->time().highest_lead_ms());
   machine.node->crash(kind);
   machine.last_crash_us = last_unhealthy_us_ = now_us_;
@@ -611,11 +610,6 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   const uint64_t max_wait_us =
       choices.chance(Decision::kIsRestartLate, 150'000) ? 2'500'000 : 200'000;
   schedule_boot(index, 1'000 + choices.below(Decision::kRestartWait, max_wait_us));
-}
-
-void World::add_uptime(Machine& machine) {
-  if (phase_ != Phase::kLoad || !machine.node->is_up()) return;
-  machine.uptime_us += now_us_ - std::max(machine.last_boot_us, phase_since_us_);
 }
 
 void World::upgrade(uint32_t machine) {
@@ -706,7 +700,6 @@ std::string World::status_text() const {
 }
 
 void World::enter_phase(Phase phase) {
-  for (Machine& machine : machines_) add_uptime(machine);
   phase_ = phase;
   phase_since_us_ = now_us_;
   trace_.note(now_us_, {EventSource::Kind::kRun, 0, "phase"}, name_of(int(phase)));
@@ -832,7 +825,8 @@ void World::advance_phase() {
       if (reason.empty()) return enter_phase(Phase::kLoad);
       break;
     case Phase::kLoad:
-      if (elapsed_us < scenario_.duration_ms * 1000 || !scripted_steps_.is_done()) return;
+      if (!is_load_complete(scenario_, client_stats_, elapsed_us) || !scripted_steps_.is_done())
+        return;
       return enter_phase(scenario_.permanent_faults_ms > 0 ? Phase::kRecover : Phase::kSettle);
     case Phase::kRecover:
       if (now_us_ < fault_delays_end_us_) return;
@@ -987,7 +981,6 @@ RunResult World::result() {
   result.operators = sim_operator_->stats();
   for (const Machine& machine : machines_) {
     result.boots += machine.node->boot_count();
-    result.uptime_us = std::max(result.uptime_us, machine.uptime_us);
     result.disk.add(machine.node->disk().fault_counts());
     result.messages.add(machine.node->message_coverage());
   }

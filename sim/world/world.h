@@ -178,8 +178,6 @@ class World : public ClientHost,
   void attach();
   void handle(const Event& event);
   void boot(uint32_t index);
-  // Called before the machine stops, and at the end of the load.
-  void add_uptime(Machine& machine);
   void record_clock_lead(int64_t lead_ms);
   void run_periodic_checks();
   void schedule_load(EventKind kind, uint64_t delay_us);

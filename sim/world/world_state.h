@@ -49,7 +49,6 @@ struct WorldState {
     Box<SimNode> node;
     uint64_t last_boot_us = 0;
     uint64_t last_crash_us = 0;
-    uint64_t uptime_us = 0;                                // during the load phase
     uint32_t failed_boots = 0;                             // consecutive failures to start
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
   };

@@ -125,17 +125,31 @@ TEST_CASE("swarm: no runs, no writes or a fault without effect is UNDER-TESTED")
   check_under_tested(command + "--set operations={}", "no writes");
   check_under_tested(command + "--set operations.put=0 --set operations.get=1", "no writes");
   check_under_tested(kSim + " run " + file + " --set operations={}", "no writes");
-  check_under_tested(command + "--set faults.crash_every_ms=1000000", "crash never took effect");
-  check_under_tested(command + "--set faults.targeted_crash_per_million=1",
-                     "targeted_crash never took effect");
+  check_under_tested(command + "--set faults.crash_every_ms=1000000", "crash is never enabled");
+}
+
+TEST_CASE("swarm: only a large swarm must reach every fault and required property") {
+  TempDir dir;
+  const std::string file = dir.path() + "/rare.json";
+  std::ofstream(file) << R"({"name": "rare", "duration_ms": 100, "settle_ms": 0,
+      "buckets": [{"name": "b", "keys": 1}], "clients": {"count": 1, "max_think_us": 100000},
+      "operations": {"put": 1}, "faults": {"targeted_crash_per_million": 1},
+      "minimum": {"required_properties": ["set_expiry"]}})";
+  for (const int seeds : {10, 100}) {
+    const ProgramResult result =
+        run_command(kSim + " swarm " + file + " --keep '' --seeds 1.." + std::to_string(seeds));
+    CHECK_MESSAGE(result.exit_status == (seeds == 10 ? 0 : 3), result.out, result.err);
+    CHECK(has(result.out, "targeted_crash never took effect"));
+    CHECK(has(result.out, "set_expiry was never exercised"));
+  }
 }
 
 TEST_CASE("swarm: at most half of the runs may miss the minimum number of writes") {
   TempDir dir;
   const std::string file = dir.path() + "/minimal.json";
-  std::ofstream(file) << R"({"name": "minimal", "duration_ms": 1000, "buckets": [{"name": "b"}],
+  std::ofstream(file) << R"({"name": "minimal", "duration_ms": 100, "buckets": [{"name": "b"}],
       "clients": {"count": 2}, "operations": {"put": 1}, "faults": {"swarm": false},
-      "minimum": {"full_run_ms": 1000}})";
+      "minimum": {"acknowledged": 1000000, "full_run_ms": 100}})";
   std::set<uint64_t> writes;
   const std::string run = kSim + " run " + file + " --json --seed ";
   for (const char* seed : {"1", "2"})
@@ -156,6 +170,7 @@ TEST_CASE("swarm: at most half of the runs may miss the minimum number of writes
   CHECK(has(read_file(dir.path() + "/s.xml"), "<system-out>"));
   CHECK(has(read_file(dir.path() + "/s.md"), "1 of 2 runs"));
 
+  CHECK(swarm_with_minimum(*writes.begin()).exit_status == 0);
   CHECK(swarm_with_minimum(most + 1).exit_status == 3);
   CHECK(has(read_file(dir.path() + "/s.xml"), "failures=\"1\""));
   CHECK(has(read_file(dir.path() + "/s.md"), "2 of 2 runs acknowledged too few writes"));
@@ -165,7 +180,7 @@ TEST_CASE("swarm: a full-length run without writes fails it, with the verdict of
   TempDir dir;
   const std::string file = dir.path() + "/rare.json";
   std::ofstream(file) << R"({"name": "rare", "duration_ms": 500, "buckets": [{"name": "b"}],
-      "clients": {"count": 1}, "operations": {"put": 1, "get": 400},
+      "clients": {"count": 1}, "operations": {"put": 1, "get": 3000},
       "minimum": {"full_run_ms": 500}})";
   const ProgramResult result =
       run_command(kSim + " swarm " + file + " --keep '' --seeds 1..20 --json");

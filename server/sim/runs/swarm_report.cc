@@ -63,6 +63,8 @@ std::string format_report(const sim::Scenario& scenario, const SwarmResult& swar
   append_seeds(out, swarm, sim::RunOutcome::kViolation);
   append_seeds(out, swarm, sim::RunOutcome::kUnderTested);
   out += describe_tolerated_runs(swarm);
+  for (const std::string& gap : swarm.tolerated_gaps)
+    absl::StrAppend(&out, "tolerated in a small swarm: ", gap, "\n");
   for (const std::string& reason : under_tested_reasons(swarm))
     absl::StrAppend(&out, "under-tested: ", reason, "\n");
   absl::StrAppendFormat(&out, "%s: %s, %u runs, %u events (%s/s), %u s simulated in %u ms\n",
@@ -117,7 +119,8 @@ Json to_json(const SwarmReport& report) {
                {"network", to_json(swarm.network)},
                {"operators", to_json(swarm.operators)},
                {"messages", to_json(swarm.messages)},
-               {"untested", swarm.coverage_gaps}};
+               {"untested", swarm.coverage_gaps},
+               {"tolerated", swarm.tolerated_gaps}};
   for (int property = 0; property < sim::kPropertyCount; ++property) {
     const sim::PropertyCount& count = swarm.properties[size_t(property)];
     json["properties"][to_string(sim::Property(property))] = {{"evaluated", count.checks},

@@ -20,10 +20,20 @@ namespace {
 
 using Json = nlohmann::json;
 
-// The smallest expected count for which a rate is checked. At 25, a count of zero is five standard
+// The smallest expected count for which a rate is checked. At 49, a count of zero is seven standard
 // deviations from the mean.
-constexpr double kMinExpectedCount = 25;
-constexpr double kSigmas = 5;
+constexpr double kMinExpectedCount = 49;
+constexpr double kSigmas = 6;
+// Each run selects its faults at random, so a smaller swarm may miss a fault, or a property that
+// depends on one. A swarm of this size misses a case that one run in seven reaches with a
+// probability of 2 in 10 million.
+constexpr uint64_t kFullCoverageRuns = 100;
+
+// Reports a gap that a correct scenario has by chance in a small swarm.
+void add_sampling_gap(SwarmResult& swarm, std::string gap) {
+  (swarm.runs >= kFullCoverageRuns ? swarm.coverage_gaps : swarm.tolerated_gaps)
+      .push_back(std::move(gap));
+}
 
 double expected(const sim::FaultRate& rate) { return double(rate.expected_millionths) / 1e6; }
 
@@ -36,7 +46,8 @@ bool took_effect(const SwarmResult& swarm, sim::FaultKind kind) {
   return swarm.faults[size_t(kind)].hits > 0;
 }
 
-void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
+void report_ineffective_faults(const sim::Scenario& scenario, SwarmResult& swarm) {
+  const sim::FaultPlan& plan = scenario.faults;
   for (int number = 0; number < sim::kFaultKinds; ++number) {
     const auto kind = sim::FaultKind(number);
     const bool configured = kind == sim::FaultKind::kTargetedCrash
@@ -44,11 +55,17 @@ void report_ineffective_faults(const sim::FaultPlan& plan, SwarmResult& swarm) {
                                 : plan.every_ms[size_t(number)] > 0;
     if (!configured || took_effect(swarm, kind)) continue;
     const FaultTotals& sum = swarm.faults[size_t(number)];
-    swarm.coverage_gaps.push_back(absl::StrFormat(
-        "the fault %s never took effect (enabled in %u of %u runs, due %u times): use more seeds "
-        "or longer runs, or change faults.%s",
-        to_string(kind), sum.runs, swarm.runs, sum.rate.occurrences,
-        sim::fault_setting_name(kind)));
+    if (plan.every_ms[size_t(number)] > 2 * scenario.duration_ms) {
+      swarm.coverage_gaps.push_back(absl::StrFormat(
+          "the fault %s is never enabled, because faults.%s is %u: use at most twice duration_ms",
+          to_string(kind), sim::fault_setting_name(kind), plan.every_ms[size_t(number)]));
+      continue;
+    }
+    add_sampling_gap(swarm, absl::StrFormat("the fault %s never took effect (enabled in %u of %u "
+                                            "runs, due %u times): use more seeds "
+                                            "or longer runs, or change faults.%s",
+                                            to_string(kind), sum.runs, swarm.runs,
+                                            sum.rate.occurrences, sim::fault_setting_name(kind)));
   }
 }
 
@@ -204,11 +221,11 @@ void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
                                                " runs acknowledged too few writes, such as seed ",
                                                first->seed, ": ", first->reason));
   }
-  report_ineffective_faults(scenario.faults, swarm);
+  report_ineffective_faults(scenario, swarm);
   for (const sim::Property property : scenario.minimum.required_properties) {
     if (swarm.properties[size_t(property)].relevant_checks == 0)
-      swarm.coverage_gaps.push_back(
-          absl::StrCat("the property ", to_string(property), " was never exercised"));
+      add_sampling_gap(swarm,
+                       absl::StrCat("the property ", to_string(property), " was never exercised"));
   }
   for (int kind = 0; kind < sim::kFaultKinds; ++kind) {
     const FaultTotals& sum = swarm.faults[size_t(kind)];
@@ -226,9 +243,9 @@ void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm) {
     crashes_expected += expected(swarm.faults[size_t(kind)].rate);
   if (crashes_expected >= kMinExpectedCount &&
       swarm.crashes < scenario.minimum.crashes * swarm.crash_runs)
-    swarm.coverage_gaps.push_back(absl::StrCat("only ", sim::pluralize(swarm.crashes, "crash"),
-                                               " occurred in the ", swarm.crash_runs,
-                                               " runs with crashes enabled"));
+    add_sampling_gap(
+        swarm, absl::StrCat("only ", sim::pluralize(swarm.crashes, "crash"), " occurred in the ",
+                            swarm.crash_runs, " runs with crashes enabled"));
 }
 
 }  // namespace vordb::server

@@ -74,8 +74,9 @@ struct SwarmResult {
   sim::OperatorStats operators;
   sim::MessageCoverage messages;
   std::vector<SeedResult> seeds;
-  std::vector<std::string> coverage_gaps;  // why the swarm as a whole is UNDER-TESTED
-  std::vector<std::string> run_errors;     // why some requested runs did not complete
+  std::vector<std::string> coverage_gaps;   // why the swarm as a whole is UNDER-TESTED
+  std::vector<std::string> tolerated_gaps;  // gaps that a swarm of this size may have by chance
+  std::vector<std::string> run_errors;      // why some requested runs did not complete
   bool interrupted = false;
 
   sim::RunOutcome outcome() const;  // considers only the completed runs
@@ -93,9 +94,9 @@ std::vector<std::string> under_tested_reasons(const SwarmResult& swarm);
 // Adds a run, given the output of to_json(), abort_to_json() or timeout_to_json(). Returns
 // InvalidArgument if the line is not a JSON object with a seed.
 absl::Status add_run(std::string_view json_line, SwarmResult& swarm);
-// Sorts the seeds and fills in `swarm.coverage_gaps`; call it after adding all runs. Each property
-// that the scenario requires must have been exercised, and each configured fault must have taken
-// effect and occurred at its configured rate. At most half of the runs may have low activity.
+// Sorts the seeds and fills in the gaps of `swarm`; call it after adding all runs. Each fault must
+// have occurred at its configured rate, and at most half of the runs may have low activity. From
+// 100 runs on, each required property must have been exercised, and each fault have taken effect.
 void check_coverage(const sim::Scenario& scenario, SwarmResult& swarm);
 
 }  // namespace vordb::server
