@@ -151,9 +151,13 @@ void VnodeSet::configuration_changed(vnode::Turn& turn) {
 
 void VnodeSet::tick(vnode::Turn& turn) {
   if (vnodes_.empty()) return;
+  bool needs_replacement = false;
   vnodes_.for_each([&](VnodeTable::Slot& vnode) {
     if (vnode->needs_poll()) vnode.edit().poll(turn);
+    needs_replacement |= vnode->is_dropped() && vnode->roles().is_serving();
   });
+  // The node became an owner again while its replica was being erased.
+  if (needs_replacement) add_owned(turn);
   const auto visit_share = [&](uint64_t interval_ms, uint64_t& credit, PlacementId& cursor,
                                auto&& visit) {
     credit += vnodes_.size() * kTickMs;

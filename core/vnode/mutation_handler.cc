@@ -35,8 +35,7 @@ bool is_collection(const Bucket& bucket) { return bucket.config.type != BucketTy
 }  // namespace
 
 std::optional<ClientError> MutationHandler::admission_error(const KeyMutation& mutation) const {
-  if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.lifecycle.is_dropped())
-    return not_owner();
+  if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.is_erased()) return not_owner();
   if (vnode.is_corrupt()) return corrupt_partition();
   if (!vnode.status.is_activated) return not_synced();
   if (turn.is_clock_ahead) return clock_ahead();

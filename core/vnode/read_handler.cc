@@ -54,7 +54,7 @@ void ReadHandler::begin(KeyRead&& read, std::shared_ptr<const KeyState> current,
   reply.op = read.op;
   reply.now_ms = vnode.time.last().ms();
   reply.has_version_changed = read.partition_version != vnode.roles.partition_version ||
-                              !vnode.roles.is_serving() || vnode.lifecycle.is_dropped();
+                              !vnode.roles.is_serving() || vnode.is_erased();
   if (reply.has_version_changed) {
     turn.outbox.push_back(to_coordinator(vnode.self.node, read, std::move(reply)));
     return;

@@ -1,4 +1,4 @@
-// Tests how a corrupt vnode drops its data once it is no longer an owner (C23).
+// Tests how a vnode drops its data once it is no longer an owner (C22, C23).
 #include <doctest/doctest.h>
 
 #include "core/env/knobs.h"
@@ -51,6 +51,27 @@ TEST_CASE("C23: a corrupt vnode receives no snapshot during or after dropping it
     }
     CHECK(harness.vnode(3).is_dropped());
   }
+}
+
+TEST_CASE("C22: a replica that becomes an owner while it is being erased serves no request") {
+  VnodeHarness harness(3);
+  harness.put(1, "k", "v");
+  harness.quiesce();
+  harness.start_draining(3);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  for (int round = 0; round < 10 && !harness.vnode(3).state().is_erased(); ++round) {
+    for (const uint32_t node : kNodes) harness.tick(node);
+    for (const uint32_t node : kNodes) harness.run_until_idle(node);
+    while (!harness.packets.empty()) harness.deliver(0);
+  }
+  harness.flush(3);
+  REQUIRE(harness.vnode(3).state().lifecycle.is_dropping());
+  harness.restore_owner(3);
+  harness.apply_configuration(3);
+  const OpId put = harness.put(3, "k", "lost");
+  CHECK(harness.causal_token(3, "k", kDefaultLww) == nullptr);
+  harness.run_until_idle(3);
+  CHECK(harness.ack_timestamp(put) == 0);
 }
 
 }  // namespace vordb::sim::vnode_drop_test

@@ -231,6 +231,13 @@ void VnodeHarness::start_draining(NodeNumber node) {
   partition.partition_version = ++configuration_.epoch;
 }
 
+void VnodeHarness::restore_owner(NodeNumber node) {
+  Partition& partition = configuration_.partitions[0];
+  std::erase(partition.draining_owners, node);
+  partition.owners.push_back(node);
+  partition.partition_version = ++configuration_.epoch;
+}
+
 void VnodeHarness::apply_configuration(NodeNumber node) {
   at(node).configuration = configuration_;
   step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.on_configuration_change(turn); });

@@ -128,6 +128,7 @@ class VnodeHarness {
   void set_idempotency_owner(NodeNumber node);  // the node that deduplicates retries (D17)
   // Removes the node from the owners, so that it only hands off its data.
   void start_draining(NodeNumber node);
+  void restore_owner(NodeNumber node);  // reverts start_draining()
   void apply_configuration(NodeNumber node);
 
   // ---- network
