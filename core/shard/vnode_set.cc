@@ -1,6 +1,7 @@
 #include "core/shard/vnode_set.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "core/base/assert.h"
@@ -39,7 +40,7 @@ absl::Status VnodeSet::recover(Hlc hlc_bound, vnode::Turn& turn) {
   for (size_t i = 0; i < found.records.size();) {
     PlacementId id;
     if (!vnode::parse_vnode_key(found.records[i].key, &id) ||
-        id.partition >= turn.options.ring_size) {
+        id.partition >= turn.options.ring_size || id.n == 0 || id.n > kMaxReplication) {
       return absl::DataLossError("corrupt vnode state record: invalid key");
     }
     vnode::StoredVnode stored;
@@ -59,8 +60,16 @@ absl::Status VnodeSet::recover(Hlc hlc_bound, vnode::Turn& turn) {
 absl::Status VnodeSet::recover_vnode(PlacementId id, const vnode::StoredVnode& stored,
                                      vnode::Turn& turn) {
   if (id.partition % turn.options.shards != shard_) return absl::OkStatus();
+  // The new generation must be higher than the stored one (D7).
+  const crdt::ReplicaId previous = from_pb(stored.record.self());
+  if (previous.node != identity_.node || previous.incarnation != identity_.incarnation ||
+      crdt::boot_of(previous.generation) >= boot_) {
+    return absl::DataLossError("corrupt vnode state record: partition " +
+                               std::to_string(id.partition) +
+                               " was not written by an earlier process of this node");
+  }
   if (stored.record.dropped()) {
-    last_generations_[id] = stored.record.self().generation();
+    last_generations_[id] = previous.generation;
     return absl::OkStatus();
   }
   vnode::Vnode& vnode = add(id, turn);

@@ -44,7 +44,12 @@ std::optional<ReadResult> Component::read(const ReadRequest& request) {
 SharedEntry Component::decode(const Record& record, absl::Status* status) {
   auto entry = std::make_shared<crdt::Entry>();
   const absl::Status decoded = decode_entry(record.key, record.value, entry.get());
-  if (decoded.ok()) return entry;
+  if (decoded.ok()) {
+    // Only on a disk that has lost its HLC upper bound (D2).
+    if (const Hlc stored = entry->highest_hlc(); stored > vnode.time.last()) [[unlikely]]
+      vnode.time.observe(stored, turn.env.clock.now());
+    return entry;
+  }
   status->Update(decoded);
   check_corruption(decoded);
   return nullptr;

@@ -141,7 +141,12 @@ void GarbageCollector::process_page(const ScanTask& task, const ReadResult& resu
       break;
     case ScanTask::Kind::kUnstripped: {
       std::vector<std::string> names;
-      for (const Record& row : result.records) names.push_back(row.key.substr(kTablePrefixBytes));
+      for (const Record& row : result.records) {
+        names.push_back(row.key.substr(kTablePrefixBytes));
+        if (EntryName name; parse_entry_name(names.back(), &name)) continue;
+        check_corruption(absl::DataLossError("corrupt index row: invalid key"));
+        return end_scan(task.kind);
+      }
       start_strips(names);
       vnode.scan_cursors.mark_backlog(task.kind);
       break;
@@ -303,8 +308,10 @@ void GarbageCollector::trim_log(const Dot& last, const ReadResult& result) {
   for (const Record& row : result.records) {
     Dot dot;
     pb::DotRecord record;
-    if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) continue;
-    const absl::Status opened = decode_record(row.key, row.value, &record);
+    const absl::Status opened =
+        parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)
+            ? decode_record(row.key, row.value, &record)
+            : absl::DataLossError("corrupt dot log record: invalid key");
     check_corruption(opened);
     if (!opened.ok() || turn.env.buggify(VnodeFaultPoint::kKeepLogRecord)) return end_scan(kKind);
     vnode.log.erase(dot, record, column_family(), open_group().batch);

@@ -2,7 +2,6 @@
 // vnode announces next, and gossip sends it to the owners that lack it.
 #include "core/vnode/recovery.h"
 
-#include "core/base/assert.h"
 #include "core/storage/codec.h"
 #include "core/vnode/state/stored_vnode.h"
 
@@ -15,13 +14,9 @@ absl::Status Recovery::recover(const StoredVnode& stored_vnode) {
   vnode.clock = stored_vnode.clock;
   vnode.lifecycle.recover(state.dropped());
   vnode.status = decode_status(state);
-  const crdt::ReplicaId previous = from_pb(state.self());
   vnode.durable.clock = vnode.clock;
   vnode.durable.status = vnode.status;
   vnode.durable.hlc = vnode.time.last();
-  VORDB_ASSERT(previous.incarnation == vnode.self.incarnation,
-               "stored data must belong to this incarnation of the node");
-  VORDB_ASSERT(previous < vnode.self, "a new generation must be higher than the previous one");
   vnode.status.fence.raise(vnode.self);
   if (vnode.is_sole_owner())
     vnode.status.seals.mark_all_sealed(vnode.status.fence, turn.configuration);

@@ -7,8 +7,10 @@
 #include <memory>
 
 #include "core/shard/testing/shard_harness.h"
+#include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 #include "core/vnode/state/stored_vnode.h"
+#include "proto/storage.pb.h"
 
 namespace shard_restart_test {
 
@@ -335,6 +337,44 @@ TEST_CASE("corruption: a node does not start if one of its metadata records is c
     }
     CHECK(absl::IsDataLoss(harness.try_restart()));
   }
+}
+
+TEST_CASE("corruption: a node does not start with the vnode record of another process") {
+  for (const bool is_later : {false, true}) {
+    ShardHarness harness;
+    harness.put("k", "v");
+    for (auto& [key, value] : harness.disk().records()) {
+      PlacementId id;
+      if (key.first != kMetaFamily || !vnode::parse_vnode_key(key.second, &id) ||
+          key.second != vnode::vnode_state_key(id))
+        continue;
+      pb::VnodeState record;
+      REQUIRE(decode_record(key.second, value, &record).ok());
+      if (is_later) record.mutable_self()->set_generation(crdt::make_generation(100, 0, 0));
+      if (!is_later) record.mutable_self()->set_incarnation(record.self().incarnation() + 1);
+      value = encode_record(key.second, record);
+    }
+    CHECK(absl::IsDataLoss(harness.try_restart()));
+  }
+}
+
+TEST_CASE("corruption: a value from beyond the stored HLC bound can be overwritten") {
+  ShardHarness harness;
+  REQUIRE(harness.create_bucket("b", BucketType::kLww, 1'000'000).kind == Kind::kOk);
+  harness.put("k", "old", "b");
+  int changed = 0;
+  for (auto& [key, value] : harness.disk().records()) {
+    crdt::Entry entry;
+    if (value.find("old") == std::string::npos || !decode_entry(key.second, value, &entry).ok())
+      continue;
+    entry.live[0].payload.hlc = Hlc::from_ms(entry.live[0].payload.hlc.ms() + 3'600'000);
+    value = encode_entry(key.second, entry);
+    ++changed;
+  }
+  REQUIRE(changed == 1);
+  harness.restart();
+  CHECK(harness.put("k", "new", "b").kind == Kind::kOk);
+  CHECK(harness.get("k", "b").value == "new");
 }
 
 TEST_CASE("shard fingerprints are equal for equal histories and differ otherwise") {

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "core/base/assert.h"
 #include "core/base/stack_arena.h"
 #include "core/crdt/entry.h"
 #include "core/storage/codec.h"
@@ -83,8 +82,7 @@ void DotLog::erase(const crdt::Dot& dot, const pb::DotRecord& record, Family fam
   }
   if (!record.purge()) return;
   batch.erase(family, row(id_, Table::kPurges, purge_name(record.bucket_id(), record.key(), dot)));
-  VORDB_ASSERT(purge_count_ > 0, "an erased purge record must have been counted");
-  --purge_count_;
+  if (purge_count_ > 0) --purge_count_;  // a damaged index may have lacked the row
 }
 
 KeyRange DotLog::purge_range(BucketId bucket, std::string_view key) const {
