@@ -3,6 +3,7 @@
 # several files can be compiled as one unit.
 
 add_library(vordb_tests_main OBJECT cmake/tests_main.cc)
+target_include_directories(vordb_tests_main PRIVATE "${CMAKE_SOURCE_DIR}")
 target_link_libraries(vordb_tests_main PUBLIC doctest::doctest)
 
 # Defines the locations of the checkout, the programs and the libraries for test sources.

@@ -19,6 +19,7 @@
 // Exit status: 0 pass, 1 violation, 2 invalid arguments or a run that could not be executed,
 // 3 UNDER-TESTED (docs/testing/simulation.md).
 
+#include "core/base/assert.h"
 #include "server/common/version.h"
 #include "server/sim/commands/commands.h"
 #include "server/sim/common/arguments.h"
@@ -26,6 +27,7 @@
 
 int main(int argc, char** argv) {
   using namespace vordb::server;
+  vordb::slow_assertions_enabled = true;
   vordb::sim::Provenance& provenance = vordb::sim::provenance();
   provenance = {version(), "vordb-sim"};
   for (int i = 1; i < argc; ++i) provenance.command += " " + shell_quote(argv[i]);

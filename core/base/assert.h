@@ -18,10 +18,20 @@ using AssertionHandler = void (*)(const std::string& text);
 // Sets the handler (null: none) and returns the previous one. Not thread-safe.
 AssertionHandler set_assertion_handler(AssertionHandler handler);
 
+// Whether VORDB_SLOW_ASSERT is checked. The simulator and the test programs set it at startup.
+inline bool slow_assertions_enabled = false;
+
 }  // namespace vordb
 
 #define VORDB_ASSERT(condition, why)                                  \
   do {                                                                \
     if (!(condition)) [[unlikely]]                                    \
       ::vordb::assertion_failed(#condition, why, __FILE__, __LINE__); \
+  } while (false)
+
+// For a condition that is too expensive for production. It must have no side effects.
+#define VORDB_SLOW_ASSERT(condition, why)                              \
+  do {                                                                 \
+    if (::vordb::slow_assertions_enabled && !(condition)) [[unlikely]] \
+      ::vordb::assertion_failed(#condition, why, __FILE__, __LINE__);  \
   } while (false)

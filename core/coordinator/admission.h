@@ -14,6 +14,7 @@
 
 #include "core/api/client_api.h"
 #include "core/api/messages.h"
+#include "core/base/assert.h"
 #include "core/base/fields.h"
 
 namespace vordb::coordinator {
@@ -97,7 +98,11 @@ class ByteBudget {
   }
   // Grants the oldest reservation. Requires can_grant().
   Reservation grant();
-  void release(uint64_t bytes) { reserved_ -= bytes; }
+  void release(uint64_t bytes) {
+    VORDB_ASSERT(bytes <= reserved_, "only reserved bytes may be released (I8)");
+    reserved_ -= bytes;
+  }
+  uint64_t reserved() const { return reserved_; }
 
  private:
   std::deque<Reservation> queue_;

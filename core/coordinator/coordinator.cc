@@ -2,11 +2,13 @@
 #include "core/coordinator/coordinator.h"
 
 #include <algorithm>
+#include <bit>
 #include <climits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "core/api/redis_database.h"
+#include "core/base/assert.h"
 #include "core/base/fingerprint.h"
 #include "core/cluster/access/authorization.h"
 #include "core/env/coordinator_fault_points.h"
@@ -561,9 +563,34 @@ ReceiverState Coordinator::state_for(const pb::PeerMessage& response) const {
   return ReceiverState(uint8_t(ReceiverState::kReadingOne) + uint8_t(pending->quorum->stage));
 }
 
+void Coordinator::check_invariants(const Turn& turn) const {
+  size_t exempt = 0;
+  uint64_t reserved = completed_read_bytes_;
+  for (const auto& [op, replication] : replications_) reserved += replication.bytes;
+  pending_ops_.for_each([&](OpId, const RequestState& pending) {
+    exempt += pending.is_exempt;
+    reserved += pending.reserved_bytes;
+    if (!pending.quorum) return;
+    const QuorumState& quorum = *pending.quorum;
+    VORDB_ASSERT(quorum.sets.partition_version ==
+                     OwnerSets::of(turn.configuration, pending.placement).partition_version,
+                 "a request must use the current partition version (C11)");
+    VORDB_ASSERT(!quorum.is_applied() || quorum.stage == Stage::kCollecting ||
+                     quorum.stage == Stage::kWritingBack,
+                 "an applied mutation must only be replicated (C13)");
+    VORDB_ASSERT(quorum.stage != Stage::kReadingQuorum ||
+                     size_t(std::popcount(quorum.responders)) == quorum.responses.size(),
+                 "each counted owner must have one response (C14)");
+  });
+  VORDB_ASSERT(exempt == exempt_count_, "the concurrency limit must count every request (I8)");
+  VORDB_ASSERT(reserved == byte_budget_.reserved(),
+               "every reserved byte must belong to a request (I8)");
+}
+
 // ---- timeouts and retries
 
 void Coordinator::tick(Turn& turn) {
+  if (slow_assertions_enabled) check_invariants(turn);
   const uint64_t now_us = turn.env.clock.monotonic_us();
   std::erase_if(avoid_local_until_us_, [&](const auto& row) { return row.second <= now_us; });
   retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);

@@ -198,6 +198,7 @@ class Coordinator {
               Turn& turn);
   void serve_bucket_query(const AdmittedRequest& request, Turn& turn);
   void change_bucket(AdmittedRequest&& request, Turn& turn);
+  void check_invariants(const Turn& turn) const;
   void expire(OpId op, Turn& turn);
   void retry(OpId op, Turn& turn);
   void apply_configuration(OpId op, Turn& turn);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/assert.h"
 #include "core/base/fingerprint.h"
 #include "core/cluster/config/ring.h"
 #include "core/coordinator/coordinator.h"
@@ -137,6 +138,8 @@ void LockTable::release(const LockRequest& locks, std::vector<AdmittedRequest>& 
   for (const LockRequest::Item& item : locks.items) {
     if (item.lock == 0) continue;
     const auto at = locks_.find(item.lock);
+    VORDB_ASSERT(at != locks_.end() && at->second.holder_counts[index_of(item.mode)] != 0,
+                 "a request must hold its locks until its only reply");
     Lock& lock = at->second;
     if (--lock.holder_counts[index_of(item.mode)] != 0) continue;
     if (!lock.waiters.empty()) grant(lock, ready);

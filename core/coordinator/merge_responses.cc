@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "core/base/assert.h"
 #include "core/base/sort_unique.h"
 #include "core/crdt/merge.h"
 #include "core/redis/data/key_layout.h"
@@ -117,6 +118,7 @@ struct EntryVersions {
 MergedResponses merge_responses(std::span<const OwnerResponse> responses,
                                 std::span<const std::string> requested_subkeys,
                                 bool compare_clocks_if_absent) {
+  VORDB_ASSERT(!responses.empty(), "a read must have a response");
   MergedResponses merged;
   const std::optional<std::string> end = common_end(responses);
   auto state = std::make_shared<KeyState>();

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/assert.h"
 #include "core/coordinator/coordinator.h"
 #include "core/env/coordinator_knobs.h"
 #include "core/storage/causal_token.h"
@@ -65,6 +66,7 @@ void Coordinator::step(const Observation& recorded, Turn& turn) {
   Hlc& hlc = recorded_hlcs_[uint16_t(recorded.placement.partition % turn.options.shards)];
   hlc = std::max(hlc, recorded.hlc);
   auto held = held_replies_.extract(recorded.op);
+  VORDB_ASSERT(held, "an observation must return once, to its coordinator (D19)");
   respond(held.mapped().client, held.mapped().locks, std::move(held.mapped().reply), turn);
 }
 

@@ -15,7 +15,9 @@
 // A mutation that depends on the key's state begins with the same read (C16, D19). The result is
 // sent to the owner that will execute the mutation.
 #include <algorithm>
+#include <bit>
 
+#include "core/base/assert.h"
 #include "core/base/prefetch.h"
 #include "core/coordinator/coordinator.h"
 #include "core/crdt/key_state.h"
@@ -223,6 +225,8 @@ void Coordinator::handle_single_read(OpId op, KeyReadReply&& reply, Turn& turn) 
 }
 
 void Coordinator::add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply) {
+  VORDB_ASSERT(std::has_single_bit(from) && (quorum.responders & from) == 0,
+               "a quorum must count each owner once (C14)");
   quorum.responders |= from;
   quorum.responses.push_back(
       OwnerResponse{from, std::move(reply.state), std::move(reply.base), reply.more});
@@ -293,6 +297,9 @@ void Coordinator::merge_reads(OpId op, Turn& turn) {
 void Coordinator::complete_read(OpId op, const MergedResponses& merged, Turn& turn) {
   RequestState& pending = *pending_ops_.find(op);
   QuorumState& quorum = *pending.quorum;
+  VORDB_ASSERT(
+      !quorum.is_strict || quorum.sets.has_quorum(quorum.responders, quorum.responses_needed),
+      "a quorum read must have R responses of each owner set (C14)");
   // One owner's clock is ahead, and the key has expired by that clock. A quorum must learn this
   // time, or a later read from other owners would return the key again (D14).
   if (quorum.is_strict && expires_between(*merged.state, quorum.read.now_ms, pending.now_ms)) {

@@ -10,6 +10,7 @@
 //
 // An owner that acknowledges a dot has it in its durable clock, so it has merged the mutation's
 // effect on all entries.
+#include "core/base/assert.h"
 #include "core/coordinator/coordinator.h"
 #include "core/env/coordinator_fault_points.h"
 
@@ -19,6 +20,8 @@ void Coordinator::push_entries(OpId op, Turn& turn) {
   const RequestState& pending = *pending_ops_.find(op);
   QuorumState& quorum = *pending_ops_.find(op)->quorum;
   const OwnerSets& sets = quorum.sets;
+  VORDB_ASSERT(quorum.senders != 0 && !quorum.subkeys.empty(),
+               "a write-back must have a sender and entries (C15)");
   if (quorum.acked_senders.size() != sets.nodes.size())
     quorum.acked_senders.assign(sets.nodes.size(), 0);
   KeyPush push;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/assert.h"
 #include "core/base/sort_unique.h"
 #include "core/coordinator/coordinator.h"
 #include "core/env/coordinator_fault_points.h"
@@ -119,6 +120,12 @@ void Coordinator::send_mutation(OpId op, Turn& turn) {
   }
   if (const uint64_t bytes = quorum.mutation->value.size(); bytes > max_unreserved_bytes(turn))
     response_sizes_.record(quorum.read, bytes, max_unreserved_bytes(turn));
+  VORDB_ASSERT(!quorum.may_be_applied(), "a mutation must be executed at most once (C13)");
+  VORDB_ASSERT((quorum.sets.bit(quorum.mutator) & quorum.sets.owners) != 0,
+               "only a current owner may execute a mutation (C21)");
+  VORDB_ASSERT(!quorum.needs_read || quorum.stage == Stage::kReadingQuorum ||
+                   quorum.stage == Stage::kRepairingOwner,
+               "a state-dependent mutation must follow its read (C16)");
   quorum.stage = Stage::kMutating;
   quorum.ignore_acks = false;
   quorum.holders = 0;
@@ -247,6 +254,9 @@ void Coordinator::check_write_quorum(OpId op, Turn& turn) {
 void Coordinator::write_back_unmodified(OpId op, Turn& turn) {
   RequestState* pending = pending_ops_.find(op);
   QuorumState* quorum = &*pending->quorum;
+  VORDB_ASSERT(
+      quorum->stage != Stage::kCollecting || quorum->sets.has_quorum(quorum->holders, quorum->w),
+      "a write must be on W owners of each set before its reply (C13)");
   quorum->subkeys = unmodified_subkeys(*pending);
   if (quorum->w <= 1 || quorum->subkeys.empty()) return finish(op, std::move(quorum->reply), turn);
   const OwnerMask mutator = quorum->sets.bit(quorum->mutator) & quorum->sets.members;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/assert.h"
+
 namespace vordb::crdt {
 
 namespace {
@@ -24,6 +26,8 @@ Entry counter_add(const Entry& current, const Dot& dot, Number p, Number n) {
   }
   payload.p += p;
   payload.n += n;
+  VORDB_SLOW_ASSERT(payload.p <= kMaxCounterTotal && payload.n <= kMaxCounterTotal,
+                    "an update that overflows a total must have been rejected");
   delta.live.push_back(LiveDot{dot, payload});
   return delta;
 }

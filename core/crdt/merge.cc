@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "core/base/assert.h"
+
 namespace vordb::crdt {
 
 namespace {
@@ -48,9 +50,16 @@ void drop_stale_baseline(Entry& entry) {
     entry.baseline = {};
 }
 
+bool has_ascending_dots(const Entry& entry) {
+  const auto is_unordered = [](const LiveDot& a, const LiveDot& b) { return !(a.dot < b.dot); };
+  return std::adjacent_find(entry.live.begin(), entry.live.end(), is_unordered) == entry.live.end();
+}
+
 }  // namespace
 
 Entry merge(EntryKind kind, const EntryWithBase& local, const EntryWithBase& remote) {
+  VORDB_SLOW_ASSERT(has_ascending_dots(local.entry) && has_ascending_dots(remote.entry),
+                    "the live dots of merged entries must be sorted and unique");
   Entry merged;
   auto a = local.entry.live.begin();
   auto b = remote.entry.live.begin();

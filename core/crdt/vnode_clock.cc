@@ -15,6 +15,16 @@ auto lower(Replicas& replicas, const ReplicaId& id) {
       [](const VnodeClock::Replica& r, const ReplicaId& i) { return r.id < i; });
 }
 
+// Equal sets of dots must have equal representations, because owners compare clocks by hash.
+bool is_normalized(const VnodeClock::Replica& replica) {
+  Number end = replica.base;
+  for (const VnodeClock::Range& range : replica.ranges) {
+    if (range.first <= end + 1 || range.last < range.first) return false;
+    end = range.last;
+  }
+  return true;
+}
+
 }  // namespace
 
 const VnodeClock::Replica* VnodeClock::find(const ReplicaId& id) const {
@@ -42,6 +52,7 @@ void VnodeClock::merge_ranges_into_base(Replica& replica) {
   for (; end != replica.ranges.end() && end->first <= replica.base + 1; ++end)
     replica.base = std::max(replica.base, end->last);
   replica.ranges.erase(replica.ranges.begin(), end);
+  VORDB_SLOW_ASSERT(is_normalized(replica), "the base must include all contiguous dots (D6)");
 }
 
 bool VnodeClock::contains(const Dot& dot) const {
@@ -101,6 +112,7 @@ bool VnodeClock::add(const ReplicaId& id, const Range& range) {
   for (; end != r.ranges.end() && end->first - 1 <= range.last; ++end)
     merged = {std::min(merged.first, end->first), std::max(merged.last, end->last)};
   r.ranges.insert(r.ranges.erase(begin, end), merged);
+  VORDB_SLOW_ASSERT(is_normalized(r), "ranges must be ascending and separated by gaps");
   return false;
 }
 

@@ -233,6 +233,9 @@ struct Shard::Call final : LocalVnodes {
     s.vnodes.reset({});
   }
   void handle(ActorId, ConfigurationChosen&& m) {
+    VORDB_SLOW_ASSERT(m.configuration->epoch >= s.configuration->epoch ||
+                          m.configuration->cluster_id != s.configuration->cluster_id,
+                      "a shard's configuration must not go back (C6)");
     apply_configuration(std::move(m.configuration));
     send_to_membership(ConfigurationInUse{s.index, s.configuration->epoch});
   }

@@ -158,7 +158,21 @@ void VnodeSet::configuration_changed(vnode::Turn& turn) {
   add_owned(turn);
 }
 
+void VnodeSet::check_invariants(const vnode::Turn& turn) const {
+  uint32_t fetches = 0;
+  vnodes_.for_each([&](const vnode::Vnode& vnode) {
+    fetches += vnode.is_fetching_snapshot();
+    VORDB_ASSERT(vnode.roles().epoch == turn.configuration.epoch,
+                 "a vnode must derive its role from the latest configuration (C21)");
+    VORDB_ASSERT(!vnode.state().uncommitted.open_group().in_use ||
+                     std::count(unflushed_vnodes.begin(), unflushed_vnodes.end(), vnode.id()) != 0,
+                 "every open batch must be committed at the end of the turn (D1)");
+  });
+  VORDB_ASSERT(fetches == active_fetches, "every snapshot slot must belong to a vnode (D16)");
+}
+
 void VnodeSet::tick(vnode::Turn& turn) {
+  if (slow_assertions_enabled) check_invariants(turn);
   if (vnodes_.empty()) return;
   bool needs_replacement = false;
   vnodes_.for_each([&](VnodeTable::Slot& vnode) {

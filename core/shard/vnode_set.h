@@ -83,6 +83,7 @@ class VnodeSet {
   vnode::BackgroundLimits background_limits;
 
  private:
+  void check_invariants(const vnode::Turn& turn) const;
   vnode::Vnode& add(PlacementId id, vnode::Turn& turn);
   // Replaces a vnode that has handed off and erased its data with a new, empty one.
   void replace_dropped(PlacementId id, vnode::Turn& turn);

@@ -148,6 +148,8 @@ void AckSender::acknowledge_durable(const AckWaiter& waiter) {
 }
 
 void AckSender::send_ack(const AckWaiter& waiter, bool is_rejected) {
+  VORDB_ASSERT(is_rejected || waiter.partition_version == vnode.roles.partition_version,
+               "an acknowledgement must have the request's partition version (C12)");
   KeyAck ack;
   ack.op = waiter.op;
   ack.source = waiter.source;

@@ -39,6 +39,7 @@ void ChangeWriter::write_entry_and_indexes(const KeyTask& task, std::string_view
   index_unstripped(name, old_entry, *new_entry);
   VORDB_ASSERT(new_entry->highest_hlc() <= vnode.time.last(),
                "the HLC must not be behind any stored timestamp");
+  VORDB_ASSERT(!vnode.is_erased(), "an erased replica must not be written to (C22)");
   register_bucket(task.bucket);
   vnode.uncommitted.write(name, new_entry);
   group.changes.push_back(Change{task.bucket, task.hash, task.key, std::string(subkey), new_entry});
@@ -127,7 +128,8 @@ Dot ChangeWriter::assign_dot(KeyTask& task, Hlc hlc) {
   const Dot dot = next_dot();
   VORDB_ASSERT(!vnode.clock.contains(dot), "a dot must not be assigned twice");
   if (auto* mutate = std::get_if<MutateTask>(&task.action)) mutate->dots.push_back(dot);
-  vnode.clock.add(dot);
+  const bool is_contiguous = vnode.clock.add(dot);
+  VORDB_ASSERT(is_contiguous, "a vnode's own dots must have no gaps (D7)");
   group.dots.push_back(dot);
   if (!vnode.is_sole_owner()) ++group.unlogged_dots;
   group.lowest_hlc = std::min(group.lowest_hlc, hlc);
@@ -135,6 +137,8 @@ Dot ChangeWriter::assign_dot(KeyTask& task, Hlc hlc) {
 }
 
 void ChangeWriter::add_remote_dot(const Dot& dot) {
+  VORDB_ASSERT(dot.replica != vnode.self, "only this vnode may issue dots of its replica ID (D7)");
+  VORDB_SLOW_ASSERT(!vnode.clock.contains(dot), "a dot must be settled and logged only once (D15)");
   CommitGroup& group = open_group();
   group.dots.push_back(dot);
   ++group.unlogged_dots;

@@ -81,6 +81,8 @@ void DeltaSender::send_group(const CommitGroup& group) {
   std::vector<const Delta*> deltas;
   std::vector<Dot> voids;
   for (const Delta& delta : group.deltas) {
+    VORDB_SLOW_ASSERT(vnode.durable.clock.contains(delta.logged_dot.dot),
+                      "a delta must be durable before it is sent (D1)");
     if (turn.configuration.bucket(delta.bucket)) {
       deltas.push_back(&delta);
     } else {

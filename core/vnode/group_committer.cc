@@ -43,6 +43,7 @@ void GroupCommitter::flush() {
   }
   group.unstripped_contexts = vnode.unstripped_entries.highest_counters();
   group.highest_hlc = vnode.time.last();
+  VORDB_ASSERT(group.unlogged_dots == 0, "a batch must log every dot that it settles (D15)");
   if (!vnode.is_sole_owner()) {
     // A delta must carry each entry as of the end of the batch, because its clock base covers every
     // dot of the batch.
@@ -123,6 +124,8 @@ std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
   for (DelayedReply& held : group.delayed_replies)
     ReadHandler(*this).send_delayed_reply(std::move(held));
   for (KeyRead& read : group.deferred_reads) ReadHandler(*this).begin_deferred(std::move(read));
+  VORDB_ASSERT(vnode.durable.hlc <= turn.hlc_upper_bound.durable_bound(),
+               "a durable timestamp must not exceed the durable upper bound (D2)");
   if (group.erases_vnode) {
     vnode.lifecycle.end_drop();
     vnode.clock = vnode.durable.clock = {};

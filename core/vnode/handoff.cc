@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/assert.h"
 #include "core/cluster/consensus/config_operations.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/vnode/snapshot_receiver.h"
@@ -129,6 +130,7 @@ void Handoff::maybe_drop() {
   if (vnode.incoming_snapshot.in_progress()) return;
   if (!vnode.is_corrupt() && !is_handed_off()) return;
   if (turn.env.buggify(VnodeFaultPoint::kDelayErase)) return;
+  VORDB_ASSERT(!vnode.roles.is_serving(), "only a former owner may erase its replica (C22)");
   CommitGroup& group = open_group();
   group.erases_vnode = true;
   vnode.lifecycle.begin_drop();

@@ -36,9 +36,13 @@ uint64_t expiration_ms(const KeyMutation& mutation, const Bucket& bucket, Hlc hl
 }  // namespace
 
 bool MutationApplier::apply(KeyTask& task, const Bucket& bucket, Hlc hlc) {
-  const Operation operation = std::get<MutateTask>(task.action).mutation.operation;
+  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
+  VORDB_ASSERT(m.request_token.empty() || (vnode.has_all_results() && !task.load.stored_result),
+               "an idempotency key must be known to be new before its mutation is applied (D17)");
+  VORDB_ASSERT(hlc > m.min_hlc || hlc.word == Hlc::kMaxWord,
+               "a mutation must follow the timestamps that its node has shown (D19)");
   if (bucket.config.type == BucketType::kLww) return apply_register(task, bucket, hlc);
-  if (operation == Operation::kDelete) return apply_delete(task, hlc);
+  if (m.operation == Operation::kDelete) return apply_delete(task, hlc);
   if (bucket.config.type == BucketType::kOrswot) return apply_set(task, bucket, hlc);
   return apply_counter(task, bucket, hlc);
 }
@@ -48,6 +52,8 @@ bool MutationApplier::apply_register(KeyTask& task, const Bucket& bucket, Hlc hl
   const Entry* found = task.load.state.find(crdt::kRegisterSubkey);
   const Entry current = found ? *found : Entry{};
   const bool deletes = m.operation == Operation::kDelete;
+  VORDB_ASSERT(hlc > current.highest_hlc() || hlc.word == Hlc::kMaxWord,
+               "a write must win against the value that it replaces (D4)");
   if (deletes && m.causal_context) {
     // A client cannot delete a value that it has not seen.
     for (const crdt::LiveDot& live : current.live) {
@@ -219,6 +225,8 @@ std::optional<Dot> MutationApplier::clear_entries(KeyTask& task, Hlc hlc,
 void MutationApplier::remove_expiry(KeyTask& task, Hlc hlc) {
   const std::string expiry_subkey = crdt::meta_subkey();
   const Entry meta = *task.load.state.find(expiry_subkey);
+  VORDB_ASSERT(Hlc::from_ms(crdt::meta_expiry_ms(meta)) < vnode.stable_time.local,
+               "an expiration time must be stable before it is removed (D12)");
   const Dot dot = ChangeWriter(*this).assign_dot(task, hlc);
   std::vector<std::string> affected_subkeys;
   merge_delta(task, expiry_subkey, crdt::element_remove(meta), affected_subkeys);

@@ -201,6 +201,8 @@ void SnapshotReceiver::finish() {
   const bool sender_retired =
       is_retired(vnode.incoming_snapshot.sender(), vnode.status.fence, turn.configuration);
   if (sender_retired || !vnode.incoming_snapshot.is_intact()) return abort_session();
+  VORDB_ASSERT(vnode.incoming_snapshot.has_all_parts() && vnode.tasks.are_key_tasks_idle(),
+               "a snapshot's clock must be applied after all its entries (D16)");
   SnapshotTail tail = vnode.incoming_snapshot.end();
   --turn.incoming_snapshots;
   ++turn.metrics.replication.received_snapshots;

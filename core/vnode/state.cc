@@ -109,6 +109,17 @@ void State::add_to(Fingerprint& fingerprint) const {
 void State::check_invariants() const {
   VORDB_ASSERT(uncommitted.open_group().unlogged_dots == 0,
                "every dot must be committed together with its log record");
+  VORDB_ASSERT(stable_time.local <= time.last(),
+               "later mutations must be above the stable time (D10)");
+  VORDB_ASSERT(status.is_complete || !durable.status.is_complete,
+               "a complete replica must stay complete (D16)");
+  VORDB_SLOW_ASSERT(clock.covers(durable.clock), "the vnode clock must only grow (I7)");
+  VORDB_SLOW_ASSERT(!uncommitted.empty() || clock == durable.clock,
+                    "every change of the clock must be in a batch (D1)");
+  VORDB_SLOW_ASSERT(status.fence.latest(self.node) && *status.fence.latest(self.node) >= self,
+                    "the fence must retire the earlier generations of this vnode (D8)");
+  VORDB_SLOW_ASSERT(is_erased() || durable.clock.base().covers(log.trimmed_through()),
+                    "the log must be trimmed only within the durable base (D15)");
   tasks.check_invariants();
   incoming_snapshot.check_invariants();
   snapshot_sessions.check_invariants();

@@ -161,6 +161,7 @@ void Vnode::on_configuration_change(Turn& turn) {
   }
   GroupCommitter(component).end_sole_ownership();
   GroupCommitter(component).erase_dropped_buckets();
+  state_.check_invariants();
 }
 
 void Vnode::tick(Turn& turn) {
