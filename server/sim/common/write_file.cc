@@ -10,7 +10,10 @@ namespace vordb::server {
 
 std::string write_file_atomically(const std::string& path, const std::string& bytes, mode_t mode) {
   struct stat found;
-  const bool is_file = stat(path.c_str(), &found) != 0 || S_ISREG(found.st_mode);
+  // These links lead to a regular file if the output is redirected, but must not be replaced.
+  const bool is_descriptor = path == "/dev/stdout" || path.starts_with("/dev/fd/");
+  const bool is_file =
+      !is_descriptor && (stat(path.c_str(), &found) != 0 || S_ISREG(found.st_mode));
   const std::string target = is_file ? path + ".partial" : path;
   // An existing file would keep its owner, its mode and its readers.
   if (is_file) unlink(target.c_str());
