@@ -25,7 +25,7 @@ void restart(MembershipHarness& harness, size_t node) {
   harness.start(node);
 }
 
-bool is_serving(const MembershipHarness& harness, size_t node) {
+bool serves_requests(const MembershipHarness& harness, size_t node) {
   return !harness.nodes[node]->is_paused;
 }
 
@@ -39,7 +39,7 @@ TEST_CASE("outsiders: a first node with an empty disk stops serving until an ope
   harness.wipe(0);
   restart(harness, 0);
   // Two heartbeat intervals, which is before the other members find it unresponsive.
-  REQUIRE(harness.run_until(400, [&] { return !is_serving(harness, 0); }));
+  REQUIRE(harness.run_until(400, [&] { return !serves_requests(harness, 0); }));
   const size_t joiner = harness.add_node("n4", {0});
   harness.run_ms(3'000);
   CHECK(harness.configuration_of(joiner).epoch == 0);
@@ -49,9 +49,9 @@ TEST_CASE("outsiders: a first node with an empty disk stops serving until an ope
   // The state outlasts a restart, the old members and a failed join.
   for (const size_t node : {1, 2}) harness.crash(node);
   restart(harness, 0);
-  CHECK_FALSE(is_serving(harness, 0));
+  CHECK_FALSE(serves_requests(harness, 0));
   CHECK_FALSE(succeeds(harness, harness.submit_change(0, Kind::kJoin, harness.address(1))));
-  CHECK_FALSE(is_serving(harness, 0));
+  CHECK_FALSE(serves_requests(harness, 0));
   for (const size_t node : {1, 2}) harness.start(node);
 
   SUBCASE("join") {
@@ -61,10 +61,10 @@ TEST_CASE("outsiders: a first node with an empty disk stops serving until an ope
   SUBCASE("force") {
     CHECK(succeeds(harness, harness.submit_change(0, Kind::kForceSingleNode, "", true)));
   }
-  CHECK(is_serving(harness, 0));
+  CHECK(serves_requests(harness, 0));
   restart(harness, 0);
   harness.run_ms(5'000);
-  CHECK(is_serving(harness, 0));
+  CHECK(serves_requests(harness, 0));
 }
 
 TEST_CASE("outsiders: an intended cluster keeps serving, and reports the other cluster's members") {
@@ -87,7 +87,7 @@ TEST_CASE("outsiders: an intended cluster keeps serving, and reports the other c
   }
   for (const size_t node : {1, 2}) harness.start(node);
   harness.run_ms(5'000);
-  CHECK(is_serving(harness, 0));
+  CHECK(serves_requests(harness, 0));
   CHECK(count_outsiders(harness, 0) == 2);
   for (const size_t node : {1, 2}) harness.crash(node);
   harness.run_ms(5'000);
@@ -119,11 +119,11 @@ void check_restored(MembershipHarness& harness, size_t size, size_t added) {
   for (size_t node = 0; node < size; ++node) {
     CAPTURE(node);
     CHECK(harness.configuration_of(node).bucket("kept"));
-    CHECK(is_serving(harness, node));
+    CHECK(serves_requests(harness, node));
     CHECK(count_outsiders(harness, node) == added);
   }
   for (size_t node = size; node < size + added; ++node) {
-    CHECK_FALSE(is_serving(harness, node));
+    CHECK_FALSE(serves_requests(harness, node));
     CHECK_FALSE(harness.nodes[node]->membership->displacement_reason().empty());
   }
 }
@@ -177,7 +177,7 @@ TEST_CASE("outsiders: a restored cluster rejects a later member whenever that re
     harness.forget_chosen();
     for (const size_t node : {size_t{0}, fifth}) restart(harness, node);
     harness.run_ms(5'000);
-    CHECK(is_serving(harness, fifth));
+    CHECK(serves_requests(harness, fifth));
   }
   check_restored(harness, 3, 1);
   CHECK_FALSE(succeeds(harness, harness.submit_change(3, Kind::kJoin, harness.address(0))));
@@ -211,7 +211,7 @@ TEST_CASE("outsiders: a new member is accepted even if its seed stops before tel
   REQUIRE(harness.configuration_of(1).epoch == epoch);
   CHECK(harness.run_until(10'000,
                           [&] { return harness.nodes[joiner]->status() == MemberStatus::kUp; }));
-  CHECK(is_serving(harness, joiner));
+  CHECK(serves_requests(harness, joiner));
 }
 
 }  // namespace outsiders_test
