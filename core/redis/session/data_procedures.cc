@@ -5,6 +5,7 @@
 
 #include "core/redis/commands/program.h"
 #include "core/redis/session/job.h"
+#include "core/redis/session/sintercard_options.h"
 
 namespace vordb::redis::procedure {
 
@@ -354,22 +355,12 @@ Task combine_sets(Job& job, Arguments args) {
 }
 
 Task sintercard(Job& job, Arguments args) {
-  const int64_t keys = parse_integer(args[1]).value_or(0);
-  if (keys < 1) co_return job.out().error("ERR numkeys should be greater than 0");
-  if (size_t(keys) > args.size() - 2)
-    co_return job.out().error("ERR Number of keys can't be greater than number of args");
-  int64_t limit = 0;
-  for (size_t i = 2 + size_t(keys); i < args.size(); i += 2) {
-    if (!matches_keyword(args[i], "limit") || i + 1 == args.size())
-      co_return job.out().error(kSyntaxError);
-    limit = parse_integer(args[i + 1]).value_or(-1);
-    if (limit < 0) co_return job.out().error("ERR LIMIT can't be negative");
-  }
-  const uint64_t count_up_to = limit == 0 ? UINT64_MAX : uint64_t(limit);
+  const SintercardOptions options = parse_sintercard_options(args);
+  if (!options.error.empty()) co_return job.out().error(options.error);
   SetResult result;
-  co_await filter_set(job, true, args.subspan(2, size_t(keys)), count_up_to, &result);
+  co_await filter_set(job, true, options.keys, options.limit, &result);
   if (!result.error.empty()) co_return job.out().raw(result.error);
-  job.out().integer(int64_t(std::min(result.size, count_up_to)));
+  job.out().integer(int64_t(std::min(result.size, options.limit)));
 }
 
 }  // namespace vordb::redis::procedure

@@ -6,6 +6,7 @@
 
 #include "core/redis/commands/program.h"
 #include "core/redis/session/job.h"
+#include "core/redis/session/sintercard_options.h"
 
 namespace vordb::redis::procedure {
 
@@ -123,22 +124,47 @@ Task run_in_order(Job& job, Queue queue) {
   }
 }
 
-// Encodes those of `commands` that access their key. Returns an error if they are not a Program.
-std::string encode_program(Queue commands, std::string* program) {
-  for (const QueuedCommand& each : commands) {
-    if (each.command->on_key) {
-      *program += each.encoded;
-    } else if (each.accesses_data()) {
-      return concat({"EXECABORT ", to_upper(each.command->name),
-                     " cannot be part of a transaction on one key; use SMEMBERS or SCARD"});
-    }
-  }
-  return std::string(Program(*program).is_valid() ? "" : kTooLargeError);
+// If all keys of SINTER, SUNION, SDIFF or SINTERCARD are equal, the reply follows from the set's
+// size if this is true, and otherwise equals that of SMEMBERS.
+bool needs_only_size(const QueuedCommand& each) {
+  return each.command->procedure == sintercard ||
+         (each.command->name == "sdiff" && each.arguments().size() > 2);
 }
 
-ClientRequest program_request(Job& job, Queue commands, std::string program) {
+// Encodes those of `commands` that access their key as a Program.
+std::string encode_program(Queue commands) {
+  std::string program;
+  for (const QueuedCommand& each : commands) {
+    if (each.command->on_key) {
+      program += each.encoded;
+    } else if (each.accesses_data()) {
+      append_command(ArgumentList{needs_only_size(each) ? "scard" : "smembers",
+                                  keys_of(*each.command, each.arguments())[0]},
+                     &program);
+    }
+  }
+  return program;
+}
+
+// Appends the reply to a command, given that to its counterpart in encode_program().
+void append_program_reply(Job& job, const QueuedCommand& each, std::string_view reply) {
+  const ArgumentList arguments = each.arguments();
+  const bool is_count = each.command->procedure == sintercard;
+  const SintercardOptions options =
+      is_count ? parse_sintercard_options(arguments) : SintercardOptions{};
+  if (!options.error.empty()) return job.out().error(options.error);
+  if (is_error(reply) || !needs_only_size(each)) return job.out().raw(reply);
+  if (!is_count) return job.out().set(0);
+  job.out().integer(int64_t(std::min(uint64_t(take_number(reply)), options.limit)));
+}
+
+ClientRequest program_request(Job& job, Queue commands, std::string_view program) {
+  ArgumentList first;
+  std::string_view rest = program;
+  take_command(rest, &first);
+  std::string unused_error;
   ClientRequest request =
-      job.session.key_request(*commands[0].command, commands[0].arguments(), std::move(program));
+      job.session.key_request(*resolve_command(first, &unused_error), first, std::string(program));
   for (const QueuedCommand& each : commands) {
     if (each.command->has(Command::kWrites)) request.operation = Operation::kRedisWrite;
     request.returns_data |= returns_data(*each.command, each.arguments());
@@ -148,15 +174,15 @@ ClientRequest program_request(Job& job, Queue commands, std::string program) {
 
 // Runs a transaction of which `commands` is the part that accesses its only key.
 Task run_atomically(Job& job, Queue queue, Queue commands) {
-  std::string program;
-  if (const std::string error = encode_program(commands, &program); !error.empty()) {
-    job.output = encode_error(error);
+  const std::string program = encode_program(commands);
+  if (!Program(program).is_valid()) {
+    job.output = encode_error(kTooLargeError);
     co_return;
   }
   const Queue before = queue.first(size_t(commands.data() - queue.data()));
   co_await run_in_order(job, before);
   ClientReply reply;
-  co_await job.send(program_request(job, commands, std::move(program)), &reply);
+  co_await job.send(program_request(job, commands, program), &reply);
   const bool had_effect = std::any_of(before.begin(), before.end(), [](const QueuedCommand& each) {
     return each.command->has(Command::kWrites) || each.command->has(Command::kChangesSession);
   });
@@ -166,8 +192,9 @@ Task run_atomically(Job& job, Queue queue, Queue commands) {
   }
   std::string_view replies = reply.value;
   for (const QueuedCommand& each : commands) {
-    if (each.command->on_key) {
-      job.output += reply.kind == ClientReply::Kind::kError ? replies : take_reply(replies);
+    if (each.accesses_data()) {
+      append_program_reply(job, each,
+                           reply.kind == ClientReply::Kind::kError ? replies : take_reply(replies));
     } else {
       co_await run_procedure(job, each);
     }
