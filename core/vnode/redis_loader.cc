@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "core/crdt/counter.h"
@@ -47,6 +48,22 @@ uint64_t count_members(const std::vector<KeyEntry>& entries) {
   for (size_t i = 0; i < entries.size(); ++i)
     count += i == 0 || !entries[i].subkey.starts_with(redis::member_of(entries[i - 1].subkey));
   return count;
+}
+
+// A write must load all values and subtotals of a hash field or none, to keep the summary correct.
+// Like is_wanted(), but keeps obsolete entries of a field that has a wanted one, or that may
+// continue in an adjacent read.
+void keep_whole_members(const Fetch& fetch, std::vector<KeyEntry>& entries) {
+  if (entries.empty()) return;
+  std::set<std::string, std::less<>> kept;
+  for (const KeyEntry& e : entries) {
+    if (is_wanted(fetch, e) || &e == &entries.front() || &e == &entries.back())
+      kept.emplace(redis::member_of(e.subkey));
+  }
+  const Fetch any_instance{.skips_removed = true};
+  std::erase_if(entries, [&](const KeyEntry& e) {
+    return !is_wanted(any_instance, e) || !kept.contains(redis::member_of(e.subkey));
+  });
 }
 
 // The number of members that are neither removed, replaced nor expired, of any type.
@@ -314,10 +331,14 @@ void RedisLoader::consume(const Target& target, const ReadResult& result) {
   const bool ends_page =
       is_truncated && fetch.limit != 0 && load.selection.scan == MemberScan::kPage &&
       load.skipped_entries >= kMaxSkippedReads * turn.env.knobs.vnode.max_step_entries;
-  // The coordinator derives the cursor from the last entry, so that one stays even if obsolete.
-  load.skipped_entries += std::erase_if(entries, [&](const KeyEntry& e) {
-    return !is_wanted(fetch, e) && !(ends_page && e.subkey == last_subkey);
-  });
+  if (fetch.skips_removed && !fetch.is_sample) {
+    keep_whole_members(fetch, entries);
+  } else {
+    // The coordinator derives the cursor from the last entry, so that one stays even if obsolete.
+    load.skipped_entries += std::erase_if(entries, [&](const KeyEntry& e) {
+      return !is_wanted(fetch, e) && !(ends_page && e.subkey == last_subkey);
+    });
+  }
   const uint64_t members = fetch.limit == 0 || ends_page ? fetch.limit : count_members(entries);
   add_sorted(target.state.entries, std::move(entries));
   continue_range(load, members, last_subkey);
