@@ -64,6 +64,8 @@ void add_owner(ShardHarness& harness) {
     partition.owners.push_back(other.node);
     partition.partition_version = next.epoch;
   }
+  // This bypasses the membership actor, which asserts that no shard is ahead of it.
+  --next.epoch;
   harness.shard().on_message({ActorId{ActorKind::kVnode, 0, {}},
                               ConfigurationChosen{std::make_shared<const Configuration>(next)}},
                              harness.env());
