@@ -156,6 +156,7 @@ void Coordinator::merge_part(KeyListReply&& reply, Turn& turn) {
   if (OwnerSets::of(turn.configuration, pending.placement).bit(node) == 0 ||
       has_node(part.responders, node))
     return;
+  const OpId op = reply.op;
   if (!reply.error) {
     part.responders.push_back(node);
     add_keys(part, std::move(reply));
@@ -164,7 +165,7 @@ void Coordinator::merge_part(KeyListReply&& reply, Turn& turn) {
   } else if (!has_node(part.failed_nodes, node)) {
     part.failed_nodes.push_back(node);
   }
-  try_complete_part(reply.op, turn);
+  try_complete_part(op, turn);
 }
 
 // Completes a part of a listing on all replicas, unless it has to wait for a reachable owner.
