@@ -11,7 +11,8 @@ template <typename T>
 class Box {
  public:
   Box() = default;
-  explicit Box(T value) : value_(std::make_unique<T>(std::move(value))) {}
+  explicit Box(const T& value) : value_(std::make_unique<T>(value)) {}
+  explicit Box(T&& value) : value_(std::make_unique<T>(std::move(value))) {}
   // Constructs a default value in place, without moving it.
   static Box make() {
     Box box;

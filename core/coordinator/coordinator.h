@@ -350,9 +350,9 @@ std::string_view target_bucket_name(const ClientRequest& request);
 PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
                          const Configuration& configuration);
 
-// Returns the initial state for a mutation that involves other replicas.
-QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w,
-                          bool read_first, const Turn& turn);
+// Returns the initial state for a mutation that involves other replicas. The state owns `planned`.
+Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint8_t w,
+                               bool read_first, const Turn& turn);
 
 // Whether requests on the bucket update and use the node context (D19).
 bool uses_node_context(const Bucket& bucket, const Turn& turn);

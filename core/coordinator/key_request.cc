@@ -105,9 +105,12 @@ std::string scoped_request_token(const ClientRequest& request, BucketId bucket) 
 
 }  // namespace
 
-QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uint8_t w,
-                          bool read_first, const Turn& turn) {
-  QuorumState quorum;
+Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint8_t w,
+                               bool read_first, const Turn& turn) {
+  Box<QuorumState> box = Box<QuorumState>::make();
+  QuorumState& quorum = *box;
+  quorum.mutation = Box<KeyMutation>(std::move(planned));
+  const KeyMutation& mutation = *quorum.mutation;
   quorum.sets = OwnerSets::of(turn.configuration, mutation.placement);
   quorum.w = w;
   quorum.needs_read = read_first;
@@ -118,7 +121,7 @@ QuorumState plan_mutation(const KeyMutation& mutation, const Bucket& bucket, uin
     // owner that has removed an entry no longer knows its subkey.
     quorum.responses_needed = std::max(quorum.responses_needed, bucket.config.write_quorum);
   }
-  return quorum;
+  return box;
 }
 
 bool uses_node_context(const Bucket& bucket, const Turn& turn) {
@@ -375,10 +378,8 @@ void Coordinator::mutate(AdmittedRequest&& request, const Bucket& bucket, Turn& 
     turn.outbox.push_back(Envelope{to, std::move(mutation)});
     return;
   }
-  QuorumState quorum = plan_mutation(mutation, bucket, w, read_first, turn);
-  if (quorum.needs_read && !check_replica_count(request, quorum, turn)) return;
-  quorum.mutation = Box<KeyMutation>(std::move(mutation));
-  pending.quorum = Box<QuorumState>(std::move(quorum));
+  pending.quorum = plan_mutation(std::move(mutation), bucket, w, read_first, turn);
+  if (read_first && !check_replica_count(request, *pending.quorum, turn)) return;
   begin_mutation(pending_ops_.insert(std::move(pending)), turn);
 }
 

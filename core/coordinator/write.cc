@@ -209,8 +209,8 @@ void Coordinator::handle_local_reply(KeyMutationReply&& reply, Turn& turn) {
     const Bucket* bucket =
         reply.mutation ? turn.configuration.bucket(reply.mutation->bucket) : nullptr;
     if (bucket) {
-      pending.quorum = Box<QuorumState>(plan_mutation(*reply.mutation, *bucket, 1, false, turn));
-      pending.quorum->mutation = std::exchange(reply.mutation, {});
+      pending.quorum = plan_mutation(std::move(*reply.mutation), *bucket, 1, false, turn);
+      reply.mutation = {};
       return handle_rejection(std::move(reply), turn);
     }
     if (reply.error->code == ErrorCode::kNotReady || reply.error->code == ErrorCode::kCorrupt) {
