@@ -140,9 +140,13 @@ absl::Status preload(LoadSpec spec) {
   spec.clients = 8;
   spec.depth = std::clamp<uint32_t>((4u << 20) / (spec.value_bytes + 1), 1, 16);
   spec.batch_size = uint32_t(std::min<uint64_t>(spec.elements, 1000));
-  const absl::StatusOr<LoadResult> result = run_load(spec);
-  if (!result.ok() || result->errors() == 0) return result.status();
-  return absl::InternalError("the load phase failed: " + result->first_error);
+  // A busy node sheds requests, so the load is repeated with less concurrency.
+  for (;; spec.clients /= 2, spec.depth = (spec.depth + 3) / 4) {
+    const absl::StatusOr<LoadResult> result = run_load(spec);
+    if (!result.ok() || result->errors() == 0) return result.status();
+    if (spec.clients == 1)
+      return absl::InternalError("the load phase failed: " + result->first_error);
+  }
 }
 
 absl::Status preload_registers(const BenchNode& node, uint64_t first_key, uint64_t keys) {
