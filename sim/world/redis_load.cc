@@ -159,6 +159,9 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Finding
     max_transaction_members_ =
         std::min(max_transaction_members_, host.machine(machine).knobs().max_step_entries);
   }
+  // A drain that has just started. The next idle client updates its key through the same node,
+  // because a transaction that is not atomic loses only such updates.
+  const Connection* drain = nullptr;
   for (uint32_t index = 0; index < clients_.size(); ++index) {
     Client& client = clients_[index];
     if (client.connection) {
@@ -168,10 +171,12 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Finding
     }
     const ChoiceStream choices = chooser.stream(StreamKind::kRedis, index);
     const bool audits = !unaudited_tallies_.empty();
-    if (!audits && !(is_loading && choices.chance(Decision::kSendRedisRequest,
-                                                  scenario_.redis.activity_per_million)))
+    if (!audits && !drain &&
+        !(is_loading &&
+          choices.chance(Decision::kSendRedisRequest, scenario_.redis.activity_per_million)))
       continue;
-    SimNode& node = host.machine(machines[choices.below(Decision::kNode, machines.size())]);
+    SimNode& node = host.machine(drain ? drain->node
+                                       : machines[choices.below(Decision::kNode, machines.size())]);
     if (!node.is_up() || !host.accepts_clients(node.number())) continue;
     if (audits) {
       const size_t tally = unaudited_tallies_.back();
@@ -179,7 +184,8 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Finding
       client.connection = {Action::kAudit, tallies_[tally].database, tally,
                            split_redis_commands(tallies_[tally].oracle.audit())};
     } else {
-      client.connection = plan_connection(choices, index);
+      client.connection =
+          drain ? plan_updates(choices, drain->tally) : plan_connection(choices, index);
     }
     // A database reads as empty on a node that has not learned of its creation yet.
     const std::string name = redis::database_name(int(client.connection->database));
@@ -188,6 +194,8 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Finding
       client.connection->commands.clear();
     connect(node, index, choices);
     if (client.connection->requests_in_flight == 0) end_connection(client, false, findings);
+    const bool is_draining = client.connection && client.connection->action == Action::kDrain;
+    drain = is_draining ? &*client.connection : nullptr;
   }
 }
 
@@ -219,13 +227,17 @@ RedisLoad::Connection RedisLoad::plan_tally(const ChoiceStream& choices, size_t 
     open = tallies_.size();
     tallies_.push_back({database, {absl::StrCat("tally", *open), RedisTally::Kind(kind)}});
   }
-  RedisTally& tally = tallies_[*open].oracle;
-  if (tally.kind() == RedisTally::Kind::kDrained && choices.below(Decision::kOperation, 3) == 0)
-    return {Action::kTally, database, *open, split_redis_commands(tally.drain())};
+  const RedisTally& tally = tallies_[*open].oracle;
+  if (tally.kind() == RedisTally::Kind::kDrained && choices.below(Decision::kOperation, 4) == 0)
+    return {Action::kDrain, database, *open, split_redis_commands(tally.drain())};
+  return plan_updates(choices, *open);
+}
+
+RedisLoad::Connection RedisLoad::plan_updates(const ChoiceStream& choices, size_t tally) {
   std::string text;
   for (uint64_t left = 1 + choices.below(Decision::kRedisCommandCount, 3); left > 0; --left)
-    text += tally.next_update(int64_t(choices.below(Decision::kAmount, 9)) - 3);
-  return {Action::kTally, database, *open, split_redis_commands(text)};
+    text += tallies_[tally].oracle.next_update(int64_t(choices.below(Decision::kAmount, 9)) - 3);
+  return {Action::kTally, tallies_[tally].database, tally, split_redis_commands(text)};
 }
 
 void RedisLoad::begin_audit() {
@@ -245,8 +257,9 @@ void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choi
   }
   std::string input;
   for (const RedisCommand& command : connection.commands) input += to_resp(command);
-  if (connection.action != Action::kAudit && !input.empty() &&
-      choices.chance(Decision::kDisconnect, kRedisDisconnectPerMillion)) {
+  // The checks need the replies to audits and drains.
+  if (connection.action != Action::kAudit && connection.action != Action::kDrain &&
+      !input.empty() && choices.chance(Decision::kDisconnect, kRedisDisconnectPerMillion)) {
     connection.replies_until_disconnect = choices.below(Decision::kDisconnectDelay, 4);
     const size_t received = std::min<size_t>(
         input.size(), choices.below(Decision::kRedisReceivedBytes, 4 * input.size()));
@@ -302,7 +315,7 @@ void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findi
                                              " got the reply \"", absl::CEscape(encoded), "\""));
     }
   }
-  if (connection.action == Action::kTally) {
+  if (connection.action == Action::kTally || connection.action == Action::kDrain) {
     tallies_[connection.tally].oracle.record(exchange, connection.may_be_lost);
   } else if (connection.action == Action::kAudit) {
     if (!tallies_[connection.tally].oracle.check(exchange, findings))

@@ -42,9 +42,9 @@ class RedisLoad {
   bool is_idle() const;
 
  private:
-  // A connection creates a database, uses one of the three kinds of keys, or makes the final read
-  // of a tally key.
-  enum class Action : uint8_t { kCreate, kShared, kPrivate, kTally, kAudit };
+  // A connection creates a database, uses one of the three kinds of keys, reads and deletes a tally
+  // key in a transaction, or makes the final read of a tally key.
+  enum class Action : uint8_t { kCreate, kShared, kPrivate, kTally, kDrain, kAudit };
   static constexpr size_t kCheckedDatabases = 3;
 
   struct Tally {
@@ -74,6 +74,7 @@ class RedisLoad {
   BucketConfig config_of(size_t database) const;
   Connection plan_connection(const ChoiceStream& choices, uint32_t client);
   Connection plan_tally(const ChoiceStream& choices, size_t database);
+  Connection plan_updates(const ChoiceStream& choices, size_t tally);
   void connect(SimNode& node, uint32_t client, const ChoiceStream& choices);
   void run_session(SimNode& node, uint32_t client, SimRedisSession::Event event);
   void end_connection(Client& client, bool has_crashed, Findings& findings);
