@@ -18,40 +18,32 @@
 
 namespace vordb {
 
-// Appends `value` to `out`, and stops once `out` has about `max_bytes`.
+// Appends `value` to `out`, and stops once `out` has about `max_bytes`. It is instantiated for
+// hundreds of types, so inlining it or its helpers would slow down the build considerably.
 template <typename T>
-void describe(const T& value, size_t max_bytes, std::string& out);
+[[gnu::cold, gnu::noinline]] void describe(const T& value, size_t max_bytes, std::string& out);
 
 namespace fields {
 
-// `each(next)` must call next() before each item, to print the separator.
-template <typename Each>
-void append_list(std::string& out, const char* brackets, const Each& each) {
-  out += brackets[0];
-  bool first = true;
-  each([&] {
-    if (!std::exchange(first, false)) out += ", ";
-  });
-  out += brackets[1];
-}
+// Appends the brackets and separators of a list.
+class ListWriter {
+ public:
+  [[gnu::noinline]] ListWriter(const char* brackets, size_t max_bytes, std::string& out);
 
-// Sorts the elements by their text, because the iteration order is nondeterministic.
-template <typename T>
-void describe_unordered(const T& value, size_t max_bytes, std::string& out) {
-  std::vector<std::string> elements;
-  for (const auto& element : value) {
-    elements.emplace_back();
-    describe(element, max_bytes, elements.back());
-  }
-  std::sort(elements.begin(), elements.end());
-  append_list(out, "[]", [&](const auto& next) {
-    for (const std::string& element : elements) {
-      if (out.size() >= max_bytes) return;
-      next();
-      out += element;
-    }
-  });
-}
+  // Begins an item. Returns false if the output is full.
+  [[gnu::noinline]] bool begin_item();
+  [[gnu::noinline]] bool begin_field(const char* name);
+  [[gnu::noinline]] void close();
+
+ private:
+  const char closing_bracket_;
+  const size_t max_bytes_;
+  std::string& out_;
+  bool is_empty_ = true;
+};
+
+// Appends the items as a list in sorted order.
+void append_sorted(std::vector<std::string> items, size_t max_bytes, std::string& out);
 
 }  // namespace fields
 
@@ -59,17 +51,12 @@ template <typename T>
 void describe(const T& value, size_t max_bytes, std::string& out) {
   if (out.size() >= max_bytes) return;
   if constexpr (HasFields<T>) {
-    fields::append_list(out, "{}", [&](const auto& next) {
-      const auto append_item = [&](const char* name, const auto& field) {
-        if (out.size() >= max_bytes) return;
-        next();
-        std::string_view label = name;
-        if (label.ends_with('_')) label.remove_suffix(1);
-        out.append(label).append(": ");
-        describe(field, max_bytes, out);
-      };
-      for_each_field(append_item, value);
-    });
+    fields::ListWriter list("{}", max_bytes, out);
+    const auto append_field = [&](const char* name, const auto& field) {
+      if (list.begin_field(name)) describe(field, max_bytes, out);
+    };
+    for_each_field(append_field, value);
+    list.close();
   } else if constexpr (fields::kIsCow<T>) {
     describe(*value, max_bytes, out);
   } else if constexpr (std::is_enum_v<T>) {
@@ -93,23 +80,24 @@ void describe(const T& value, size_t max_bytes, std::string& out) {
   } else if constexpr (fields::kIsVariant<T>) {
     std::visit([&](const auto& alternative) { describe(alternative, max_bytes, out); }, value);
   } else if constexpr (fields::Unordered<T>) {
-    fields::describe_unordered(value, max_bytes, out);
+    // The iteration order is nondeterministic.
+    std::vector<std::string> elements;
+    for (const auto& element : value) describe(element, max_bytes, elements.emplace_back());
+    fields::append_sorted(std::move(elements), max_bytes, out);
   } else if constexpr (fields::Range<T>) {
-    fields::append_list(out, "[]", [&](const auto& next) {
-      for (const auto& element : value) {
-        if (out.size() >= max_bytes) return;
-        next();
-        describe(element, max_bytes, out);
-      }
-    });
+    fields::ListWriter list("[]", max_bytes, out);
+    for (const auto& element : value) {
+      if (!list.begin_item()) break;
+      describe(element, max_bytes, out);
+    }
+    list.close();
   } else if constexpr (fields::Tuple<T>) {
-    fields::append_list(out, "()", [&](const auto& next) {
-      const auto append_item = [&](const auto& element) {
-        next();
-        describe(element, max_bytes, out);
-      };
-      std::apply([&](const auto&... element) { (append_item(element), ...); }, value);
-    });
+    fields::ListWriter list("()", max_bytes, out);
+    const auto append_item = [&](const auto& element) {
+      if (list.begin_item()) describe(element, max_bytes, out);
+    };
+    std::apply([&](const auto&... element) { (append_item(element), ...); }, value);
+    list.close();
   } else {
     static_assert(fields::Pointer<T>, "type has no VORDB_FIELDS table");
     if (!value) {
@@ -122,7 +110,7 @@ void describe(const T& value, size_t max_bytes, std::string& out) {
 
 // Formats `value`. Output longer than `max_bytes` is truncated and followed by "...".
 template <typename T>
-std::string debug_string(const T& value, size_t max_bytes) {
+[[gnu::cold, gnu::noinline]] std::string debug_string(const T& value, size_t max_bytes) {
   std::string out;
   describe(value, max_bytes + 1, out);
   if (out.size() > max_bytes) {

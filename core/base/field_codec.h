@@ -147,8 +147,9 @@ void encode_fields(const T& value, ByteWriter& out) {
   }
 }
 
+// Inlining this function or add_schema() into their many instantiations would slow down the build.
 template <typename T>
-void decode_fields(ByteReader& in, T& value);
+[[gnu::cold, gnu::noinline]] void decode_fields(ByteReader& in, T& value);
 
 // Decodes a value of a default-constructible type. The result is arbitrary unless in.ok().
 template <typename T>
@@ -230,7 +231,7 @@ void decode_fields(ByteReader& in, T& value) {
 
 // Adds the structure of T to the fingerprint: field names, container shapes and integer widths.
 template <typename T>
-void add_schema(Fingerprint& schema) {
+[[gnu::cold, gnu::noinline]] void add_schema(Fingerprint& schema) {
   const auto add = [&](std::string_view text) { schema.add(text); };
   if constexpr (HasFields<T>) {
     FieldAccess::for_each<T>(

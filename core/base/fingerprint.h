@@ -11,7 +11,8 @@ namespace vordb {
 
 class Fingerprint {
  public:
-  void add(std::string_view bytes);
+  // Never inlined, because field tables generate thousands of calls (core/base/fields.h).
+  [[gnu::noinline]] void add(std::string_view bytes);
   template <typename Integer>
   requires std::is_integral_v<Integer>
   void add(Integer value) { add_word(uint64_t(value)); }
@@ -19,7 +20,7 @@ class Fingerprint {
   std::pair<uint64_t, uint64_t> digest() const { return {high_, low_}; }
 
  private:
-  void add_word(uint64_t word);
+  [[gnu::noinline]] void add_word(uint64_t word);
 
   uint64_t high_ = 0;
   uint64_t low_ = 0;
