@@ -44,28 +44,40 @@ vordb_library(vordb_core core EXCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADER
 target_include_directories(vordb_core SYSTEM PUBLIC "${VORDB_UTFCPP_INCLUDE}")
 vordb_compile_rules()
 vordb_library(vordb_io io EXCLUDE "/testing/" PRECOMPILE ${VORDB_IO_HEADERS}
+  UNOPTIMIZED access/secret_file health/ http/.*_admin metrics/metrics_ net/certificate
+              node/cluster_plan node/security_file_loader rocks/data_dir rocks/rocks_options
   PUBLIC vordb_core rocksdb::rocksdb Boost::headers OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog
          fmt::fmt prometheus-cpp::core nlohmann_json::nlohmann_json Threads::Threads)
 vordb_embed(vordb_io vordb::io::static_files io/console/console.* docs/reference/openapi.yaml)
-vordb_library(vordb_server_common server/common PUBLIC vordb_core vordb_version CLI11::CLI11)
-vordb_library(vordb_server server EXCLUDE "^server/(common|sim)/" PRECOMPILE ${VORDB_SERVER_HEADERS}
+vordb_library(vordb_server_common server/common UNOPTIMIZED .*
+  PUBLIC vordb_core vordb_version CLI11::CLI11)
+vordb_library(vordb_server server EXCLUDE "^server/(bench|common|sim)/"
+  PRECOMPILE ${VORDB_SERVER_HEADERS}
+  UNOPTIMIZED cli/cli cli/load_target cli/staged_file cli/text_table cli/transfer_progress node/
   PUBLIC vordb_server_common vordb_io tomlplusplus::tomlplusplus hiredis::hiredis)
+vordb_library(vordb_bench server/bench PRECOMPILE ${VORDB_SERVER_HEADERS}
+  UNOPTIMIZED bench_cluster bench_join bench_nodes bench_report bench_runs bench_ycsb local_cluster
+  PUBLIC vordb_server)
 
 vordb_program(vordb server/vordb_main.cc vordb_server vordb_allocator vordb_systemd)
 vordb_program(vordb-cli server/vordb_cli_main.cc vordb_server)
-vordb_program(vordb-bench server/vordb_bench_main.cc vordb_server)
+vordb_program(vordb-bench server/vordb_bench_main.cc vordb_bench)
 include(cmake/package.cmake)
 
 if(VORDB_SIMULATOR)
   vordb_library(vordb_core_testing core INCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
     PUBLIC vordb_core)
   vordb_library(vordb_sim sim EXCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
+    UNOPTIMIZED explore/counterexample_replay explore/explorations explore/models export/
+                flight/call_collector flight/flight_timeline flight/key_filter replay/blame
+                replay/debugger replay/golden replay/shrink.cc replay/signature replay/timeline
+                report/ scenario/
     PUBLIC vordb_core_testing nlohmann_json::nlohmann_json xxhash::xxhash zstd::zstd
            SQLite::SQLite3 valijson absl::time)
   vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)
   vordb_embed(vordb_sim vordb::sim::schema_files scenarios/schema.json)
-  vordb_library(vordb_server_sim server/sim PUBLIC vordb_server_common vordb_sim edit::edit
-    Boost::headers)
+  vordb_library(vordb_server_sim server/sim UNOPTIMIZED .*
+    PUBLIC vordb_server_common vordb_sim edit::edit Boost::headers)
   vordb_program(vordb-sim server/vordb_sim_main.cc vordb_server_sim vordb_allocator)
 endif()
 
@@ -79,14 +91,14 @@ if(BUILD_TESTING)
     PUBLIC vordb_io vordb_sim)
   vordb_proofs()
   vordb_program(vordb-request-cost properties/request_cost/request_cost_main.cc
-    vordb_core_testing vordb_allocator)
+    OPTIMIZED vordb_core_testing vordb_allocator)
   vordb_fuzzer()
   vordb_disk_fault_library()
 
   vordb_tests(core PRIVATE vordb_core_testing)
   vordb_tests(io PRIVATE vordb_io)
   vordb_tests(sim PRIVATE vordb_sim vordb_allocator)
-  vordb_tests(server PRIVATE vordb_server vordb_server_sim
+  vordb_tests(server PRIVATE vordb_bench vordb_server_sim
     RUNS vordb vordb-cli vordb-bench vordb-sim vordb_disk_faults)
   # Contract tests run the same cases against the real and the simulated side of each interface.
   vordb_tests(properties PRIVATE vordb_properties_support vordb_prover vordb_server_sim rapidcheck
@@ -100,6 +112,6 @@ if(BUILD_TESTING)
   vordb_check_headers(core vordb_core_testing)
   vordb_check_headers(io vordb_io)
   vordb_check_headers(sim vordb_sim)
-  vordb_check_headers(server vordb_server vordb_server_sim)
+  vordb_check_headers(server vordb_bench vordb_server_sim)
   vordb_check_headers(properties vordb_properties_support rapidcheck)
 endif()

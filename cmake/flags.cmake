@@ -8,7 +8,7 @@ set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 # NDEBUG disables only the assertions in third-party headers; VorDB's own are active in every build.
 # There is no -march flag, so a binary runs on any CPU of its architecture.
-set(CMAKE_CXX_FLAGS_RELEASE "-O3 -DNDEBUG")
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 set(CMAKE_CXX_FLAGS_DEV "-O1 -g1")
 
@@ -20,7 +20,7 @@ if(VORDB_WERROR)
   target_compile_options(vordb_flags INTERFACE -Werror)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 at -O3 reports false positives for `"x" + std::string` (GCC bug 105651) and for copies of an
+  # g++ 12 reports false positives for `"x" + std::string` (GCC bug 105651) and for copies of an
   # empty std::optional (GCC bug 80635). In unity builds, it also warns about the linkage of the local
   # variables of coroutines.
   target_compile_options(vordb_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized

@@ -15,6 +15,7 @@ function(vordb_proofs)
     "${CMAKE_SOURCE_DIR}/properties/proofs" "${CMAKE_SOURCE_DIR}")
   target_link_libraries(vordb-proofs PRIVATE vordb_flags vordb_prover vordb_version CLI11::CLI11
                         nlohmann_json::nlohmann_json absl::inlined_vector)
-  # A unity group is a property of the source, so vordb_group_sources() would also regroup vordb_core.
+  vordb_skip_optimization(vordb-proofs)  # Z3 dominates the run time
+  # A unity group is a property of the source, so vordb_combine_sources() would also regroup vordb_core.
   set_target_properties(vordb-proofs PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 endfunction()

@@ -5,7 +5,8 @@
 #   core/**/testing/         vordb_core_testing: in-memory nodes and disks for tests and the simulator
 #   server/common/           vordb_server_common: used by every program; depends only on core
 #   server/sim/              vordb_server_sim: the commands of vordb-sim; never depends on io
-#   the rest of server/      vordb_server: the node, the CLI and the benchmark
+#   server/bench/            vordb_bench: the benchmark
+#   the rest of server/      vordb_server: the node's configuration and the CLI
 #   properties/proofs/       vordb-proofs (cmake/proofs.cmake)
 #   the rest of properties/  vordb_properties_support
 #   *_main.cc                a program, listed in CMakeLists.txt
@@ -19,27 +20,66 @@ function(vordb_sources out directory)
   set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
-# vordb_library(<target> <directory> [INCLUDE|EXCLUDE <regex>] [PRECOMPILE <headers>...]
-#               PUBLIC <targets>...)
+# The optimizer takes most of the compile time, so a release build skips it for code whose speed does not
+# matter. Link-time optimization would merge the inline functions that the launcher keeps apart.
+set(VORDB_HAS_UNOPTIMIZED_CODE OFF)
+if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT VORDB_LTO)
+  set(VORDB_HAS_UNOPTIMIZED_CODE ON)
+endif()
+
+function(vordb_skip_optimization target)
+  if(VORDB_HAS_UNOPTIMIZED_CODE)
+    target_compile_options(${target} PRIVATE -O0)
+    set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER
+      "${CMAKE_SOURCE_DIR}/cmake/isolate_unoptimized.sh" ${CMAKE_CXX_COMPILER_LAUNCHER})
+  endif()
+endfunction()
+
+# vordb_library(<target> <directory> [INCLUDE|EXCLUDE <regex>] [UNOPTIMIZED <regexes>...]
+#               [PRECOMPILE <headers>...] PUBLIC <targets>...)
+#
+# UNOPTIMIZED selects sources by the start of their path below <directory>.
 function(vordb_library target directory)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "" "INCLUDE;EXCLUDE" "PRECOMPILE;PUBLIC")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "INCLUDE;EXCLUDE" "UNOPTIMIZED;PRECOMPILE;PUBLIC")
   vordb_sources(sources ${directory})
   foreach(mode INCLUDE EXCLUDE)
     if(arg_${mode})
       list(FILTER sources ${mode} REGEX "${arg_${mode}}")
     endif()
   endforeach()
+  set(unoptimized)
+  if(arg_UNOPTIMIZED AND VORDB_HAS_UNOPTIMIZED_CODE)
+    list(JOIN arg_UNOPTIMIZED "|" pattern)
+    set(unoptimized ${sources})
+    list(FILTER unoptimized INCLUDE REGEX "^${directory}/(${pattern})")
+    list(REMOVE_ITEM sources ${unoptimized})
+  endif()
+
   add_library(${target} STATIC ${sources})
   target_include_directories(${target} PUBLIC "${CMAKE_SOURCE_DIR}")
   target_link_libraries(${target} PUBLIC ${arg_PUBLIC} PRIVATE vordb_flags)
-  target_precompile_headers(${target} PRIVATE ${arg_PRECOMPILE})
-  vordb_group_sources(${target})
+  if(sources)
+    vordb_combine_sources(${target} ${arg_PRECOMPILE})
+  endif()
+  if(unoptimized)
+    set(part ${target}_unoptimized)
+    add_library(${part} OBJECT ${unoptimized})
+    target_include_directories(${part} PRIVATE "${CMAKE_SOURCE_DIR}")
+    target_link_libraries(${part} PRIVATE ${arg_PUBLIC} vordb_flags)
+    vordb_combine_sources(${part} ${arg_PRECOMPILE})
+    vordb_skip_optimization(${part})
+    target_sources(${target} PRIVATE $<TARGET_OBJECTS:${part}>)
+  endif()
 endfunction()
 
-# vordb_program(<name> <main source> <libraries>...)
+# vordb_program(<name> <main source> [OPTIMIZED] <libraries>...)
 function(vordb_program name source)
+  cmake_parse_arguments(PARSE_ARGV 2 arg OPTIMIZED "" "")
   add_executable(${name} ${source})
-  target_link_libraries(${name} PRIVATE ${ARGN} vordb_flags)
+  target_link_libraries(${name} PRIVATE ${arg_UNPARSED_ARGUMENTS} vordb_flags)
+  if(NOT arg_OPTIMIZED)
+    vordb_skip_optimization(${name})
+  endif()
 endfunction()
 
 # Compiles the field constraints of the protobuf schemas to C++ (core/schema/compiled_rules.h).
@@ -50,6 +90,7 @@ function(vordb_compile_rules)
   target_include_directories(rule-compiler PRIVATE "${CMAKE_SOURCE_DIR}")
   target_link_libraries(rule-compiler PRIVATE vordb_proto absl::flat_hash_map absl::strings
                         vordb_flags)
+  vordb_skip_optimization(rule-compiler)
   set(compiled "${CMAKE_BINARY_DIR}/gen/compiled_rules.cc")
   add_custom_command(OUTPUT "${compiled}" COMMAND rule-compiler > "${compiled}"
                      DEPENDS rule-compiler COMMENT "Compiling the schema constraints" VERBATIM)
@@ -81,6 +122,8 @@ function(vordb_proto_library)
   add_library(vordb_proto STATIC ${generated})
   set_target_properties(vordb_proto PROPERTIES UNITY_BUILD OFF)
   target_compile_options(vordb_proto PRIVATE -w)
+  target_precompile_headers(vordb_proto PRIVATE <google/protobuf/generated_message_reflection.h>
+                            <google/protobuf/message.h> <google/protobuf/wire_format.h>)
   target_include_directories(vordb_proto SYSTEM PUBLIC "${gen}")
   target_link_libraries(vordb_proto PUBLIC protobuf::libprotobuf)
 endfunction()
