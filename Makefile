@@ -37,7 +37,7 @@ FIRST_SEED ?= $(shell printf %d 0x$$(git rev-parse HEAD 2>/dev/null | cut -c1-8 
 # build_preset(<preset>, <targets, default all>)
 define build_preset
 cmake --preset $(1) --log-level=WARNING -DBUILD_TESTING=ON >/dev/null
-cmake --build build/$(1) -j $(JOBS) $(if $(2),--target $(2))
+scripts/build.sh $(1) $(JOBS) $(2)
 endef
 
 # build_server(<targets>): a new build directory is configured without the simulator and the tests, so
@@ -46,7 +46,7 @@ define build_server
 @scripts/install_deps.sh server
 @test -e build/release/build.ninja || cmake --preset release --log-level=WARNING \
   -DBUILD_TESTING=OFF -DVORDB_SIMULATOR=OFF >/dev/null
-cmake --build build/release -j $(JOBS) --target $(1)
+scripts/build.sh release $(JOBS) $(1)
 endef
 
 CTEST = ctest --test-dir build/release -j $(TEST_JOBS) --timeout 300 --output-on-failure --no-tests=error
