@@ -73,7 +73,7 @@ if(VORDB_SIMULATOR)
                 replay/debugger replay/golden replay/shrink.cc replay/signature replay/timeline
                 report/ scenario/
     PUBLIC vordb_core_testing nlohmann_json::nlohmann_json xxhash::xxhash zstd::zstd
-           SQLite::SQLite3 valijson absl::time)
+           SQLite::SQLite3 absl::time)
   vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)
   vordb_embed(vordb_sim vordb::sim::schema_files scenarios/schema.json)
   vordb_library(vordb_server_sim server/sim UNOPTIMIZED .*

@@ -1,12 +1,8 @@
 #include "sim/scenario/scenario_schema.h"
 
-#include <memory>
+#include <algorithm>
+#include <cstdint>
 #include <nlohmann/json.hpp>
-#include <valijson/adapters/nlohmann_json_adapter.hpp>
-#include <valijson/schema.hpp>
-#include <valijson/schema_parser.hpp>
-#include <valijson/validation_results.hpp>
-#include <valijson/validator.hpp>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -18,7 +14,6 @@ namespace vordb::sim {
 namespace {
 
 using Json = nlohmann::json;
-using Adapter = valijson::adapters::NlohmannJsonAdapter;
 
 // An error message lists at most this many allowed names.
 constexpr size_t kNamesListed = 8;
@@ -26,39 +21,6 @@ constexpr size_t kNamesListed = 8;
 const Json& schema_json() {
   static const Json json = Json::parse(schema_text());
   return json;
-}
-
-const valijson::Schema& schema() {
-  static const std::unique_ptr<const valijson::Schema> schema = [] {
-    auto parsed = std::make_unique<valijson::Schema>();
-    valijson::SchemaParser().populateSchema(Adapter(schema_json()), *parsed);
-    return parsed;
-  }();
-  return *schema;
-}
-
-// A value in a scenario, with its JSON pointer and its subschema.
-struct SchemaLocation {
-  std::string pointer;
-  const Json* value;
-  const Json* schema;
-};
-
-// `context`: "<root>", "[buckets]", "[0]", ...
-SchemaLocation locate(const std::vector<std::string>& context, const Json& scenario) {
-  SchemaLocation location{"", &scenario, &schema_json()};
-  for (size_t i = 1; i < context.size(); ++i) {
-    const std::string name = context[i].substr(1, context[i].size() - 2);
-    absl::StrAppend(&location.pointer, "/", name);
-    if (location.value->is_array()) {
-      location.value = &(*location.value)[std::stoul(name)];
-      location.schema = &location.schema->at("items");
-    } else {
-      location.value = &location.value->at(name);
-      location.schema = &location.schema->at("properties").at(name);
-    }
-  }
-  return location;
 }
 
 std::string suggestion_for(std::string_view name, const std::vector<std::string_view>& names) {
@@ -100,43 +62,67 @@ std::string constraint_error(const Json& schema, const Json& value) {
   return schema.contains("minLength") ? "must be a non-empty string" : "must be a string";
 }
 
-// Returns the error message for this location, or "" if the error is in a nested value.
-std::string error_at(const SchemaLocation& location) {
-  const Json& schema = *location.schema;
-  const Json& value = *location.value;
-  if (value.is_object() && schema.at("type") == "object") {
+// Counts code points, as JSON Schema does.
+size_t character_count(const std::string& text) {
+  return size_t(std::count_if(text.begin(), text.end(),
+                              [](char byte) { return (uint8_t(byte) & 0xc0) != 0x80; }));
+}
+
+bool is_size_allowed(const Json& schema, const char* min, const char* max, size_t size) {
+  return size >= schema.value(min, size_t{0}) && size <= schema.value(max, size);
+}
+
+// Checks the type and the bounds of `value`, but not the values nested in it.
+bool meets_constraints(const Json& schema, const Json& value) {
+  if (schema.contains("enum"))
+    return std::find(schema["enum"].begin(), schema["enum"].end(), value) != schema["enum"].end();
+  const std::string type = schema.at("type");
+  if (type == "boolean") return value.is_boolean();
+  if (type == "object") return value.is_object();
+  if (type == "array")
+    return value.is_array() && is_size_allowed(schema, "minItems", "maxItems", value.size());
+  if (type == "string")
+    return value.is_string() && is_size_allowed(schema, "minLength", "maxLength",
+                                                character_count(value.get<std::string>()));
+  if (!value.is_number_integer()) return false;
+  if (value.is_number_unsigned() && value.get<uint64_t>() > uint64_t{INT64_MAX}) return false;
+  return value.get<int64_t>() >= schema.at("minimum").get<int64_t>() &&
+         value.get<int64_t>() <= schema.at("maximum").get<int64_t>();
+}
+
+absl::Status invalid_setting(const std::string& pointer, const std::string& problem) {
+  return absl::InvalidArgumentError(pointer.empty() ? problem : pointer + ": " + problem);
+}
+
+// `pointer` is the JSON pointer of `value` in the scenario.
+absl::Status check_value(const Json& schema, const Json& value, const std::string& pointer) {
+  if (!meets_constraints(schema, value))
+    return invalid_setting(pointer, constraint_error(schema, value));
+  absl::Status first_error;
+  if (value.is_array()) {
+    for (size_t i = 0; i < value.size() && first_error.ok(); ++i)
+      first_error = check_value(schema.at("items"), value[i], absl::StrCat(pointer, "/", i));
+  } else if (value.is_object()) {
+    const Json& settings = schema.at("properties");
     for (const auto& [name, member] : value.items()) {
-      if (!schema.at("properties").contains(name))
-        return absl::StrCat(location.pointer, "/", name, ": ",
-                            unknown_setting_error(name, schema["properties"]));
+      const std::string path = absl::StrCat(pointer, "/", name);
+      // A misspelled name is reported first, because it may also cause the other errors.
+      if (!settings.contains(name))
+        return invalid_setting(path, unknown_setting_error(name, settings));
+      first_error.Update(check_value(settings[name], member, path));
     }
-    if (schema.contains("required")) {
-      for (const Json& name : schema["required"]) {
-        if (!value.contains(name.get<std::string>()))
-          return absl::StrCat(location.pointer, "/", name.get<std::string>(), ": is required");
-      }
+    for (const std::string& name : schema.value("required", std::vector<std::string>())) {
+      if (!value.contains(name))
+        first_error.Update(invalid_setting(absl::StrCat(pointer, "/", name), "is required"));
     }
-    return "";
   }
-  const bool is_valid_array = value.is_array() && schema.at("type") == "array" &&
-                              value.size() >= schema.value("minItems", 0u) &&
-                              value.size() <= schema.value("maxItems", value.size());
-  if (is_valid_array) return "";
-  return absl::StrCat(location.pointer, location.pointer.empty() ? "" : ": ",
-                      constraint_error(schema, value));
+  return first_error;
 }
 
 }  // namespace
 
 absl::Status check_against_schema(const Json& scenario) {
-  valijson::ValidationResults results;
-  if (valijson::Validator().validate(schema(), Adapter(scenario), &results))
-    return absl::OkStatus();
-  for (const auto& error : results) {
-    const std::string text = error_at(locate(error.context, scenario));
-    if (!text.empty()) return absl::InvalidArgumentError(text);
-  }
-  return absl::InvalidArgumentError(results.begin()->description);
+  return check_value(schema_json(), scenario, "");
 }
 
 }  // namespace vordb::sim

@@ -18,7 +18,8 @@ std::span<const EmbeddedFile> schema_files();
 inline std::string_view schema_text() { return schema_files().front().text; }
 
 // Checks names, types and ranges. Returns InvalidArgument with the setting and its constraint, such
-// as "/faults/crash_every_ms: must be an integer in [0, 1000000000]".
+// as "/faults/crash_every_ms: must be an integer in [0, 1000000000]". Implements only the
+// keywords of JSON Schema that the schema uses, and a test rejects any others.
 absl::Status check_against_schema(const nlohmann::json& scenario);
 
 // Returns the contents of docs/reference/scenario-settings.md, with one table per object of the

@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include <functional>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
@@ -177,6 +178,25 @@ TEST_CASE("schema: every setting has a description, and every object rejects unk
     }
   };
   check_objects(schema());
+}
+
+TEST_CASE("schema: uses only the keywords that check_against_schema() implements") {
+  const std::map<std::string, std::set<std::string>> keywords_by_type = {
+      {"object", {"properties", "additionalProperties", "required"}},
+      {"array", {"items", "minItems", "maxItems"}},
+      {"string", {"enum", "minLength", "maxLength"}},
+      {"integer", {"minimum", "maximum"}},
+      {"boolean", {}}};
+  const std::function<void(const Json&)> check_keywords = [&](const Json& part) {
+    std::set<std::string> keywords = keywords_by_type.at(part.at("type"));
+    keywords.insert({"$schema", "type", "title", "description", "default"});
+    for (const std::string& name : names_of(part)) CHECK_MESSAGE(keywords.contains(name), name);
+    if (part["type"] == "integer") CHECK((part.contains("minimum") && part.contains("maximum")));
+    if (part["type"] == "array") check_keywords(part.at("items"));
+    if (part["type"] != "object") return;
+    for (const Json& setting : part.at("properties")) check_keywords(setting);
+  };
+  check_keywords(schema());
 }
 
 TEST_CASE("schema: a $schema key does not change the scenario") {
