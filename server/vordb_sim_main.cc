@@ -13,7 +13,6 @@
 //   vordb-sim promote small.rec -o scenarios/golden/cut.txt
 //   vordb-sim explore write-read
 //   vordb-sim mutants
-//   vordb-sim verify
 //   vordb-sim settings
 //
 // Exit status: 0 pass, 1 violation, 2 invalid arguments or a run that could not be executed,
@@ -34,7 +33,7 @@ int main(int argc, char** argv) {
   CommandLine line("Run VorDB nodes in a deterministic simulation and check their behavior.");
   for (const auto add :
        {add_run, add_swarm, add_replay, add_shrink, add_debug, add_blame, add_export, add_report,
-        add_promote, add_explore, add_mutants, add_verify, add_settings})
+        add_promote, add_explore, add_mutants, add_settings})
     add(line);
   return line.run(argc, argv);
 }

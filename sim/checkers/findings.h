@@ -86,11 +86,6 @@ enum class Property : uint8_t {
 };
 inline constexpr int kPropertyCount = int(Property::kCanary) + 1;
 
-// False for the last few properties, which check a scenario or the simulator rather than VorDB.
-constexpr bool is_product_property(Property property) {
-  return property < Property::kTimelineExpectations;
-}
-
 // The name of a property in reports, such as "register_linearizable".
 const char* to_string(Property property);
 // Returns nullopt if no property has this name.

@@ -15,7 +15,6 @@ void add_export(CommandLine& line);
 void add_blame(CommandLine& line);
 void add_mutants(CommandLine& line);
 void add_promote(CommandLine& line);
-void add_verify(CommandLine& line);
 void add_report(CommandLine& line);
 void add_settings(CommandLine& line);
 

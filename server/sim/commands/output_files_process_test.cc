@@ -37,15 +37,12 @@ TEST_CASE("output files: a missing directory is rejected before any work starts"
   const WorkDir work;
   for (const std::string arguments :
        {"explore canary --record none/x", "run s.json --record none/x", "shrink r.rec -o none/x",
-        "swarm s.json --seeds 1..1 --markdown none/x", "verify -o none/x.md"}) {
+        "swarm s.json --seeds 1..1 --markdown none/x"}) {
     CAPTURE(arguments);
     const ProgramResult result = work.run(arguments);
     CHECK(result.exit_status == kUsage);
     CHECK_MESSAGE(result.err.find("no such directory: none") != std::string::npos, result.err);
   }
-  const ProgramResult missing_source = work.run("verify --source none");
-  CHECK(missing_source.exit_status == kUsage);
-  CHECK(!std::filesystem::exists(work.path("none")));
 }
 
 TEST_CASE("output files: an output that is also an input is rejected, and the input is unchanged") {

@@ -60,16 +60,6 @@ std::string MutantReport::summary() const {
                       " with errors");
 }
 
-std::vector<std::string> MutantReport::killed_by(const std::string& property) const {
-  std::vector<std::string> names;
-  for (const MutantResult& mutant : mutants) {
-    for (const CheckResult& check : mutant.checks) {
-      if (check.property == property) names.push_back(mutant.name);
-    }
-  }
-  return names;
-}
-
 uint64_t MutantReport::median_seeds() const {
   std::vector<uint64_t> seeds;
   for (const MutantResult& mutant : mutants) {

@@ -1,6 +1,6 @@
 // The results of mutation testing, in which a check "kills" a mutant (an injected defect) by
-// detecting it. `vordb-sim mutants` resumes from the JSON form, and the verification report reads
-// it. It lists every mutant and every check, including those that have not run.
+// detecting it. `vordb-sim mutants` resumes from the JSON form, which lists
+// every mutant and every check, including those that have not run.
 #pragma once
 
 #include <cstdint>
@@ -35,8 +35,6 @@ struct MutantReport {
   size_t count(MutantVerdict verdict) const;
   // Returns a line such as "3 mutants: 1 killed, 0 survived, 1 not run, 1 with errors".
   std::string summary() const;
-  // Returns the names of the mutants that simulation detected as a violation of `property`.
-  std::vector<std::string> killed_by(const std::string& property) const;
   // Returns the median number of seeds that simulation needed to detect a mutant, or 0 if it
   // detected none.
   uint64_t median_seeds() const;

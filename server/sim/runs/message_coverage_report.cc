@@ -50,17 +50,6 @@ std::string unseen_of(const sim::MessageCoverage& messages, size_t row) {
 
 }  // namespace
 
-std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages) {
-  std::vector<std::string> uncovered;
-  for (size_t row = 0; row < kMessageTypeCount; ++row) {
-    const std::string unseen = unseen_of(messages, row);
-    if (!unseen.empty())
-      uncovered.push_back(absl::StrCat("message ", vordb::message_table()[row].name(),
-                                       " was never delivered in these receiver states: ", unseen));
-  }
-  return uncovered;
-}
-
 void append_message_table(std::string& out, const sim::MessageCoverage& messages) {
   absl::StrAppendFormat(&out, "\n%-20s %-11s  %-11s %9s %6s %6s  %s\n", "message", "from", "to",
                         "delivered", "states", "tested", "untested states");

@@ -14,9 +14,6 @@ namespace vordb::server {
 nlohmann::json to_json(const sim::MessageCoverage& messages);
 void merge_coverage_json(const nlohmann::json& json, sim::MessageCoverage& messages);
 
-// Returns one line for each message type that was never delivered in some possible receiver state.
-std::vector<std::string> uncovered_messages(const sim::MessageCoverage& messages);
-
 // Appends a table with the possible, covered and uncovered receiver states of each message type.
 void append_message_table(std::string& out, const sim::MessageCoverage& messages);
 
