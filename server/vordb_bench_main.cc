@@ -12,7 +12,6 @@
 #include <optional>
 #include <system_error>
 
-#include "server/bench/bench_cluster.h"
 #include "server/bench/bench_report.h"
 #include "server/bench/bench_runs.h"
 #include "server/bench/local_cluster.h"
@@ -113,20 +112,18 @@ void declare_load_options(CLI::App& app, Arguments& arguments) {
 }
 
 void declare_cluster_options(CLI::App& app, Arguments& arguments) {
-  const auto node = [](const char* option, const std::string& text) {
-    const absl::StatusOr<BenchNode> parsed = parse_bench_node(text);
-    if (!parsed.ok()) throw CLI::ValidationError(option, std::string(parsed.status().message()));
-    return *parsed;
-  };
   app.add_option_function<std::vector<std::string>>(
          "--node",
-         [&arguments, node](const std::vector<std::string>& texts) {
-           arguments.options.nodes.clear();
-           for (const std::string& text : texts)
-             arguments.options.nodes.push_back(node("--node", text));
+         [&nodes = arguments.options.spec.nodes](const std::vector<std::string>& texts) {
+           nodes.clear();
+           for (const std::string& text : texts) {
+             const absl::StatusOr<BenchNode> node = parse_bench_node(text);
+             if (!node.ok())
+               throw CLI::ValidationError("--node", std::string(node.status().message()));
+             nodes.push_back(*node);
+           }
          },
-         "Spread the connections over these nodes, each host:tcp_port:http_port. The `cluster` and "
-         "`join` benchmarks default to the three nodes of `make cluster`")
+         "Spread the connections over these nodes, each host:tcp_port:http_port")
       ->type_name("NODE");
   app.add_option("--start-nodes", arguments.start_nodes,
                  "Start this many temporary nodes and measure them")
@@ -137,23 +134,6 @@ void declare_cluster_options(CLI::App& app, Arguments& arguments) {
       std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("vordb");
   app.add_option("--server", arguments.options.server_path,
                  "Start nodes with this binary; default: vordb in the directory of vordb-bench");
-  app.add_option_function<std::string>(
-         "--joiner",
-         [&arguments, node](const std::string& text) {
-           arguments.options.joining_node = node("--joiner", text);
-         },
-         "Add this running, empty node to the cluster in the `join` benchmark")
-      ->type_name("NODE");
-  app.add_flag("--quiet-join", arguments.options.join_without_load,
-               "Generate no client load during the join");
-  app.add_option("--away-pid", arguments.options.pause_pid,
-                 "Pause the process with this ID (the last --node) during writes in the `cluster` "
-                 "benchmark, and measure its catch-up")
-      ->check(CLI::Range(1, 1 << 30));
-  app.add_option("--away-writes", arguments.options.writes_during_pause,
-                 "Send this many writes while the --away-pid process is paused")
-      ->check(CLI::Range(1, 100000000))
-      ->capture_default_str();
   app.add_option("--cache-mb", arguments.options.cache_mb,
                  "Set each node's cache size for the `soak` benchmark, in MiB; ten times as much "
                  "data is preloaded")
@@ -237,10 +217,8 @@ absl::Status resolve_nodes(const CLI::App& app, Arguments& arguments) {
     status.Update(resolve_connection(cli));
     if (status.ok()) node = {cli.host, cli.tcp_port, cli.http_port, *cli.client};
   };
-  for (BenchNode& node : options.nodes) resolve(node, true);
-  if (options.joining_node) resolve(*options.joining_node, true);
   if (app.count("--node") > 0) {
-    options.spec.nodes = options.nodes;
+    for (BenchNode& node : options.spec.nodes) resolve(node, true);
   } else {
     const Cli& flags = arguments.connection;
     options.spec.nodes = {{flags.host, flags.tcp_port, flags.http_port}};
@@ -271,7 +249,7 @@ int measure(const Arguments& arguments) {
   if (arguments.start_nodes > 0) {
     const absl::Status status = cluster.start(arguments.start_nodes);
     if (!status.ok()) return fail("--start-nodes", cluster.keep_on_error(status));
-    options.spec.nodes = options.nodes = cluster.nodes();
+    options.spec.nodes = cluster.nodes();
   }
   const bool open_loop = arguments.options.spec.rate > 0;
   uint64_t errors = 0;
@@ -279,7 +257,6 @@ int measure(const Arguments& arguments) {
   std::string first_error;
   for (const BenchRun& run : chosen_runs(arguments.runs)) {
     std::vector<BenchRow> rows;
-    std::vector<StatRow> stats;
     BenchReporter report;
     report.row = [&](const BenchRow& row) {
       errors += row.result.errors();
@@ -289,13 +266,6 @@ int measure(const Arguments& arguments) {
         fmt::print("{}\n", bench_json(row));
       else
         rows.push_back(row);
-      std::fflush(stdout);
-    };
-    report.stat = [&](const StatRow& row) {
-      if (arguments.json)
-        fmt::print("{}\n", stat_json(row));
-      else
-        stats.push_back(row);
       std::fflush(stdout);
     };
     report.balance = [&](const BalanceRow& row) {
@@ -308,7 +278,6 @@ int measure(const Arguments& arguments) {
     if (!arguments.seconds_given) options.spec.seconds = run.seconds;
     const absl::Status status = run.run(options, report);
     if (!rows.empty()) fmt::print("{}\n", open_loop ? open_loop_table(rows) : bench_table(rows));
-    if (!stats.empty()) fmt::print("{}\n", stat_table(stats));
     if (!status.ok()) return fail(run.name, cluster.keep_on_error(status));
   }
   if (errors == 0) return 0;

@@ -17,7 +17,31 @@ namespace vordb::server {
 namespace {
 
 constexpr auto kAwaitTimeout = std::chrono::seconds(600);
-constexpr uint32_t kValueBytes = 100;
+
+absl::StatusOr<uint64_t> fetch_repair_stat(const BenchNode& node, const char* name) {
+  const absl::StatusOr<std::string> body = bench_http_call(node, "GET", "/admin/repair");
+  if (!body.ok()) return body.status();
+  const nlohmann::json repair = nlohmann::json::parse(*body, nullptr, false);
+  const auto found = repair.is_object() ? repair.find(name) : repair.end();
+  if (found == repair.end() || !found->is_number_unsigned())
+    return absl::InternalError(fmt::format("the response to GET /admin/repair lacks {}", name));
+  return found->get<uint64_t>();
+}
+
+absl::StatusOr<std::vector<std::string>> fetch_metrics(const std::vector<BenchNode>& nodes) {
+  std::vector<std::string> texts;
+  for (const BenchNode& node : nodes) {
+    absl::StatusOr<std::string> text = bench_http_call(node, "GET", "/metrics");
+    if (!text.ok()) return text.status();
+    texts.push_back(*std::move(text));
+  }
+  return texts;
+}
+
+double partitions_in_transfer(std::string_view metrics) {
+  return metric_sum(metrics, "vordb_moving_partitions") +
+         metric_sum(metrics, "vordb_draining_partitions");
+}
 
 }  // namespace
 
@@ -47,26 +71,6 @@ absl::StatusOr<std::string> bench_http_call(const BenchNode& node, const std::st
                                          response->body));
 }
 
-absl::StatusOr<uint64_t> fetch_repair_stat(const BenchNode& node, const char* name) {
-  const absl::StatusOr<std::string> body = bench_http_call(node, "GET", "/admin/repair");
-  if (!body.ok()) return body.status();
-  const nlohmann::json repair = nlohmann::json::parse(*body, nullptr, false);
-  const auto found = repair.is_object() ? repair.find(name) : repair.end();
-  if (found == repair.end() || !found->is_number_unsigned())
-    return absl::InternalError(fmt::format("the response to GET /admin/repair lacks {}", name));
-  return found->get<uint64_t>();
-}
-
-absl::StatusOr<std::vector<std::string>> fetch_metrics(const std::vector<BenchNode>& nodes) {
-  std::vector<std::string> texts;
-  for (const BenchNode& node : nodes) {
-    absl::StatusOr<std::string> text = bench_http_call(node, "GET", "/metrics");
-    if (!text.ok()) return text.status();
-    texts.push_back(*std::move(text));
-  }
-  return texts;
-}
-
 double metric_sum(std::string_view metrics, std::string_view name) {
   double sum = 0;
   while (!metrics.empty()) {
@@ -87,11 +91,6 @@ absl::StatusOr<double> fetch_metric_sum(const std::vector<BenchNode>& nodes, con
   double sum = 0;
   for (const std::string& text : *texts) sum += metric_sum(text, name);
   return sum;
-}
-
-double partitions_in_transfer(std::string_view metrics) {
-  return metric_sum(metrics, "vordb_moving_partitions") +
-         metric_sum(metrics, "vordb_draining_partitions");
 }
 
 absl::Status await_handoffs(const std::vector<BenchNode>& nodes) {
@@ -147,16 +146,6 @@ absl::Status preload(LoadSpec spec) {
     if (spec.clients == 1)
       return absl::InternalError("the load phase failed: " + result->first_error);
   }
-}
-
-absl::Status preload_registers(const BenchNode& node, uint64_t first_key, uint64_t keys) {
-  return preload(
-      {.nodes = {node}, .first_key = first_key, .keys = keys, .value_bytes = kValueBytes});
-}
-
-absl::StatusOr<LoadResult> require_no_errors(absl::StatusOr<LoadResult> result) {
-  if (result.ok() && result->errors() > 0) return absl::InternalError(result->first_error);
-  return result;
 }
 
 }  // namespace vordb::server

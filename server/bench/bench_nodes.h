@@ -23,16 +23,10 @@ double seconds_since(uint64_t start_ns);
 absl::StatusOr<std::string> bench_http_call(const BenchNode& node, const std::string& method,
                                             const std::string& target,
                                             const std::string& body = "");
-// Returns a numeric field of GET /admin/repair, or Internal if the field is missing.
-absl::StatusOr<uint64_t> fetch_repair_stat(const BenchNode& node, const char* name);
 
-// Returns the /metrics text of each node.
-absl::StatusOr<std::vector<std::string>> fetch_metrics(const std::vector<BenchNode>& nodes);
 // Returns the sum of all samples of a metric in /metrics output; 0 if there are none.
 double metric_sum(std::string_view metrics, std::string_view name);
 absl::StatusOr<double> fetch_metric_sum(const std::vector<BenchNode>& nodes, const char* name);
-// Returns the number of partitions that are being transferred between nodes, from /metrics output.
-double partitions_in_transfer(std::string_view metrics);
 
 // Waits until no partition is being transferred. Returns FailedPrecondition if a node is not
 // connected to all others, and DeadlineExceeded after 10 minutes.
@@ -42,9 +36,5 @@ absl::Status await_replication(const std::vector<BenchNode>& nodes);
 
 // Writes every key of `spec` once. Returns Internal if a write gets an error response.
 absl::Status preload(LoadSpec spec);
-// Preloads registers of 100 bytes through this node.
-absl::Status preload_registers(const BenchNode& node, uint64_t first_key, uint64_t keys);
-// Returns Internal if `result` contains error responses, and otherwise `result`.
-absl::StatusOr<LoadResult> require_no_errors(absl::StatusOr<LoadResult> result);
 
 }  // namespace vordb::server

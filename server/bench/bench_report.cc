@@ -96,14 +96,6 @@ std::string balance_table(const BalanceRow& row) {
   return table.to_string();
 }
 
-std::string stat_table(const std::vector<StatRow>& rows) {
-  TextTable table({"measurement", ">value", "unit", "target"});
-  for (const StatRow& row : rows)
-    table.add({row.name, fmt::format("{:.{}f}", row.value, row.value < 100 ? 2 : 0), row.unit,
-               row.target});
-  return table.to_string();
-}
-
 std::string bench_json(const BenchRow& row) {
   const LoadSpec& spec = row.spec;
   const LoadResult& result = row.result;
@@ -145,15 +137,6 @@ std::string balance_json(const BalanceRow& row) {
                        {"mean", row.mean},
                        {"most", row.max},
                        {"deviation", row.stddev}})
-      .dump();
-}
-
-std::string stat_json(const StatRow& row) {
-  return ordered_json({{"run", "cluster"},
-                       {"figure", row.name},
-                       {"value", row.value},
-                       {"unit", row.unit},
-                       {"goal", row.target}})
       .dump();
 }
 

@@ -12,7 +12,6 @@ namespace vordb::server {
 std::string bench_table(const std::vector<BenchRow>& rows);
 std::string open_loop_table(const std::vector<BenchRow>& rows);
 std::string balance_table(const BalanceRow& row);
-std::string stat_table(const std::vector<StatRow>& rows);
 
 // Return the column titles and the cells of an open-loop measurement, for TextTable. The columns
 // `rejected`, `unknown` and `unsent` are fractions of the offered load.
@@ -24,6 +23,5 @@ std::string quantile_ms(const Histogram& latency_ns, double fraction);
 // These return one line without a newline.
 std::string bench_json(const BenchRow& row);
 std::string balance_json(const BalanceRow& row);
-std::string stat_json(const StatRow& row);
 
 }  // namespace vordb::server

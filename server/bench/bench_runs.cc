@@ -6,8 +6,6 @@
 #include <nlohmann/json.hpp>
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
-#include "server/bench/bench_cluster.h"
-#include "server/bench/bench_join.h"
 #include "server/bench/bench_soak.h"
 #include "server/bench/bench_ycsb.h"
 
@@ -165,8 +163,6 @@ const std::vector<BenchRun>& bench_runs() {
       {"sets", "measure adds to sets of 10 to 1,000,000 elements", run_sets},
       {"sizes", "compare values of 100 bytes to 1 MB at 50% reads", run_sizes},
       {"balance", "show the distribution of keys over partitions", run_balance},
-      {"cluster", "measure replication cost and lag on three nodes", run_cluster, false},
-      {"join", "measure the handoff to a joining node", run_join, false},
       {"report", "start one and three nodes; report YCSB and an overload sweep as Markdown",
        run_report, false, 8, true},
       {"soak", "start three nodes; check data, memory and throughput under faults", run_soak, false,

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,17 +19,8 @@ struct BenchOptions {
   bool skip_preload = false;
   uint64_t max_elements = 1000000;  // the largest set in the `sets` run
   uint32_t ring_size = 0;           // for the `balance` run; 0 = query the node
-  // For the `cluster` and `join` runs. Defaults to the nodes of `make cluster`.
-  std::vector<BenchNode> nodes = {
-      {"127.0.0.1", 5001, 4001}, {"127.0.0.1", 5002, 4002}, {"127.0.0.1", 5003, 4003}};
-  // The process ID of the last node. The benchmark pauses it, and measures how fast it then catches
-  // up. 0 skips this measurement.
-  int pause_pid = 0;
-  uint64_t writes_during_pause = 100'000;
-  std::optional<BenchNode> joining_node;  // for the `join` run
-  bool join_without_load = false;         // no client load during the join
-  std::string server_path;                // the path of vordb, for runs that start nodes
-  uint64_t cache_mb = 8;                  // for `soak`: total size of each node's caches
+  std::string server_path;          // the path of vordb, for runs that start nodes
+  uint64_t cache_mb = 8;            // for `soak`: total size of each node's caches
 };
 
 struct BenchRow {
@@ -49,19 +39,10 @@ struct BalanceRow {
   double stddev = 0;
 };
 
-// One measurement of a cluster. `target` is the performance goal, such as "> 50000"; may be empty.
-struct StatRow {
-  std::string name;
-  double value = 0;
-  std::string unit;
-  std::string target;
-};
-
 // Callbacks that receive the results of a run.
 struct BenchReporter {
   std::function<void(const BenchRow&)> row;
   std::function<void(const BalanceRow&)> balance;
-  std::function<void(const StatRow&)> stat;
   std::function<void(const std::string&)> text;  // output that the run has formatted itself
 };
 

@@ -11,8 +11,8 @@
 #include "core/wire/sanitized_test.h"
 #include "io/access/secret_file.h"
 #include "proto/client.pb.h"
-#include "server/bench/bench_cluster.h"
 #include "server/bench/bench_codec.h"
+#include "server/bench/bench_nodes.h"
 #include "server/bench/bench_random.h"
 #include "server/bench/bench_report.h"
 #include "server/process_tests/cluster_harness.h"
@@ -318,45 +318,6 @@ TEST_CASE("bench: TLS and credentials follow the rules of vordb-cli") {
       run_program("vordb-bench", {"--host", "192.0.2.1", "--secret-file", secret});
   CHECK(remote.exit_status == 2);
   CHECK(has_substring(remote.err, "--allow-plaintext"));
-}
-
-// Runs vordb-bench on the first three nodes and returns its measurements by name.
-std::map<std::string, double> run_stats(Cluster& cluster, std::vector<std::string> arguments) {
-  for (size_t number = 1; number <= 3; ++number)
-    arguments.insert(arguments.end(), {"--node", node_argument(cluster.node(number))});
-  const ProgramResult result = run_program("vordb-bench", arguments);
-  CHECK_MESSAGE(result.exit_status == 0, result.err);
-  std::istringstream lines(result.out);
-  std::map<std::string, double> stats;
-  for (std::string line; std::getline(lines, line);) {
-    const auto row = nlohmann::json::parse(line);
-    stats[row["figure"]] = row["value"];
-  }
-  return stats;
-}
-
-TEST_CASE("the cluster run reports its measurements, including catch-up" *
-          doctest::test_suite("long")) {
-  Cluster cluster(3);
-  auto stats = run_stats(cluster, {"cluster", "--json", "--seconds", "0.5", "--away-writes", "500",
-                                   "--away-pid", std::to_string(cluster.node(3).pid())});
-  CHECK(stats.size() == 12);
-  CHECK(stats["replication lag, p50"] > 0);
-  CHECK(stats["throughput ratio, W=2 to W=1"] > 0);
-  CHECK(stats["peer traffic per 100 B write and replica"] > 100);
-  CHECK(stats["traffic ratio, catch-up to normal replication"] > 0.5);
-}
-
-TEST_CASE("the join run reports its measurements under load" * doctest::test_suite("long")) {
-  Cluster cluster(3);
-  const NodeProcess& joiner = cluster.add_node();
-  cluster.start(4);
-  auto stats = run_stats(cluster, {"join", "--json", "--seconds", "0.5", "--keys", "3000",
-                                   "--clients", "4", "--joiner", node_argument(joiner)});
-  CHECK(stats.size() == 5);
-  CHECK(stats["join duration"] > 0);
-  CHECK(stats["entries handed off"] > 0);
-  CHECK(stats["latency during the join, p99"] > 0);
 }
 
 TEST_CASE("bench: the report has tables and a chart for one and for three nodes") {
