@@ -1,7 +1,9 @@
 # Each top-level directory is one library. Dependencies point in one direction, which
 # properties/architecture_test.cc enforces:
 #
-#     server -> { io, sim } -> core -> proto
+#     { server -> io, sim } -> core -> proto
+#
+# The simulator's command line, sim/cli, also shares the argument parsing in server/common.
 #
 # Sources are globbed, so a new file needs no entry here. cmake/targets.cmake describes how a file's
 # path determines its target.
@@ -51,12 +53,12 @@ vordb_library(vordb_io io EXCLUDE "/testing/" PRECOMPILE ${VORDB_IO_HEADERS}
 vordb_embed(vordb_io vordb::io::static_files io/console/console.* docs/reference/openapi.yaml)
 vordb_library(vordb_server_common server/common UNOPTIMIZED .*
   PUBLIC vordb_core vordb_version CLI11::CLI11)
-vordb_library(vordb_server server EXCLUDE "^server/(bench|common|sim)/"
+vordb_library(vordb_server server EXCLUDE "^server/(bench|common)/"
   PRECOMPILE ${VORDB_SERVER_HEADERS}
   UNOPTIMIZED cli/cli cli/load_target cli/staged_file cli/text_table cli/transfer_progress node/
   PUBLIC vordb_server_common vordb_io tomlplusplus::tomlplusplus hiredis::hiredis)
 vordb_library(vordb_bench server/bench PRECOMPILE ${VORDB_SERVER_HEADERS}
-  UNOPTIMIZED bench_cluster bench_join bench_nodes bench_report bench_runs bench_ycsb local_cluster
+  UNOPTIMIZED bench_nodes bench_report bench_runs bench_ycsb local_cluster
   PUBLIC vordb_server)
 
 vordb_program(vordb server/vordb_main.cc vordb_server vordb_allocator vordb_systemd)
@@ -67,7 +69,7 @@ include(cmake/package.cmake)
 if(VORDB_SIMULATOR)
   vordb_library(vordb_core_testing core INCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
     PUBLIC vordb_core)
-  vordb_library(vordb_sim sim EXCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
+  vordb_library(vordb_sim sim EXCLUDE "^sim/cli/|/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
     UNOPTIMIZED explore/counterexample_replay explore/explorations explore/models export/
                 flight/call_collector flight/flight_timeline flight/key_filter replay/blame
                 replay/debugger replay/golden replay/shrink.cc replay/signature replay/timeline
@@ -76,9 +78,9 @@ if(VORDB_SIMULATOR)
            SQLite::SQLite3 absl::time)
   vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)
   vordb_embed(vordb_sim vordb::sim::schema_files scenarios/schema.json)
-  vordb_library(vordb_server_sim server/sim UNOPTIMIZED .*
+  vordb_library(vordb_sim_cli sim/cli UNOPTIMIZED .*
     PUBLIC vordb_server_common vordb_sim edit::edit Boost::headers)
-  vordb_program(vordb-sim server/vordb_sim_main.cc vordb_server_sim vordb_allocator)
+  vordb_program(vordb-sim sim/cli/vordb_sim_main.cc vordb_sim_cli vordb_allocator)
 endif()
 
 if(BUILD_TESTING)
@@ -97,11 +99,11 @@ if(BUILD_TESTING)
 
   vordb_tests(core PRIVATE vordb_core_testing)
   vordb_tests(io PRIVATE vordb_io)
-  vordb_tests(sim PRIVATE vordb_sim vordb_allocator)
-  vordb_tests(server PRIVATE vordb_bench vordb_server_sim
+  vordb_tests(sim PRIVATE vordb_sim_cli vordb_allocator)
+  vordb_tests(server PRIVATE vordb_bench vordb_sim_cli
     RUNS vordb vordb-cli vordb-bench vordb-sim vordb_disk_faults)
   # Contract tests run the same cases against the real and the simulated side of each interface.
-  vordb_tests(properties PRIVATE vordb_properties_support vordb_prover vordb_server_sim rapidcheck
+  vordb_tests(properties PRIVATE vordb_properties_support vordb_prover vordb_sim_cli rapidcheck
     RUNS core_test sim_test vordb-sim vordb-proofs vordb-request-cost)
 
   vordb_system_test(api_test)
@@ -111,7 +113,7 @@ if(BUILD_TESTING)
 
   vordb_check_headers(core vordb_core_testing)
   vordb_check_headers(io vordb_io)
-  vordb_check_headers(sim vordb_sim)
-  vordb_check_headers(server vordb_bench vordb_server_sim)
+  vordb_check_headers(sim vordb_sim_cli)
+  vordb_check_headers(server vordb_bench vordb_sim_cli)
   vordb_check_headers(properties vordb_properties_support rapidcheck)
 endif()

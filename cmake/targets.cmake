@@ -4,7 +4,7 @@
 #   core/, io/, sim/         vordb_core, vordb_io, vordb_sim
 #   core/**/testing/         vordb_core_testing: in-memory nodes and disks for tests and the simulator
 #   server/common/           vordb_server_common: used by every program; depends only on core
-#   server/sim/              vordb_server_sim: the commands of vordb-sim; never depends on io
+#   sim/cli/                 vordb_sim_cli: the commands of vordb-sim; never depends on io
 #   server/bench/            vordb_bench: the benchmark
 #   the rest of server/      vordb_server: the node's configuration and the CLI
 #   properties/proofs/       vordb-proofs (cmake/proofs.cmake)

@@ -124,22 +124,23 @@ bool may_use_files(const SourceFile& file) {
   return is_under(file, "sim") && (contains(name, "trace") || contains(name, "scenario"));
 }
 
+// sim/cli is exempt: it handles files, processes and time limits, but takes no part in a run,
+// because the rest of sim must not include it.
 bool must_be_deterministic(const SourceFile& file) {
-  if (is_test(file)) return false;
+  if (is_test(file) || is_under(file, "sim/cli")) return false;
   return is_under(file, "core") || is_under(file, "sim") || is_under(file, "properties");
 }
 
 // The directories that `file` must not include from. See also cmake/targets.cmake.
 std::vector<std::string> forbidden_directories(const SourceFile& file) {
-  const std::string name = file_name(file);
   if (is_under(file, "proto")) return {"core/", "io/", "sim/", "server/", "properties/"};
   if (is_under(file, "core")) return {"io/", "sim/", "server/", "properties/"};
   if (is_under(file, "io")) return {"sim/", "server/", "properties/"};
-  if (is_under(file, "sim")) return {"io/", "server/", "properties/"};
-  if (is_under(file, "server/common")) return {"io/", "sim/", "properties/"};
-  if (is_under(file, "server/sim") || name == "vordb_sim_main.cc")
+  if (is_under(file, "sim/cli"))
     return {"io/",          "rocksdb/",        "boost/asio/", "boost/asio.hpp",
-            "boost/beast/", "boost/beast.hpp", "properties/"};
+            "boost/beast/", "boost/beast.hpp", "server/",     "properties/"};
+  if (is_under(file, "sim")) return {"io/", "sim/cli/", "server/", "properties/"};
+  if (is_under(file, "server/common")) return {"io/", "sim/", "properties/"};
   if (is_under(file, "server") && !is_test(file)) return {"sim/", "properties/"};
   return {};
 }
@@ -155,8 +156,10 @@ Violations include_violations(const SourceFile& file) {
       violations.push_back(format_violation(
           file, i, "include path must be relative to the repository root: " + included));
     }
+    // All programs share their argument parsing and version.
+    const bool is_shared = is_under(file, "sim/cli") && matches(included, "server/common/");
     for (const std::string& directory : forbidden_directories(file)) {
-      if (matches(included, directory)) {
+      if (matches(included, directory) && !is_shared) {
         violations.push_back(
             format_violation(file, i, "must not include from " + directory + ": " + included));
       }
@@ -210,7 +213,7 @@ std::string ban_reason(const std::string& path, const std::string& name) {
 
 Violations name_violations(const SourceFile& file) {
   Violations violations;
-  if (is_test(file) || !(is_under(file, "core") || is_under(file, "sim"))) return violations;
+  if (!must_be_deterministic(file) || is_under(file, "properties")) return violations;
   for (size_t i = 0; i < file.lines.size(); ++i) {
     if (!include_target(file.lines[i]).empty()) continue;
     for (const std::string& name : names_in(strip_non_code(file.lines[i]))) {

@@ -78,9 +78,11 @@ TEST_CASE("architecture: the include rules detect violations") {
   CHECK(violations("sim/world/world.cc", "#include <fstream>") == 1);
   CHECK(violations("sim/world/world.cc", "#include \"io/disk.h\"") == 1);
   CHECK(violations("io/disk.cc", "#include \"sim/world/world.h\"") == 1);
-  CHECK(violations("server/sim/commands/run.cc", "#include \"io/disk.h\"") == 1);
-  CHECK(violations("server/vordb_sim_main.cc", "#include \"io/disk.h\"") == 1);
-  CHECK(violations("server/sim/commands/run.cc", "#include <boost/asio.hpp>") == 1);
+  CHECK(violations("sim/cli/commands/run.cc", "#include \"io/disk.h\"") == 1);
+  CHECK(violations("sim/cli/commands/run.cc", "#include \"server/node/config.h\"") == 1);
+  CHECK(violations("sim/world/world.cc", "#include \"sim/cli/common/stopwatch.h\"") == 1);
+  CHECK(violations("sim/world/world.cc", "#include \"server/common/version.h\"") == 1);
+  CHECK(violations("sim/cli/commands/run.cc", "#include <boost/asio.hpp>") == 1);
   CHECK(violations("server/node.cc", "#include \"sim/world/world.h\"") == 1);
   CHECK(violations("properties/helper.h", "#include <random>") == 1);
 
@@ -91,6 +93,8 @@ TEST_CASE("architecture: the include rules detect violations") {
   CHECK(violations("sim/trace_writer.cc", "#include <fstream>") == 0);
   CHECK(violations("sim/trace_writer.cc", "#include <thread>") == 1);
   CHECK(violations("io/disk.cc", "#include <thread>") == 0);
+  CHECK(violations("sim/cli/common/stopwatch.h", "#include <chrono>") == 0);
+  CHECK(violations("sim/cli/commands/run.cc", "#include \"server/common/version.h\"") == 0);
   CHECK(violations("server/server_test.cc", "#include \"sim/world/world.h\"") == 0);
   CHECK(violations("coreish/a.cc", "#include <thread>") == 0);
 }

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "io/testing/files.h"
-#include "server/sim/common/process.h"
+#include "sim/cli/common/process.h"
 
 namespace vordb::properties {
 
@@ -13,7 +13,7 @@ namespace vordb::properties {
 inline std::string capture_output(const std::string& command) {
   const io::TempDir dir;
   const std::string out = dir.path() + "/out", err = dir.path() + "/err";
-  const server::CommandResult end = server::execute({{"sh", "-c", command}, out, err});
+  const sim::cli::CommandResult end = sim::cli::execute({{"sh", "-c", command}, out, err});
   REQUIRE_MESSAGE(end.code == 0, command << " failed: " << end.error << io::read_file(err));
   return io::read_file(out);
 }

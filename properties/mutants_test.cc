@@ -6,14 +6,14 @@
 #include <string>
 
 #include "properties/command_output.h"
-#include "server/sim/evidence/mutant.h"
+#include "sim/cli/mutants/mutant.h"
 #include "sim/explore/explorations.h"
 #include "sim/histories/vnode_history.h"
 
 namespace vordb::properties::mutants_test {
 namespace {
 
-using server::MutantCheck;
+using sim::cli::MutantCheck;
 
 bool matches_test_case(const MutantCheck& check) {
   const std::string count =
@@ -51,15 +51,15 @@ TEST_CASE("mutants: a check that does not exist is detected") {
   for (const std::string header :
        {"Check: core_test mutants: every check*", "Check: explore read",
         "Check: walks write-read 100", "Check: proofs counter", "Histories: unknown"}) {
-    const auto mutant = server::parse_mutant("x", "Rule: x\n" + header + "\ndiff \n+++ b/x.cc\n");
+    const auto mutant = sim::cli::parse_mutant("x", "Rule: x\n" + header + "\ndiff \n+++ b/x.cc\n");
     CHECK_MESSAGE(!exists(mutant.value().checks[0]), header);
   }
 }
 
 TEST_CASE("mutants: every check named in a header exists") {
-  const auto mutants = server::load_mutants(VORDB_SOURCE_DIR);
+  const auto mutants = sim::cli::load_mutants(VORDB_SOURCE_DIR);
   REQUIRE_MESSAGE(mutants.ok(), mutants.status().ToString());
-  for (const server::Mutant& mutant : *mutants) {
+  for (const sim::cli::Mutant& mutant : *mutants) {
     for (const MutantCheck& check : mutant.checks)
       CHECK_MESSAGE(exists(check), mutant.name << ": " << check.name << " " << check.test_filter);
   }

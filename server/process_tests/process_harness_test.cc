@@ -21,7 +21,7 @@
 #include "core/base/host_port.h"
 #include "core/wire/sanitized_test.h"
 #include "proto/client.pb.h"
-#include "server/sim/common/process.h"
+#include "sim/cli/common/process.h"
 
 namespace vordb::server {
 namespace {
@@ -100,7 +100,7 @@ ProgramResult run_wrapped(const std::vector<std::string>& wrapper, const std::st
 ProgramResult run_command(const std::string& command) {
   TempDir dir;
   const std::string out = dir.path() + "/out", err = dir.path() + "/err";
-  const CommandResult end = execute({{"sh", "-c", command}, out, err});
+  const sim::cli::CommandResult end = sim::cli::execute({{"sh", "-c", command}, out, err});
   return {end.code, read_file(out), read_file(err) + end.error};
 }
 

@@ -1,0 +1,157 @@
+#include "sim/cli/runs/run_report.h"
+
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "server/common/printable.h"
+#include "sim/checkers/property_description.h"
+#include "sim/cli/runs/message_coverage_report.h"
+#include "sim/cli/runs/report_tables.h"
+#include "sim/cli/runs/stats_json.h"
+#include "sim/random/pluralize.h"
+#include "sim/replay/provenance.h"
+#include "sim/replay/signature.h"
+
+namespace vordb::sim::cli {
+
+using Json = nlohmann::json;
+
+namespace {
+
+const char* verdict_of(const RunResult& result) {
+  return result.is_interrupted ? "NOT RUN" : to_string(result.outcome);
+}
+
+}  // namespace
+
+std::string format_report(const Scenario& scenario, const RunResult& result, uint64_t real_ms) {
+  std::string out = absl::StrCat(scenario.name, " seed ", result.seed, ": ", verdict_of(result),
+                                 "\nhash ", result.hash.hex(), "\n");
+  for (const std::string& step : result.scripted_step_results)
+    absl::StrAppend(&out, server::printable(step), "\n");
+  for (const Violation& violation : result.findings.violations())
+    absl::StrAppend(&out, "violated ", to_string(violation.property), " at event ", violation.step,
+                    ", ", violation.time_us, " us: ", violation.text, "\n");
+  for (const std::string& reason : result.coverage_gaps)
+    absl::StrAppend(&out, "under-tested: ", reason, "\n");
+  if (result.is_node_lost)
+    out +=
+        "the run ended early because a single-node cluster cannot recover from disk corruption\n";
+  absl::StrAppendFormat(
+      &out, "%s, %u events (%s/s), %u decisions, %u ms simulated in %u ms, %s, %s\n",
+      pluralize(result.nodes, "node"), result.events, format_rate(result.events, real_ms),
+      result.random_draws, result.simulated_us / 1000, real_ms,
+      pluralize(result.boots, "node start"), result.is_buffered ? "buffered" : "fsync");
+  const ClientStats& clients = result.clients;
+  absl::StrAppendFormat(
+      &out, "calls %u: %u writes acknowledged, %u reads completed, %u rejected, %u unknown, ",
+      clients.calls, clients.acknowledged_mutations, clients.reads, clients.rejected,
+      clients.unknown);
+  absl::StrAppendFormat(&out, "%u retries, %u abandoned, %u repeated, ", clients.retries,
+                        clients.abandoned, clients.resends);
+  absl::StrAppendFormat(&out, "%u pipelined (%u of them ordered after the previous call)\n",
+                        clients.pipelined, clients.pipeline_waits);
+  std::vector<PropertyCount> counts;
+  counts.reserve(kPropertyCount);
+  for (int property = 0; property < kPropertyCount; ++property)
+    counts.push_back(result.findings.count(Property(property)));
+  append_property_table(out, counts);
+  append_fault_header(out);
+  for (int kind = 0; kind < kFaultKinds; ++kind) {
+    if (result.faults.enabled[size_t(kind)])
+      append_fault_row(
+          out, scenario.faults, FaultKind(kind),
+          {1, result.faults.injections[size_t(kind)], result.faults.rates[size_t(kind)]});
+  }
+  absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "crash point", "reached", "crashes");
+  for (int crash_point = 0; crash_point < kCrashPoints; ++crash_point)
+    absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(CrashPoint(crash_point)),
+                          result.faults.crash_points[size_t(crash_point)],
+                          result.faults.crash_point_hits[size_t(crash_point)]);
+  absl::StrAppendFormat(&out, "\n%-28s %12s %12s\n", "disk fault", "injected", "seen");
+  for (int fault = 0; fault < kDiskFaults; ++fault) {
+    const DiskFaultCount& count = result.disk[DiskFault(fault)];
+    if (count.injected > 0)
+      absl::StrAppendFormat(&out, "%-28s %12u %12u\n", to_string(DiskFault(fault)), count.injected,
+                            count.observed);
+  }
+  append_fault_point_table(out, to_fault_point_totals(result.fault_points));
+  if (result.nodes > 1) {
+    append_cluster_table(out, result.network, result.operators);
+    append_message_table(out, result.messages);
+  }
+  return out;
+}
+
+std::string to_json(const Scenario& scenario, const RunResult& result, uint64_t real_ms) {
+  Json json = {{"scenario", scenario.name},
+               {"seed", result.seed},
+               {"outcome", verdict_of(result)},
+               {"hash", result.hash.hex()},
+               {"events", result.events},
+               {"decisions", result.random_draws},
+               {"simulated_us", result.simulated_us},
+               {"real_ms", real_ms},
+               {"nodes", result.nodes},
+               {"starts", result.boots},
+               {"buffered", result.is_buffered},
+               {"node_lost", result.is_node_lost},
+               {"clients", to_json(result.clients)},
+               {"properties", to_json(result.findings)},
+               {"faults", faults_to_json(result)},
+               {"fault_points", to_json(result.fault_points)},
+               {"network", to_json(result.network)},
+               {"operators", to_json(result.operators)},
+               {"messages", to_json(result.messages)},
+               {"timeline", result.scripted_step_results},
+               {"low_activity", result.is_low_activity},
+               {"untested", result.coverage_gaps}};
+  json["violations"] = Json::array();
+  for (const Violation& violation : result.findings.violations())
+    json["violations"].push_back(
+        {{"property", to_string(violation.property)},
+         {"event", violation.step},
+         {"time_us", violation.time_us},
+         {"text", violation.text},
+         {"expected", describe_property(violation.property)},
+         {"signature", violation_signature(violation.property, violation.text)}});
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+std::string json_line(const Json& result) {
+  return result.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+void add_provenance(Json& result) {
+  result["version"] = provenance().version;
+  result["command"] = provenance().command;
+}
+
+std::string timeout_to_json(uint64_t seed, uint64_t timeout_seconds) {
+  const std::string text = absl::StrCat("the run did not finish within ", timeout_seconds,
+                                        " s; if it is only slow, raise --timeout-seconds");
+  Json json = {{"seed", seed}, {"outcome", to_string(RunOutcome::kViolation)}, {"aborted", true}};
+  json["violations"] =
+      Json::array({{{"property", kRunTimeout}, {"text", text}, {"signature", kRunTimeout}}});
+  return json.dump();
+}
+
+std::string abort_to_json(const Scenario& scenario, uint64_t seed,
+                          const std::string& exit_description, const std::string& stderr_text) {
+  const std::string reason = abort_reason(stderr_text);
+  const std::string text =
+      reason.empty() ? exit_description : absl::StrCat(exit_description, ": ", reason);
+  Json json = {{"scenario", scenario.name},
+               {"seed", seed},
+               {"outcome", to_string(RunOutcome::kViolation)},
+               {"aborted", true}};
+  json["violations"] =
+      Json::array({{{"property", "abort"},
+                    {"text", text},
+                    {"signature", abort_signature(stderr_text, exit_description)}}});
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+}  // namespace vordb::sim::cli
