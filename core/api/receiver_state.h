@@ -1,5 +1,5 @@
 // Classifies the state of an actor that receives a message, as far as the state affects how the
-// message is handled (core/wire/message_table.h). Computing the state has no side effects.
+// message is handled (sim/machine/message_table.h). Computing the state has no side effects.
 //
 // A vnode is one node's replica of a placement, which is a partition at one replication factor.
 // Each time a vnode restarts or is recreated, it begins a new generation.

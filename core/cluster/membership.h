@@ -78,7 +78,7 @@ class Membership {
   void step(ShardReport report, Turn& turn);
   void step(ClusterChange change, Turn& turn);
   void step(const IncomingMessage& incoming, Turn& turn);
-  // Returns the actor's state, as far as it affects this message (core/wire/message_table.h).
+  // Returns the actor's state, as far as it affects this message (sim/machine/message_table.h).
   ReceiverState state_for(const IncomingMessage& incoming) const;
   void step(const DiskEvent& event, Turn& turn);
   // Records that the node has received a message of any kind from a member that uses `epoch`.

@@ -115,7 +115,7 @@ class Shard {
   using VisitField = std::function<void(ActorId, std::string_view field, const std::string& value)>;
   void describe(size_t max_bytes, const VisitField& visit) const;
   // Returns the state of the receiving actor that determines how it handles this message
-  // (core/wire/message_table.h). The message must have passed check_peer_message().
+  // (sim/machine/message_table.h). The message must have passed check_peer_message().
   ReceiverState receiver_state(const Addressing& addressing, const pb::PeerMessage& message) const;
 
   // ---- Checkpoints: the whole state between two calls, including the cache.

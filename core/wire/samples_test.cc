@@ -25,7 +25,6 @@
 #include "core/cluster/consensus/ballot.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
-#include "core/wire/message_table.h"
 #include "core/wire/peer_check.h"
 #include "core/wire/peer_wire.h"
 #include "proto/client.pb.h"
@@ -289,12 +288,28 @@ void set_valid_configurations(AnyMessage* message) {
   }
 }
 
-// Returns a message with the row's body and all header fields filled.
-pb::PeerMessage peer_message(const MessageSpec& row) {
+bool is_cluster_body(const FieldDescriptor* body) {
+  return body->containing_type() == pb::ClusterMessage::descriptor();
+}
+
+// Returns the alternatives for the body of a peer message, with cluster messages expanded.
+std::vector<const FieldDescriptor*> peer_bodies() {
+  std::vector<const FieldDescriptor*> bodies;
+  for (const auto* type : {pb::PeerMessage::descriptor(), pb::ClusterMessage::descriptor()}) {
+    const auto* alternatives = type->FindOneofByName("body");
+    for (int i = 0; i < alternatives->field_count(); ++i) {
+      const FieldDescriptor* body = alternatives->field(i);
+      if (body->message_type() != pb::ClusterMessage::descriptor()) bodies.push_back(body);
+    }
+  }
+  return bodies;
+}
+
+// Returns a message with this body and all header fields filled.
+pb::PeerMessage peer_message(const FieldDescriptor* body) {
   pb::PeerMessage message = filled<pb::PeerMessage>();
   AnyMessage* parent = &message;
-  if (row.is_cluster) parent = message.mutable_cluster_message();
-  const FieldDescriptor* body = parent->GetDescriptor()->FindFieldByNumber(row.body);
+  if (is_cluster_body(body)) parent = message.mutable_cluster_message();
   fill(parent->GetReflection()->MutableMessage(parent, body), kMaxDepth, 0);
   message.mutable_from_replica()->set_node(message.from_node());
   message.clear_has_back_refs();
@@ -328,27 +343,27 @@ std::unique_ptr<AnyMessage> record_in(Table table, std::string* name) {
 }  // namespace
 
 TEST_CASE("samples: every peer message has a sample that passes validation") {
-  for (const MessageSpec& row : message_table()) {
-    const std::string name = "peer/" + row.name();
-    check_wire(name, peer_message(row));
+  for (const FieldDescriptor* body : peer_bodies()) {
+    const std::string name = "peer/" + body->name();
+    check_wire(name, peer_message(body));
     pb::PeerMessage read;
     REQUIRE(read_peer_message(read_sample(kSamplesDir + name + ".txt").bytes, &read).ok());
     CHECK_MESSAGE(check_peer_message(read) == absl::OkStatus(), name);
-    if (!row.is_cluster) CHECK_MESSAGE(int(read.body_case()) == int(row.body), name);
+    if (!is_cluster_body(body)) CHECK_MESSAGE(int(read.body_case()) == body->number(), name);
   }
 }
 
 TEST_CASE("samples: the short form of a message expands to its full sample and round-trips") {
-  for (const MessageSpec& row : message_table()) {
-    pb::PeerMessage compact = peer_message(row);
+  for (const FieldDescriptor* body : peer_bodies()) {
+    pb::PeerMessage compact = peer_message(body);
     convert_to_form(WireForm::kShort, &compact);
     if (!compact.has_back_refs()) continue;
-    const std::string name = "peer/" + row.name() + ".short";
+    const std::string name = "peer/" + body->name() + ".short";
     const Sample sample = sample_of(name, "", pb::PeerMessage(), compact.SerializeAsString());
     pb::PeerMessage read;
     REQUIRE(read_peer_message(sample.bytes, &read).ok());
     CHECK(read.SerializeAsString() ==
-          read_sample(kSamplesDir + "peer/" + row.name() + ".txt").bytes);
+          read_sample(kSamplesDir + "peer/" + body->name() + ".txt").bytes);
     convert_to_form(WireForm::kShort, &read);
     CHECK(read.SerializeAsString() == sample.bytes);
   }

@@ -8,8 +8,8 @@
 #include "core/base/describe.h"
 #include "core/recorder/call_recorder.h"
 #include "core/redis/commands/resp.h"
-#include "core/wire/message_table.h"
 #include "sim/checkers/assertion_failure.h"
+#include "sim/machine/message_table.h"
 #include "sim/machine/node.h"
 
 namespace vordb::sim {

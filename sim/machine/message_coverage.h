@@ -1,6 +1,6 @@
 // Measures the test coverage of peer messages: how often each message type was received in each
 // state of the receiver, such as starting or in the wrong cluster. A `type` is the index of a
-// message type in core/wire/message_table.h. Counting does not affect the run.
+// message type in sim/machine/message_table.h. Counting does not affect the run.
 #pragma once
 
 #include <array>
@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/wire/message_table.h"
+#include "sim/machine/message_table.h"
 
 namespace vordb::sim {
 

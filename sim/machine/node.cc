@@ -8,11 +8,11 @@
 #include "core/cluster/config/configuration.h"
 #include "core/env/knobs.h"
 #include "core/wire/message_names.h"
-#include "core/wire/message_table.h"
 #include "core/wire/peer_codec.h"
 #include "core/wire/peer_wire.h"
 #include "proto/peer.pb.h"
 #include "sim/machine/digest.h"
+#include "sim/machine/message_table.h"
 #include "sim/machine/sim_disk.h"
 #include "sim/machine/sim_random.h"
 

@@ -42,7 +42,7 @@ struct TimelineMessage {
   uint32_t from = 0;
   uint32_t to = 0;
   DeliveryResult result = DeliveryResult::kArrived;
-  std::string name;  // from core/wire/message_table.h
+  std::string name;  // from sim/machine/message_table.h
   std::string body;  // in text form, truncated if long
   uint64_t bytes = 0;
 };

@@ -17,8 +17,7 @@ Json to_json(const MessageCoverage& messages) {
   for (size_t row = 0; row < kMessageTypeCount; ++row) {
     for (size_t state = 0; state < kReceiverStateCount; ++state) {
       const uint64_t seen = messages.deliveries(row, ReceiverState(state));
-      if (seen > 0)
-        json[vordb::message_table()[row].name()][to_string(ReceiverState(state))] = seen;
+      if (seen > 0) json[message_table()[row].name()][to_string(ReceiverState(state))] = seen;
     }
   }
   return json;
@@ -26,7 +25,7 @@ Json to_json(const MessageCoverage& messages) {
 
 void merge_coverage_json(const Json& json, MessageCoverage& messages) {
   for (size_t row = 0; row < kMessageTypeCount; ++row) {
-    const auto it = json.find(vordb::message_table()[row].name());
+    const auto it = json.find(message_table()[row].name());
     if (it == json.end()) continue;
     for (size_t state = 0; state < kReceiverStateCount; ++state) {
       messages.record(row, ReceiverState(state),
@@ -41,7 +40,7 @@ namespace {
 std::string unseen_of(const MessageCoverage& messages, size_t row) {
   std::vector<std::string> unseen;
   for (size_t state = 0; state < kReceiverStateCount; ++state) {
-    const bool possible = vordb::message_table()[row].is_possible(ReceiverState(state));
+    const bool possible = message_table()[row].is_possible(ReceiverState(state));
     if (possible && messages.deliveries(row, ReceiverState(state)) == 0)
       unseen.emplace_back(to_string(ReceiverState(state)));
   }
@@ -55,7 +54,7 @@ void append_message_table(std::string& out, const MessageCoverage& messages) {
                         "delivered", "states", "tested", "untested states");
   MessageCoverage::StateCoverage all;
   for (size_t row = 0; row < kMessageTypeCount; ++row) {
-    const MessageSpec& entry = vordb::message_table()[row];
+    const MessageSpec& entry = message_table()[row];
     const MessageCoverage::StateCoverage cells = messages.state_coverage(row);
     absl::StrAppendFormat(&out, "%-20s %-11s  %-11s %9u %6u %6u  %s\n", entry.name(),
                           kActorNames[size_t(entry.from)], kActorNames[size_t(entry.to)],

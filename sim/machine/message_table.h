@@ -1,7 +1,7 @@
 // A table of all peer message types: the sending actor, the receiving actor, and how the receiver
 // handles the message in each of its states. The table is descriptive and does not drive dispatch.
 // The simulator (sim/machine/message_coverage.h) counts which combinations of message and state
-// occur, and reports any that are marked impossible. core/wire/message_table_test.cc checks that
+// occur, and reports any that are marked impossible. sim/machine/message_table_test.cc checks that
 // every message type has a row.
 #pragma once
 
@@ -14,11 +14,11 @@
 #include "core/api/receiver_state.h"
 #include "core/base/ids.h"
 
-namespace vordb {
-
-namespace pb {
+namespace vordb::pb {
 class PeerMessage;
 }
+
+namespace vordb::sim {
 
 enum class Handling : uint8_t {
   kImpossible,  // never occurs between correct nodes, even with network and disk faults
@@ -50,4 +50,4 @@ std::span<const MessageSpec, kMessageTypeCount> message_table();
 // Returns the index of the message's row. The message must have a body.
 size_t message_type_index(const pb::PeerMessage& message);
 
-}  // namespace vordb
+}  // namespace vordb::sim

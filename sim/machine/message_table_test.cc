@@ -1,4 +1,4 @@
-#include "core/wire/message_table.h"
+#include "sim/machine/message_table.h"
 
 #include <doctest/doctest.h>
 
@@ -12,17 +12,10 @@
 #include "core/wire/peer_codec.h"
 #include "proto/peer.pb.h"
 
-namespace message_table_test {
+namespace vordb::sim::message_table_test {
 
 using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
-using vordb::ActorKind;
-using vordb::Handling;
-using vordb::kMessageTypeCount;
-using vordb::kReceiverStateCount;
-using vordb::MessageSpec;
-using vordb::ReceiverState;
-namespace pb = vordb::pb;
 
 namespace {
 
@@ -46,7 +39,7 @@ const Descriptor* body_type(const MessageSpec& row) {
 
 TEST_CASE("message table: every body of the schema has one row") {
   std::set<std::pair<bool, int>> rows;
-  for (const MessageSpec& row : vordb::message_table()) {
+  for (const MessageSpec& row : message_table()) {
     CHECK_MESSAGE(rows.insert({row.is_cluster, row.body}).second, row.name() << " has two rows");
   }
   for (const Descriptor* type : {pb::PeerMessage::descriptor(), pb::ClusterMessage::descriptor()}) {
@@ -60,23 +53,23 @@ TEST_CASE("message table: every body of the schema has one row") {
   }
   CHECK_MESSAGE(rows.empty(), "a row matches no body in the schema");
   for (size_t row = 0; row < kMessageTypeCount; ++row) {
-    CHECK(vordb::message_type_index(with_body(vordb::message_table()[row])) == row);
+    CHECK(message_type_index(with_body(message_table()[row])) == row);
   }
 }
 
 TEST_CASE("message table: the receiver matches the dispatch target") {
-  for (const MessageSpec& row : vordb::message_table()) {
+  for (const MessageSpec& row : message_table()) {
     const pb::PeerMessage message = with_body(row);
     // A digest is for all vnodes of a shard, and is dispatched separately.
     if (message.has_digest()) continue;
-    CHECK_MESSAGE(row.to == vordb::peer_target(message), row.name());
+    CHECK_MESSAGE(row.to == peer_target(message), row.name());
     const bool between_vnodes = row.from == ActorKind::kVnode && row.to == ActorKind::kVnode;
-    CHECK_MESSAGE(between_vnodes == vordb::is_between_vnodes(message), row.name());
+    CHECK_MESSAGE(between_vnodes == is_between_vnodes(message), row.name());
   }
 }
 
 TEST_CASE("message table: the sender and receiver match the fields of the body") {
-  for (const MessageSpec& row : vordb::message_table()) {
+  for (const MessageSpec& row : message_table()) {
     const Descriptor* type = body_type(row);
     const bool is_request = !row.is_cluster && type->FindFieldByName("origin") != nullptr;
     const bool is_reply = !row.is_cluster && type->FindFieldByName("op") != nullptr;
@@ -93,7 +86,7 @@ TEST_CASE("message table: a row lists only states of its receiving actor") {
            : state >= ReceiverState::kNoOperation  ? ActorKind::kCoordinator
                                                    : ActorKind::kVnode;
   };
-  for (const MessageSpec& row : vordb::message_table()) {
+  for (const MessageSpec& row : message_table()) {
     bool handled = false;
     for (size_t s = 0; s < kReceiverStateCount; ++s) {
       const ReceiverState state{uint8_t(s)};
@@ -113,7 +106,7 @@ TEST_CASE("message table: a row lists only states of its receiving actor") {
 }
 
 TEST_CASE("message table: only requests can be rejected") {
-  for (const MessageSpec& row : vordb::message_table()) {
+  for (const MessageSpec& row : message_table()) {
     bool rejected = false;
     for (const Handling effect : row.handling_by_state)
       rejected = rejected || effect == Handling::kRejected;
@@ -128,10 +121,10 @@ TEST_CASE("message table: only requests can be rejected") {
 // Any node with the cluster secret can connect. Messages not listed here require membership.
 TEST_CASE("message table: a non-member can send only messages that establish membership") {
   using Names = std::set<std::string>;
-  vordb::sim::ShardHarness harness;
+  ShardHarness harness;
   const auto allowed_from_non_member = [&](uint64_t cluster) {
     Names names;
-    for (const MessageSpec& row : vordb::message_table()) {
+    for (const MessageSpec& row : message_table()) {
       pb::PeerMessage message = with_body(row);
       message.set_cluster(cluster);
       message.set_from_node(harness.shard().node() + 1);
@@ -167,4 +160,4 @@ TEST_CASE("message table: state names are unique") {
   CHECK(names.size() == kReceiverStateCount);
 }
 
-}  // namespace message_table_test
+}  // namespace vordb::sim::message_table_test

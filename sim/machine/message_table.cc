@@ -1,11 +1,11 @@
-#include "core/wire/message_table.h"
+#include "sim/machine/message_table.h"
 
 #include <initializer_list>
 
 #include "core/base/assert.h"
 #include "proto/peer.pb.h"
 
-namespace vordb {
+namespace vordb::sim {
 
 namespace {
 
@@ -210,58 +210,7 @@ constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
          {S::kStoring, S::kSwitchingCluster, S::kRejoining, S::kRemoved}}),
 };
 
-constexpr std::array<const char*, kReceiverStateCount> kNames = {"ill-formed",
-                                                                 "from itself",
-                                                                 "misplaced",
-                                                                 "held",
-                                                                 "no cluster",
-                                                                 "foreign",
-                                                                 "misaddressed",
-                                                                 "non-member",
-                                                                 "unknown sender",
-                                                                 "unaccepted sender",
-                                                                 "unrelated sender",
-                                                                 "retired sender",
-                                                                 "future dots",
-                                                                 "absent",
-                                                                 "not created",
-                                                                 "dropped",
-                                                                 "dropping",
-                                                                 "corrupt",
-                                                                 "superseded",
-                                                                 "unfenced",
-                                                                 "draining",
-                                                                 "former owner",
-                                                                 "receiving",
-                                                                 "caught up",
-                                                                 "incomplete",
-                                                                 "owner",
-                                                                 "shard",
-                                                                 "no operation",
-                                                                 "local",
-                                                                 "listing",
-                                                                 "reading one",
-                                                                 "reading quorum",
-                                                                 "repairing an owner",
-                                                                 "waiting",
-                                                                 "mutating",
-                                                                 "collecting",
-                                                                 "writing back",
-                                                                 "requesting join",
-                                                                 "bootstrapping",
-                                                                 "storing",
-                                                                 "switching cluster",
-                                                                 "rejoining",
-                                                                 "joining",
-                                                                 "up",
-                                                                 "leaving",
-                                                                 "down",
-                                                                 "removed"};
-static_assert(kNames.back() != nullptr, "kNames must have an entry for every state");
-
 }  // namespace
-
-const char* to_string(ReceiverState state) { return kNames[size_t(state)]; }
 
 const std::string& MessageSpec::name() const {
   const auto* type = is_cluster ? pb::ClusterMessage::descriptor() : pb::PeerMessage::descriptor();
@@ -281,4 +230,4 @@ size_t message_type_index(const pb::PeerMessage& message) {
   return 0;
 }
 
-}  // namespace vordb
+}  // namespace vordb::sim
