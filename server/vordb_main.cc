@@ -82,14 +82,9 @@ absl::StatusOr<io::DescriptorBudget> share_descriptors(const Settings& settings,
   return shares;
 }
 
-// For upgrade tests: if this variable is set, the node has only the features of the previous
-// version.
-constexpr const char* kPreviousVersionVariable = "TEST_FORMER_VORDB_VERSION";
-
 NodeOptions node_options(const Settings& settings) {
   NodeOptions node;
-  node.features =
-      std::getenv(kPreviousVersionVariable) ? previous_version_features() : supported_features();
+  node.features = supported_features();
   node.node_id = settings.node_id;
   node.address = format_address(settings.advertise, uint16_t(settings.cluster_port));
   node.zone = settings.zone;

@@ -8,14 +8,7 @@
 
 namespace vordb {
 
-// No code checks "calls" or "short-replicas". They stay in the list because stored configurations
-// have them enabled, and a node that lacks an enabled feature does not start.
-Features supported_features() {
-  return {"calls",          std::string(kExpiresAtFeature),  std::string(kRedisBucketsFeature),
-          "short-replicas", std::string(kSizedReadsFeature), std::string(kUsersFeature)};
-}
-
-Features previous_version_features() { return {"calls", "short-replicas"}; }
+Features supported_features() { return {}; }
 
 bool has_feature(const Features& features, std::string_view name) {
   return std::find(features.begin(), features.end(), name) != features.end();

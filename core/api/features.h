@@ -13,19 +13,9 @@ namespace vordb {
 
 using Features = std::vector<std::string>;  // sorted
 
-// The configuration holds users (core/cluster/access/user_changes.h).
-inline constexpr std::string_view kUsersFeature = "users";
-// Reads between nodes limit the size of their response (KeyRead::max_bytes).
-inline constexpr std::string_view kSizedReadsFeature = "sized-reads";
-// Mutations between nodes can carry an expiration time (KeyMutation::expires_at_ms).
-inline constexpr std::string_view kExpiresAtFeature = "expires-at";
-// Buckets of type `redis` can be created.
-inline constexpr std::string_view kRedisBucketsFeature = "redis";
-
-// The features of this binary.
+// The features of this binary. To add one, add its name to the result, and check it with
+// has_feature() in the configuration's enabled_features before sending or storing the new format.
 Features supported_features();
-// The supported features except the four above. Upgrade tests use this set for the old version.
-Features previous_version_features();
 
 bool has_feature(const Features& features, std::string_view name);
 // Returns the features in `required` that are not in `available`.

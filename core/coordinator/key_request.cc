@@ -321,12 +321,6 @@ bool Coordinator::check_mutation(const AdmittedRequest& request, const Bucket& b
            "omit expires_at, or use a bucket with ttl_seconds", turn);
     return false;
   }
-  if (request.expires_at_ms != 0 &&
-      !has_feature(turn.configuration.enabled_features, kExpiresAtFeature)) {
-    reject(request, ErrorCode::kUnavailable, "the feature 'expires-at' is not enabled yet",
-           "upgrade all members, and retry once all of them are up", turn);
-    return false;
-  }
   const bool is_removal =
       request.operation == Operation::kDelete || request.operation == Operation::kSetRemove;
   if (is_removal && mutation.causal_context &&

@@ -134,18 +134,14 @@ void Coordinator::begin_quorum_read(OpId op, Turn& turn) {
 void Coordinator::send_reads(OpId op, OwnerMask to, Turn& turn) {
   RequestState& pending = *pending_ops_.find(op);
   QuorumState& quorum = *pending.quorum;
-  const bool is_local = quorum.read.single_replica && to == quorum.sets.bit(turn.node);
-  quorum.read.max_bytes = 0;
-  if (is_local || has_feature(turn.configuration.enabled_features, kSizedReadsFeature)) {
-    const uint64_t initial = shard_byte_budget(turn) / kInitialReads;
-    const uint64_t expected = response_sizes_.estimate(quorum.read, initial);
-    if (expected > pending.reserved_bytes) return wait_for_bytes(op, expected, turn);
-    // An equal share of the budget spares most reads of unknown size a second attempt.
-    const uint64_t share = turn.env.buggify(CoordinatorFaultPoint::kForceByteReservation)
-                               ? 0
-                               : shard_byte_budget(turn) / pending_ops_.size();
-    quorum.read.max_bytes = std::max({share, pending.reserved_bytes, uint64_t{1}});
-  }
+  const uint64_t initial = shard_byte_budget(turn) / kInitialReads;
+  const uint64_t expected = response_sizes_.estimate(quorum.read, initial);
+  if (expected > pending.reserved_bytes) return wait_for_bytes(op, expected, turn);
+  // An equal share of the budget spares most reads of unknown size a second attempt.
+  const uint64_t share = turn.env.buggify(CoordinatorFaultPoint::kForceByteReservation)
+                             ? 0
+                             : shard_byte_budget(turn) / pending_ops_.size();
+  quorum.read.max_bytes = std::max({share, pending.reserved_bytes, uint64_t{1}});
   quorum.read.op = op;
   quorum.read.partition_version = quorum.sets.partition_version;
   for (const NodeNumber node : quorum.sets.nodes) {

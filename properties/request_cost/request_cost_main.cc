@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "core/api/features.h"
 #include "core/base/assert.h"
 #include "core/base/message_arena.h"
 #include "core/base/tick.h"
@@ -140,7 +139,6 @@ class Cluster {
   Cluster(uint32_t nodes, uint8_t write_quorum) {
     NodeOptions options;
     options.default_write_quorum = write_quorum;
-    options.features = supported_features();
     std::vector<std::string> members;
     for (uint32_t i = 1; i <= nodes; ++i) {
       members.push_back("node" + std::to_string(i) + "=127.0.0.1:" + std::to_string(7000 + i));

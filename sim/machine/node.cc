@@ -402,6 +402,13 @@ void SimNode::tick(uint16_t shard) {
   keys_purged_ = purged;
 }
 
+Features SimNode::upgraded_features() {
+  Features features = supported_features();
+  features.emplace_back("simulated-upgrade");
+  std::sort(features.begin(), features.end());
+  return features;
+}
+
 void SimNode::reload_shards() {
   for (Shard& shard : shards_) {
     ByteWriter bytes;

@@ -125,9 +125,11 @@ class SimNode : public SimNetworkHost, private Buggify {
   // These setters take effect when the next process starts.
   void set_address(std::string address) { options_.address = std::move(address); }
   void set_node_id(std::string node_id) { options_.node_id = std::move(node_id); }
-  // Returns true if the node runs the previous release. upgrade() applies to the next process.
-  bool is_old_version() const { return options_.features != supported_features(); }
-  void upgrade() { options_.features = supported_features(); }
+  // The features of the version that an upgrade installs: the real ones and an additional one.
+  static Features upgraded_features();
+  bool is_upgraded() const { return options_.features == upgraded_features(); }
+  // Applies to the next process.
+  void upgrade() { options_.features = upgraded_features(); }
   const TelemetryStats& telemetry() const { return telemetry_stats_; }
   const MessageCoverage& message_coverage() const { return message_coverage_; }
   const std::vector<Shard>& shards() const { return shards_; }

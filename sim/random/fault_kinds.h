@@ -43,7 +43,7 @@ enum class FaultKind : uint8_t {
   kLeave,             // a machine leaves and is shut down as soon as that is allowed
   kRemove,            // a machine fails permanently and is removed
   kReplace,           // a machine fails permanently and is replaced by a new one
-  kUpgrade,           // a machine restarts with the current version; all start on the previous one
+  kUpgrade,           // a machine restarts with a version that has an additional feature
   kAddressChange,     // one or two machines restart at new or swapped addresses
   kAddressChangeAll,  // all machines change their addresses at once
   kClone,             // a second node is started on a clone of a machine's disk

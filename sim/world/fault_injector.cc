@@ -237,7 +237,7 @@ void FaultInjector::upgrade_next(uint32_t machine) {
   const auto drawn = std::find(candidates.begin(), candidates.end(), machine);
   for (size_t i = 0; i < candidates.size(); ++i) {
     const uint32_t one = candidates[(size_t(drawn - candidates.begin()) + i) % candidates.size()];
-    if (host_->machine(one).is_old_version()) return host_->upgrade(one);
+    if (!host_->machine(one).is_upgraded()) return host_->upgrade(one);
   }
 }
 

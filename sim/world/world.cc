@@ -35,10 +35,10 @@ constexpr int64_t kClockMarginMs = 5'000;
 
 NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered) {
   NodeOptions options = scenario.node;
-  // If the scenario has upgrades, the initial machines start on the previous version.
+  // If the scenario has upgrades, the spare machines start on the new version.
   const bool has_upgrades = scenario.faults.every_ms[size_t(FaultKind::kUpgrade)] > 0;
-  options.features = has_upgrades && machine < scenario.nodes.count ? previous_version_features()
-                                                                    : supported_features();
+  options.features = has_upgrades && machine >= scenario.nodes.count ? SimNode::upgraded_features()
+                                                                     : supported_features();
   options.durability_buffered = buffered;
   options.node_id = "n" + std::to_string(machine);
   options.address = address_of(machine);

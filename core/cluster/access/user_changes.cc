@@ -11,19 +11,6 @@ namespace vordb::cluster {
 
 namespace {
 
-// A leaving member does not block enabling a feature, but it still proposes configurations, and a
-// version without the feature would drop the users from them.
-absl::Status check_users_enabled(const Configuration& current) {
-  for (const Member& m : current.members) {
-    if (m.status == MemberStatus::kRemoved || has_feature(m.features, kUsersFeature)) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "member ", m.node_id, " does not support the feature 'users'; upgrade all members"));
-  }
-  if (has_feature(current.enabled_features, kUsersFeature)) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "the feature 'users' is not enabled yet; retry once all members are up");
-}
-
 // Counts two hashes per user, so that a rotation never exceeds the limit.
 absl::Status check_users_size(const std::vector<User>& users) {
   pb::Configuration message;
@@ -110,7 +97,6 @@ absl::Status edit_users(const UserChange& change, Configuration& next) {
     return absl::NotFoundError(absl::StrCat("no such user: ", change.name));
   switch (change.kind) {
     case Kind::kCreate:
-      if (absl::Status enabled = check_users_enabled(next); !enabled.ok()) return enabled;
       if (user != users.end())
         return absl::FailedPreconditionError(
             absl::StrCat("the user ", change.name, " already exists"));

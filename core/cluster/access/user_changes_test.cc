@@ -18,7 +18,6 @@ struct Users {
     for (NodeNumber node = 1; node <= 2; ++node) {
       members[node - 1].node = node;
       members[node - 1].node_id = "n" + std::to_string(node);
-      members[node - 1].features = supported_features();
     }
     current = initial_configuration("cluster", 2, members, {});
   }
@@ -118,18 +117,6 @@ TEST_CASE("users: rotation, revocation and deletion still work at the size limit
   CHECK(users.try_change(Kind::kDelete, "u1") == "ok");
 }
 
-TEST_CASE("users: creation fails while the feature is disabled or a leaving member lacks it") {
-  Users users;
-  users.current.enabled_features.clear();
-  CHECK(
-      users.try_change(Kind::kCreate, "shop").starts_with("conflict: the feature 'users' is not"));
-  users.current.enabled_features = supported_features();
-  users.current.members[1].features.clear();
-  users.current.members[1].status = MemberStatus::kLeaving;
-  CHECK(
-      users.try_change(Kind::kCreate, "shop").starts_with("conflict: member n2 does not support"));
-}
-
 TEST_CASE("users: a configuration with malformed users is rejected") {
   Users users;
   for (const char* name : {"a", "b"})
@@ -144,7 +131,6 @@ TEST_CASE("users: a configuration with malformed users is rejected") {
   SUBCASE("admin permission on a bucket") {
     user.mutable_grants(0)->set_permissions(bit_of(Permission::kAdmin));
   }
-  SUBCASE("feature disabled") { record.clear_enabled_features(); }
   CHECK_FALSE(vordb::from_pb(record).ok());
 }
 

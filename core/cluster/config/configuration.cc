@@ -246,11 +246,6 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
   if (current.bucket(std::string_view(config.name))) {
     return absl::AlreadyExistsError("a bucket with this name already exists");
   }
-  if (config.type == BucketType::kRedis &&
-      !has_feature(current.enabled_features, kRedisBucketsFeature)) {
-    return absl::UnavailableError(
-        "the feature 'redis' is not enabled yet; upgrade all members, and retry once all are up");
-  }
   return with_bucket(current, successor(current), std::move(config));
 }
 
@@ -331,8 +326,6 @@ absl::Status check_features(const Configuration& configuration) {
 }
 
 absl::Status check_users(const Configuration& configuration) {
-  if (!configuration.users.empty() && !has_feature(configuration.enabled_features, kUsersFeature))
-    return absl::DataLossError("invalid configuration: users exist, but the feature is disabled");
   UserId previous = kFirstEpoch;
   std::set<std::string_view> names;
   for (const User& user : configuration.users) {

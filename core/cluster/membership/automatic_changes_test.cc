@@ -14,7 +14,7 @@ using Kind = ConfigOperation::Kind;
 struct Node {
   Node() {
     options.address = "h1:1";
-    options.features = {std::string(kUsersFeature)};
+    options.features = {"new"};
     std::vector<Member> members(3);
     for (size_t i = 0; i < members.size(); ++i) {
       members[i].node = NodeNumber(i + 1);

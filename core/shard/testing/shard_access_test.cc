@@ -14,12 +14,6 @@ namespace {
 using Kind = UserChange::Kind;
 using Names = std::set<std::string>;
 
-NodeOptions with_features() {
-  NodeOptions options = ShardHarness::small_node_options();
-  options.features = supported_features();
-  return options;
-}
-
 UserId create_user(ShardHarness& harness, const std::vector<std::string>& grants) {
   harness.change_user(user_change(Kind::kCreate, "shop", grants));
   harness.run_until_idle();
@@ -62,7 +56,7 @@ TEST_CASE("access: each operation requires its permission, whether or not the bu
     CAPTURE(row.first);
     Names expected = row.second;
     expected.insert({"ping", "list_buckets"});
-    ShardHarness harness(with_features());
+    ShardHarness harness;
     const UserId user = create_user(harness, {row.first});
     CHECK(allowed_operations(harness, user, "cart") == expected);
     harness.create_bucket("cart", BucketType::kLww);
@@ -73,7 +67,7 @@ TEST_CASE("access: each operation requires its permission, whether or not the bu
 }
 
 TEST_CASE("access: a deleted user is denied everything but ping, including cached reads") {
-  ShardHarness harness(with_features());
+  ShardHarness harness;
   const UserId user = create_user(harness, {"admin"});
   harness.restart();
   CHECK(allowed_operations(harness, user, "other").size() == kNativeOperations.size());
@@ -88,7 +82,7 @@ TEST_CASE("access: a deleted user is denied everything but ping, including cache
 }
 
 TEST_CASE("access: default buckets are authorized by name, and the error names the missing grant") {
-  ShardHarness harness(with_features());
+  ShardHarness harness;
   const UserId user = create_user(harness, {"write:__default_lww__"});
   CHECK(harness.execute(request_as(user, Operation::kPut, "")).kind == ClientReply::Kind::kOk);
   const ClientError error =
@@ -98,7 +92,7 @@ TEST_CASE("access: default buckets are authorized by name, and the error names t
 }
 
 TEST_CASE("access: a user lists only buckets that it has a permission on, or all with monitor") {
-  ShardHarness harness(with_features());
+  ShardHarness harness;
   const ClientRequest list =
       request_as(create_user(harness, {"write:cart"}), Operation::kListBuckets, "");
   for (const char* name : {"cart", "carts"}) harness.create_bucket(name, BucketType::kLww);
@@ -110,7 +104,7 @@ TEST_CASE("access: a user lists only buckets that it has a permission on, or all
 }
 
 TEST_CASE("access: a queued request is authorized when it runs") {
-  ShardHarness harness(with_features());
+  ShardHarness harness;
   const UserId user = create_user(harness, {"read,write:*"});
   const auto serve = [&](ServiceLevel service) {
     harness.shard().on_message({{ActorKind::kCoordinator, 0, {}}, ServiceLevelChanged{service}},
@@ -127,7 +121,7 @@ TEST_CASE("access: a queued request is authorized when it runs") {
 }
 
 TEST_CASE("access: idempotency keys are scoped by user and bucket (D17)") {
-  NodeOptions options = with_features();
+  NodeOptions options = ShardHarness::small_node_options();
   options.ring_size = 1;
   ShardHarness harness(options);
   const UserId shop = create_user(harness, {"write:*"});

@@ -212,7 +212,6 @@ TEST_CASE("expiry: background work does not use a clock that no peer has confirm
 TEST_CASE("shard: expires_at shortens the TTL of a write, and reads report the expiration time") {
   for (const BucketTypeRow& row : kNativeBucketTypes) {
     NodeOptions options = ShardHarness::small_node_options();
-    options.features = supported_features();
     ShardHarness harness(options);
     harness.create_bucket("b", row.type, 60);
     const uint64_t now_ms = harness.env().clock.wall_ms();
