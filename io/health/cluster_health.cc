@@ -41,7 +41,7 @@ bool is_disk_full(const pb::NodeReport& report) {
 }
 
 bool is_serving(const MemberObservation& seen) {
-  return seen.is_reachable && (!seen.report || seen.report->is_serving());
+  return seen.is_reachable && seen.report && seen.report->is_serving();
 }
 
 class HealthEvaluator {
@@ -396,9 +396,7 @@ class HealthEvaluator {
     std::map<std::string, std::vector<std::string>> by_version;
     for (const MemberHealth& member : health_.members) {
       const MemberObservation& seen = member.observation;
-      if (!seen.is_reachable) continue;
-      by_version[seen.report ? seen.report->version() : "an older version"].push_back(
-          member.member.node_id);
+      if (seen.report) by_version[seen.report->version()].push_back(member.member.node_id);
     }
     if (by_version.size() <= 1) return;
     std::vector<std::string> groups;

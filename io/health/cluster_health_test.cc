@@ -178,12 +178,12 @@ TEST_CASE("health: limits, security and mixed versions do not block a rolling re
   f.report(2).set_connections_percent(80);
   f.report(2).set_ms_since_unavailable(0);
   f.report(2).add_missing_protections("tls");
-  f.seen[3].report.reset();
+  f.report(3).set_version("1.1");
   CHECK(f.problems() ==
         "warning limits n1, warning limits n2, warning limits n2, warning security n2, warning "
         "versions");
   CHECK(f.health().problems.back().message ==
-        "The members run different versions: 1.0 on n1, n2; an older version on n3.");
+        "The members run different versions: 1.0 on n1, n2; 1.1 on n3.");
 }
 
 TEST_CASE("health: a node without a cluster") {

@@ -13,9 +13,8 @@ void append_stats(OrderedJson& json, const std::vector<std::pair<std::string, ui
 
 OrderedJson member_json(const MemberHealth& health) {
   const MemberObservation& seen = health.observation;
-  const char* const state_without_report = seen.is_in_other_cluster ? "other_cluster"
-                                           : seen.is_reachable      ? "running"
-                                                                    : "unreachable";
+  const char* const state_without_report =
+      seen.is_in_other_cluster ? "other_cluster" : "unreachable";
   OrderedJson json = {{"node_id", health.member.node_id},
                       {"address", health.member.address},
                       {"zone", health.member.zone},

@@ -299,8 +299,7 @@ void AdminService::await_reports(uint64_t start_us, const AdminCallback<ClusterH
   ShardLoop& first = *shards_.front();
   const auto is_awaited = [&](const Member* member) {
     const PeerLink* link = peers_.link(member->address);
-    return link && link->is_connected() && link->supports_reports() &&
-           !link->report_since(start_us);
+    return link && link->is_connected() && !link->report_since(start_us);
   };
   if (steady_us() >= start_us + kReportTimeoutUs ||
       std::ranges::none_of(other_members(*first.configuration()), is_awaited)) {
@@ -330,8 +329,7 @@ ClusterHealth AdminService::build_health(const std::vector<ShardSample>& samples
                                seen.report->cluster() != input.local.cluster();
     if (seen.is_in_other_cluster || (seen.report && seen.report->node_id() != member->node_id))
       seen.report.reset();
-    seen.is_reachable =
-        link->supports_reports() ? seen.report.has_value() : is_reachable(*member, first);
+    seen.is_reachable = seen.report.has_value();
     const auto peer = first.peers.find(member->node);
     if (peer != first.peers.end() && peer->second.clock_ahead_ms)
       seen.clock_offset_ms = -*peer->second.clock_ahead_ms;

@@ -5,8 +5,8 @@
 //
 // The first batch in each direction is the handshake: a PeerHello, and a PeerWelcome in response.
 //
-// Since protocol version 2, an empty batch addressed to kReportRequest requests the peer's health
-// report. The response is a batch that contains one NodeReport.
+// An empty batch addressed to kReportRequest requests the peer's health report. The response is a
+// batch that contains one NodeReport.
 #pragma once
 
 #include <cstddef>
@@ -26,10 +26,8 @@ namespace vordb::io {
 inline constexpr size_t kPeerHeaderBytes = 20;
 
 // The range of protocol versions that this binary supports.
-inline constexpr uint32_t kMinPeerVersion = 1;
+inline constexpr uint32_t kMinPeerVersion = 2;
 inline constexpr uint32_t kMaxPeerVersion = 2;
-// The first protocol version that supports health reports.
-inline constexpr uint32_t kReportsPeerVersion = 2;
 
 inline constexpr NodeNumber kReportRequest = UINT32_MAX;  // not a member number
 

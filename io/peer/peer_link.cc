@@ -81,7 +81,7 @@ void PeerLink::ensure_connected(ConnectCallback done) {
 
 void PeerLink::request_report() {
   boost::asio::dispatch(loop_, [self = shared_from_this()] {
-    if (self->state_ != State::kOpen || !self->supports_reports()) return;
+    if (self->state_ != State::kOpen) return;
     self->ping_due_ = self->report_due_ = true;
     self->write();
   });
@@ -287,7 +287,6 @@ bool PeerLink::handle_batch(std::string_view payload) {
   is_self_ = socket_.is_encrypted() && responder.node_id() == self.node_id &&
              responder.start_id() == self.start_id;
   state_ = State::kOpen;
-  supports_reports_ = welcome.version() >= kReportsPeerVersion;
   is_connected_ = true;
   is_encrypted_ = socket_.is_encrypted();
   if (!is_encrypted()) ++shared_->counters.plaintext_connections;
@@ -307,7 +306,7 @@ bool PeerLink::handle_batch(std::string_view payload) {
 bool PeerLink::store_report(std::string_view payload) {
   std::string_view message;
   pb::NodeReport report;
-  if (!supports_reports() || !next_message(&payload, &message) ||
+  if (!next_message(&payload, &message) ||
       !report.ParseFromArray(message.data(), int(message.size())))
     return false;
   const std::lock_guard lock(report_mutex_);

@@ -52,8 +52,6 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   // with null and the reason why the connection failed or was rejected.
   using ConnectCallback = std::function<void(const pb::PeerHello* peer, const std::string& reason)>;
   void ensure_connected(ConnectCallback done);
-  // Whether the connected peer can send health reports (pb::NodeReport).
-  bool supports_reports() const { return supports_reports_.load(std::memory_order_relaxed); }
   // Requests the peer's health report. The request bypasses the send queue. Does nothing while
   // disconnected.
   void request_report();
@@ -116,7 +114,6 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::atomic<uint64_t> queue_full_drops_{0};
   std::atomic<bool> is_connected_{false};
   std::atomic<bool> is_encrypted_{false};
-  std::atomic<bool> supports_reports_{false};
 
   mutable std::mutex report_mutex_;
   pb::NodeReport report_;

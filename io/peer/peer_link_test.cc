@@ -123,7 +123,7 @@ TEST_CASE("peer link: a hung peer fills a bounded queue without blocking, then i
   sending.send(hanging.address(), 2, delta_message(1));
   boost::asio::ip::tcp::socket socket = hanging.accept();
   read_hello(socket);
-  write_welcome(socket, 1);
+  write_welcome(socket, kMaxPeerVersion);
   REQUIRE(TestReceiver::wait_until([&] { return link->is_connected(); }));
   // The kernel's socket buffers fill first. After that, the queue fills and stays full.
   size_t sent = 0;
@@ -174,7 +174,7 @@ TEST_CASE("peer link: a rejection or an invalid response fails the attempt, and 
   sending.send(listener.address(), 2, delta_message(1));
   boost::asio::ip::tcp::socket socket = listener.accept();
   read_hello(socket);
-  write_welcome(socket, 1);
+  write_welcome(socket, kMaxPeerVersion);
   CHECK(TestReceiver::wait_until([&] { return sending.links->is_connected(listener.address()); }));
 }
 
@@ -225,7 +225,7 @@ TEST_CASE("peer link: host names are resolved, and messages to invalid addresses
   }
 }
 
-TEST_CASE("peer link: a report is requested only from a peer that supports reports") {
+TEST_CASE("peer link: a peer sends its report on request") {
   TestReceiver receiving;
   receiving.shared->report_source = [](const auto& done) {
     pb::NodeReport report;
@@ -242,18 +242,6 @@ TEST_CASE("peer link: a report is requested only from a peer that supports repor
   REQUIRE(TestReceiver::wait_until([&] { return link.report_since(start_us).has_value(); }));
   CHECK(link.report_since(start_us).value().version() == "current");
   CHECK(!link.report_since(steady_us() + 1));
-
-  RawListener old_peer;
-  PeerLink& old_link = *sending.links->link(old_peer.address());
-  old_link.ensure_connected([](const pb::PeerHello*, const std::string&) {});
-  boost::asio::ip::tcp::socket socket = old_peer.accept();
-  read_hello(socket);
-  write_welcome(socket, 1);
-  REQUIRE(TestReceiver::wait_until([&] { return old_link.is_connected(); }));
-  old_link.request_report();
-  std::string ping(kPeerHeaderBytes, '\0');
-  boost::asio::read(socket, boost::asio::buffer(ping));
-  CHECK(ping == empty_batch());
 }
 
 }  // namespace vordb::io::peer_link_test

@@ -28,16 +28,16 @@ pb::PeerMessage for_coordinator(uint32_t shard) {
 
 TEST_CASE("peer receiver: a handshake and messages are accepted byte by byte") {
   PeerOptions options;
-  options.features = {"short-replicas"};
+  options.features = {"new"};
   TestReceiver side(options);
   RawClient client(side.port);
   for (const char byte : hello_batch()) client.send(std::string(1, byte));
   const auto welcome = read_single<pb::PeerWelcome>(client);
-  CHECK(welcome.version() == 1);
+  CHECK(welcome.version() == kMaxPeerVersion);
   CHECK(welcome.responder().node_id() == "node2");
   CHECK(welcome.responder().node() == 2);
   REQUIRE(welcome.responder().features_size() == 1);
-  CHECK(welcome.responder().features(0) == "short-replicas");
+  CHECK(welcome.responder().features(0) == "new");
   for (const char byte : batch(2, delta_message(5, 100))) client.send(std::string(1, byte));
   REQUIRE(side.wait_for(1));
   side.thread.run([&] {
@@ -119,7 +119,7 @@ TEST_CASE("peer receiver: an unsupported version is rejected with the supported 
   client.send(hello_batch(7, 9));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 0);
-  CHECK(welcome.reject_reason() == "supported protocol versions are 1 to 2");
+  CHECK(welcome.reject_reason() == "supported protocol versions are 2 to 2");
   CHECK(client.read_to_end() == "");
   CHECK(side.shared->counters.connections_rejected == 1);
   // A newer node that still supports this version is accepted.
@@ -153,7 +153,7 @@ TEST_CASE("peer receiver: a flood from one address does not evict a connecting m
   RawClient first(side.port), second(side.port), third(side.port), fourth(side.port);
   CHECK(first.read_to_end() == "");
   member.send(hello_batch());
-  CHECK(read_single<pb::PeerWelcome>(member).version() == 1);
+  CHECK(read_single<pb::PeerWelcome>(member).version() == kMaxPeerVersion);
 }
 
 }  // namespace vordb::io::peer_receiver_test

@@ -140,7 +140,8 @@ inline pb::PeerMessage heartbeat(uint64_t wall_ms) {
   return message;
 }
 
-inline std::string hello_batch(uint32_t min_version = 1, uint32_t max_version = 1) {
+inline std::string hello_batch(uint32_t min_version = kMinPeerVersion,
+                               uint32_t max_version = kMaxPeerVersion) {
   pb::PeerHello hello;
   hello.set_min_version(min_version);
   hello.set_max_version(max_version);

@@ -61,10 +61,6 @@ BulkClient::BulkClient(Cli& cli, int retry_seconds) : cli_(cli), retry_time_(ret
   request.mutable_list_buckets();
   exit_on_failure(cli_call(cli, request, &response));
   buckets_ = response.buckets();
-  // An older node would silently ignore `all_replicas` and `expires_at`.
-  if (buckets_.member_count() == 0)
-    throw CommandError(kCliRejected, "UNSUPPORTED", "the node does not support dump and load",
-                       "Upgrade VorDB on all members.");
 }
 
 bool BulkClient::connect() {

@@ -118,7 +118,7 @@ bool LoadTarget::is_empty(const pb::BucketConfig& bucket) {
 
 bool LoadTarget::has_permission(Permission permission, const std::string& bucket) const {
   const auto& grants = client_.initial_buckets().grants();
-  // An older node reports no grants. A user without any sees no bucket, and so can delete none.
+  // A user without grants sees no bucket, and so can delete none.
   return grants.empty() || std::any_of(grants.begin(), grants.end(), [&](const std::string& text) {
            const absl::StatusOr<Grant> grant = parse_grant(text);
            return grant.ok() && (grant->allows(Permission::kAdmin) ||
