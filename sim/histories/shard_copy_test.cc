@@ -13,7 +13,6 @@
 #include "core/vnode/testing/memory_disk.h"
 #include "proto/peer.pb.h"
 #include "sim/histories/cluster_harness.h"
-#include "sim/machine/digest.h"
 #include "sim/machine/trace.h"
 #include "sim/random/chooser.h"
 
@@ -98,7 +97,7 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
     disk.effects.emplace_back('c', peers.epoch);
   }
   void send_local(Envelope&& envelope) override {
-    disk.effects.emplace_back('l', digest_of(envelope.message));
+    disk.effects.emplace_back('l', digest_of_fields(envelope.message).first);
   }
   void reply(ClientId client, ClientReply&& reply) override {
     std::string text = reply.value + '/' + reply.context + '/' + reply.error.message + '/' +

@@ -11,7 +11,6 @@
 #include "core/wire/peer_codec.h"
 #include "core/wire/peer_wire.h"
 #include "proto/peer.pb.h"
-#include "sim/machine/digest.h"
 #include "sim/machine/message_table.h"
 #include "sim/machine/sim_disk.h"
 #include "sim/machine/sim_random.h"
@@ -239,7 +238,7 @@ uint64_t SimNode::ordered_delay(uint64_t& last_us, uint64_t delay_us) {
 void SimNode::deliver_local(Envelope&& envelope, uint64_t at_us) {
   Event scheduled =
       make_event(EventKind::kLocalMessage, envelope.to.shard, at_us - host_->now_us());
-  scheduled.digest = digest_of(envelope.message);
+  scheduled.digest = digest_of_fields(envelope.message).first;
   const bool configuration = std::holds_alternative<ConfigurationChosen>(envelope.message);
   scheduled.payload = local_messages_.put(std::move(envelope));
   host_->schedule(scheduled);
@@ -352,7 +351,7 @@ void SimNode::advance_disk() {
         shard_choices(completed.shard).below(Decision::kCompletionDelay, kMaxCompletionUs);
     Event scheduled = make_event(EventKind::kCompletion, completed.shard,
                                  ordered_delay(last_completion_us_[completed.shard], delay_us));
-    scheduled.digest = digest_of(completed.event);
+    scheduled.digest = digest_of_fields(completed.event).first;
     scheduled.payload = completions_.put(std::move(completed.event));
     host_->schedule(scheduled);
   }
