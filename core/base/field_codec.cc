@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/varint.h"
+
 namespace vordb {
 
 void ByteWriter::flush() {
@@ -26,22 +28,12 @@ void ByteWriter::grow(size_t size) {
 }
 
 void ByteWriter::write_large_number(uint64_t value) {
-  constexpr size_t kMaxBytes = 10;
-  reserve(kMaxBytes);
-  char* out = position_;
-  for (; value >= 0x80; value >>= 7) *out++ = char(value | 0x80);
-  *out++ = char(value);
-  position_ = out;
+  reserve(kMaxVarintBytes);
+  position_ = write_varint(value, position_);
 }
 
 uint64_t ByteReader::read_number() {
-  uint64_t value = 0;
-  for (int shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
-    const auto byte = uint8_t(rest_.front());
-    rest_.remove_prefix(1);
-    value |= uint64_t(byte & 0x7f) << shift;
-    if (byte < 0x80) return value;
-  }
+  if (const std::optional<uint64_t> value = read_varint(rest_)) return *value;
   fail();
   return 0;
 }

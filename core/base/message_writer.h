@@ -12,11 +12,9 @@
 
 #include "absl/container/fixed_array.h"
 #include "core/base/assert.h"
+#include "core/base/varint.h"
 
 namespace vordb {
-
-// The maximum size of an encoded varint.
-inline constexpr size_t kMaxVarintBytes = 10;
 
 // Fills its buffer backwards, so that the length of a nested message is known before its prefix is
 // written. Callers must therefore write fields in descending order, and repeated elements in
@@ -28,7 +26,7 @@ class MessageWriter {
 
   void write_uint64(uint32_t field, uint64_t value) {
     if (value == 0) return;
-    write_varint(value);
+    write_number(value);
     write_tag(field, kVarint);
   }
   void write_fixed64(uint32_t field, uint64_t value) {
@@ -54,7 +52,7 @@ class MessageWriter {
   void write_packed(uint32_t field, const Numbers& values) {
     if (values.empty()) return;
     const size_t end = begin_;
-    for (auto value = values.end(); value != values.begin();) write_varint(*--value);
+    for (auto value = values.end(); value != values.begin();) write_number(*--value);
     write_length(field, end - begin_);
   }
 
@@ -69,14 +67,10 @@ class MessageWriter {
     begin_ -= count;
     return buffer_.data() + begin_;
   }
-  void write_varint(uint64_t value) {
-    char* to = prepend(value == 0 ? 1 : size_t(std::bit_width(value) + 6) / 7);
-    for (; value >= 0x80; value >>= 7) *to++ = char(value | 0x80);
-    *to = char(value);
-  }
-  void write_tag(uint32_t field, WireType type) { write_varint(field << 3 | type); }
+  void write_number(uint64_t value) { write_varint(value, prepend(varint_size(value))); }
+  void write_tag(uint32_t field, WireType type) { write_number(field << 3 | type); }
   void write_length(uint32_t field, size_t count) {
-    write_varint(count);
+    write_number(count);
     write_tag(field, kLengthDelimited);
   }
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/base/field_codec.h"
+#include "core/base/varint.h"
 #include "core/recorder/recorded_call.h"
 #include "core/shard/shard.h"
 
@@ -27,10 +28,7 @@ std::string segment_name(uint16_t shard, uint64_t segment) {
 }
 
 size_t write_frame(std::string_view payload, char* out) {
-  char* position = out;
-  size_t size = payload.size();
-  for (; size >= 0x80; size >>= 7) *position++ = char(size | 0x80);
-  *position++ = char(size);
+  char* position = write_varint(payload.size(), out);
   if (!payload.empty()) std::memcpy(position, payload.data(), payload.size());
   position += payload.size();
   const uint32_t checksum = frame_checksum(payload);

@@ -7,12 +7,12 @@
 #include <xxhash.h>
 
 #include "core/base/big_endian.h"
+#include "core/base/varint.h"
 
 namespace vordb::io {
 namespace {
 
 constexpr uint32_t kMagic = 0x56444250;  // "VDBP"
-constexpr size_t kMaxVarintBytes = 5;
 
 std::string header(NodeNumber to, uint32_t bytes, uint64_t hash) {
   std::string out;
@@ -89,17 +89,11 @@ BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, Pe
 }
 
 bool next_message(std::string_view* payload, std::string_view* message) {
-  uint64_t length = 0;
-  for (size_t i = 0; i < kMaxVarintBytes && i < payload->size(); ++i) {
-    length |= uint64_t(uint8_t((*payload)[i]) & 0x7f) << (7 * i);
-    if (uint8_t((*payload)[i]) & 0x80) continue;
-    payload->remove_prefix(i + 1);
-    if (length > payload->size()) return false;
-    *message = payload->substr(0, length);
-    payload->remove_prefix(length);
-    return true;
-  }
-  return false;
+  const std::optional<uint64_t> length = read_varint(*payload);
+  if (!length || *length > payload->size()) return false;
+  *message = payload->substr(0, *length);
+  payload->remove_prefix(*length);
+  return true;
 }
 
 }  // namespace vordb::io

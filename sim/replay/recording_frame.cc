@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "core/base/big_endian.h"
+#include "core/base/varint.h"
 
 namespace vordb::sim {
 
@@ -90,10 +91,9 @@ absl::Status FrameReader::corruption_error(std::string_view problem) const {
                                           frame_start_, ": ", std::string(problem)));
 }
 
-// Unsigned LEB128 varint.
 void append_number(std::string& out, uint64_t number) {
-  for (; number >= 0x80; number >>= 7) out.push_back(char(uint8_t(number) | 0x80));
-  out.push_back(char(number));
+  char bytes[kMaxVarintBytes];
+  out.append(bytes, write_varint(number, bytes));
 }
 
 void append_string(std::string& out, std::string_view text) {
@@ -102,16 +102,9 @@ void append_string(std::string& out, std::string_view text) {
 }
 
 uint64_t ContentReader::read_number() {
-  uint64_t number = 0;
-  for (int shift = 0; ok_ && shift < 64; shift += 7) {
-    if (remaining_.empty()) break;
-    const uint8_t byte = uint8_t(remaining_[0]);
-    remaining_.remove_prefix(1);
-    number |= uint64_t(byte & 0x7f) << shift;
-    if (byte < 0x80) return number;
-  }
-  ok_ = false;
-  return 0;
+  const std::optional<uint64_t> number = ok_ ? read_varint(remaining_) : std::nullopt;
+  ok_ = number.has_value();
+  return number.value_or(0);
 }
 
 std::string ContentReader::read_string() {
