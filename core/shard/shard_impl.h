@@ -10,7 +10,7 @@
 #include "core/base/cow.h"
 #include "core/base/fields.h"
 #include "core/cluster/membership.h"
-#include "core/cluster/membership/node_startup.h"
+#include "core/cluster/node_startup.h"
 #include "core/coordinator/coordinator.h"
 #include "core/shard/node_context.h"
 #include "core/shard/shard.h"

@@ -7,7 +7,7 @@
 #include "core/base/assert.h"
 #include "core/base/fingerprint.h"
 #include "core/base/tick.h"
-#include "core/cluster/membership/node_startup.h"
+#include "core/cluster/node_startup.h"
 #include "core/storage/codec.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/storage.pb.h"

@@ -19,7 +19,7 @@
 #include <system_error>
 
 #include "core/base/host_port.h"
-#include "core/cluster/membership/bootstrap.h"
+#include "core/cluster/join/bootstrap.h"
 #include "core/redis/commands/command_table.h"
 #include "io/access/secret_file.h"
 #include "server/common/help_formatter.h"

@@ -19,7 +19,7 @@
 
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
-#include "core/cluster/membership/bootstrap.h"
+#include "core/cluster/join/bootstrap.h"
 #include "core/storage/record_keys.h"
 #include "core/wire/sanitized_test.h"
 #include "proto/peer.pb.h"

@@ -249,7 +249,7 @@ TEST_CASE("handoff: a W=1 write completes without delay while partitions move") 
 }
 
 // A node that detects corruption hands off all its data and rejoins empty. Unreplicated writes are
-// lost only in the corrupt partition (core/cluster/rebalancing/rebuild_controller.h).
+// lost only in the corrupt partition (core/cluster/node/rebuild_controller.h).
 TEST_CASE("corruption: a member hands off its intact data, rejoins and is rebuilt from its peers") {
   Unreplicated unreplicated;
   ClusterHarness& harness = unreplicated.harness;

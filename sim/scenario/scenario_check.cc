@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/cluster/config/configuration.h"
-#include "core/cluster/membership/bootstrap.h"
+#include "core/cluster/join/bootstrap.h"
 #include "sim/scenario/scripted_step_check.h"
 
 namespace vordb::sim {

@@ -17,6 +17,10 @@ ClientError to_client_error(const absl::Status& status, ConfigOperation::Kind ki
   return ClientError{code, Outcome::kRejected, std::string(status.message()), ""};
 }
 
+ClientError left_cluster_error() {
+  return {ErrorCode::kLeftCluster, Outcome::kRejected, "the node has left its cluster", ""};
+}
+
 ClientError timeout_error(bool never_proposed) {
   return ClientError{ErrorCode::kUnavailable,
                      never_proposed ? Outcome::kRejected : Outcome::kUnknown,

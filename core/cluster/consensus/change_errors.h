@@ -10,6 +10,9 @@ namespace vordb::cluster {
 // Converts a failure of apply() for an operation of this kind.
 ClientError to_client_error(const absl::Status& status, ConfigOperation::Kind kind);
 
+// The node is no longer a member, so it cannot propose changes.
+ClientError left_cluster_error();
+
 // No majority responded in time. The outcome is unknown unless `never_proposed`.
 ClientError timeout_error(bool never_proposed);
 

@@ -90,8 +90,7 @@ void ChangeQueue::finish_first(const absl::Status& status, uint64_t epoch, uint6
       kind != ConfigOperation::Kind::kCreateBucket && absl::IsAlreadyExists(status);
   DecidedChange decided{change.requester, std::nullopt, epoch, 0};
   if (!status.ok() && !already_applied) {
-    if (change.requester.kind == Requester::Kind::kInternal)
-      effects.rejection = std::string(status.message());
+    if (change.requester.kind == Requester::Kind::kInternal) effects.internal_status = status;
     decided.rejection = to_client_error(status, kind);
   }
   if (change.requester.kind == Requester::Kind::kJoiner)

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "core/api/client_api.h"
 #include "core/base/fields.h"
 #include "core/cluster/config/configuration.h"
@@ -36,7 +37,7 @@ struct ChangeEffects {
     std::optional<ClientError> error;
   };
   std::vector<Response> responses;  // to be sent in this order
-  std::string rejection;            // why an internal change was rejected
+  absl::Status internal_status;     // not OK if an internal change was rejected
   // Set when a kLeaveForRebuild operation is decided: whether it succeeded.
   std::optional<bool> rebuild_approved;
   std::shared_ptr<const Configuration> successor;  // the next configuration to propose, or null

@@ -153,7 +153,7 @@ TEST_CASE("changes: the result of a leave for rebuild is reported") {
   queue.changes.add(member_operation(Kind::kLeaveForRebuild, 2, 2), {}, 0);
   const ChangeEffects rejected = queue.changes.advance(queue.current, 0);
   CHECK(rejected.rebuild_approved == false);
-  CHECK_FALSE(rejected.rejection.empty());
+  CHECK_FALSE(rejected.internal_status.ok());
 }
 
 }  // namespace

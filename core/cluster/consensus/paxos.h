@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "core/base/fields.h"
+#include "core/cluster/config/acceptors.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/consensus/ballot.h"
 #include "proto/peer.pb.h"
@@ -24,13 +25,6 @@ struct MembershipKnobs;
 }
 
 namespace vordb::cluster {
-
-// Returns the members that vote on the next configuration, in ascending order: all that are neither
-// joining nor removed. If their number is even, the one admitted last is left out (C2).
-std::vector<NodeNumber> acceptors(const Configuration& configuration);
-// Whether `nodes` include a majority of those members.
-bool has_acceptor_majority(const Configuration& configuration,
-                           const std::vector<NodeNumber>& nodes);
 
 struct OutgoingMessage {
   NodeNumber to = 0;  // may be this node itself

@@ -1,6 +1,6 @@
 // Tests of bootstrap from initial_members: validation of the list, and the protocol with crashes at
 // each step.
-#include "core/cluster/membership/bootstrap.h"
+#include "core/cluster/join/bootstrap.h"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Tests of bootstrap from seed_nodes: empty nodes with the same list form exactly one cluster.
-#include "core/cluster/membership/discovery.h"
+#include "core/cluster/join/discovery.h"
 
 #include <algorithm>
 

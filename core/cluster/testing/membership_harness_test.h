@@ -18,7 +18,7 @@
 
 #include "core/api/messages.h"
 #include "core/cluster/membership.h"
-#include "core/cluster/membership/node_startup.h"
+#include "core/cluster/node_startup.h"
 #include "core/cluster/testing/disk_image_test.h"
 #include "proto/peer.pb.h"
 

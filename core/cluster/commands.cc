@@ -1,0 +1,255 @@
+#include "core/cluster/commands.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "core/base/assert.h"
+#include "core/cluster/config/acceptors.h"
+#include "core/cluster/config/partition_moves.h"
+#include "core/cluster/consensus/change_errors.h"
+#include "core/cluster/consensus/config_log.h"
+#include "core/cluster/identity/outsiders.h"
+#include "core/cluster/join/join_driver.h"
+#include "core/cluster/liveness/liveness.h"
+#include "core/env/membership_knobs.h"
+
+namespace vordb::cluster {
+
+namespace {
+
+constexpr size_t kMaxGuardedChanges = 16;
+// Leaves time for the proposal within the timeout of an operator's request.
+constexpr uint64_t kMaxGuardWaitUs = 9'000'000;
+
+const ClientError kNotAMember{ErrorCode::kNotReady, Outcome::kRejected,
+                              "the node is not in a cluster yet", ""};
+
+ClientError unsafe_change(std::string message, std::string hint) {
+  return {ErrorCode::kConflict, Outcome::kRejected, std::move(message), std::move(hint)};
+}
+
+// The names of the members that are, or are not, in `live`.
+std::string member_names(const Configuration& current, const std::vector<NodeNumber>& live,
+                         bool is_live) {
+  std::vector<std::string_view> names;
+  for (const Member& m : current.members) {
+    if (m.status != MemberStatus::kRemoved && contains(live, m.node) == is_live)
+      names.push_back(m.node_id);
+  }
+  return absl::StrJoin(names, ", ", [](std::string* out, std::string_view name) { *out += name; });
+}
+
+std::optional<ClientError> check_leave(const Configuration& current, const Member& member,
+                                       const std::vector<NodeNumber>& live, bool accept_loss) {
+  if (!contains(live, member.node)) {
+    return unsafe_change(member.node_id + " does not respond, so it cannot hand off its data",
+                         "start it, or use `vordb-cli cluster remove` if its disk is lost");
+  }
+  const std::string missing = member_names(current, live, false);
+  if (missing.empty()) return std::nullopt;
+  const std::string remedy = "first start or remove the members that do not respond";
+  Configuration after = current;
+  remove_member(after, member.node);
+  if (!has_acceptor_majority(after, live)) {
+    return unsafe_change(absl::StrCat("without ", member.node_id,
+                                      ", the cluster would lose its majority, because these "
+                                      "members do not respond: ",
+                                      missing),
+                         remedy);
+  }
+  if (accept_loss) return std::nullopt;
+  return unsafe_change(
+      "the handoff may not finish, and requests may fail, because these members do not respond: " +
+          missing,
+      remedy + ", or set accept_loss (--accept-loss) to proceed");
+}
+
+// `live`: the members that are not known to be down, including `self`.
+std::optional<ClientError> check_change(const Configuration& current, NodeNumber self,
+                                        const ClusterChange& change, const Member& member,
+                                        const std::vector<NodeNumber>& live) {
+  using Kind = ClusterChange::Kind;
+  VORDB_ASSERT(contains(live, self), "a node does not count itself as live");
+  const bool has_majority = has_acceptor_majority(current, live);
+  if (change.kind == Kind::kForceSingleNode) {
+    if (!has_majority || live.size() == 1) return std::nullopt;
+    return unsafe_change(
+        "the cluster has not lost its majority; these members respond: " +
+            member_names(current, live, true),
+        "use `vordb-cli cluster remove` for a lost member, or `vordb-cli cluster leave` on a "
+        "running one");
+  }
+  // A leaving member whose handoff is stuck can only be removed.
+  const bool abandons_handoff = member.status == MemberStatus::kLeaving && change.accept_loss;
+  if (change.kind != Kind::kLeave && contains(live, member.node) && !abandons_handoff) {
+    return unsafe_change(
+        member.node_id +
+            " responds to this node or to another member, and removing it would lose the writes "
+            "that only it holds",
+        member.status == MemberStatus::kLeaving
+            ? "wait for it to leave, or set accept_loss (--accept-loss) if its handoff is stuck"
+            : "run `vordb-cli cluster leave` on it, which hands off its data; if it is faulty, "
+              "stop it first");
+  }
+  if (!has_majority) {
+    return ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
+                       "the change needs a majority, but these members do not respond: " +
+                           member_names(current, live, false),
+                       "start them, or see `vordb-cli cluster force` if their disks are lost"};
+  }
+  if (change.kind != Kind::kLeave) return std::nullopt;
+  return check_leave(current, member, live, change.accept_loss);
+}
+
+// Returns an error unless this node is a member, and is not trying to join a cluster.
+std::optional<ClientError> check_membership(const Context& ctx) {
+  if (!ctx.node.has_cluster()) return kNotAMember;
+  if (!ctx.node.is_member()) return left_cluster_error();
+  if (!ctx.join.is_joining()) return std::nullopt;
+  return ClientError{ErrorCode::kNotReady, Outcome::kRejected,
+                     "the node is joining another cluster", ""};
+}
+
+// Returns the error for a command on a member that this node cannot execute in its current state.
+std::optional<ClientError> check_request(const ClusterChange& change, const Context& ctx) {
+  const bool is_force = change.kind == ClusterChange::Kind::kForceSingleNode;
+  if (is_force && !change.node.empty() && ctx.node.member()->node_id != change.node) {
+    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
+                       "force applies only to the node that receives the request",
+                       "send the request to the named node"};
+  }
+  if (auto error = check_membership(ctx)) return error;
+  const bool is_self =
+      change.node.empty() && (is_force || change.kind == ClusterChange::Kind::kLeave);
+  if (!is_self && !member_by_id(ctx.config(), change.node)) {
+    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "no such member: " + change.node,
+                       "`vordb-cli cluster members` lists the members"};
+  }
+  // Members ignore such a node, so it cannot tell which of them are running.
+  if (has_no_vnodes(ctx.service())) {
+    return ClientError{ErrorCode::kNotReady, Outcome::kRejected,
+                       "this node's disk is a stale clone of a member's disk",
+                       is_force ? "to use this copy, start it where it cannot reach any member"
+                                : "send the request to a member"};
+  }
+  if (is_force && !change.accept_loss) {
+    return ClientError{ErrorCode::kConflict, Outcome::kRejected,
+                       "data that only other members hold would be lost",
+                       "set accept_loss to proceed"};
+  }
+  return std::nullopt;
+}
+
+// The member to which a command applies. The command must have passed check_request().
+const Member& subject_of(const ClusterChange& change, const Context& ctx) {
+  return change.node.empty() ? *ctx.node.member() : *member_by_id(ctx.config(), change.node);
+}
+
+// Whether a valid leave, remove, replace or force depends on the members that are running.
+bool needs_guard(const ClusterChange& change, const Context& ctx) {
+  const bool is_repeated_leave = change.kind == ClusterChange::Kind::kLeave &&
+                                 subject_of(change, ctx).status == MemberStatus::kLeaving;
+  return !is_repeated_leave && ctx.env.knobs.membership.start_wait_intervals != 0;
+}
+
+Requester operator_of(const ClusterChange& change) {
+  return {Requester::Kind::kOperator, change.request};
+}
+
+void submit_request(ConfigOperation operation, const Requester& requester, Context& ctx) {
+  if (auto error = check_membership(ctx)) return respond(requester, std::move(error), ctx);
+  if (ctx.node.is_displaced()) {
+    const ClientError displaced{
+        ErrorCode::kNotReady, Outcome::kRejected,
+        "the node is displaced: " + ctx.outsiders.displacement_reason(ctx.node), ""};
+    return respond(requester, displaced, ctx);
+  }
+  ctx.config_log.submit(std::move(operation), requester, ctx);
+}
+
+// Executes a command on a member, once it has passed all checks.
+void execute_command(const ClusterChange& change, Context& ctx) {
+  using Kind = ClusterChange::Kind;
+  if (change.kind == Kind::kForceSingleNode) return ctx.config_log.force(operator_of(change), ctx);
+  ConfigOperation operation;
+  operation.kind = change.kind == Kind::kLeave    ? ConfigOperation::Kind::kLeave
+                   : change.kind == Kind::kDown   ? ConfigOperation::Kind::kMarkDown
+                   : change.kind == Kind::kRemove ? ConfigOperation::Kind::kRemove
+                                                  : ConfigOperation::Kind::kReplace;
+  operation.node = subject_of(change, ctx).node;
+  operation.accept_loss = change.accept_loss;
+  if (change.kind == Kind::kLeave && operation.node == ctx.self()) ctx.rebuild.set_leaving(false);
+  submit_request(std::move(operation), operator_of(change), ctx);
+}
+
+}  // namespace
+
+void Commands::receive(BucketChange change, Context& ctx) {
+  ConfigOperation operation;
+  operation.kind = change.kind == BucketChange::Kind::kCreate ? ConfigOperation::Kind::kCreateBucket
+                   : change.kind == BucketChange::Kind::kFlush
+                       ? ConfigOperation::Kind::kFlushBucket
+                       : ConfigOperation::Kind::kDeleteBucket;
+  operation.bucket = std::move(change.config);
+  submit_request(std::move(operation), {Requester::Kind::kClient, change.op, change.shard}, ctx);
+}
+
+void Commands::receive(ClusterChange change, Context& ctx) {
+  using Kind = ClusterChange::Kind;
+  const Requester requester = operator_of(change);
+  if (change.kind == Kind::kJoin) return ctx.join.begin(change, ctx);
+  if (!ctx.node.has_cluster()) return respond(requester, kNotAMember, ctx);
+  if (change.kind == Kind::kUser) {
+    ConfigOperation operation;
+    operation.kind = ConfigOperation::Kind::kChangeUser;
+    operation.user = std::move(change.user);
+    return submit_request(std::move(operation), requester, ctx);
+  }
+  if (change.kind == Kind::kDown) {
+    if (auto error = check_request(change, ctx)) return respond(requester, std::move(error), ctx);
+    return execute_command(change, ctx);
+  }
+  if (guarded_changes_.size() >= kMaxGuardedChanges) {
+    const ClientError busy{ErrorCode::kUnavailable, Outcome::kRejected,
+                           "too many membership changes are waiting", "try again"};
+    return respond(requester, busy, ctx);
+  }
+  guarded_changes_.push_back({std::move(change), ctx.now_us()});
+  run_guards(ctx);
+}
+
+void Commands::run_guards(Context& ctx) {
+  for (GuardedChange& guarded : std::exchange(guarded_changes_, {})) {
+    const ClusterChange& change = guarded.change;
+    std::optional<ClientError> error = check_request(change, ctx);
+    if (!error && needs_guard(change, ctx)) {
+      const uint64_t now_us = ctx.now_us();
+      const Timeouts timeouts = ctx.timeouts();
+      const FailureDetector::Liveness liveness = ctx.liveness.detector().liveness(
+          ctx.config(), ctx.self(), guarded.since_us, now_us, timeouts);
+      const uint64_t deadline_us = guarded.since_us + std::min(timeouts.wait_us, kMaxGuardWaitUs);
+      if (!liveness.is_conclusive && now_us < deadline_us) {
+        guarded_changes_.push_back(std::move(guarded));
+        continue;
+      }
+      error = check_change(ctx.config(), ctx.self(), change, subject_of(change, ctx),
+                           liveness.live_nodes);
+    }
+    if (error) {
+      respond(operator_of(change), std::move(error), ctx);
+    } else {
+      execute_command(change, ctx);
+    }
+  }
+}
+
+void Commands::check(const LocalNode& node) const {
+  VORDB_ASSERT(node.has_cluster() || guarded_changes_.empty(),
+               "a node that is not in a cluster has pending commands");
+}
+
+}  // namespace vordb::cluster

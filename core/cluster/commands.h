@@ -1,0 +1,40 @@
+// Validates the requests of clients and operators, and submits them as configuration changes. Each
+// request gets exactly one response.
+//
+// The commands leave, remove, replace and force are guarded (C36). They cannot be undone, and are
+// safe only if the operator knows which members are running. The failure detector's view may be
+// seconds old, so each of them waits until every other member has either sent a new message or
+// become unresponsive.
+// Labels such as C36 refer to rules in docs/internals/membership.md.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "core/api/messages.h"
+#include "core/base/fields.h"
+#include "core/cluster/node/context.h"
+
+namespace vordb::cluster {
+
+class Commands {
+ public:
+  static void receive(BucketChange change, Context& ctx);
+  void receive(ClusterChange change, Context& ctx);
+  // Executes or rejects the guarded commands that need not wait any longer.
+  void run_guards(Context& ctx);
+
+  void check(const LocalNode& node) const;  // asserts the invariants
+
+ private:
+  struct GuardedChange {
+    ClusterChange change;
+    uint64_t since_us = 0;
+    VORDB_FIELDS(GuardedChange, change, since_us)
+  };
+
+  std::vector<GuardedChange> guarded_changes_;
+  VORDB_FIELDS(Commands, guarded_changes_)
+};
+
+}  // namespace vordb::cluster

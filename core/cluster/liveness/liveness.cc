@@ -1,0 +1,131 @@
+#include "core/cluster/liveness/liveness.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/cluster/liveness/clock_check.h"
+#include "core/env/membership_fault_points.h"
+#include "core/env/membership_knobs.h"
+
+namespace vordb::cluster {
+
+namespace {
+
+// A write may wait for several disk operations in a row, so a disk is slow if one takes this
+// fraction of the request timeout.
+constexpr uint64_t kSlowDiskDivisor = 4;
+// A slow disk gets little traffic, so a moment without a backlog does not show that it has
+// recovered.
+constexpr uint64_t kSlowDiskPenaltyUs = 30'000'000;
+
+pb::ClusterMessage config_request() {
+  pb::ClusterMessage body;
+  body.mutable_config_update()->set_is_request(true);
+  return body;
+}
+
+}  // namespace
+
+void Liveness::reset(uint64_t now_us) {
+  detector_.reset(now_us);
+  health_.unresponsive_nodes.clear();
+}
+
+void Liveness::record_message(NodeNumber from, uint64_t epoch, bool is_verified, Context& ctx) {
+  detector_.record_message(from, epoch, is_verified, ctx.now_us());
+  if (epoch > ctx.config().epoch) {
+    if (!ctx.node.is_installing() && try_acquire_update_permit(from, ctx))
+      ctx.send(from, config_request());
+  } else if (epoch < ctx.config().epoch) {
+    if (try_acquire_update_permit(from, ctx)) ctx.send(from, ctx.config_update());
+  } else if (!ctx.config().is_member(from) && try_acquire_update_permit(from, ctx)) {
+    // The sender was removed, and is waiting for confirmation that the others have stored that
+    // (C9).
+    send_heartbeat(from, ctx);
+  }
+}
+
+void Liveness::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx) {
+  ctx.clock_check.record_heartbeat(from, heartbeat, ctx);
+  detector_.record_health(from, {heartbeat.disk_stalled(),
+                                 heartbeat.slow(),
+                                 {heartbeat.silent().begin(), heartbeat.silent().end()},
+                                 heartbeat.quarantined()});
+}
+
+void Liveness::send_heartbeats(Context& ctx) {
+  for (const Member& m : ctx.config().members) {
+    if (!ctx.node.is_peer(m)) continue;
+    // A silent member may have been down for so long that all members known to it are gone.
+    const bool send_update = is_unresponsive(m.node, ctx) && try_acquire_update_permit(m.node, ctx);
+    if (send_update || ctx.env.buggify(MembershipFaultPoint::kSendExtraConfigUpdate))
+      ctx.send(m.node, ctx.config_update());
+    if (ctx.env.buggify(MembershipFaultPoint::kRequestExtraConfigUpdate))
+      ctx.send(m.node, config_request());
+    if (!ctx.env.buggify(MembershipFaultPoint::kSkipHeartbeat)) send_heartbeat(m.node, ctx);
+  }
+}
+
+void Liveness::send_heartbeat(NodeNumber to, Context& ctx) const {
+  pb::ClusterMessage body;
+  *body.mutable_heartbeat() = make_heartbeat(to, ctx);
+  ctx.send(to, std::move(body));
+}
+
+pb::Heartbeat Liveness::make_heartbeat(NodeNumber to, const Context& ctx) const {
+  pb::Heartbeat heartbeat;
+  heartbeat.set_boot(ctx.clone_detector.history().current.boot);
+  heartbeat.set_start_id(ctx.clone_detector.history().current.id);
+  heartbeat.set_position(ctx.env.disk.position());
+  heartbeat.set_serving(ctx.clone_detector.is_serving());
+  ctx.clock_check.add_clocks(to, &heartbeat, ctx);
+  heartbeat.set_disk_stalled(health_.disk_stalled);
+  heartbeat.set_slow(health_.is_slow || is_waiting_to_serve(ctx.service()));
+  heartbeat.mutable_silent()->Assign(health_.unresponsive_nodes.begin(),
+                                     health_.unresponsive_nodes.end());
+  return heartbeat;
+}
+
+bool Liveness::try_acquire_update_permit(NodeNumber to, const Context& ctx) {
+  return detector_.try_acquire_update_permit(to, ctx.now_us(),
+                                             ctx.env.knobs.membership.config_update_us);
+}
+
+void Liveness::update_own_health(Context& ctx) {
+  const uint64_t now_us = ctx.now_us();
+  const DiskBacklog backlog = ctx.env.disk.backlog();
+  const uint64_t timeout_ms =
+      std::min(ctx.options().write_quorum_timeout_ms, ctx.options().read_quorum_timeout_ms);
+  if (backlog.is_stalled() || backlog.age_us >= timeout_ms * 1000 / kSlowDiskDivisor)
+    slow_until_us_ = now_us + kSlowDiskPenaltyUs;
+  HealthReport health{backlog.is_stalled(), now_us < slow_until_us_, {}};
+  for (const Member& m : ctx.config().members) {
+    if (ctx.node.is_peer(m) && is_unresponsive(m.node, ctx))
+      health.unresponsive_nodes.push_back(m.node);
+  }
+  if (health == health_) return;
+  if (health.disk_stalled && !health_.disk_stalled) {
+    ctx.log(LogLevel::kError,
+            absl::StrCat("the disk is stalled: an operation has been pending for ",
+                         backlog.age_us / 1000,
+                         " ms. This node's replicas reject requests until the "
+                         "operation completes; check the data_dir volume"));
+  } else if (!health.disk_stalled && health_.disk_stalled) {
+    ctx.log(LogLevel::kWarning, "the disk has recovered from its stall");
+  }
+  health_ = std::move(health);
+  schedule_heartbeats_now();
+}
+
+void Liveness::publish_suspects(Context& ctx) {
+  if (detector_.update_suspects(ctx.config(), ctx.self(), health_.unresponsive_nodes))
+    ctx.notify_shards(detector_.peer_health());
+}
+
+bool Liveness::is_unresponsive(NodeNumber node, const Context& ctx) const {
+  if (ctx.env.buggify(MembershipFaultPoint::kSuspectMember)) return true;
+  return detector_.is_unresponsive(node, ctx.now_us(), ctx.timeouts());
+}
+
+}  // namespace vordb::cluster
