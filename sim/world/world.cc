@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -803,6 +804,16 @@ std::string World::why_not_done() const {
   return "";
 }
 
+std::pair<Property, std::string> World::check_settled_cluster() {
+  findings_.record_check(Property::kClusterConvergence, !is_single_node());
+  std::string reason = why_not_connected(serving_nodes());
+  if (!reason.empty()) return {Property::kMembersConnected, reason};
+  findings_.record_check(Property::kMembersConnected, !is_single_node());
+  reason = why_not_converged_now();
+  if (reason.empty()) findings_.record_check(Property::kConverged, !is_single_node());
+  return {Property::kConverged, reason};
+}
+
 void World::advance_phase() {
   const uint64_t elapsed_us = now_us_ - phase_since_us_;
   Property property = Property::kResponseWithinDeadline;
@@ -848,16 +859,8 @@ void World::advance_phase() {
       reason = why_not_done();
       if (!are_clients_done()) break;
       property = Property::kClusterConvergence;
+      if (reason.empty()) std::tie(property, reason) = check_settled_cluster();
       if (!reason.empty()) break;
-      findings_.record_check(Property::kClusterConvergence, !is_single_node());
-      property = Property::kMembersConnected;
-      reason = why_not_connected(serving_nodes());
-      if (!reason.empty()) break;
-      findings_.record_check(Property::kMembersConnected, !is_single_node());
-      property = Property::kConverged;
-      reason = why_not_converged_now();
-      if (!reason.empty()) break;
-      findings_.record_check(Property::kConverged, !is_single_node());
       for (SimClient& client : clients_) client.on_settled();
       return enter_phase(Phase::kAudit);
     }

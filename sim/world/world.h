@@ -193,6 +193,9 @@ class World : public ClientHost,
   std::string why_not_quiescent() const;  // no membership change may be pending
   std::string why_not_done() const;       // additionally, clients and nodes must be idle
   std::string why_not_converged_now();
+  /// Returns the first property that a quiescent cluster does not satisfy yet, and the reason. The
+  /// reason is empty if it satisfies all of them.
+  std::pair<Property, std::string> check_settled_cluster();
   void track_quiescence();
   void check_single_cluster();
   bool are_clients_done() const;
