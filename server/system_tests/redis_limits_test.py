@@ -81,6 +81,30 @@ class TransactionTest(LimitTest):
         self.assertEqual(transaction(client, ["MSETNX", "k", 1], ["ECHO", "e"], ["MGET", "k", "k"], ["DEL", "k", "k"]),
                          [1, b"e", [b"1", b"1"], 1])
 
+    def test_other_commands_do_not_split_a_transaction_on_one_key(self):
+        client = self.start()
+        client.call("SADD", "s", *range(1500))
+        # The set is too large for one step, so only a transaction that is split can succeed.
+        for between in ([["SELECT", 0]], [["SELECT", "redis-0"]], [["SELECT", 1], ["SELECT", 0]], [["SELECT", 99]],
+                        [["HELLO", 3]], [["AUTH", "secret"]], [["SINTERCARD", 0, "s"]],
+                        [["CLIENT", "SETNAME", "n"], ["UNWATCH"], ["ECHO", "e"], ["WAIT", 0, 0]]):
+            reply = transaction(client, ["SMEMBERS", "s"], *between, ["SREM", "s", *range(1001)])
+            self.assertRegex(str(reply)[:100], "^EXECABORT", between)
+        client.call("SELECT", 2)
+        reply = transaction(client, ["CLIENT", "SETNAME", "n"], ["SELECT", 0], ["SMEMBERS", "s"],
+                            ["SREM", "s", *range(1001)], ["SELECT", 3])
+        self.assertRegex(str(reply)[:100], "^EXECABORT")
+        self.assertRegex(client.call("CLIENT", "INFO"), b" name= .* db=2 .* resp=2 ")
+
+        replies = transaction(client, ["SELECT", 4], ["SET", "k", 1], ["SELECT", 5], ["SELECT", 4],
+                              ["SINTERCARD", 0, "k"], ["INCR", "k"], ["SELECT", 0])
+        self.assertEqual(replies, [b"OK"] * 4 + ["ERR numkeys should be greater than 0", 2, b"OK"])
+        self.assertEqual([client.call("SCARD", "s"), client.call("GET", "k")], [1500, None])
+        # Equal names in different databases are different keys.
+        self.assertEqual(transaction(client, ["INCR", "k"], ["SELECT", 4], ["INCR", "k"]), [1, b"OK", 3])
+        self.assertEqual(transaction(client, ["SELECT", 0], ["FLUSHDB"], ["SELECT", 4], ["INCR", "k"], ["GET", "k"]),
+                         [b"OK"] * 3 + [4, b"4"])
+
     def test_the_reply_is_bounded(self):
         client = self.start()
         client.pipeline([["SET", key, b"v" * 4_000_000] for key in ("v", "last")])

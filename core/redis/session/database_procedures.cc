@@ -12,6 +12,7 @@
 #include "core/base/big_endian.h"
 #include "core/cluster/access/authorization.h"
 #include "core/redis/commands/glob.h"
+#include "core/redis/session/database_choice.h"
 #include "core/redis/session/job.h"
 
 namespace vordb::redis::procedure {
@@ -201,24 +202,9 @@ Task flush(Job& job, Arguments args) {
 }
 
 Task select(Job& job, Arguments args) {
-  const std::optional<int64_t> number = parse_integer(args[1]);
-  if (number && (*number < 0 || *number > kDatabaseCount))
-    co_return job.out().error("ERR DB index is out of range");
-  const std::string name = number ? database_name(int(*number)) : std::string(args[1]);
-  if (database_number(name) == kDatabaseCount)
-    co_return job.out().error("ERR database 15 is reserved; use a database from 0 to 14");
-  if (database_number(name) < 0) {
-    const Configuration& configuration = job.session.host.configuration();
-    if (configuration.epoch == 0)
-      co_return job.out().error("LOADING the node is still joining its cluster; retry later");
-    const Bucket* bucket = configuration.bucket(name);
-    if (!bucket || bucket->config.type != BucketType::kRedis ||
-        !can_see_bucket(configuration, job.session.host.user(), name))
-      co_return job.out().error(
-          "ERR value is not an integer or the name of a bucket of type redis; create one with "
-          "`vordb-cli bucket create NAME --type redis`");
-  }
-  job.session.client.database = name;
+  DatabaseChoice choice = choose_database(job.session.host, args[1]);
+  if (!choice.error.empty()) co_return job.out().error(choice.error);
+  job.session.client.database = std::move(choice.bucket);
   job.session.update_client_list();
   job.out().ok();
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/redis/commands/program.h"
+#include "core/redis/session/database_choice.h"
 #include "core/redis/session/job.h"
 #include "core/redis/session/sintercard_options.h"
 
@@ -29,6 +30,7 @@ struct QueuedCommand {
     return decoded;
   }
   bool accesses_data() const {
+    if (command->procedure == sintercard) return has_keys();  // without keys, it only fails
     return command->has(Command::kReads) || command->has(Command::kWrites);
   }
   bool has_keys() const { return !keys_of(*command, arguments()).empty(); }
@@ -51,20 +53,55 @@ std::vector<QueuedCommand> decode_queue(const Transaction& transaction) {
 }
 
 // Returns the range from the first command with a key to the last, if these are different commands
-// and the range accesses no other key. Otherwise returns an empty range. Commands such as PING may
-// be among them.
-Queue commands_on_one_key(Queue queue) {
+// and the range accesses no key with another name. Otherwise returns an empty range. Commands such
+// as PING and SELECT may be among them.
+Queue commands_on_one_name(Queue queue) {
   while (!queue.empty() && !queue.front().has_keys()) queue = queue.subspan(1);
   while (!queue.empty() && !queue.back().has_keys()) queue = queue.first(queue.size() - 1);
   if (queue.size() < 2) return {};
   const std::string_view key = keys_of(*queue[0].command, queue[0].arguments())[0];
   for (const QueuedCommand& each : queue) {
     const std::vector<std::string_view> keys = keys_of(*each.command, each.arguments());
-    if (keys.empty() ? each.accesses_data() || each.command->has(Command::kChangesSession)
+    if (keys.empty() ? each.accesses_data()
                      : size_t(std::count(keys.begin(), keys.end(), key)) != keys.size())
       return {};
   }
   return queue;
+}
+
+// How to execute a transaction.
+struct Plan {
+  Queue commands = {};        // the range that must be atomic; empty: run like a pipeline
+  std::string database = {};  // that of the key of `commands`
+  std::string error = {};     // if set, the transaction fails without effect
+};
+
+// The commands on the key become one request, which has one database, user and protocol version.
+// These must be known before any command runs, so that the transaction can fail without effect.
+Plan plan_transaction(const Session& session, Queue queue) {
+  const Queue commands = commands_on_one_name(queue);
+  if (commands.empty()) return {};
+  Plan plan{commands};
+  std::string selected = session.client.database;
+  for (const QueuedCommand& each : Queue(queue.data(), commands.data() + commands.size())) {
+    if (each.command->procedure == select) {
+      DatabaseChoice choice = choose_database(session.host, each.arguments()[1]);
+      if (!choice.error.empty()) {
+        return {.error = concat({"EXECABORT the transaction on one key had no effect, because its "
+                                 "SELECT would fail: ",
+                                 choice.error})};
+      }
+      selected = std::move(choice.bucket);
+    } else if (each.command->has(Command::kChangesSession)) {
+      return {.error = concat({"EXECABORT the transaction on one key cannot be atomic with ",
+                               to_upper(each.command->name),
+                               ", and had no effect; send that command before MULTI"})};
+    } else if (each.has_keys()) {
+      if (plan.database.empty()) plan.database = selected;
+      if (plan.database != selected) return {};
+    }
+  }
+  return plan;
 }
 
 // Appends the reply to one command, or an error if it is large and memory is scarce.
@@ -172,17 +209,25 @@ ClientRequest program_request(Job& job, Queue commands, std::string_view program
   return request;
 }
 
-// Runs a transaction of which `commands` is the part that accesses its only key.
-Task run_atomically(Job& job, Queue queue, Queue commands) {
+// The commands on the key run as early as possible, so that no other command, such as SELECT, has
+// had an effect if they are too large. Only commands on a whole database must precede them.
+Task run_atomically(Job& job, Queue queue, const Plan& plan) {
+  const Queue commands = plan.commands;
   const std::string program = encode_program(commands);
   if (!Program(program).is_valid()) {
     job.output = encode_error(kTooLargeError);
     co_return;
   }
-  const Queue before = queue.first(size_t(commands.data() - queue.data()));
+  const size_t first = size_t(commands.data() - queue.data());
+  Queue before = queue.first(first);
+  while (!before.empty() && !before.back().accesses_data())
+    before = before.first(before.size() - 1);
   co_await run_in_order(job, before);
+  // No other command of the connection runs during EXEC, so none sees this selection.
+  std::string selected = std::exchange(job.session.client.database, plan.database);
   ClientReply reply;
   co_await job.send(program_request(job, commands, program), &reply);
+  job.session.client.database = std::move(selected);
   const bool had_effect = std::any_of(before.begin(), before.end(), [](const QueuedCommand& each) {
     return each.command->has(Command::kWrites) || each.command->has(Command::kChangesSession);
   });
@@ -190,6 +235,7 @@ Task run_atomically(Job& job, Queue queue, Queue commands) {
     job.output = encode_error(kTooLargeError);
     co_return;
   }
+  co_await run_in_order(job, queue.first(first).subspan(before.size()));
   std::string_view replies = reply.value;
   for (const QueuedCommand& each : commands) {
     if (each.accesses_data()) {
@@ -199,7 +245,7 @@ Task run_atomically(Job& job, Queue queue, Queue commands) {
       co_await run_procedure(job, each);
     }
   }
-  co_await run_in_order(job, queue.subspan(before.size() + commands.size()));
+  co_await run_in_order(job, queue.subspan(first + commands.size()));
 }
 
 }  // namespace
@@ -224,9 +270,11 @@ Task exec(Job& job, Arguments) {
     co_return job.out().error("EXECABORT Transaction discarded because of previous errors.");
   const std::vector<QueuedCommand> queue = decode_queue(transaction);
   job.input_bytes = transaction.commands.size() + queue.size() * sizeof(QueuedCommand);
+  const Plan plan = plan_transaction(job.session, queue);
+  if (!plan.error.empty()) co_return job.out().error(plan.error);
   job.out().array(queue.size());
-  if (const Queue commands = commands_on_one_key(queue); !commands.empty()) {
-    co_await run_atomically(job, queue, commands);
+  if (!plan.commands.empty()) {
+    co_await run_atomically(job, queue, plan);
   } else {
     co_await run_in_order(job, queue);
   }
