@@ -33,8 +33,8 @@
 namespace vordb::server {
 namespace {
 
-// The time that clients get to read their responses after SIGTERM. Shutdown must take at most 5 s,
-// including closing the store.
+// The time that a shutdown waits without progress, for example for clients to read their responses.
+// Unless requests are still executing, it must take at most 5 s, including closing the store.
 constexpr uint64_t kDrainMs = 3500;
 
 constexpr time_t kSecretsIntervalSeconds = 30;
@@ -249,6 +249,19 @@ void announce_startup(const Settings& settings, uint16_t redis_port, spdlog::log
   notify_service_manager("READY=1");
 }
 
+void shut_down(int signal, io::Runtime& runtime, spdlog::logger& log) {
+  log.info("{}: draining requests and shutting down", signal == SIGTERM  ? "SIGTERM"
+                                                      : signal == SIGINT ? "SIGINT"
+                                                                         : "terminal closed");
+  notify_service_manager("STOPPING=1");
+  const bool is_drained = runtime.drain(kDrainMs, [&] {
+    log.info("waiting for the requests in flight");
+    notify_service_manager("EXTEND_TIMEOUT_USEC=60000000");
+  });
+  if (!is_drained)
+    log.warn("requests or disk writes were still in flight after {} ms without progress", kDrainMs);
+}
+
 // Starts the node, serves until a stop signal arrives, and returns the exit status.
 int serve(const Config& config, const std::vector<std::string>& arguments,
           const std::shared_ptr<spdlog::logger>& log) {
@@ -300,12 +313,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     log->warn("{}", std::string(status.message()));
   announce_startup(settings, runtime.redis_port(), *log);
   const int signal = wait_for_stop_signal(arguments, settings, runtime, *log);
-  log->info("{}: draining requests and shutting down", signal == SIGTERM  ? "SIGTERM"
-                                                       : signal == SIGINT ? "SIGINT"
-                                                                          : "terminal closed");
-  notify_service_manager("STOPPING=1");
-  if (!runtime.drain(kDrainMs))
-    log->warn("requests or disk writes were still in flight after {} ms", kDrainMs);
+  shut_down(signal, runtime, *log);
   return 0;
 }
 

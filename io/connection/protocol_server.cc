@@ -82,6 +82,13 @@ void ProtocolServer::stop() {
   shared_->table.for_each([](ServerConnection& connection) { connection.finish(); });
 }
 
+bool ProtocolServer::has_in_flight() const {
+  bool found = false;
+  shared_->table.for_each(
+      [&](ServerConnection& connection) { found |= connection.has_in_flight(); });
+  return found;
+}
+
 void ProtocolServer::finish_revoked_connections() {
   shared_->table.for_each([](ServerConnection& connection) { connection.finish_if_revoked(); });
 }

@@ -34,6 +34,8 @@ class ProtocolServer {
   void finish_revoked_connections();
 
   size_t connection_count() const { return shared_->table.count(); }
+  // Whether any request has yet to get its response. Visits every connection.
+  bool has_in_flight() const;
 
  protected:
   enum class Rejection : uint8_t { kTooManyConnections, kTlsRequired };

@@ -97,6 +97,8 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void close();
   // Closes the connection if a timeout has expired.
   void check_timeouts(uint64_t now_us);
+  // Whether a request has yet to get its response. Implemented by PipelinedConnection.
+  virtual bool has_in_flight() const = 0;
 
  protected:
   ServerConnection(Socket socket, std::shared_ptr<SharedServerState> shared,
@@ -116,7 +118,6 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   virtual void resume_closed() {}
   // Implemented by PipelinedConnection.
   virtual bool is_paused() const = 0;
-  virtual bool has_in_flight() const = 0;
 
   // Counts the connection towards max_connections, unless it already is counted. Returns false if
   // the limit is reached. Requires ConnectionLimits::has_probe_reserve.

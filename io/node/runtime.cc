@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <chrono>
 #include <condition_variable>
 #include <latch>
 #include <mutex>
@@ -260,29 +261,42 @@ void Runtime::reload_secrets() {
   impl_->files.log_changes();
 }
 
-bool Runtime::drain(uint64_t timeout_ms) {
+bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extended) {
+  using std::chrono::steady_clock;
   impl_->store->watchdog().begin_shutdown();
   // Shared with the shards, because one may finish draining after the timeout.
   struct Progress {
     std::mutex mutex;
     std::condition_variable changed;
     size_t remaining = 0;
+    steady_clock::time_point latest = steady_clock::now();
   };
   const auto progress = std::make_shared<Progress>();
   progress->remaining = impl_->shards.size();
   impl_->shards.front()->post([this] {
     for (const auto& listener : impl_->listeners) listener->stop();
   });
-  for (const auto& shard : impl_->shards) {
-    shard->drain([progress] {
-      const std::lock_guard<std::mutex> lock(progress->mutex);
-      --progress->remaining;
-      progress->changed.notify_one();
-    });
-  }
+  const auto on_progress = [progress] {
+    const std::lock_guard<std::mutex> lock(progress->mutex);
+    progress->latest = steady_clock::now();
+  };
+  const auto on_drained = [progress] {
+    const std::lock_guard<std::mutex> lock(progress->mutex);
+    --progress->remaining;
+    progress->changed.notify_one();
+  };
+  for (const auto& shard : impl_->shards) shard->drain({on_progress, on_drained, timeout_ms});
   std::unique_lock<std::mutex> lock(progress->mutex);
-  return progress->changed.wait_for(lock, std::chrono::milliseconds(timeout_ms),
-                                    [&] { return progress->remaining == 0; });
+  for (;;) {
+    const steady_clock::time_point since = progress->latest;
+    if (progress->changed.wait_until(lock, since + std::chrono::milliseconds(timeout_ms),
+                                     [&] { return progress->remaining == 0; }))
+      return true;
+    if (progress->latest == since) return false;
+    lock.unlock();
+    on_extended();
+    lock.lock();
+  }
 }
 
 }  // namespace vordb::io

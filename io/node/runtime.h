@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -81,8 +82,9 @@ class Runtime {
   void reload_secrets();
 
   // Stops accepting requests and completes those in flight. Returns true once all responses are
-  // sent and all commits are done, or false if `timeout_ms` expires first.
-  bool drain(uint64_t timeout_ms);
+  // sent and all commits are done, or false after `timeout_ms` in which no request has made
+  // progress. Calls `on_extended` on this thread whenever progress has extended the timeout.
+  bool drain(uint64_t timeout_ms, const std::function<void()>& on_extended);
 
  private:
   struct Impl;

@@ -169,12 +169,18 @@ void ShardLoop::post_disk_events(std::vector<DiskEvent> events, ReadPool& read_p
   });
 }
 
-void ShardLoop::drain(std::function<void()> on_drained) {
-  boost::asio::post(loop_, [this, on_drained = std::move(on_drained)]() mutable {
-    on_drained_ = std::move(on_drained);
+void ShardLoop::drain(DrainObserver observer) {
+  boost::asio::post(loop_, [this, observer = std::move(observer)]() mutable {
+    drain_ = Drain{std::move(observer)};
     for (const auto& each : servers_) each->stop();
     open_turn();
   });
+}
+
+void ShardLoop::Drain::record(const ClientReply& reply, uint64_t now_us) {
+  const bool has_failed = reply.kind == ClientReply::Kind::kError;
+  if (!has_failed || failing_since_us == 0) failing_since_us = has_failed ? now_us : 0;
+  keeps_failing = has_failed && now_us - failing_since_us >= observer.max_failing_ms * 1000;
 }
 
 void ShardLoop::submit(ClientRequest&& request) {
@@ -182,10 +188,11 @@ void ShardLoop::submit(ClientRequest&& request) {
   Env& env = env_for(request);
   shard_.submit(std::move(request), env);
   // A read that was served from memory does not need a turn.
-  if (shard_.turn_has_work() || network_.has_messages() || on_drained_) open_turn();
+  if (shard_.turn_has_work() || network_.has_messages() || drain_) open_turn();
 }
 
 void ShardLoop::on_reply(ClientId client, ClientReply&& reply) {
+  if (drain_) drain_->record(reply, clock_.monotonic_us());
   // The reply is dropped if the client has disconnected.
   server(parse_client_id(client).protocol).deliver(client, std::move(reply));
 }
@@ -205,7 +212,7 @@ void ShardLoop::end_turn() {
   network_.flush();
   if (recorder_) recorder_->poll();
   if (shard_.turn_has_work()) open_turn();
-  if (on_drained_ && is_drained()) std::exchange(on_drained_, nullptr)();
+  if (drain_ && is_drained()) std::exchange(drain_, std::nullopt)->observer.on_drained();
 }
 
 void ShardLoop::schedule_tick() {
@@ -214,9 +221,16 @@ void ShardLoop::schedule_tick() {
     if (error) return;
     clock_.refresh();
     shard_.tick(env_for(RecordKind::kTick));
+    if (drain_ && !drain_->keeps_failing && is_executing_requests()) drain_->observer.on_progress();
     open_turn();
     schedule_tick();
   });
+}
+
+// A Redis command can be between two of its requests. Admin requests, which have no timeout, and
+// the work for other nodes, which never ends, do not count.
+bool ShardLoop::is_executing_requests() {
+  return server(Protocol::kRedis).has_in_flight() || stats().waiting_operations > 0;
 }
 
 bool ShardLoop::is_drained() const {

@@ -79,9 +79,16 @@ class ShardLoop final : public Backend {
   void deliver(std::vector<Envelope> messages);
   void deliver_peer_messages(std::vector<ReceivedMessage> messages);
 
-  // Stops accepting requests, and calls `on_drained` on the loop's thread once nothing is
-  // in flight. Thread-safe.
-  void drain(std::function<void()> on_drained);
+  // The callbacks of drain(), which run on the loop's thread.
+  struct DrainObserver {
+    // Called on every tick while requests are executing, unless they have only failed for
+    // `max_failing_ms`. A request that makes no progress fails, because it times out.
+    std::function<void()> on_progress;
+    std::function<void()> on_drained;  // called once nothing is in flight
+    uint64_t max_failing_ms = 0;
+  };
+  // Stops accepting requests, and completes those in flight. Thread-safe.
+  void drain(DrainObserver observer);
 
   boost::asio::io_context& loop() { return loop_; }
 
@@ -127,6 +134,7 @@ class ShardLoop final : public Backend {
   void end_turn();
   void schedule_tick();
   bool is_drained() const;
+  bool is_executing_requests();
 
   Options options_;
   Routes routes_;
@@ -151,7 +159,14 @@ class ShardLoop final : public Backend {
   // The number of peer messages that other shards have forwarded here and that are still queued.
   std::atomic<uint64_t> peer_messages_waiting_{0};
   std::shared_ptr<SharedPeerState> peer_shared_;
-  std::function<void()> on_drained_;
+  struct Drain {
+    DrainObserver observer;
+    uint64_t failing_since_us = 0;  // the first failure after the latest success; 0: none
+    bool keeps_failing = false;
+
+    void record(const ClientReply& reply, uint64_t now_us);
+  };
+  std::optional<Drain> drain_;  // set from drain() until nothing is in flight
   bool is_turn_open_ = false;
   std::thread thread_;
 };

@@ -167,7 +167,9 @@ void RedisConnection::update_held_bytes() {
 
 void RedisConnection::finish() {
   // Only a connection that is already closing after an error lingers.
-  if (!close_when_done_) close_when_done_ = no_more_input_ = true;
+  if (!close_when_done_) no_more_input_ = true;
+  // The commands that have been read still run, unless the login was revoked.
+  if (login_.user() == kNoUser) close_when_done_ = true;
   cancel_read();
   shared_->resume_queue.add(*this);
 }

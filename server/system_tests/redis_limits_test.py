@@ -1,8 +1,10 @@
 """Tests the Redis port at its limits: transactions, disconnects, memory, large values and garbage."""
 
+import signal
 import socket
 import struct
 import threading
+import time
 import unittest
 from pathlib import Path
 
@@ -133,6 +135,32 @@ class ConnectionTest(LimitTest):
             wait_until("all writes have run", lambda: client.call("EXISTS", *keys) == 100, timeout=20)
             self.assertEqual(client.call("HGET", "c", "f"), b"v")
         wait_until("the connections are closed", lambda: client.call("CLIENT", "LIST").count(b"\n") == 1)
+
+    def start_slow_transaction(self):
+        """Returns a client whose transaction needs one more replica for each of 12 consecutive steps."""
+        self.nodes = self.start_cluster(2, "--durability", "buffered")
+        self.nodes[0].cli("bucket", "create", "redis-0", "--type", "redis", "--consistency", "consistent")
+        client = self.connect(self.nodes[0].redis_port)
+        wait_until("writes succeed", lambda: client.call("SET", "k", 1) == b"OK")
+        commands = [["MULTI"], *[["MSET", "a", step, "b", step] for step in range(12)], ["EXEC"]]
+        self.nodes[1].process.send_signal(signal.SIGSTOP)
+        client.socket.sendall(b"".join(encode(*command) for command in [*commands, ["SET", "next", 1]]))
+        for _ in commands[:-1]:
+            client.read()
+        return client
+
+    def test_received_writes_run_after_sigterm(self):
+        client = self.start_slow_transaction()
+        self.nodes[0].process.terminate()
+        time.sleep(4)  # longer than the time that clients get to read their replies
+        self.nodes[1].process.send_signal(signal.SIGCONT)
+        self.assertEqual([plain(client.read())[-1], plain(client.read())], [b"OK", b"OK"])
+        self.assertEqual(self.nodes[0].process.wait(20), 0)
+
+    def test_sigterm_does_not_wait_for_writes_that_keep_failing(self):
+        self.start_slow_transaction()
+        self.nodes[0].process.terminate()
+        self.assertEqual(self.nodes[0].process.wait(30), 0)
 
     def test_idle_clients_cannot_keep_the_memory_budget(self):
         client = self.start()
