@@ -306,8 +306,9 @@ class HealthEvaluator {
     if (!input_.local.is_serving()) return;  // the reason already names them
     for (const std::string& outsider : input_.outsiders) {
       warn("members", "", outsider + ".",
-           "Stop that node, so that no client uses it. To add it to this cluster, start it once "
-           "with --fresh-start and seed_nodes, which deletes its data.");
+           "First check which side has the data to keep, and stop the other, so that no client "
+           "uses it. To add a node to the side that you keep, start it once with --fresh-start and "
+           "seed_nodes, which deletes its data.");
     }
   }
 

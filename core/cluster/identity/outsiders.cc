@@ -62,15 +62,18 @@ void Outsiders::receive_foreign(const pb::PeerMessage& message, NodeNumber addre
                               expected->node_id(), " at this node's address"),
                  ctx);
   // An admission has its own node record, which must not be overwritten.
-  if (expected->node_id() != ctx.options().node_id || !can_be_displaced(ctx.config()) ||
-      ctx.node.is_writing(WriteKind::kAdmission) || !displaced_by_.empty())
+  if (!can_be_displaced(ctx.config()) || ctx.node.is_writing(WriteKind::kAdmission) ||
+      !displaced_by_.empty())
     return;
+  // The names need not match, because a node can lose its name together with its data directory.
+  const std::string witness =
+      absl::StrCat(name, ", which expects its member ", expected->node_id(), " at this address,");
   pb::NodeRecord record = ctx.node_record();
-  record.set_displaced_by(name);
+  record.set_displaced_by(witness);
   Batch batch;
   put_node(record, &batch);
   ctx.node.store(std::move(batch), WriteKind::kOther, ctx.env.disk);
-  displace(name, ctx);
+  displace(witness, ctx);
 }
 
 // ---- Another history of this cluster (C38)
@@ -190,11 +193,11 @@ std::string Outsiders::displacement_reason(const LocalNode& node) const {
                         "once with --fresh-start and seed_nodes, which deletes its data");
   }
   return absl::StrCat(
-      displaced_by_, " belongs to another cluster, in which ", node.options().node_id,
-      " is a member. This node created a cluster of its own, because it started with an empty data "
-      "directory and without seed_nodes. Restart it with its original data directory or, if that "
-      "is lost, once with --fresh-start and seed_nodes. To keep the new cluster instead, run "
-      "`vordb-cli cluster force`");
+      displaced_by_,
+      " belongs to another cluster. This node created a cluster of its own, because it started "
+      "with an empty data directory and without seed_nodes. Restart it with that member's node_id "
+      "and its original data directory or, if that is lost, once with --fresh-start and "
+      "seed_nodes. To keep the new cluster instead, run `vordb-cli cluster force`");
 }
 
 void Outsiders::check(const LocalNode& node) const {

@@ -67,17 +67,32 @@ TEST_CASE("outsiders: a first node with an empty disk stops serving until an ope
   CHECK(serves_requests(harness, 0));
 }
 
+TEST_CASE("outsiders: a first node with an empty disk and another name is displaced too (C37)") {
+  MembershipHarness harness(1);
+  grow_to(harness, 3);
+  const std::string former_name = harness.nodes[0]->options.node_id;
+  harness.wipe(0);
+  harness.nodes[0]->options.node_id = "other";
+  restart(harness, 0);
+  harness.run_ms(5'000);
+  REQUIRE_FALSE(serves_requests(harness, 0));
+  const std::string reason = harness.nodes[0]->membership->displacement_reason();
+  CHECK(reason.find("its member " + former_name) != std::string::npos);
+
+  for (const size_t node : {1, 2}) harness.crash(node);
+  restart(harness, 0);
+  CHECK_FALSE(serves_requests(harness, 0));
+  CHECK(harness.nodes[0]->membership->displacement_reason() == reason);
+  CHECK(succeeds(harness, harness.submit_change(0, Kind::kForceSingleNode, "", true)));
+  CHECK(serves_requests(harness, 0));
+}
+
 TEST_CASE("outsiders: an intended cluster keeps serving, and reports the other cluster's members") {
   MembershipHarness harness(2);
   grow_to(harness, 3);
   for (const size_t node : {1, 2}) harness.crash(node);
   SUBCASE("it was forced") {
     REQUIRE(succeeds(harness, harness.submit_change(0, Kind::kForceSingleNode, "", true)));
-  }
-  SUBCASE("its node has another name") {
-    harness.wipe(0);
-    harness.nodes[0]->options.node_id = "other";
-    restart(harness, 0);
   }
   SUBCASE("it has several members") {
     harness.wipe(0);
