@@ -607,6 +607,7 @@ ShardStats Shard::stats(uint64_t now_ms) const {
       if (epoch != 0 && m.status != MemberStatus::kRemoved) stats.peers[m.node].epoch = epoch;
     }
   }
+  // Must follow the assignment of suspected_members, which it reads.
   s.vnodes.add_to(stats, *s.configuration, now_ms, (s.ticks - s.last_config_tick) * kTickMs);
   // The stable time stands still while the shard is idle, which is not lag.
   if (s.last_converged_ms != 0 && s.last_converged_ms <= now_ms)

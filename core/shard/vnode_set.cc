@@ -14,6 +14,20 @@
 
 namespace vordb {
 
+namespace {
+
+// Whether the vnode cannot know yet which writes it has missed. Any single peer may be the only one
+// that has a write, so it must hear from all that are reachable.
+bool awaits_peers(const vnode::Vnode& vnode, const std::vector<NodeNumber>& suspected) {
+  if (!vnode.roles().is_owner || vnode.is_corrupt()) return false;
+  const std::vector<NodeNumber>& peers = vnode.roles().receivers;
+  return std::any_of(peers.begin(), peers.end(), [&](NodeNumber peer) {
+    return !contains(suspected, peer) && !(vnode.is_activated() && vnode.state().peers.find(peer));
+  });
+}
+
+}  // namespace
+
 void VnodeSet::reset(const StartupState& start_state) {
   unflushed_vnodes.clear();
   vnodes_.clear();
@@ -281,7 +295,8 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
     stats.caught_up_vnodes += receiving && vnode.is_caught_up();
     stats.draining_vnodes += roles.is_draining && !vnode.is_dropped();
     stats.fetching_vnodes += vnode.is_fetching_snapshot();
-    stats.catching_up_vnodes += vnode.is_catching_up();
+    stats.catching_up_vnodes +=
+        vnode.is_catching_up() || awaits_peers(vnode, stats.suspected_members);
     stats.dot_log_records += vnode.dot_log_records();
     stats.uncollected_entries += vnode.due_entries();
     stats.scrubbing_vnodes += vnode.is_scrubbing();

@@ -55,8 +55,8 @@ constexpr StatMetric kStatMetrics[] = {
      "write until all replicas have it.",
      MetricType::Gauge},
     {&ShardStats::catching_up_vnodes, "vordb_catching_up_vnodes",
-     "Partition replicas (vnodes) on this node that are fetching missed writes or waiting to do "
-     "so.",
+     "Partition replicas (vnodes) on this node that are fetching missed writes, are waiting to do "
+     "so, or have yet to hear from a reachable peer.",
      MetricType::Gauge},
     {&ShardStats::delta_messages, "vordb_gossip_delta_sent_total",
      "Messages (deltas) sent to replicate new writes to the other replicas.", MetricType::Counter},

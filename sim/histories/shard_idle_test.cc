@@ -119,6 +119,30 @@ TEST_CASE("idle: the replication lag of a write does not include the idle time b
   CHECK(lag_ms < 5000);
 }
 
+TEST_CASE("idle: a restarted vnode counts as catching up until its reachable peers have answered") {
+  Idle idle;
+  idle.execute(0, Operation::kPut, "k");
+  idle.harness.run_for(10'000);
+  REQUIRE(idle.sum(&ShardStats::catching_up_vnodes) == 0);
+  const NodeNumber silent = idle.harness.number(2);
+  idle.harness.drop_filter = [&](const pb::PeerMessage& message) {
+    return message.from_node() == silent && !message.has_cluster_message();
+  };
+  REQUIRE(idle.harness.restart(0).ok());
+  idle.harness.run_for(3000);
+  REQUIRE(idle.harness.shard(0).is_ready());
+  CHECK(idle.harness.shard(0).stats(kLaterMs).catching_up_vnodes > 0);
+
+  SUBCASE("the peer answers") { idle.harness.drop_filter = nullptr; }
+  SUBCASE("the peer fails") {
+    idle.harness.drop_filter = [&](const pb::PeerMessage& message) {
+      return message.from_node() == silent;
+    };
+  }
+  idle.harness.run_for(15'000);
+  CHECK(idle.sum(&ShardStats::catching_up_vnodes) == 0);
+}
+
 TEST_CASE("idle: all owners purge a deleted key and then stop writing") {
   Idle idle;
   for (int key = 0; key < 10; ++key) {
