@@ -99,12 +99,13 @@ class RedisImporter {
     check_source();
     target_.check_buckets({{bucket, {}}},
                           "--replace deletes existing data, and --into selects another bucket.");
+    if (arguments_.replace) require_importable_key();
     target_.confirm_replacement({{bucket, {}}}, {},
                                 fmt::format("Redis has {} keys.", source_keys_));
     source_.check();  // the prompt may have taken long
     try {
       const uint64_t bucket_id = target_.prepare_bucket(bucket);
-      copy_all_pages();
+      copy_pages();
       target_.require_same_bucket(bucket.name(), bucket_id);
     } catch (CommandError& error) {
       target_.report_deletions(error);
@@ -148,7 +149,22 @@ class RedisImporter {
       source_.check_permissions({{"HPTTL", "", "FIELDS", "1", ""}});
   }
 
-  void copy_all_pages() {
+  // Only reading a key completely shows that it is within the limits, so this runs the import
+  // without its writes until one key has passed.
+  void require_importable_key() {
+    is_dry_run_ = true;
+    copy_pages();
+    is_dry_run_ = false;
+    if (std::exchange(imported_keys_, 0) > 0) return;
+    throw CommandError(
+        kCliRejected, "SOURCE_ERROR",
+        "no key of the Redis database can be imported, so --replace would only delete data" +
+            (dry_run_problem_.empty() ? "" : "; for example, " + dry_run_problem_),
+        "Check the host and the database number in the URL. Only strings, sets and hashes are "
+        "imported.");
+  }
+
+  void copy_pages() {
     PageSizer sizer(0);
     std::string cursor = "0";
     do {
@@ -157,10 +173,10 @@ class RedisImporter {
       const ScanPage page(*reply);
       sizer.add(page, 1);
       copy_contents(read_sizes(read_types(page.items)));
-      write_batch();
+      if (!is_dry_run_) write_batch();
       source_.check();
       cursor = page.cursor;
-    } while (cursor != "0");
+    } while (cursor != "0" && !(is_dry_run_ && imported_keys_ > 0));
   }
 
   // Returns the keys that still exist and have a supported type.
@@ -307,7 +323,7 @@ class RedisImporter {
   }
 
   void report_expiring_fields(const std::string& key, const std::vector<std::string_view>& items) {
-    if (key == last_key_with_field_ttls_) return;
+    if (is_dry_run_ || key == last_key_with_field_ttls_) return;
     const std::string count = std::to_string(items.size() / 2);
     std::vector<std::string_view> command = {"HPTTL", key, "FIELDS", count};
     for (size_t i = 0; i < items.size(); i += 2) command.push_back(items[i]);
@@ -331,6 +347,7 @@ class RedisImporter {
       skip_key(record.key(), problem);
       return false;
     }
+    if (is_dry_run_) return true;
     batch_bytes_ += record.ByteSizeLong();
     batch_items_ += item_count(record);
     last_taken_key_ = record.key();
@@ -349,6 +366,10 @@ class RedisImporter {
   }
 
   void skip_key(const std::string& key, const std::string& reason) {
+    if (is_dry_run_) {
+      dry_run_problem_ = fmt::format("the key {} {}", quoted_key(key), reason);
+      return;
+    }
     ++skipped_by_reason_[reason];
     if (++skipped_keys_ <= kMaxReportedKeys)
       progress_.warn(fmt::format("skipped the key {}, which {}", quoted_key(key), reason));
@@ -387,6 +408,8 @@ class RedisImporter {
   TransferProgress progress_;
   LoadTarget target_;
   RedisSource source_;
+  bool is_dry_run_ = false;  // keys are read, but neither written nor reported
+  std::string dry_run_problem_;
   pb::DumpData batch_;
   size_t batch_bytes_ = 0;
   size_t batch_items_ = 0;

@@ -383,6 +383,10 @@ class TransferTest(RedisTest):
         self.assertIn("all keys of the bucket redis-0", node.cli("import-redis", url, "--replace", status=2))
         self.assertIn("has no keys",
                       node.cli("import-redis", url + "/1", "--into", "redis-0", "--replace", "--yes", status=3))
+        for command in ["RPUSH", "list", 1], ["SET", "k" * 100_000, 1], ["SADD", "s", *range(5000), "m" * 2_000_000]:
+            self.connect(port).pipeline([["SELECT", 1], command])
+            self.assertIn("can be imported",
+                          node.cli("import-redis", url + "/1", "--into", "redis-0", "--replace", "--yes", status=3))
         self.connect(port).call("REPLICAOF", "127.0.0.1", free_port())
         self.assertIn("master_link_status:down", import_as("reader", status=3))
         self.connect(port).call("REPLICAOF", "NO", "ONE")
@@ -453,12 +457,13 @@ class TransferTest(RedisTest):
         source.call("SET", "k", "v")
 
         def evict(command, reply):
-            if command[0] == b"GET" and command[1] == b"k":
+            if command[0] == b"GET" and command[1] == b"k" and not target.call("EXISTS", "old"):
                 source.pipeline([["CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", 1], ["PING"],
                                  ["CONFIG", "SET", "maxmemory", 0]])
 
         (node,) = self.start_cluster(1)
-        self.connect(node.redis_port).call("SET", "old", 1)
+        target = self.connect(node.redis_port)
+        target.call("SET", "old", 1)
         url = f"redis://127.0.0.1:{self.start_proxy(port, evict)}"
         output = node.cli("import-redis", url, "--replace", "--yes", status=7)
         self.assertRegex(output, "evicted 1 keys(.|\n)*already deleted")
