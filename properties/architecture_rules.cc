@@ -196,7 +196,7 @@ std::string ban_reason(const std::string& path, const std::string& name) {
     return name + " differs between standard libraries; use core/env/random.h";
   }
   // INCRBYFLOAT needs floating point. The file explains why it is deterministic.
-  if ((name == "double" || name == "float") && path != "core/redis/data/number_text.cc") {
+  if ((name == "double" || name == "float") && path != "core/types/redis/data/number_text.cc") {
     return name +
            ": floating point is not allowed, because results depend on the compiler and its flags";
   }

@@ -140,12 +140,12 @@ TEST_CASE("architecture: the include cycle rules detect violations") {
   CHECK(cycle[0] ==
         "core/a/x.h includes core/b, core/b/y.h includes core/c, core/c/z.cc includes core/a");
   CHECK(directory_cycle_violations({a, file("core/b/y.h", "core/a/x.h")}).size() == 1);
-  const SourceFile reads = file("core/vnode/read_handler.cc", "core/vnode/change_writer.h");
+  const SourceFile reads = file("core/vnode/read/reader.cc", "core/vnode/common/change_writer.h");
   CHECK(component_cycle_violations(
-            {reads, file("core/vnode/change_writer.h", "core/vnode/component.h")})
+            {reads, file("core/vnode/common/change_writer.h", "core/vnode/common/component.h")})
             .empty());
   CHECK(component_cycle_violations(
-            {reads, file("core/vnode/change_writer.h", "core/vnode/read_handler.h")})
+            {reads, file("core/vnode/common/change_writer.h", "core/vnode/read/reader.h")})
             .size() == 1);
 }
 

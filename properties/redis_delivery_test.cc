@@ -8,9 +8,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/crdt/merge.h"
-#include "core/redis/commands/program.h"
-#include "core/redis/data/key_editor.h"
-#include "core/redis/testing/redis_test_support.h"
+#include "core/types/redis/commands/program.h"
+#include "core/types/redis/data/key_editor.h"
+#include "core/types/redis/testing/redis_test_support.h"
 #include "properties/property.h"
 
 namespace vordb::properties::redis_delivery_test {

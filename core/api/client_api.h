@@ -47,7 +47,7 @@ struct ClientRequest {
   bool replaces_bucket = false;  // create_bucket: first deletes a Redis bucket of this name
   std::string bucket;            // empty: the default bucket of the operation's type
   std::string key;               // Redis: the result of redis::stored_key()
-  // put: the value. Redis: the encoded commands (core/redis/commands/program.h).
+  // put: the value. Redis: the encoded commands (core/types/redis/commands/program.h).
   std::string value;
   std::vector<std::string> elements;  // set_add, set_remove; one for set_contains
   uint64_t amount = 1;                // increments and decrements, 1..2^63-1

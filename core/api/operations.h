@@ -33,7 +33,7 @@ enum class Operation : uint8_t {
   kGetBucket,
   kDeleteBucket,
   kPing,
-  // The requests of Redis sessions (core/redis/session/session.h).
+  // The requests of Redis sessions (core/redis/session.h).
   kRedisRead,
   kRedisWrite,
   kRedisScan,

@@ -9,7 +9,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "core/shard/shard.h"
-#include "core/vnode/state.h"
+#include "core/vnode/state/shared_state.h"
 #include "proto/storage.pb.h"
 
 namespace fields_test {

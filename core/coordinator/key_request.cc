@@ -12,10 +12,10 @@
 #include "core/coordinator/coordinator.h"
 #include "core/crdt/set.h"
 #include "core/env/coordinator_fault_points.h"
-#include "core/redis/commands/program.h"
+#include "core/types/redis/commands/program.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/state/key_cache.h"
-#include "core/vnode/state/tasks.h"
+#include "core/vnode/state/key_task.h"
 
 namespace vordb::coordinator {
 

@@ -6,7 +6,7 @@
 #include "core/base/assert.h"
 #include "core/base/sort_unique.h"
 #include "core/crdt/merge.h"
-#include "core/redis/data/key_layout.h"
+#include "core/types/redis/data/key_layout.h"
 
 namespace vordb::coordinator {
 

@@ -25,7 +25,7 @@
 #include "core/crdt/set.h"
 #include "core/env/coordinator_fault_points.h"
 #include "core/env/coordinator_knobs.h"
-#include "core/redis/data/selection.h"
+#include "core/api/selection.h"
 #include "core/storage/causal_token.h"
 
 namespace vordb::coordinator {

@@ -10,7 +10,7 @@
 
 #include "core/api/redis_database.h"
 #include "core/coordinator/coordinator.h"
-#include "core/redis/commands/program.h"
+#include "core/types/redis/commands/program.h"
 #include "core/storage/causal_token.h"
 
 namespace vordb::coordinator {

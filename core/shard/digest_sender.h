@@ -1,7 +1,7 @@
 // Sends the anti-entropy heartbeats of one shard, with which replicas check that they are in sync.
 //
 // A vnode (one replica of a partition) that has changed sends its replication state to the other
-// replicas (core/vnode/announcement_handler.h). Doing so for unchanged vnodes would keep an idle
+// replicas (core/vnode/replication/announcer.h). Doing so for unchanged vnodes would keep an idle
 // cluster busy. Instead, the shard sends each peer one digest per replication factor: a message
 // with a hash of the state of each unchanged vnode. If a hash does not match the state that the
 // peer last received, the peer requests the full state.

@@ -19,7 +19,7 @@
 #include "core/shard/muted_network.h"
 #include "core/shard/shard_impl.h"
 #include "core/storage/codec.h"
-#include "core/vnode/replies.h"
+#include "core/vnode/common/replies.h"
 #include "core/wire/peer_check.h"
 #include "core/wire/peer_codec.h"
 #include "core/wire/peer_wire.h"

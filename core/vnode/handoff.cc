@@ -5,7 +5,7 @@
 #include "core/base/assert.h"
 #include "core/cluster/consensus/config_operations.h"
 #include "core/env/vnode_fault_points.h"
-#include "core/vnode/snapshot_receiver.h"
+#include "core/vnode/snapshot/snapshot_receiver.h"
 
 namespace vordb::vnode {
 

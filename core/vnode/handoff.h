@@ -5,7 +5,7 @@
 // Labels such as C17 refer to rules in docs/internals/membership.md.
 #pragma once
 
-#include "core/vnode/component.h"
+#include "core/vnode/common/component.h"
 
 namespace vordb::vnode {
 

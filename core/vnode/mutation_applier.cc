@@ -13,9 +13,9 @@
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
 #include "core/storage/causal_token.h"
-#include "core/vnode/ack_sender.h"
-#include "core/vnode/change_writer.h"
-#include "core/vnode/replies.h"
+#include "core/vnode/replication/ack_sender.h"
+#include "core/vnode/common/change_writer.h"
+#include "core/vnode/common/replies.h"
 
 namespace vordb::vnode {
 

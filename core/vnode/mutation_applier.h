@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "core/cluster/config/configuration.h"
-#include "core/vnode/component.h"
-#include "core/vnode/state/tasks.h"
+#include "core/vnode/common/component.h"
+#include "core/vnode/state/key_task.h"
 
 namespace vordb::vnode {
 

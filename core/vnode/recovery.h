@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "core/vnode/component.h"
+#include "core/vnode/common/component.h"
 
 namespace vordb::vnode {
 

@@ -5,11 +5,11 @@
 
 #include "core/base/sort_unique.h"
 #include "core/env/vnode_fault_points.h"
-#include "core/redis/commands/program.h"
-#include "core/vnode/ack_sender.h"
-#include "core/vnode/change_writer.h"
-#include "core/vnode/garbage_collector.h"
-#include "core/vnode/replies.h"
+#include "core/types/redis/commands/program.h"
+#include "core/vnode/replication/ack_sender.h"
+#include "core/vnode/common/change_writer.h"
+#include "core/vnode/gc/garbage_collector.h"
+#include "core/vnode/common/replies.h"
 
 namespace vordb::vnode {
 

@@ -3,9 +3,9 @@
 // Labels such as R4 refer to rules in docs/internals/redis.md.
 #pragma once
 
-#include "core/redis/data/key_editor.h"
-#include "core/vnode/component.h"
-#include "core/vnode/state/tasks.h"
+#include "core/types/redis/data/key_editor.h"
+#include "core/vnode/common/component.h"
+#include "core/vnode/state/key_task.h"
 
 namespace vordb::vnode {
 

@@ -5,19 +5,19 @@
 #include <variant>
 
 #include "core/base/assert.h"
-#include "core/vnode/ack_sender.h"
-#include "core/vnode/causal_delta_reader.h"
-#include "core/vnode/delta_sender.h"
-#include "core/vnode/garbage_collector.h"
-#include "core/vnode/gossip.h"
-#include "core/vnode/key_loader.h"
-#include "core/vnode/mutation_handler.h"
-#include "core/vnode/read_handler.h"
+#include "core/vnode/replication/ack_sender.h"
+#include "core/vnode/replication/causal_delta_reader.h"
+#include "core/vnode/replication/delta_sender.h"
+#include "core/vnode/gc/garbage_collector.h"
+#include "core/vnode/replication/gossip.h"
+#include "core/vnode/common/key_loader.h"
+#include "core/vnode/write/writer.h"
+#include "core/vnode/read/reader.h"
 #include "core/vnode/redis_handler.h"
-#include "core/vnode/scrubber.h"
-#include "core/vnode/snapshot_receiver.h"
-#include "core/vnode/snapshot_sender.h"
-#include "core/vnode/update_merger.h"
+#include "core/vnode/scrub/scrubber.h"
+#include "core/vnode/snapshot/snapshot_receiver.h"
+#include "core/vnode/snapshot/snapshot_sender.h"
+#include "core/vnode/replication/merger.h"
 
 namespace vordb::vnode {
 

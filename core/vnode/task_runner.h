@@ -3,8 +3,8 @@
 // the disk.
 #pragma once
 
-#include "core/vnode/component.h"
-#include "core/vnode/state/tasks.h"
+#include "core/vnode/common/component.h"
+#include "core/vnode/state/key_task.h"
 
 namespace vordb::vnode {
 

@@ -45,8 +45,8 @@
 #include "core/api/messages.h"
 #include "core/api/receiver_state.h"
 #include "core/base/fields.h"
-#include "core/vnode/state.h"
-#include "core/vnode/turn.h"
+#include "core/vnode/state/shared_state.h"
+#include "core/vnode/common/turn.h"
 
 namespace vordb {
 namespace pb {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/redis/commands/program.h"
+#include "core/types/redis/commands/program.h"
 #include "core/wire/client_codec.h"
 #include "core/wire/request_body.h"
 

@@ -6,7 +6,7 @@
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
 #include "core/crdt/key_state.h"
-#include "core/redis/data/summary.h"
+#include "core/types/redis/data/summary.h"
 #include "core/storage/causal_token.h"
 #include "core/storage/codec.h"
 #include "proto/peer.pb.h"

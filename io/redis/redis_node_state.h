@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/redis/session/session_host.h"
+#include "core/redis/session_host.h"
 
 namespace spdlog {
 class logger;

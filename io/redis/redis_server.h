@@ -1,5 +1,5 @@
 // A shard's server for the Redis protocol. It handles I/O and limits, and passes the commands of
-// each connection to a session (core/redis/session/session.h).
+// each connection to a session (core/redis/session.h).
 //
 // Replies are written in the order of the commands. Many clients send a whole pipeline before they
 // read, so a Redis connection may buffer far more replies than a binary protocol connection. All

@@ -12,7 +12,7 @@
 
 #include "absl/strings/escaping.h"
 #include "core/api/redis_database.h"
-#include "core/redis/data/key_layout.h"
+#include "core/types/redis/data/key_layout.h"
 #include "io/access/secret_file.h"
 #include "io/node/system_clock.h"
 #include "server/cli/cli_json.h"

@@ -6,7 +6,7 @@
 #include <span>
 #include <utility>
 
-#include "core/redis/commands/program.h"
+#include "core/types/redis/commands/program.h"
 #include "server/cli/command_error.h"
 #include "server/cli/dump_file.h"
 

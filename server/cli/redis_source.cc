@@ -10,7 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "core/base/host_port.h"
-#include "core/redis/commands/program.h"
+#include "core/types/redis/commands/program.h"
 #include "server/cli/command_error.h"
 
 namespace vordb::server {

@@ -20,7 +20,7 @@
 
 #include "core/base/host_port.h"
 #include "core/cluster/join/bootstrap.h"
-#include "core/redis/commands/command_table.h"
+#include "core/types/redis/commands/command_table.h"
 #include "io/access/secret_file.h"
 #include "server/common/help_formatter.h"
 #include "server/common/parse_arguments.h"

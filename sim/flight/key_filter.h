@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "core/recorder/recorded_call.h"
-#include "core/redis/data/key_layout.h"
+#include "core/types/redis/data/key_layout.h"
 
 namespace vordb::sim {
 

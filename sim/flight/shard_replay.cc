@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/base/describe.h"
 #include "core/recorder/call_recorder.h"
-#include "core/redis/commands/resp.h"
+#include "core/types/redis/commands/resp.h"
 #include "sim/checkers/assertion_failure.h"
 #include "sim/machine/message_table.h"
 #include "sim/machine/node.h"

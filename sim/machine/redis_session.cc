@@ -3,7 +3,7 @@
 #include <map>
 #include <string_view>
 
-#include "core/redis/session/session.h"
+#include "core/redis/session.h"
 #include "sim/random/chooser.h"
 
 namespace vordb::sim {

@@ -13,7 +13,7 @@
 #include "core/env/coordinator_fault_points.h"
 #include "core/env/knobs.h"
 #include "core/env/membership_fault_points.h"
-#include "core/vnode/metrics.h"
+#include "core/vnode/state/metrics.h"
 #include "sim/checkers/assertion_failure.h"
 #include "sim/random/knob_randomization.h"
 #include "sim/world/convergence.h"

@@ -1,5 +1,5 @@
 // The state of a vnode's catch-up, in which it fetches a backlog of missed mutations from one peer
-// in batches (core/vnode/catch_up.h).
+// in batches (core/vnode/replication/catch_up.h).
 #pragma once
 
 #include <cstdint>

@@ -19,7 +19,7 @@
 #include "core/env/batch.h"
 #include "core/storage/stored_result.h"
 #include "core/vnode/state/durable_state.h"
-#include "core/vnode/state/tasks.h"
+#include "core/vnode/state/key_task.h"
 
 namespace vordb::vnode {
 

@@ -4,7 +4,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "core/redis/data/key_layout.h"
+#include "core/types/redis/data/key_layout.h"
 
 namespace vordb {
 

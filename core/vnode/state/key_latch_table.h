@@ -10,7 +10,7 @@
 
 #include "absl/container/btree_map.h"
 #include "core/base/fields.h"
-#include "core/vnode/state/tasks.h"
+#include "core/vnode/state/key_task.h"
 
 namespace vordb::vnode {
 

@@ -1,4 +1,4 @@
-// The progress of loading the selected entries of a Redis key (core/vnode/redis_loader.h). A member
+// The progress of loading the selected entries of a Redis key (core/vnode/common/redis_loader.h). A member
 // is a set element or hash field, and the header consists of all other entries. A key that is
 // replaced or created again is a new instance, identified by its creation timestamp.
 #pragma once
@@ -11,7 +11,7 @@
 #include "core/base/fields.h"
 #include "core/crdt/key_state.h"
 #include "core/env/disk.h"
-#include "core/redis/data/selection.h"
+#include "core/api/selection.h"
 
 namespace vordb::vnode {
 

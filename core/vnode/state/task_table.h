@@ -13,7 +13,7 @@
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/vnode/state/key_latch_table.h"
-#include "core/vnode/state/tasks.h"
+#include "core/vnode/state/key_task.h"
 
 namespace vordb::vnode {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "core/vnode/state/tasks.h"
+#include "core/vnode/state/key_task.h"
 
 namespace vordb::vnode {
 

@@ -9,8 +9,8 @@
 
 #include "absl/strings/str_join.h"
 #include "core/env/knobs.h"
-#include "core/redis/data/key_view.h"
-#include "core/redis/testing/redis_test_support.h"
+#include "core/types/redis/data/key_view.h"
+#include "core/types/redis/testing/redis_test_support.h"
 #include "core/vnode/testing/vnode_packets_test.h"
 
 namespace vordb::sim {

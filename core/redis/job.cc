@@ -1,0 +1,127 @@
+#include "core/redis/job.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace vordb::redis {
+
+namespace {
+
+// A round's size follows the size of the previous replies, as the pipeline of a connection does.
+constexpr size_t kFirstRoundRequests = 16;
+constexpr size_t kMaxRoundRequests = 256;
+constexpr size_t kRoundReplyBytes = 8 << 20;
+constexpr size_t kSmallReplyBytes = 1 << 10;
+constexpr size_t kSmallResultBytes = 1 << 20;
+
+}  // namespace
+
+std::string encode_error(std::string_view text) {
+  std::string encoded;
+  ReplyWriter(&encoded, false).error(text);
+  return encoded;
+}
+
+Job::Job(Session& owner, uint32_t id, const Command& command, std::string_view encoded)
+    : command_id(id), session(owner), command_(command), encoded_(encoded) {
+  std::string_view input = encoded_;
+  take_command(input, &arguments_);
+  scope_ = session.scope_of(command, arguments_);
+}
+
+void Job::run() {
+  if (std::exchange(is_started_, true)) return std::exchange(waiting_, {}).resume();
+  task_ = execute(command_, arguments_);
+}
+
+Task Job::yield() { co_await Round(*this); }
+
+void Job::Round::await_suspend(std::coroutine_handle<> procedure) {
+  job.waiting_ = procedure;
+  job.missing_replies_ = job.requests_.size();
+  job.replies_.assign(job.requests_.size(), {});
+  job.buckets_.clear();
+  for (const ClientRequest& request : job.requests_) job.buckets_.push_back(request.bucket);
+  for (size_t i = 0; i < job.requests_.size(); ++i)
+    job.session.submit_job_request(job, i, std::move(job.requests_[i]));
+  job.requests_.clear();
+}
+
+void Job::store_reply(size_t index, ClientReply&& reply) {
+  session.finish_reply(buckets_[index], &reply);
+  // A round's size was chosen from earlier replies, which may have been much smaller.
+  if (reply.operation == Operation::kRedisRead && reply.value.size() > kSmallReplyBytes &&
+      result_bytes() + reply.value.size() > kMaxReplyBytes)
+    reply.value = encode_error(kReplyLimitError);
+  round_bytes_ += reply.value.size();
+  replies_[index] = std::move(reply);
+  --missing_replies_;
+}
+
+ClientRequest Job::request(Arguments arguments) {
+  return session.key_request(*find_command(arguments[0]), arguments, encode_command(arguments));
+}
+
+Task Job::execute(const Command& command, Arguments arguments) {
+  if (!Session::is_single_request(command, arguments)) {
+    co_await command.procedure(*this, arguments);
+    buffered_bytes_ = 0;
+    co_return;
+  }
+  ClientReply reply;
+  co_await send(session.key_request(command, arguments, encode_command(arguments)), &reply);
+  output += reply.value;
+}
+
+Task Job::send(ClientRequest request, ClientReply* reply) {
+  co_await send_all(
+      1, [&](size_t) { return std::move(request); },
+      [&](size_t, ClientReply& received) {
+        *reply = std::move(received);
+        return true;
+      });
+}
+
+Task Job::send_all(size_t count, MakeRequest make, ReplyHandler take) {
+  std::optional<ClientReply> failure;
+  size_t round_size = kFirstRoundRequests;
+  bool continues = true;
+  for (size_t next = 0; next < count && continues;) {
+    std::vector<ClientRequest> requests;
+    bool writes = false;
+    for (size_t i = next; i < std::min(count, next + round_size); ++i)
+      writes |= requests.emplace_back(make(i)).operation == Operation::kRedisWrite;
+    if (!failure && writes && session.must_create_database()) {
+      requests_.push_back(session.make_database_request(Operation::kRedisOpen));
+      co_await Round(*this);
+      if (is_error(replies_[0].value) && replies_[0].error.code != ErrorCode::kBucketExists)
+        failure = std::move(replies_[0]);
+    }
+    if (failure) {
+      replies_.assign(requests.size(), *failure);
+    } else {
+      requests_ = std::move(requests);
+      co_await Round(*this);
+    }
+    round_bytes_ = 0;
+    size_t largest = 1;
+    for (ClientReply& reply : replies_) {
+      largest = std::max(largest, reply.value.size());
+      ClientReply taken = std::move(reply);
+      continues &= take(next++, taken);
+    }
+    replies_.clear();
+    round_size = std::clamp<size_t>(kRoundReplyBytes / largest, 1, kMaxRoundRequests);
+  }
+}
+
+std::string Job::check_memory(size_t bytes) {
+  buffered_bytes_ = bytes;
+  bytes += output.size();
+  if (bytes > kMaxReplyBytes) return encode_error(kReplyLimitError);
+  if (bytes > kSmallResultBytes && !session.host.try_make_room())
+    return encode_error("OOM too many large replies are buffered; try again later");
+  return {};
+}
+
+}  // namespace vordb::redis

@@ -1,0 +1,113 @@
+// A job executes one Redis command that cannot be sent to the coordinator as a single request, such
+// as MGET or PING. It runs the coroutine that implements the command (Command::procedure). The
+// coroutine may send a batch of requests, suspend until all replies have arrived, and repeat.
+#pragma once
+
+#include <coroutine>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/types/redis/commands/functions.h"
+#include "core/types/redis/commands/key_call.h"
+#include "core/redis/session.h"
+#include "core/redis/task.h"
+
+namespace vordb::redis {
+
+class Job {
+ public:
+  // The limit on a reply that is assembled from several requests.
+  static constexpr size_t kMaxReplyBytes = 128 << 20;
+
+  static constexpr std::string_view kReplyLimitError =
+      "ERR the reply would exceed 128 MiB; request less data, or use SCAN, SSCAN or HSCAN";
+
+  // The callbacks of send_all(). MakeRequest builds the request with the given index.
+  using MakeRequest = std::function<ClientRequest(size_t index)>;
+  // Consumes a reply, and returns false to stop sending. It is still called for the requests that
+  // were already sent.
+  using ReplyHandler = std::function<bool(size_t index, ClientReply& reply)>;
+
+  Job(Session& owner, uint32_t id, const Command& command, std::string_view encoded);
+  Job(const Job&) = delete;
+  Job& operator=(const Job&) = delete;
+
+  // ---- called by the session
+  const uint32_t command_id;
+  const CommandScope& scope() const { return scope_; }
+  // Starts the coroutine, or resumes it if is_ready().
+  void run();
+  void store_reply(size_t index, ClientReply&& reply);
+  bool is_started() const { return is_started_; }
+  // Whether the coroutine is suspended and all its replies have arrived, so that it can resume.
+  bool is_ready() const { return waiting_ && missing_replies_ == 0; }
+  bool is_done() const { return task_.is_done(); }
+  // The approximate memory usage of the job.
+  uint64_t held_bytes() const { return encoded_.size() + input_bytes + result_bytes(); }
+
+  // ---- used by the coroutines, each of which appends exactly one RESP reply to `output`
+  Session& session;
+  std::string output;
+  size_t input_bytes = 0;  // memory that the coroutine holds for its input, such as a transaction
+  ReplyWriter out() { return {&output, session.client.is_resp3}; }
+
+  // Runs any command and appends its reply.
+  Task execute(const Command& command, Arguments arguments);
+  // Sends `count` requests, a limited number at a time, and passes their replies to `take` in
+  // order. Creates the selected database before the first write. If a request fails, the `value` of
+  // its reply is the RESP-encoded error.
+  Task send_all(size_t count, MakeRequest make, ReplyHandler take);
+  Task send(ClientRequest request, ClientReply* reply);
+  // Lets the node serve other connections.
+  Task yield();
+  // Returns the request for a command on one key.
+  ClientRequest request(Arguments arguments);
+  ClientRequest request(std::initializer_list<std::string_view> arguments) {
+    return request(Arguments(arguments.begin(), arguments.size()));
+  }
+  // Records that the coroutine holds `bytes` of intermediate results. Returns a RESP error to reply
+  // with if that exceeds a memory limit, and otherwise an empty string.
+  std::string check_memory(size_t bytes);
+
+ private:
+  // Awaiting a Round sends `requests_` and suspends the coroutine until all replies have arrived.
+  struct Round : std::suspend_always {
+    explicit Round(Job& owner) : job(owner) {}
+    void await_suspend(std::coroutine_handle<> procedure);
+    Job& job;
+  };
+
+  size_t result_bytes() const { return output.size() + buffered_bytes_ + round_bytes_; }
+
+  const Command& command_;
+  const std::string encoded_;
+  ArgumentList arguments_;
+  CommandScope scope_;
+  bool is_started_ = false;
+  std::vector<ClientRequest> requests_;
+  std::vector<std::string> buckets_;  // the bucket of each request in the current round
+  std::vector<ClientReply> replies_;
+  size_t missing_replies_ = 0;
+  size_t round_bytes_ = 0;  // the size of `replies_`
+  size_t buffered_bytes_ = 0;
+  std::coroutine_handle<> waiting_;  // the suspended coroutine, or null
+  Task task_;
+};
+
+// The reply to health checks, which load balancers send, from a node that is not ready.
+inline constexpr std::string_view kNotReadyError =
+    "LOADING the node is not ready; its /readyz endpoint reports the reason";
+
+// Whether the request failed, without effect, because it involves too much data.
+inline bool is_too_large(const ClientReply& reply) {
+  return reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kTooLarge &&
+         reply.error.outcome == Outcome::kRejected;
+}
+
+// Returns `text` encoded as a RESP error.
+std::string encode_error(std::string_view text);
+
+}  // namespace vordb::redis

@@ -1,0 +1,266 @@
+// Commands that describe the node and the command table.
+#include <algorithm>
+#include <utility>
+
+#include "core/types/redis/commands/glob.h"
+#include "core/redis/job.h"
+
+namespace vordb::redis::procedure {
+
+namespace {
+
+constexpr size_t kMaxParameterBytes = 256;
+
+// The parameters that common clients and tools read.
+std::map<std::string, std::string> default_parameters() {
+  return {{"appendonly", "yes"}, {"databases", "15"},
+          {"maxmemory", "0"},    {"maxmemory-policy", "noeviction"},
+          {"save", ""},          {"notify-keyspace-events", ""},
+          {"timeout", "0"}};
+}
+
+std::string parameter_error(const std::string& name, std::string_view value) {
+  const char* reason = nullptr;
+  if (name == "requirepass") {
+    reason = "manage users with `vordb-cli user` instead";
+  } else if (name == "notify-keyspace-events" && !value.empty()) {
+    reason = "VorDB has no keyspace notifications";
+  } else if (name.size() > kMaxParameterBytes || value.size() > kMaxParameterBytes) {
+    reason = "names and values are limited to 256 bytes";
+  } else {
+    return {};
+  }
+  return concat({"ERR CONFIG SET failed (possibly related to argument '",
+                 name.substr(0, kMaxParameterBytes), "') - ", reason});
+}
+
+std::vector<std::pair<const char*, std::string>> info_sections(const SessionHost& host) {
+  const ServerInfo server = host.server_info();
+  const auto line = [](std::string_view name, const auto& value) {
+    if constexpr (std::is_integral_v<std::decay_t<decltype(value)>>) {
+      return concat({name, ":", std::to_string(value), "\r\n"});
+    } else {
+      return concat({name, ":", value, "\r\n"});
+    }
+  };
+  std::string version = server.version;
+  std::replace(version.begin(), version.end(), ',', ' ');  // clients split values at commas
+  return {
+      {"Server", line("redis_version", kRedisVersion) + line("vordb_version", version) +
+                     line("vordb_node", server.node_id) + line("redis_mode", "standalone") +
+                     line("arch_bits", 64) + line("process_id", server.process_id) +
+                     line("tcp_port", server.port) +
+                     line("uptime_in_seconds", server.uptime_seconds) +
+                     line("uptime_in_days", server.uptime_seconds / 86400)},
+      {"Clients", line("connected_clients", server.connected_clients) + line("blocked_clients", 0)},
+      {"Memory", line("used_memory", server.resident_bytes) + line("maxmemory", 0) +
+                     line("maxmemory_policy", "noeviction")},
+      {"Persistence", line("loading", host.is_ready() ? 0 : 1)},
+      {"Replication", line("role", "master") + line("connected_slaves", 0)},
+      {"Cluster", line("cluster_enabled", 0)},
+      {"Keyspace", ""}};
+}
+
+std::vector<const Command*> top_level_commands() {
+  std::vector<const Command*> commands;
+  for (const Command& command : all_commands()) {
+    if (!command.is_subcommand()) commands.push_back(&command);
+  }
+  return commands;
+}
+
+// The commands that the arguments name, with null for an unknown one; all if there are none.
+std::vector<const Command*> requested_commands(Arguments args) {
+  if (args.size() <= 2) return top_level_commands();
+  std::vector<const Command*> commands;
+  for (const std::string_view name : args.subspan(2).first(std::min<size_t>(args.size() - 2, 1000)))
+    commands.push_back(find_command(name));
+  return commands;
+}
+
+void write_info(const Command* command, ReplyWriter& out) {
+  if (!command) return out.null();
+  out.array(10);
+  out.bulk(command->name);
+  out.integer(command->arity);
+  std::vector<const char*> flags;
+  if (command->has(Command::kWrites)) flags.push_back("write");
+  if (command->flags == Command::kReads) flags.push_back("readonly");
+  if (command->has(Command::kAddsData)) flags.push_back("denyoom");
+  if (command->has(Command::kAdmin)) flags.push_back("admin");
+  if (command->has(Command::kBeforeLogin)) flags.push_back("no_auth");
+  if (command->procedure == sintercard) flags.push_back("movablekeys");
+  out.set(flags.size());
+  for (const char* flag : flags) out.status(flag);
+  for (const int8_t position : {command->keys.first, command->keys.last, command->keys.step})
+    out.integer(position);
+  // ACL categories, tips and key specifications.
+  for (int empty = 0; empty < 3; ++empty) out.set(0);
+  const std::vector<const Command*> subcommands = subcommands_of(*command);
+  out.array(subcommands.size());
+  for (const Command* subcommand : subcommands) write_info(subcommand, out);
+}
+
+void write_docs(const std::vector<const Command*>& commands, ReplyWriter& out) {
+  out.map(commands.size());
+  for (const Command* command : commands) {
+    const std::vector<const Command*> subcommands = subcommands_of(*command);
+    out.bulk(command->name);
+    out.map(2 + size_t{!command->syntax.empty()} + size_t{!subcommands.empty()});
+    out.bulk("summary");
+    out.bulk(command->summary);
+    out.bulk("group");
+    out.bulk(to_string(command->group));
+    if (!command->syntax.empty()) {
+      // One argument holds the whole syntax, which redis-cli shows as its hint.
+      out.bulk("arguments");
+      out.array(1);
+      out.map(2);
+      out.bulk("name");
+      out.bulk(command->syntax);
+      out.bulk("type");
+      out.bulk("string");
+    }
+    if (subcommands.empty()) continue;
+    out.bulk("subcommands");
+    write_docs(subcommands, out);
+  }
+}
+
+}  // namespace
+
+Task time(Job& job, Arguments) {
+  const uint64_t now_us = job.session.host.wall_us();
+  job.out().array(2);
+  job.out().bulk(std::to_string(now_us / 1'000'000));
+  co_return job.out().bulk(std::to_string(now_us % 1'000'000));
+}
+
+Task info(Job& job, Arguments args) {
+  std::string text;
+  for (const auto& [title, lines] : info_sections(job.session.host)) {
+    const std::string name = to_lower(title);
+    const bool is_wanted = std::any_of(args.begin() + 1, args.end(), [&](std::string_view word) {
+      return matches_keyword(word, name) || matches_keyword(word, "all") ||
+             matches_keyword(word, "default") || matches_keyword(word, "everything");
+    });
+    if (is_wanted || args.size() == 1)
+      text += concat({text.empty() ? "# " : "\r\n# ", title, "\r\n", lines});
+  }
+  co_return job.out().verbatim(text);
+}
+
+Task role(Job& job, Arguments) {
+  if (!job.session.host.is_ready()) co_return job.out().error(kNotReadyError);
+  job.out().array(3);
+  job.out().bulk("master");
+  job.out().integer(0);
+  job.out().array(0);
+}
+
+Task wait(Job& job, Arguments args) {
+  if (!parse_integer(args[1])) co_return job.out().error(kIntegerError);
+  const std::optional<int64_t> timeout = parse_integer(args[2]);
+  if (!timeout) co_return job.out().error("ERR timeout is not an integer or out of range");
+  if (*timeout < 0) co_return job.out().error("ERR timeout is negative");
+  const Bucket* bucket = job.session.host.configuration().bucket(job.session.client.database);
+  job.out().integer(bucket ? bucket->config.write_quorum - 1 : 0);
+}
+
+Task config_get(Job& job, Arguments args) {
+  std::map<std::string, std::string> parameters = job.session.host.parameters();
+  parameters.merge(default_parameters());
+  GlobMatcher glob;
+  std::erase_if(parameters, [&](const auto& parameter) {
+    return glob.is_exhausted() ||
+           std::none_of(args.begin() + 2, args.end(), [&](std::string_view pattern) {
+             return glob.matches(to_lower(pattern), parameter.first);
+           });
+  });
+  if (glob.is_exhausted()) co_return job.out().error(kExpensivePatternError);
+  ReplyWriter out = job.out();
+  out.map(parameters.size());
+  for (const auto& [name, value] : parameters) {
+    out.bulk(name);
+    out.bulk(value);
+  }
+  co_return;
+}
+
+Task config_set(Job& job, Arguments args) {
+  if (args.size() % 2 != 0) co_return job.out().error(kSyntaxError);
+  for (size_t i = 2; i < args.size(); i += 2) {
+    const std::string error = parameter_error(to_lower(args[i]), args[i + 1]);
+    if (!error.empty()) co_return job.out().error(error);
+  }
+  for (size_t i = 2; i < args.size(); i += 2) {
+    if (!job.session.host.set_parameter(to_lower(args[i]), args[i + 1]))
+      co_return job.out().error(
+          "ERR CONFIG SET failed - the node cannot store further parameters; VorDB ignores them, "
+          "so omit this command");
+  }
+  job.out().ok();
+}
+
+Task reply_ok(Job& job, Arguments) { co_return job.out().ok(); }
+
+Task help(Job& job, Arguments args) {
+  const std::vector<const Command*> subcommands = subcommands_of(*find_command(args[0]));
+  ReplyWriter out = job.out();
+  out.array(2 * subcommands.size());
+  for (const Command* command : subcommands) {
+    const std::string name = to_upper(command->name.substr(args[0].size() + 1));
+    out.status(concat({name, command->syntax.empty() ? "" : " ", command->syntax}));
+    out.status(concat({"    ", command->summary}));
+  }
+  co_return;
+}
+
+Task command_info(Job& job, Arguments args) {
+  const std::vector<const Command*> commands = requested_commands(args);
+  ReplyWriter out = job.out();
+  out.array(commands.size());
+  for (const Command* command : commands) write_info(command, out);
+  co_return;
+}
+
+Task command_count(Job& job, Arguments) {
+  co_return job.out().integer(int64_t(top_level_commands().size()));
+}
+
+Task command_docs(Job& job, Arguments args) {
+  std::vector<const Command*> commands = requested_commands(args);
+  std::erase(commands, nullptr);
+  ReplyWriter out = job.out();
+  write_docs(commands, out);
+  co_return;
+}
+
+Task command_list(Job& job, Arguments args) {
+  const bool is_filtered = args.size() == 5 && matches_keyword(args[2], "filterby") &&
+                           matches_keyword(args[3], "pattern");
+  if (args.size() != 2 && !is_filtered) co_return job.out().error(kSyntaxError);
+  std::vector<std::string_view> names;
+  const std::string pattern = is_filtered ? to_lower(args[4]) : "*";
+  GlobMatcher glob;
+  for (const Command& command : all_commands()) {
+    if (glob.matches(pattern, command.name)) names.push_back(command.name);
+  }
+  if (glob.is_exhausted()) co_return job.out().error(kExpensivePatternError);
+  append_command(names, &job.output);
+}
+
+Task command_getkeys(Job& job, Arguments args) {
+  std::string error;
+  const Command* command = resolve_command(args.subspan(2), &error);
+  if (!command) {
+    co_return job.out().error(error.starts_with("ERR wrong")
+                                  ? "ERR Invalid number of arguments specified for command"
+                                  : "ERR Invalid command specified");
+  }
+  const std::vector<std::string_view> keys = keys_of(*command, args.subspan(2));
+  if (keys.empty()) co_return job.out().error("ERR The command has no key arguments");
+  append_command(keys, &job.output);
+}
+
+}  // namespace vordb::redis::procedure

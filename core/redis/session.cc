@@ -1,0 +1,253 @@
+#include "core/redis/session.h"
+
+#include <algorithm>
+#include <iterator>
+#include <vector>
+
+#include "core/api/redis_database.h"
+#include "core/types/redis/commands/program.h"
+#include "core/redis/job.h"
+
+namespace vordb::redis {
+
+namespace {
+
+constexpr size_t kMaxJobs = 64;
+// The limit on jobs, and on writes in flight, whose replies may be large.
+constexpr size_t kMaxLargeReplies = 16;
+// This many fields of the maximum size fit into the memory that an owner allows for one write.
+constexpr size_t kMaxUnsplitFields = 3;
+constexpr size_t kSmallTransactionBytes = 64 << 10;  // accepted even if memory is scarce
+constexpr size_t kMaxTransactionBytes = 64 << 20;
+constexpr size_t kMaxTransactionCommands = 1 << 20;
+
+const char* error_code(const ClientError& error, Operation operation) {
+  // No client knows this code, so none retries an increment that may have been applied.
+  if (error.outcome == Outcome::kUnknown && operation != Operation::kRedisOpen) return "UNCERTAIN";
+  switch (error.code) {
+    case ErrorCode::kUnavailable:
+    case ErrorCode::kCorrupt:
+      return operation == Operation::kRedisWrite ? "NOREPLICAS" : "CLUSTERDOWN";
+    case ErrorCode::kNotReady:
+      return "LOADING";
+    case ErrorCode::kLeftCluster:
+      return "READONLY";
+    case ErrorCode::kDiskFull:
+      return "OOM";
+    case ErrorCode::kForbidden:
+      return "NOPERM";
+    case ErrorCode::kUnauthenticated:
+      return "NOAUTH";
+    default:
+      return "ERR";
+  }
+}
+
+bool looks_like_lock(const Command& command, Arguments arguments) {
+  if (arguments.size() < 6 || command.on_key != on_key::set) return false;
+  return std::any_of(arguments.begin() + 3, arguments.end(),
+                     [](std::string_view option) { return matches_keyword(option, "nx"); });
+}
+
+}  // namespace
+
+std::string error_text(const ClientError& error, Operation operation) {
+  const bool is_unknown = error.outcome == Outcome::kUnknown && operation != Operation::kRedisOpen;
+  const std::string_view hint =
+      is_unknown ? std::string_view("the command may or may not take effect") : error.hint;
+  return concat({error_code(error, operation), " ", error.message, hint.empty() ? "" : "; ", hint});
+}
+
+Session::Session(SessionHost& session_host, ClientInfo client_info)
+    : host(session_host), client(std::move(client_info)) {}
+
+Session::~Session() = default;
+
+CommandScope Session::scope_of(const Command& command, Arguments arguments) const {
+  CommandScope scope{command.flags == Command::kReads, std::nullopt};
+  if (has_one_key(command, arguments) && !must_create_database())
+    scope.key = arguments[size_t(command.keys.first)];
+  return scope;
+}
+
+bool Session::can_start(Arguments arguments) const {
+  if (jobs_.empty() && single_requests_ == 0) return true;
+  const Command* const command = find_command(arguments[0]);
+  if (!command) return jobs_.empty();
+  if (command->has(Command::kChangesSession) || large_reply_tags_.size() >= kMaxLargeReplies)
+    return false;
+  if (jobs_.empty()) return true;
+  const CommandScope scope = scope_of(*command, arguments);
+  const bool may_be_large = scope.is_read_only || writes_and_returns_value(*command, arguments);
+  // A command that waits for a job on the same key is queued, so that other keys can proceed.
+  return jobs_.size() < (may_be_large ? kMaxLargeReplies : kMaxJobs) &&
+         std::none_of(jobs_.begin(), jobs_.end(), [&](const Job& job) {
+           return job.scope().conflicts_with(scope) && !(scope.key && job.scope().key);
+         });
+}
+
+bool Session::is_single_request(const Command& command, Arguments arguments) {
+  if (!command.on_key || !command.procedure) return command.on_key != nullptr;
+  if (command.needs == Needs::kAllMembers) return false;
+  if (command.keys.last < 0) return arguments.size() == size_t(command.keys.step) + 1;
+  const size_t members = member_count(command, arguments);
+  const bool writes = command.has(Command::kWrites);
+  if (command.needs == Needs::kSample) return writes ? members == 1 : arguments.size() == 2;
+  // The size of the stored values is not known yet.
+  if (command.group == CommandGroup::kHash && members > (writes ? kMaxUnsplitFields : 1))
+    return false;
+  size_t bytes = 0;
+  for (const std::string_view argument : arguments) bytes += argument.size();
+  return members == 1 || (members <= kMaxProgramMembers && bytes <= kMaxProgramBytes);
+}
+
+// Returns the reason why a known command can neither run nor be queued, or an empty string.
+std::string Session::admission_error(const Command& command, Arguments arguments, size_t bytes) {
+  if (host.user() == kNoUser && !command.has(Command::kBeforeLogin)) {
+    const ClientError error = host.reject_unauthenticated(command.name);
+    return error.code == ErrorCode::kUnauthenticated ? "NOAUTH Authentication required."
+                                                     : error_text(error, Operation::kRedisRead);
+  }
+  if (command.has(Command::kAdmin)) {
+    if (const std::optional<ClientError> error = host.authorize_admin(command.name))
+      return error_text(*error, Operation::kRedisRead);
+  }
+  if (transaction && !command.has(Command::kNotQueued)) {
+    const size_t total = transaction->commands.size() + bytes;
+    if (total > kMaxTransactionBytes || transaction->count == kMaxTransactionCommands)
+      return "ERR the transaction exceeds 64 MiB or 1,048,576 commands; split it into smaller ones";
+    if (total > kSmallTransactionBytes && !host.try_make_room())
+      return "OOM too many large requests are buffered; try again later";
+  }
+  return bytes > kMaxKeyBytes ? size_error(command, arguments) : std::string();
+}
+
+void Session::start(uint32_t command_id, Arguments arguments, std::string_view encoded) {
+  command_id &= kCommandIdMask;
+  std::string error;
+  const Command* const command = resolve_command(arguments, &error);
+  if (command) error = admission_error(*command, arguments, encoded.size());
+  if (!command || !error.empty()) {
+    if (matches_keyword(arguments[0], "exec")) {
+      transaction.reset();
+      error = "EXECABORT Transaction discarded because of: " +
+              (error.starts_with("ERR ") ? error.substr(4) : error);
+    }
+    if (transaction) *transaction = {{}, 0, true};
+    return respond_error(command_id, error);
+  }
+  if (transaction && !command->has(Command::kNotQueued)) {
+    if (!transaction->has_failed) transaction->commands += encoded;
+    ++transaction->count;
+    return host.respond(command_id, "+QUEUED\r\n");
+  }
+  const bool must_wait = !jobs_.empty() && conflicts(scope_of(*command, arguments), jobs_.end());
+  if (!must_wait && is_single_request(*command, arguments) &&
+      !(command->has(Command::kWrites) && must_create_database())) {
+    ++single_requests_;
+    if (writes_and_returns_value(*command, arguments)) large_reply_tags_.push_back(command_id << 1);
+    return host.submit(command_id << 1, key_request(*command, arguments, std::string(encoded)));
+  }
+  jobs_.emplace_back(*this, command_id, *command, encoded);
+  if (!must_wait) advance(std::prev(jobs_.end()));
+}
+
+bool Session::conflicts(const CommandScope& scope, std::list<Job>::iterator end) {
+  return std::any_of(jobs_.begin(), end,
+                     [&](const Job& job) { return job.scope().conflicts_with(scope); });
+}
+
+void Session::advance(std::list<Job>::iterator job) {
+  if (is_disconnected_ && job->scope().is_read_only) {
+    job->output.clear();
+  } else {
+    job->run();
+    if (!job->is_done()) return;
+  }
+  const uint32_t command_id = job->command_id;
+  const std::string output = std::move(job->output);
+  jobs_.erase(job);
+  host.respond(command_id, output);
+}
+
+void Session::respond_error(uint32_t command_id, std::string_view error) {
+  host.respond(command_id, encode_error(error));
+}
+
+void Session::complete(uint32_t tag, ClientReply&& reply) {
+  if (tag % 2 == 0) {
+    --single_requests_;
+    std::erase(large_reply_tags_, tag);
+    finish_reply(client.database, &reply);
+    return host.respond(tag >> 1, reply.value);
+  }
+  const auto [job, index] = job_requests_.extract(tag).mapped();
+  job->store_reply(index, std::move(reply));
+}
+
+void Session::finish_reply(const std::string& bucket, ClientReply* reply) {
+  host.audit_reply(bucket, reply);
+  if (reply->kind != ClientReply::Kind::kError) return;
+  if (reply->error.code == ErrorCode::kBucketNotFound && database_number(bucket) >= 0) {
+    reply->error = {ErrorCode::kUnavailable, Outcome::kRejected,
+                    "the database was flushed during the command", "retry"};
+  }
+  reply->value = encode_error(error_text(reply->error, reply->operation));
+}
+
+void Session::submit_job_request(Job& job, size_t index, ClientRequest&& request) {
+  const uint32_t tag = std::exchange(next_job_tag_, next_job_tag_ + 2);
+  job_requests_[tag] = {&job, index};
+  host.submit(tag, std::move(request));
+}
+
+bool Session::has_ready_jobs() const {
+  return std::any_of(jobs_.begin(), jobs_.end(), [](const Job& job) { return job.is_ready(); });
+}
+
+// A queued job follows the jobs that it waits for, so it starts in the pass in which they finish.
+void Session::resume_jobs() {
+  for (auto next = jobs_.begin(); next != jobs_.end();) {
+    const auto job = next++;
+    if (job->is_started() ? job->is_ready() : !conflicts(job->scope(), job)) advance(job);
+  }
+}
+
+uint64_t Session::held_bytes() const {
+  uint64_t bytes = transaction ? transaction->commands.size() : 0;
+  for (const Job& job : jobs_) bytes += job.held_bytes();
+  return bytes;
+}
+
+bool Session::must_create_database() const {
+  return !host.configuration().bucket(std::string_view(client.database)) &&
+         database_number(client.database) >= 0;
+}
+
+ClientRequest Session::make_database_request(Operation operation) const {
+  ClientRequest request;
+  request.operation = operation;
+  request.user = host.user();
+  request.bucket = client.database;
+  return request;
+}
+
+ClientRequest Session::key_request(const Command& command, Arguments arguments,
+                                   std::string encoded) {
+  if (looks_like_lock(command, arguments) && host.configuration().members.size() > 1)
+    host.warn_about_unsafe_lock();
+  ClientRequest request = make_database_request(
+      command.has(Command::kWrites) ? Operation::kRedisWrite : Operation::kRedisRead);
+  request.key = stored_key(arguments[size_t(command.keys.first)]);
+  request.value = std::move(encoded);
+  request.is_resp3 = client.is_resp3;
+  request.returns_data = returns_data(command, arguments);
+  return request;
+}
+
+void Session::update_client_list() {
+  client.user = host.user();
+  host.update_client_list(client);
+}
+
+}  // namespace vordb::redis

@@ -1,0 +1,119 @@
+// The state of one Redis connection, without its I/O. A session translates commands into requests
+// to the coordinator, and the coordinator's replies into RESP, the Redis wire format.
+//
+// Most commands become a single request for one key. Such requests are pipelined, and the
+// coordinator keeps those on the same key in order. Any other command, such as MGET or PING, is
+// implemented by a coroutine that may send any number of requests. A running instance of such a
+// coroutine is a job (job.h). A command waits for the earlier jobs that it conflicts with. Two
+// commands conflict unless both are read-only, or each is confined to one key and the keys differ.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "core/types/redis/commands/command_table.h"
+#include "core/redis/session_host.h"
+
+namespace vordb::redis {
+
+// The commands between MULTI and EXEC.
+struct Transaction {
+  std::string commands;  // encoded with append_command()
+  size_t count = 0;
+  bool has_failed = false;  // a command could not be queued
+};
+
+// The data that a command may access.
+struct CommandScope {
+  bool is_read_only = false;
+  std::optional<std::string_view> key;  // nullopt: any key, and the state of the session
+
+  bool conflicts_with(const CommandScope& other) const {
+    return !(is_read_only && other.is_read_only) && (!key || !other.key || key == other.key);
+  }
+};
+
+class Session {
+ public:
+  // Only these bits of a command ID are used. They must be unique among the commands in flight.
+  static constexpr uint32_t kCommandIdMask = UINT32_MAX >> 1;
+
+  Session(SessionHost& host, ClientInfo client);
+  ~Session();
+  Session(const Session&) = delete;
+  Session& operator=(const Session&) = delete;
+
+  // Whether the command may start now. If not, check again after the next reply has arrived.
+  bool can_start(Arguments arguments) const;
+  // Executes a command. Its reply goes to SessionHost::respond() with `command_id`. `encoded` must
+  // equal encode_command(arguments). Neither needs to outlive the call.
+  void start(uint32_t command_id, Arguments arguments, std::string_view encoded);
+  // Handles the coordinator's reply to the request that was submitted with `tag`. Never submits
+  // another request.
+  void complete(uint32_t tag, ClientReply&& reply);
+
+  // Whether any job has received all replies that it waits for. resume_jobs() continues such jobs.
+  bool has_ready_jobs() const;
+  void resume_jobs();
+  // Reports that the client can no longer receive replies. Read-only jobs then end early with an
+  // empty reply. All others run to their end, so the host must keep calling resume_jobs().
+  void disconnect() { is_disconnected_ = true; }
+
+  // The approximate memory usage of the jobs and the queued transaction.
+  uint64_t held_bytes() const;
+
+  // ---- used by jobs
+  SessionHost& host;
+  ClientInfo client;
+  std::optional<Transaction> transaction;  // set between MULTI and EXEC
+
+  // Whether the command certainly fits into one request to the coordinator, and needs no coroutine.
+  static bool is_single_request(const Command& command, Arguments arguments);
+  // The result points into `arguments`.
+  CommandScope scope_of(const Command& command, Arguments arguments) const;
+  // Returns a request for `operation` on the selected database, on behalf of the session's user.
+  ClientRequest make_database_request(Operation operation) const;
+  // Returns the request that runs a single-key command. `encoded` is the command in RESP.
+  ClientRequest key_request(const Command& command, Arguments arguments, std::string encoded);
+  // Whether the selected database has yet to be created. Numbered databases are created by their
+  // first write.
+  bool must_create_database() const;
+  // Passes a reply to the audit log. If it is an error, stores the RESP-encoded error in `value`.
+  void finish_reply(const std::string& bucket, ClientReply* reply);
+  // Sends a request for `job`. The reply is passed to Job::store_reply() with `index`.
+  void submit_job_request(Job& job, size_t index, ClientRequest&& request);
+  // Updates this connection's row in the output of CLIENT LIST. Call after changing `client`.
+  void update_client_list();
+
+ private:
+  // Returns the error if the command fails an authentication, permission or size check, and
+  // otherwise an empty string.
+  std::string admission_error(const Command& command, Arguments arguments, size_t bytes);
+  void respond_error(uint32_t command_id, std::string_view error);
+  // Whether one of the jobs before `end` conflicts with `scope`.
+  bool conflicts(const CommandScope& scope, std::list<Job>::iterator end);
+  // Starts or resumes the job, and sends its reply if it finishes.
+  void advance(std::list<Job>::iterator job);
+
+  bool is_disconnected_ = false;
+  uint32_t single_requests_ = 0;  // requests in flight that belong to no job
+  // The tags of those among them that are writes with a possibly large reply. Unlike the reply to a
+  // read, it cannot be dropped for lack of memory, so their number is limited.
+  std::vector<uint32_t> large_reply_tags_;
+  std::list<Job> jobs_;  // in the order of their commands
+  // Maps the tag of each job's request in flight to the arguments of submit_job_request(). Jobs use
+  // odd tags, and other requests use even ones.
+  std::map<uint32_t, std::pair<Job*, size_t>> job_requests_;
+  uint32_t next_job_tag_ = 1;
+};
+
+// Returns the Redis error message for a failed request. Its first word is the error code.
+std::string error_text(const ClientError& error, Operation operation);
+
+}  // namespace vordb::redis

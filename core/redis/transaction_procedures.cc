@@ -1,0 +1,283 @@
+// MULTI, EXEC and DISCARD. The commands of a transaction on one key run as one request, and so are
+// atomic on the owner that executes them. If they exceed the limits of a request, the transaction
+// fails without effect. Any other transaction runs like a pipeline.
+#include <algorithm>
+#include <utility>
+
+#include "core/redis/database_choice.h"
+#include "core/redis/job.h"
+#include "core/redis/sintercard_options.h"
+#include "core/types/redis/commands/program.h"
+
+namespace vordb::redis::procedure {
+
+namespace {
+
+constexpr size_t kErrorBytes = 128;  // replacing a smaller reply with an error would save nothing
+constexpr std::string_view kTooLargeError =
+    "EXECABORT the transaction on one key is too large to be atomic, and had no effect; the limits "
+    "are 10,000 commands, 1,000 members and 10 MB; split it, or use a pipeline without MULTI";
+
+// The arguments are decoded on demand, because they need several times the memory of `encoded`.
+struct QueuedCommand {
+  const Command* command = nullptr;
+  std::string_view encoded;
+
+  ArgumentList arguments() const {
+    ArgumentList decoded;
+    std::string_view input = encoded;
+    take_command(input, &decoded);
+    return decoded;
+  }
+  bool accesses_data() const {
+    if (command->procedure == sintercard) return has_keys();  // without keys, it only fails
+    return command->has(Command::kReads) || command->has(Command::kWrites);
+  }
+  bool has_keys() const { return !keys_of(*command, arguments()).empty(); }
+};
+using Queue = std::span<const QueuedCommand>;
+
+std::vector<QueuedCommand> decode_queue(const Transaction& transaction) {
+  std::vector<QueuedCommand> queue;
+  queue.reserve(transaction.count);
+  std::string unused_error;
+  ArgumentList arguments;
+  for (std::string_view rest = transaction.commands; !rest.empty();) {
+    const std::string_view before = rest;
+    arguments.clear();
+    take_command(rest, &arguments);
+    queue.push_back(
+        {resolve_command(arguments, &unused_error), before.substr(0, before.size() - rest.size())});
+  }
+  return queue;
+}
+
+// Returns the range from the first command with a key to the last, if these are different commands
+// and the range accesses no key with another name. Otherwise returns an empty range. Commands such
+// as PING and SELECT may be among them.
+Queue commands_on_one_name(Queue queue) {
+  while (!queue.empty() && !queue.front().has_keys()) queue = queue.subspan(1);
+  while (!queue.empty() && !queue.back().has_keys()) queue = queue.first(queue.size() - 1);
+  if (queue.size() < 2) return {};
+  const std::string_view key = keys_of(*queue[0].command, queue[0].arguments())[0];
+  for (const QueuedCommand& each : queue) {
+    const std::vector<std::string_view> keys = keys_of(*each.command, each.arguments());
+    if (keys.empty() ? each.accesses_data()
+                     : size_t(std::count(keys.begin(), keys.end(), key)) != keys.size())
+      return {};
+  }
+  return queue;
+}
+
+// How to execute a transaction.
+struct Plan {
+  Queue commands = {};        // the range that must be atomic; empty: run like a pipeline
+  std::string database = {};  // that of the key of `commands`
+  std::string error = {};     // if set, the transaction fails without effect
+};
+
+// The commands on the key become one request, which has one database, user and protocol version.
+// These must be known before any command runs, so that the transaction can fail without effect.
+Plan plan_transaction(const Session& session, Queue queue) {
+  const Queue commands = commands_on_one_name(queue);
+  if (commands.empty()) return {};
+  Plan plan{commands};
+  std::string selected = session.client.database;
+  for (const QueuedCommand& each : Queue(queue.data(), commands.data() + commands.size())) {
+    if (each.command->procedure == select) {
+      DatabaseChoice choice = choose_database(session.host, each.arguments()[1]);
+      if (!choice.error.empty()) {
+        return {.error = concat({"EXECABORT the transaction on one key had no effect, because its "
+                                 "SELECT would fail: ",
+                                 choice.error})};
+      }
+      selected = std::move(choice.bucket);
+    } else if (each.command->has(Command::kChangesSession)) {
+      return {.error = concat({"EXECABORT the transaction on one key cannot be atomic with ",
+                               to_upper(each.command->name),
+                               ", and had no effect; send that command before MULTI"})};
+    } else if (each.has_keys()) {
+      if (plan.database.empty()) plan.database = selected;
+      if (plan.database != selected) return {};
+    }
+  }
+  return plan;
+}
+
+// Appends the reply to one command, or an error if it is large and memory is scarce.
+void append_bounded(Job& job, std::string_view reply) {
+  const std::string error = reply.size() > kErrorBytes ? job.check_memory(reply.size()) : "";
+  job.output += error.empty() ? reply : error;
+}
+
+// Runs a command that is not a single request.
+Task run_procedure(Job& job, const QueuedCommand& each) {
+  // Commands such as INFO never suspend, and a transaction can have a million of them.
+  co_await job.yield();
+  const ArgumentList arguments = each.arguments();
+  const size_t before = job.output.size();
+  co_await job.execute(*each.command, arguments);
+  if (each.command->has(Command::kWrites)) co_return;
+  const std::string reply = job.output.substr(before);
+  job.output.resize(before);
+  append_bounded(job, reply);
+}
+
+// Sends consecutive single requests together, so that their writes share commits. The reply to a
+// write such as GETDEL must not be dropped, so it is sent only if its largest reply would fit.
+Task run_in_order(Job& job, Queue queue) {
+  while (!queue.empty()) {
+    size_t count = 0;
+    std::string error;
+    for (size_t reserved_bytes = 0; count < queue.size(); ++count) {
+      const ArgumentList arguments = queue[count].arguments();
+      if (writes_and_returns_value(*queue[count].command, arguments)) {
+        reserved_bytes += kMaxValueBytes;
+        if (job.output.size() + reserved_bytes > Job::kMaxReplyBytes) {
+          error = encode_error(Job::kReplyLimitError);
+        } else if (reserved_bytes == kMaxValueBytes) {
+          error = job.check_memory(0);
+        }
+      }
+      if (!error.empty() || !Session::is_single_request(*queue[count].command, arguments)) break;
+    }
+    const auto make = [&](size_t i) {
+      return job.session.key_request(*queue[i].command, queue[i].arguments(),
+                                     std::string(queue[i].encoded));
+    };
+    const auto take = [&](size_t, ClientReply& reply) {
+      reply.operation == Operation::kRedisRead ? append_bounded(job, reply.value)
+                                               : job.out().raw(reply.value);
+      return true;
+    };
+    if (count > 0) {
+      co_await job.send_all(count, make, take);
+    } else if (error.empty()) {
+      co_await run_procedure(job, queue[0]);
+    } else {
+      job.output += error;
+    }
+    queue = queue.subspan(std::max<size_t>(count, 1));
+  }
+}
+
+// If all keys of SINTER, SUNION, SDIFF or SINTERCARD are equal, the reply follows from the set's
+// size if this is true, and otherwise equals that of SMEMBERS.
+bool needs_only_size(const QueuedCommand& each) {
+  return each.command->procedure == sintercard ||
+         (each.command->name == "sdiff" && each.arguments().size() > 2);
+}
+
+// Encodes those of `commands` that access their key as a Program.
+std::string encode_program(Queue commands) {
+  std::string program;
+  for (const QueuedCommand& each : commands) {
+    if (each.command->on_key) {
+      program += each.encoded;
+    } else if (each.accesses_data()) {
+      append_command(ArgumentList{needs_only_size(each) ? "scard" : "smembers",
+                                  keys_of(*each.command, each.arguments())[0]},
+                     &program);
+    }
+  }
+  return program;
+}
+
+// Appends the reply to a command, given that to its counterpart in encode_program().
+void append_program_reply(Job& job, const QueuedCommand& each, std::string_view reply) {
+  const ArgumentList arguments = each.arguments();
+  const bool is_count = each.command->procedure == sintercard;
+  const SintercardOptions options =
+      is_count ? parse_sintercard_options(arguments) : SintercardOptions{};
+  if (!options.error.empty()) return job.out().error(options.error);
+  if (is_error(reply) || !needs_only_size(each)) return job.out().raw(reply);
+  if (!is_count) return job.out().set(0);
+  job.out().integer(int64_t(std::min(uint64_t(take_number(reply)), options.limit)));
+}
+
+ClientRequest program_request(Job& job, Queue commands, std::string_view program) {
+  ArgumentList first;
+  std::string_view rest = program;
+  take_command(rest, &first);
+  std::string unused_error;
+  ClientRequest request =
+      job.session.key_request(*resolve_command(first, &unused_error), first, std::string(program));
+  for (const QueuedCommand& each : commands) {
+    if (each.command->has(Command::kWrites)) request.operation = Operation::kRedisWrite;
+    request.returns_data |= returns_data(*each.command, each.arguments());
+  }
+  return request;
+}
+
+// The commands on the key run as early as possible, so that no other command, such as SELECT, has
+// had an effect if they are too large. Only commands on a whole database must precede them.
+Task run_atomically(Job& job, Queue queue, const Plan& plan) {
+  const Queue commands = plan.commands;
+  const std::string program = encode_program(commands);
+  if (!Program(program).is_valid()) {
+    job.output = encode_error(kTooLargeError);
+    co_return;
+  }
+  const size_t first = size_t(commands.data() - queue.data());
+  Queue before = queue.first(first);
+  while (!before.empty() && !before.back().accesses_data())
+    before = before.first(before.size() - 1);
+  co_await run_in_order(job, before);
+  // No other command of the connection runs during EXEC, so none sees this selection.
+  std::string selected = std::exchange(job.session.client.database, plan.database);
+  ClientReply reply;
+  co_await job.send(program_request(job, commands, program), &reply);
+  job.session.client.database = std::move(selected);
+  const bool had_effect = std::any_of(before.begin(), before.end(), [](const QueuedCommand& each) {
+    return each.command->has(Command::kWrites) || each.command->has(Command::kChangesSession);
+  });
+  if (is_too_large(reply) && !had_effect) {
+    job.output = encode_error(kTooLargeError);
+    co_return;
+  }
+  co_await run_in_order(job, queue.first(first).subspan(before.size()));
+  std::string_view replies = reply.value;
+  for (const QueuedCommand& each : commands) {
+    if (each.accesses_data()) {
+      append_program_reply(job, each,
+                           reply.kind == ClientReply::Kind::kError ? replies : take_reply(replies));
+    } else {
+      co_await run_procedure(job, each);
+    }
+  }
+  co_await run_in_order(job, queue.subspan(first + commands.size()));
+}
+
+}  // namespace
+
+Task multi(Job& job, Arguments) {
+  if (job.session.transaction) co_return job.out().error("ERR MULTI calls can not be nested");
+  job.session.transaction.emplace();
+  job.out().ok();
+}
+
+Task discard(Job& job, Arguments) {
+  if (!job.session.transaction) co_return job.out().error("ERR DISCARD without MULTI");
+  job.session.transaction.reset();
+  job.out().ok();
+}
+
+Task exec(Job& job, Arguments) {
+  if (!job.session.transaction) co_return job.out().error("ERR EXEC without MULTI");
+  const Transaction transaction = std::move(*job.session.transaction);
+  job.session.transaction.reset();
+  if (transaction.has_failed)
+    co_return job.out().error("EXECABORT Transaction discarded because of previous errors.");
+  const std::vector<QueuedCommand> queue = decode_queue(transaction);
+  job.input_bytes = transaction.commands.size() + queue.size() * sizeof(QueuedCommand);
+  const Plan plan = plan_transaction(job.session, queue);
+  if (!plan.error.empty()) co_return job.out().error(plan.error);
+  job.out().array(queue.size());
+  if (!plan.commands.empty()) {
+    co_await run_atomically(job, queue, plan);
+  } else {
+    co_await run_in_order(job, queue);
+  }
+}
+
+}  // namespace vordb::redis::procedure

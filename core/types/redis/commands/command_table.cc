@@ -1,0 +1,766 @@
+#include "core/types/redis/commands/command_table.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+
+#include "core/types/redis/commands/functions.h"
+#include "core/types/redis/commands/text.h"
+#include "core/types/redis/data/number_text.h"
+
+namespace vordb::redis {
+
+namespace table {
+namespace {
+
+using enum CommandGroup;
+using enum Needs;
+
+constexpr uint8_t kRead = Command::kReads;
+constexpr uint8_t kWrite = Command::kWrites;
+constexpr uint8_t kAdd = Command::kWrites | Command::kAddsData;
+constexpr uint8_t kLogin = Command::kBeforeLogin | Command::kChangesSession;
+constexpr Command::KeyPositions kOneKey = {1, 1, 1};
+constexpr Command::KeyPositions kAllKeys = {1, -1, 1};
+constexpr Command::KeyPositions kKeyPairs = {1, -1, 2};
+
+constexpr Command kCommands[] = {
+    {"get", 2, kRead, kString, kOneKey, kHeader, on_key::get, nullptr, "key",
+     "Returns the value of a string."},
+    {"set", -3, kAdd, kString, kOneKey, kBlindWrite, on_key::set, nullptr,
+     "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT "
+     "unix-milliseconds | KEEPTTL]",
+     "Replaces a key of any type with a string. With GET, it also requires `read`."},
+    {"setnx", 3, kAdd, kString, kOneKey, kHeader, on_key::setnx, nullptr, "key value",
+     "Sets a string if the key does not exist."},
+    {"setex", 4, kAdd, kString, kOneKey, kBlindWrite, on_key::setex, nullptr, "key seconds value",
+     "Sets a string with a TTL in seconds."},
+    {"psetex", 4, kAdd, kString, kOneKey, kBlindWrite, on_key::setex, nullptr,
+     "key milliseconds value", "Sets a string with a TTL in milliseconds."},
+    {"getset", 3, kRead | kAdd, kString, kOneKey, kHeader, on_key::getset, nullptr, "key value",
+     "Sets a string and returns its previous value."},
+    {"getdel", 2, kRead | kWrite, kString, kOneKey, kDeletion, on_key::getdel, nullptr, "key",
+     "Deletes a string and returns its value."},
+    {"getex", -2, kRead | kWrite, kString, kOneKey, kHeader, on_key::getex, nullptr,
+     "key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST]",
+     "Returns the value of a string and changes its expiration time."},
+    {"mget", -2, kRead, kString, kAllKeys, kHeader, on_key::mget, procedure::mget, "key [key ...]",
+     "Returns the values of several strings."},
+    {"mset", -3, kAdd, kString, kKeyPairs, kBlindWrite, on_key::mset, procedure::mset,
+     "key value [key value ...]", "Sets several strings. Not atomic across keys."},
+    {"msetnx", -3, kRead | kAdd, kString, kKeyPairs, kHeader, on_key::mset, procedure::msetnx,
+     "key value [key value ...]", "Sets several strings if none of the keys exists."},
+    {"strlen", 2, kRead, kString, kOneKey, kHeader, on_key::strlen, nullptr, "key",
+     "Returns the length of a string in bytes."},
+    {"append", 3, kRead | kAdd, kString, kOneKey, kHeader, on_key::append, nullptr, "key value",
+     "Appends to a string. Concurrent changes are not merged."},
+    {"getrange", 4, kRead, kString, kOneKey, kHeader, on_key::getrange, nullptr, "key start end",
+     "Returns a substring."},
+    {"substr", 4, kRead, kString, kOneKey, kHeader, on_key::getrange, nullptr, "key start end",
+     "Same as GETRANGE."},
+    {"setrange", 4, kRead | kAdd, kString, kOneKey, kHeader, on_key::setrange, nullptr,
+     "key offset value", "Overwrites part of a string. Concurrent changes are not merged."},
+    {"incr", 2, kRead | kAdd, kString, kOneKey, kHeader, on_key::incr, nullptr, "key",
+     "Adds 1 to an integer. Concurrent increments are all kept."},
+    {"decr", 2, kRead | kAdd, kString, kOneKey, kHeader, on_key::incr, nullptr, "key",
+     "Subtracts 1 from an integer."},
+    {"incrby", 3, kRead | kAdd, kString, kOneKey, kHeader, on_key::incr, nullptr, "key increment",
+     "Adds to an integer."},
+    {"decrby", 3, kRead | kAdd, kString, kOneKey, kHeader, on_key::incr, nullptr, "key decrement",
+     "Subtracts from an integer."},
+    {"incrbyfloat", 3, kRead | kAdd, kString, kOneKey, kHeader, on_key::incrbyfloat, nullptr,
+     "key increment", "Adds to a floating-point number. Concurrent changes are not merged."},
+    {"del", -2, kWrite, kGeneric, kAllKeys, kDeletion, on_key::del, procedure::sum_over_keys,
+     "key [key ...]", "Deletes keys."},
+    {"unlink", -2, kWrite, kGeneric, kAllKeys, kDeletion, on_key::del, procedure::sum_over_keys,
+     "key [key ...]", "Same as DEL."},
+    {"exists", -2, kRead, kGeneric, kAllKeys, kHeader, on_key::exists, procedure::sum_over_keys,
+     "key [key ...]", "Counts the given keys that exist."},
+    {"touch", -2, kRead, kGeneric, kAllKeys, kHeader, on_key::exists, procedure::sum_over_keys,
+     "key [key ...]", "Same as EXISTS."},
+    {"type", 2, kRead, kGeneric, kOneKey, kHeader, on_key::type, nullptr, "key",
+     "Returns the type of a key."},
+    {"expire", -3, kWrite, kGeneric, kOneKey, kHeader, on_key::expire, nullptr,
+     "key seconds [NX | XX | GT | LT]", "Sets the TTL of a key in seconds."},
+    {"pexpire", -3, kWrite, kGeneric, kOneKey, kHeader, on_key::expire, nullptr,
+     "key milliseconds [NX | XX | GT | LT]", "Sets the TTL of a key in milliseconds."},
+    {"expireat", -3, kWrite, kGeneric, kOneKey, kHeader, on_key::expire, nullptr,
+     "key unix-seconds [NX | XX | GT | LT]", "Sets the expiration time of a key in seconds."},
+    {"pexpireat", -3, kWrite, kGeneric, kOneKey, kHeader, on_key::expire, nullptr,
+     "key unix-milliseconds [NX | XX | GT | LT]",
+     "Sets the expiration time of a key in milliseconds."},
+    {"ttl", 2, kRead, kGeneric, kOneKey, kHeader, on_key::ttl, nullptr, "key",
+     "Returns the TTL of a key in seconds."},
+    {"pttl", 2, kRead, kGeneric, kOneKey, kHeader, on_key::ttl, nullptr, "key",
+     "Returns the TTL of a key in milliseconds."},
+    {"expiretime", 2, kRead, kGeneric, kOneKey, kHeader, on_key::ttl, nullptr, "key",
+     "Returns the expiration time of a key in seconds."},
+    {"pexpiretime", 2, kRead, kGeneric, kOneKey, kHeader, on_key::ttl, nullptr, "key",
+     "Returns the expiration time of a key in milliseconds."},
+    {"persist", 2, kWrite, kGeneric, kOneKey, kHeader, on_key::persist, nullptr, "key",
+     "Removes the expiration time of a key."},
+    {"scan",
+     -2,
+     kRead,
+     kGeneric,
+     {},
+     kHeader,
+     nullptr,
+     procedure::scan,
+     "cursor [MATCH pattern] [COUNT count] [TYPE type]",
+     "Returns a page of keys. A cursor is valid on every node."},
+    {"keys",
+     2,
+     kRead,
+     kGeneric,
+     {},
+     kHeader,
+     nullptr,
+     procedure::keys,
+     "pattern",
+     "Returns all keys that match a pattern. Scans the database."},
+    {"randomkey",
+     1,
+     kRead,
+     kGeneric,
+     {},
+     kHeader,
+     nullptr,
+     procedure::randomkey,
+     "",
+     "Returns a random key."},
+    {"sadd", -3, kAdd, kSet, kOneKey, kEachMember, on_key::sadd, procedure::in_chunks,
+     "key member [member ...]", "Adds members to a set."},
+    {"srem", -3, kWrite, kSet, kOneKey, kEachMember, on_key::remove, procedure::in_chunks,
+     "key member [member ...]", "Removes members from a set."},
+    {"sismember", 3, kRead, kSet, kOneKey, kOneMember, on_key::contains, nullptr, "key member",
+     "Checks whether a set contains a member."},
+    {"smismember", -3, kRead, kSet, kOneKey, kEachMember, on_key::smismember, procedure::in_chunks,
+     "key member [member ...]", "Checks whether a set contains each of several members."},
+    {"scard", 2, kRead, kSet, kOneKey, kHeader, on_key::size, nullptr, "key",
+     "Returns the number of members in a set."},
+    {"smembers", 2, kRead, kSet, kOneKey, kAllMembers, on_key::list, procedure::in_pages, "key",
+     "Returns all members of a set."},
+    {"sscan", -3, kRead, kSet, kOneKey, kPage, on_key::scan, nullptr,
+     "key cursor [MATCH pattern] [COUNT count]", "Returns a page of set members."},
+    {"srandmember", -2, kRead, kSet, kOneKey, kSample, on_key::random_members, procedure::sample,
+     "key [count]", "Returns random members of a set."},
+    {"spop", -2, kRead | kWrite, kSet, kOneKey, kSample, on_key::spop, procedure::spop,
+     "key [count]", "Removes and returns random members of a set."},
+    {"sinter", -2, kRead, kSet, kAllKeys, kHeader, nullptr, procedure::combine_sets,
+     "key [key ...]", "Returns the intersection of sets."},
+    {"sunion", -2, kRead, kSet, kAllKeys, kHeader, nullptr, procedure::combine_sets,
+     "key [key ...]", "Returns the union of sets."},
+    {"sdiff", -2, kRead, kSet, kAllKeys, kHeader, nullptr, procedure::combine_sets, "key [key ...]",
+     "Returns the difference between the first set and the others."},
+    {"sintercard",
+     -3,
+     kRead,
+     kSet,
+     {},
+     kHeader,
+     nullptr,
+     procedure::sintercard,
+     "numkeys key [key ...] [LIMIT limit]",
+     "Returns the size of the intersection of sets."},
+    {"hset", -4, kAdd, kHash, kOneKey, kEachField, on_key::hset, procedure::in_chunks,
+     "key field value [field value ...]", "Sets fields of a hash."},
+    {"hmset", -4, kAdd, kHash, kOneKey, kEachField, on_key::hset, procedure::in_chunks,
+     "key field value [field value ...]", "Same as HSET, but replies OK."},
+    {"hsetnx", 4, kAdd, kHash, kOneKey, kOneMember, on_key::hsetnx, nullptr, "key field value",
+     "Sets a field if it does not exist."},
+    {"hget", 3, kRead, kHash, kOneKey, kOneMember, on_key::hget, nullptr, "key field",
+     "Returns the value of a field."},
+    {"hmget", -3, kRead, kHash, kOneKey, kEachMember, on_key::hmget, procedure::in_chunks,
+     "key field [field ...]", "Returns the values of several fields."},
+    {"hdel", -3, kWrite, kHash, kOneKey, kEachMember, on_key::remove, procedure::in_chunks,
+     "key field [field ...]", "Removes fields from a hash."},
+    {"hexists", 3, kRead, kHash, kOneKey, kOneMember, on_key::contains, nullptr, "key field",
+     "Checks whether a field exists."},
+    {"hlen", 2, kRead, kHash, kOneKey, kHeader, on_key::size, nullptr, "key",
+     "Returns the number of fields in a hash."},
+    {"hstrlen", 3, kRead, kHash, kOneKey, kOneMember, on_key::hstrlen, nullptr, "key field",
+     "Returns the length of a field's value in bytes."},
+    {"hkeys", 2, kRead, kHash, kOneKey, kAllMembers, on_key::list, procedure::in_pages, "key",
+     "Returns all field names of a hash."},
+    {"hvals", 2, kRead, kHash, kOneKey, kAllMembers, on_key::list, procedure::in_pages, "key",
+     "Returns all values of a hash."},
+    {"hgetall", 2, kRead, kHash, kOneKey, kAllMembers, on_key::list, procedure::in_pages, "key",
+     "Returns all fields of a hash with their values."},
+    {"hscan", -3, kRead, kHash, kOneKey, kPage, on_key::scan, nullptr,
+     "key cursor [MATCH pattern] [COUNT count]", "Returns a page of hash fields."},
+    {"hrandfield", -2, kRead, kHash, kOneKey, kSample, on_key::random_members, procedure::sample,
+     "key [count [WITHVALUES]]", "Returns random fields of a hash."},
+    {"hincrby", 4, kRead | kAdd, kHash, kOneKey, kOneMember, on_key::hincrby, nullptr,
+     "key field increment", "Adds to an integer field. Concurrent increments are all kept."},
+    {"hincrbyfloat", 4, kRead | kAdd, kHash, kOneKey, kOneMember, on_key::hincrbyfloat, nullptr,
+     "key field increment", "Adds to a floating-point field. Concurrent changes are not merged."},
+    {"ping",
+     -1,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::ping,
+     "[message]",
+     "Returns PONG or the message, or LOADING if the node is not ready."},
+    {"echo",
+     2,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::echo,
+     "message",
+     "Returns the message."},
+    {"hello",
+     -1,
+     kLogin,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::hello,
+     "[protover [AUTH username secret] [SETNAME name]]",
+     "Selects RESP2 or RESP3, and optionally logs in."},
+    {"auth",
+     -2,
+     kLogin,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::auth,
+     "[username] secret",
+     "Logs in. The user name defaults to `default`."},
+    {"select",
+     2,
+     Command::kChangesSession,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::select,
+     "database",
+     "Selects database 0 to 14, or a bucket of type `redis` by name."},
+    {"quit",
+     -1,
+     kLogin | Command::kNotQueued,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::quit,
+     "",
+     "Closes the connection."},
+    {"reset",
+     1,
+     kLogin | Command::kNotQueued,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::reset,
+     "",
+     "Logs out and restores the initial state of the connection."},
+    {"client", -2, 0, kConnection, {}, kHeader, nullptr, nullptr, "", "Manages connections."},
+    {"client|id",
+     2,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::client_id,
+     "",
+     "Returns the ID of the connection."},
+    {"client|setname",
+     3,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::client_setname,
+     "name",
+     "Names the connection."},
+    {"client|getname",
+     2,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::client_getname,
+     "",
+     "Returns the name of the connection."},
+    {"client|setinfo",
+     4,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::client_setinfo,
+     "LIB-NAME name | LIB-VER version",
+     "Records the client's library."},
+    {"client|info",
+     2,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::client_list,
+     "",
+     "Describes the connection."},
+    {"client|list",
+     -2,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::client_list,
+     "[TYPE type] [ID id [id ...]]",
+     "Describes the user's connections to this node."},
+    {"client|no-evict",
+     3,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::client_no_evict,
+     "ON | OFF",
+     "Accepted without effect."},
+    {"client|help",
+     2,
+     0,
+     kConnection,
+     {},
+     kHeader,
+     nullptr,
+     procedure::help,
+     "",
+     "Lists the subcommands."},
+    {"multi",
+     1,
+     Command::kNotQueued,
+     kTransactions,
+     {},
+     kHeader,
+     nullptr,
+     procedure::multi,
+     "",
+     "Starts queueing commands."},
+    {"exec",
+     1,
+     Command::kChangesSession | Command::kNotQueued,
+     kTransactions,
+     {},
+     kHeader,
+     nullptr,
+     procedure::exec,
+     "",
+     "Runs the queued commands. If all use one key, they are atomic or fail without effect."},
+    {"discard",
+     1,
+     Command::kNotQueued,
+     kTransactions,
+     {},
+     kHeader,
+     nullptr,
+     procedure::discard,
+     "",
+     "Discards the queued commands."},
+    {"unwatch",
+     1,
+     0,
+     kTransactions,
+     {},
+     kHeader,
+     nullptr,
+     procedure::reply_ok,
+     "",
+     "Does nothing, because there is no WATCH."},
+    {"dbsize",
+     1,
+     kRead,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::dbsize,
+     "",
+     "Counts the keys. Scans the database."},
+    {"flushdb",
+     -1,
+     kWrite,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::flush,
+     "[ASYNC | SYNC]",
+     "Deletes all keys in the database. Requires a majority of the nodes."},
+    {"flushall",
+     -1,
+     kWrite,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::flush,
+     "[ASYNC | SYNC]",
+     "Deletes all keys in the numbered databases."},
+    {"time",
+     1,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::time,
+     "",
+     "Returns the node's wall clock time."},
+    {"info",
+     -1,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::info,
+     "[section ...]",
+     "Describes the node."},
+    {"role",
+     1,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::role,
+     "",
+     "Reports a primary without replicas, as every node accepts writes."},
+    {"wait",
+     3,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::wait,
+     "numreplicas timeout",
+     "Returns the database's write quorum minus 1, without waiting."},
+    {"command",
+     -1,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::command_info,
+     "",
+     "Describes all commands."},
+    {"command|count",
+     2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::command_count,
+     "",
+     "Returns the number of commands."},
+    {"command|info",
+     -2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::command_info,
+     "[name ...]",
+     "Returns the arity, flags and key positions of commands."},
+    {"command|docs",
+     -2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::command_docs,
+     "[name ...]",
+     "Returns the summaries of commands."},
+    {"command|list",
+     -2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::command_list,
+     "[FILTERBY PATTERN pattern]",
+     "Returns the names of commands."},
+    {"command|getkeys",
+     -3,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::command_getkeys,
+     "command [argument ...]",
+     "Extracts the key names from a command."},
+    {"command|help",
+     2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::help,
+     "",
+     "Lists the subcommands."},
+    {"config",
+     -2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     nullptr,
+     "",
+     "Reads and sets parameters, which have no effect."},
+    {"config|get",
+     -3,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::config_get,
+     "pattern [pattern ...]",
+     "Returns the parameters that match."},
+    {"config|set",
+     -4,
+     Command::kAdmin,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::config_set,
+     "name value [name value ...]",
+     "Stores parameters on this node until it restarts, without effect."},
+    {"config|help",
+     2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::help,
+     "",
+     "Lists the subcommands."},
+    {"memory", -2, 0, kServer, {}, kHeader, nullptr, nullptr, "", "Reports memory usage."},
+    {"memory|usage",
+     -3,
+     kRead,
+     kServer,
+     {2, 2, 1},
+     kHeader,
+     on_key::memory_usage,
+     nullptr,
+     "key [SAMPLES count]",
+     "Estimates the size of a key in bytes."},
+    {"memory|help",
+     2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::help,
+     "",
+     "Lists the subcommands."},
+    {"function",
+     -2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     nullptr,
+     "",
+     "Compatibility stub for test suites that reset the server."},
+    {"function|flush",
+     -2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::reply_ok,
+     "[ASYNC | SYNC]",
+     "Does nothing."},
+    {"function|help",
+     2,
+     0,
+     kServer,
+     {},
+     kHeader,
+     nullptr,
+     procedure::help,
+     "",
+     "Lists the subcommands."},
+};
+
+// An open-addressing hash table of the commands, because every request looks one up several times.
+constexpr size_t kSlots = 512;
+
+constexpr size_t first_slot(std::string_view name) {
+  size_t hash = 0;
+  for (const char c : name) hash = hash * 31 + uint8_t(to_lower(c));
+  return hash % kSlots;
+}
+
+constexpr uint8_t kFreeSlot = UINT8_MAX;
+static_assert(std::size(kCommands) < kFreeSlot);
+
+constexpr std::array<uint8_t, kSlots> kIndex = [] {
+  std::array<uint8_t, kSlots> index{};
+  index.fill(kFreeSlot);
+  for (size_t row = 0; row < std::size(kCommands); ++row) {
+    size_t slot = first_slot(kCommands[row].name);
+    while (index[slot] != kFreeSlot) slot = (slot + 1) % kSlots;
+    index[slot] = uint8_t(row);
+  }
+  return index;
+}();
+
+}  // namespace
+}  // namespace table
+
+namespace {
+
+constexpr size_t kMaxQuotedBytes = 128;
+
+// Like Redis, error messages quote an argument only up to its first zero byte.
+std::string_view quotable(std::string_view argument, size_t max_bytes = kMaxQuotedBytes) {
+  return argument.substr(0, std::min(max_bytes, argument.find('\0')));
+}
+
+std::string unknown_command_error(Arguments arguments) {
+  std::string quoted;
+  for (const std::string_view argument : arguments.subspan(1)) {
+    if (quoted.size() >= kMaxQuotedBytes) break;
+    quoted += concat({"'", quotable(argument, kMaxQuotedBytes - quoted.size()), "' "});
+  }
+  return concat(
+      {"ERR unknown command '", quotable(arguments[0]), "', with args beginning with: ", quoted});
+}
+
+std::string reference_row(const Command& command) {
+  std::string usage = to_upper(command.name);
+  std::replace(usage.begin(), usage.end(), '|', ' ');
+  if (!command.syntax.empty()) usage += ' ';
+  for (const char c : command.syntax) usage += c == '|' ? "\\|" : std::string(1, c);
+  const bool reads = command.has(Command::kReads);
+  const char* const permissions = command.has(Command::kAdmin)     ? "`admin`"
+                                  : !command.has(Command::kWrites) ? (reads ? "`read`" : "")
+                                  : reads                          ? "`read`, `write`"
+                                                                   : "`write`";
+  return concat({"| `", usage, "` | ", permissions, " | ", command.summary, " |\n"});
+}
+
+}  // namespace
+
+const char* to_string(CommandGroup group) {
+  constexpr const char* kNames[] = {"string",     "generic",      "set",   "hash",
+                                    "connection", "transactions", "server"};
+  return kNames[size_t(group)];
+}
+
+std::span<const Command> all_commands() { return table::kCommands; }
+
+const Command* find_command(std::string_view name) {
+  using namespace table;
+  if (name.size() > kMaxQuotedBytes) return nullptr;
+  for (size_t slot = first_slot(name); kIndex[slot] != kFreeSlot; slot = (slot + 1) % kSlots) {
+    if (matches_keyword(name, kCommands[kIndex[slot]].name)) return &kCommands[kIndex[slot]];
+  }
+  return nullptr;
+}
+
+// Subcommands directly follow their container.
+std::vector<const Command*> subcommands_of(const Command& container) {
+  std::vector<const Command*> found;
+  if (container.is_subcommand()) return found;
+  for (const Command* next = &container + 1;
+       next != std::end(table::kCommands) && next->is_subcommand(); ++next)
+    found.push_back(next);
+  return found;
+}
+
+std::string arity_error(const Command& command) {
+  return concat({"ERR wrong number of arguments for '", command.name, "' command"});
+}
+
+const Command* resolve_command(Arguments arguments, std::string* error) {
+  const Command* command = find_command(arguments[0]);
+  if (!command || command->is_subcommand()) {
+    *error = unknown_command_error(arguments);
+    return nullptr;
+  }
+  if (!command->on_key && arguments.size() > 1 && !subcommands_of(*command).empty()) {
+    const std::string_view container = command->name;
+    command = find_command(concat({container, "|", arguments[1].substr(0, kMaxQuotedBytes)}));
+    if (!command) {
+      *error = concat({"ERR unknown subcommand '", quotable(arguments[1]), "'. Try ",
+                       to_upper(container), " HELP."});
+      return nullptr;
+    }
+  }
+  if (command->accepts(arguments.size())) return command;
+  *error = arity_error(*command);
+  return nullptr;
+}
+
+std::vector<std::string_view> keys_of(const Command& command, Arguments arguments) {
+  std::vector<std::string_view> keys;
+  if (command.procedure == procedure::sintercard) {
+    const size_t count = size_t(parse_integer(arguments[1]).value_or(0));
+    if (count <= arguments.size() - 2)
+      keys.assign(arguments.data() + 2, arguments.data() + 2 + count);
+  }
+  const auto [first, last, step] = command.keys;
+  const size_t end = last < 0 ? arguments.size() : size_t(last) + 1;
+  for (size_t i = uint8_t(first); first != 0 && i < end; i += size_t(step))
+    keys.push_back(arguments[i]);
+  return keys;
+}
+
+std::string command_reference() {
+  constexpr const char* kHeadings[] = {"Strings",     "Keys",         "Sets",  "Hashes",
+                                       "Connections", "Transactions", "Server"};
+  std::string page =
+      "# Redis commands\n\n"
+      "Generated by `vordb --print-redis-docs`. Any other command fails with `ERR unknown "
+      "command`. "
+      "The\n[guide](../guide/redis.md) describes how these commands differ from those of Redis.\n";
+  for (size_t group = 0; group < std::size(kHeadings); ++group) {
+    page += concat({"\n## ", kHeadings[group],
+                    "\n\n| Command | Permissions | Description |\n|---|---|---|\n"});
+    for (const Command& command : all_commands()) {
+      if (command.group == CommandGroup(group) && (command.on_key || command.procedure))
+        page += reference_row(command);
+    }
+  }
+  return page;
+}
+
+}  // namespace vordb::redis

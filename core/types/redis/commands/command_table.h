@@ -1,0 +1,107 @@
+// The table of all Redis commands. It is used for dispatch, for the replies of COMMAND, and to
+// generate docs/reference/redis-commands.md. A "member" is a set element or a hash field.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/types/redis/commands/resp.h"
+#include "core/types/redis/data/key_layout.h"
+
+namespace vordb::redis {
+
+struct KeyCall;
+class Job;
+class Task;
+
+// The implementation of a single-key command. It runs on the data that was loaded for the key
+// (key_call.h), and must be deterministic.
+using KeyFunction = void(KeyCall&);
+// The implementation of any other command: a coroutine that runs on the client's node and may send
+// any number of single-key commands (core/redis/job.h).
+using Procedure = Task(Job&, Arguments);
+
+// The category of a command in the Redis documentation.
+enum class CommandGroup : uint8_t {
+  kString,
+  kGeneric,
+  kSet,
+  kHash,
+  kConnection,
+  kTransactions,
+  kServer
+};
+const char* to_string(CommandGroup group);
+
+// The data that must be loaded before a KeyFunction runs. The key's header, which is everything
+// except its members, is always loaded. Argument 0 is the command name, and argument 1 is the key.
+enum class Needs : uint8_t {
+  kHeader,      // only the header
+  kBlindWrite,  // a blind write: the old string is loaded only for options such as NX and GET
+  kOneMember,   // the member named by argument 2
+  kEachMember,  // the members named by all arguments from 2 on
+  kEachField,   // the members named by arguments 2, 4 and so on
+  kAllMembers,  // every member, one page at a time
+  kPage,        // the members that follow the cursor in argument 2
+  kSample,      // random members; argument 2 is their number
+  kDeletion,    // all stored data, even if it has expired or been overwritten
+};
+
+struct Command {
+  enum Flag : uint8_t {
+    kReads = 1,            // requires the permission `read` on the database
+    kWrites = 2,           // requires the permission `write`
+    kAddsData = 4,         // rejected while disk space is low
+    kBeforeLogin = 8,      // allowed without authentication
+    kChangesSession = 16,  // waits for the connection's earlier commands
+    kNotQueued = 32,       // runs immediately, even between MULTI and EXEC
+    kAdmin = 64,           // requires the permission `admin`
+  };
+  // The indexes of the keys among the arguments. A negative `last` counts from the end.
+  struct KeyPositions {
+    int8_t first = 0;  // 0: the command has no keys
+    int8_t last = 0;
+    int8_t step = 0;
+  };
+
+  std::string_view name;  // lowercase; a subcommand is named "container|subcommand"
+  int8_t arity = 0;       // the number of arguments, including the name; negative: the minimum
+  uint8_t flags = 0;
+  CommandGroup group = CommandGroup::kGeneric;
+  KeyPositions keys;
+  Needs needs = Needs::kHeader;
+  KeyFunction* on_key = nullptr;
+  // If `on_key` is set too, the procedure runs only when the command needs several requests.
+  Procedure* procedure = nullptr;
+  std::string_view syntax;  // the arguments, as shown in the documentation
+  std::string_view summary;
+
+  bool has(Flag flag) const { return (flags & flag) != 0; }
+  // The type whose members the command reads.
+  Type member_type() const { return group == CommandGroup::kSet ? Type::kSet : Type::kHash; }
+  bool accepts(size_t arguments) const {
+    return arity < 0 ? arguments >= size_t(-arity) : arguments == size_t(arity);
+  }
+  bool is_subcommand() const { return name.find('|') != std::string_view::npos; }
+};
+
+std::span<const Command> all_commands();
+// Ignores case. Returns null for an unknown name.
+const Command* find_command(std::string_view name);
+std::vector<const Command*> subcommands_of(const Command& container);
+
+// Returns the command or subcommand that `arguments` invoke. If there is none, or the number of
+// arguments is wrong, returns null and sets `error` to the message that Redis would return.
+const Command* resolve_command(Arguments arguments, std::string* error);
+std::string arity_error(const Command& command);
+
+// Returns the keys among the arguments of a resolved command.
+std::vector<std::string_view> keys_of(const Command& command, Arguments arguments);
+
+// Generates the content of docs/reference/redis-commands.md.
+std::string command_reference();
+
+}  // namespace vordb::redis

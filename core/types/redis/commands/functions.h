@@ -1,0 +1,41 @@
+// The implementations of the commands in the command table. A function that implements several
+// commands distinguishes them by the command's name.
+#pragma once
+
+#include "core/types/redis/commands/command_table.h"
+
+// Commands that run on the data of one key.
+namespace vordb::redis::on_key {
+
+// string_commands.cc
+KeyFunction get, set, setnx, setex, getset, getdel, getex, mget, mset, strlen, append, getrange,
+    setrange, incr, incrbyfloat;
+// key_commands.cc
+KeyFunction del, exists, type, expire, ttl, persist, memory_usage;
+// member_commands.cc, in this order: shared by sets and hashes, sets only, hashes only
+KeyFunction size, contains, remove, list, scan, random_members;
+KeyFunction sadd, smismember, spop;
+KeyFunction hset, hsetnx, hget, hmget, hstrlen, hincrby, hincrbyfloat;
+
+}  // namespace vordb::redis::on_key
+
+// Commands that run as coroutines, defined in core/redis/session/. sum_over_keys adds up the
+// replies for several keys. in_chunks and in_pages split a large write or read into several
+// requests.
+namespace vordb::redis::procedure {
+
+// data_procedures.cc
+Procedure sum_over_keys, mget, mset, msetnx, in_chunks, in_pages, spop, sample, combine_sets,
+    sintercard;
+// database_procedures.cc
+Procedure scan, keys, randomkey, dbsize, flush, select;
+// transaction_procedures.cc
+Procedure multi, exec, discard;
+// connection_procedures.cc
+Procedure ping, echo, hello, auth, quit, reset, client_id, client_setname, client_getname,
+    client_setinfo, client_list, client_no_evict;
+// server_procedures.cc
+Procedure time, info, role, wait, config_get, config_set, reply_ok, help, command_info,
+    command_count, command_docs, command_list, command_getkeys;
+
+}  // namespace vordb::redis::procedure

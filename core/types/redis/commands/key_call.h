@@ -1,0 +1,72 @@
+// The inputs and outputs of a command on one key, and the argument parsing that commands share.
+// Error messages are identical to Redis 7.0's, because clients match on them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/types/redis/commands/command_table.h"
+#include "core/types/redis/commands/resp.h"
+#include "core/types/redis/commands/text.h"
+#include "core/types/redis/data/key_editor.h"
+#include "core/types/redis/data/key_view.h"
+#include "core/types/redis/data/number_text.h"
+
+namespace vordb::redis {
+
+inline constexpr std::string_view kSyntaxError = "ERR syntax error";
+inline constexpr std::string_view kIntegerError = "ERR value is not an integer or out of range";
+inline constexpr std::string_view kFloatError = "ERR value is not a valid float";
+inline constexpr std::string_view kOverflowError = "ERR increment or decrement would overflow";
+inline constexpr std::string_view kInfinityError = "ERR increment would produce NaN or Infinity";
+inline constexpr std::string_view kWrongTypeError =
+    "WRONGTYPE Operation against a key holding the wrong kind of value";
+
+// The limit on the total size of the replies to one single-key request.
+inline constexpr size_t kMaxKeyReplyBytes = 14 << 20;
+
+// The inputs of a request other than its commands.
+struct RunContext {
+  uint64_t now_ms = 0;
+  bool is_resp3 = false;
+  uint64_t seed = 0;                 // the state of the random number generator
+  std::string_view page_begin = {};  // paginated reads: the subkey at which this page starts
+  std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
+};
+
+// The argument of a KeyFunction: one invocation of a command on one key.
+struct KeyCall {
+  const Command& command;
+  Arguments args;
+  const KeyView& key;
+  KeyWriter* writer;  // null unless the command writes
+  ReplyWriter& out;
+  RunContext& context;
+
+  // The next three functions write an error reply to `out` if they return false or nullopt.
+  // check_type() succeeds if the key is absent or has this type.
+  bool check_type(Type type);
+  bool check_value_size(uint64_t bytes);
+  std::optional<int64_t> integer(size_t index);  // parses argument `index`
+
+  std::string expire_time_error() const;
+  void reply_value(const std::optional<Value>& value) {
+    value ? out.bulk(value->text()) : out.null();
+  }
+  // Returns a number below `bound`, which must be positive.
+  uint64_t random_below(uint64_t bound);
+};
+
+// The arguments of SCAN, SSCAN and HSCAN that follow the cursor.
+struct ScanOptions {
+  uint64_t count = 10;
+  std::string_view pattern = "*";
+  std::optional<std::string_view> type;
+  std::string_view error;  // empty if the options are valid
+};
+ScanOptions parse_scan_options(Arguments options, bool allows_type);
+std::optional<uint64_t> parse_cursor(std::string_view text);
+
+}  // namespace vordb::redis

@@ -1,0 +1,240 @@
+// Commands on sets and hashes. A set is treated as a hash without values.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "core/types/redis/commands/functions.h"
+#include "core/types/redis/commands/glob.h"
+#include "core/types/redis/commands/key_call.h"
+
+namespace vordb::redis::on_key {
+
+namespace {
+
+bool check_member_type(KeyCall& call) { return call.check_type(call.command.member_type()); }
+
+std::string subkey_at(const KeyCall& call, size_t index) {
+  return member_subkey(call.command.member_type(), call.args[index]);
+}
+
+// Sets a member, and returns whether it is new. A member that exists is written again, so that it
+// survives a concurrent removal.
+bool put_member(KeyCall& call, size_t index, std::string_view value) {
+  const std::string member = subkey_at(call, index);
+  const bool is_new = !call.key.member(member);
+  call.writer->set_member(call.key, member, value);
+  return is_new;
+}
+
+// Returns `count` distinct members in random order, or all that are loaded if there are fewer.
+std::vector<std::string_view> pick_members(KeyCall& call, uint64_t count) {
+  std::vector<std::string_view> members = call.key.members();
+  count = std::min<uint64_t>(count, members.size());
+  for (size_t i = 0; i < count; ++i)
+    std::swap(members[i], members[i + call.random_below(members.size() - i)]);
+  members.resize(count);
+  return members;
+}
+
+// Returns the count of SRANDMEMBER or HRANDFIELD.
+std::optional<int64_t> parse_sample_size(KeyCall& call) {
+  const bool is_set = call.command.group == CommandGroup::kSet;
+  if (is_set && call.args.size() > 3) {
+    call.out.error(kSyntaxError);
+    return std::nullopt;
+  }
+  const std::optional<int64_t> count = call.integer(2);
+  if (!count) return std::nullopt;
+  if (*count == INT64_MIN) {
+    call.out.error(
+        "ERR value is out of range, value must between -9223372036854775807 and "
+        "9223372036854775807");
+  } else if (call.args.size() > 4 ||
+             (call.args.size() == 4 && !matches_keyword(call.args[3], "withvalues"))) {
+    call.out.error(kSyntaxError);
+  } else if (call.args.size() == 4 && std::abs(*count) > INT64_MAX / 2) {
+    call.out.error("ERR value is out of range");
+  } else {
+    return count;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+// ---- sets and hashes
+
+void size(KeyCall& call) {
+  if (check_member_type(call)) call.out.integer(int64_t(call.key.size()));
+}
+
+void contains(KeyCall& call) {
+  if (check_member_type(call)) call.out.integer(call.key.member(subkey_at(call, 2)) ? 1 : 0);
+}
+
+void remove(KeyCall& call) {
+  if (!check_member_type(call)) return;
+  int64_t removed = 0;
+  for (size_t i = 2; i < call.args.size(); ++i) {
+    const std::string member = subkey_at(call, i);
+    if (!call.key.member(member)) continue;
+    call.writer->remove_member(member);
+    ++removed;
+  }
+  call.out.integer(removed);
+}
+
+void list(KeyCall& call) {
+  if (!check_member_type(call)) return;
+  const std::vector<std::string_view> members = call.key.members(call.context.page_begin);
+  const std::string_view name = call.command.name;
+  if (name == "hgetall") {
+    call.out.map(members.size());
+  } else {
+    name == "smembers" ? call.out.set(members.size()) : call.out.array(members.size());
+  }
+  for (const std::string_view member : members) {
+    if (name != "hvals") call.out.bulk(name_of(member));
+    if (name == "hvals" || name == "hgetall") call.reply_value(call.key.member(member));
+  }
+}
+
+void scan(KeyCall& call) {
+  const std::optional<uint64_t> cursor = parse_cursor(call.args[2]);
+  if (!cursor) return call.out.error("ERR invalid cursor");
+  if (!check_member_type(call)) return;
+  std::vector<std::string_view> members;
+  uint32_t next = 0;
+  if (call.key.exists()) {
+    const ScanOptions options = parse_scan_options(call.args.subspan(3), false);
+    if (!options.error.empty()) return call.out.error(options.error);
+    members = call.key.members(position_begin(call.key.type(), uint32_t(*cursor)));
+    GlobMatcher glob;
+    std::erase_if(members, [&](std::string_view member) {
+      return !glob.matches(options.pattern, name_of(member));
+    });
+    if (glob.is_exhausted()) return call.out.error(kExpensivePatternError);
+    next = position_of(call.context.page_end);
+  }
+  const bool has_values = call.key.type() == Type::kHash;
+  call.out.array(2);
+  call.out.bulk(std::to_string(next));
+  call.out.array(members.size() * (has_values ? 2 : 1));
+  for (const std::string_view member : members) {
+    call.out.bulk(name_of(member));
+    if (has_values) call.reply_value(call.key.member(member));
+  }
+}
+
+void random_members(KeyCall& call) {
+  const bool has_count = call.args.size() > 2;
+  const std::optional<int64_t> count = has_count ? parse_sample_size(call) : 1;
+  if (!count || !check_member_type(call)) return;
+  const bool repeats = *count < 0;
+  const std::vector<std::string_view> members =
+      repeats ? call.key.members() : pick_members(call, uint64_t(*count));
+  if (!has_count) return members.empty() ? call.out.null() : call.out.bulk(name_of(members[0]));
+  const uint64_t total = repeats && !members.empty() ? uint64_t(-*count) : members.size();
+  const bool has_values = call.args.size() == 4;
+  call.out.array(has_values && !call.out.is_resp3() ? 2 * total : total);
+  for (uint64_t i = 0; i < total && call.out.bytes() <= kMaxKeyReplyBytes; ++i) {
+    const std::string_view member = members[repeats ? call.random_below(members.size()) : i];
+    if (has_values && call.out.is_resp3()) call.out.array(2);
+    call.out.bulk(name_of(member));
+    if (has_values) call.reply_value(call.key.member(member));
+  }
+}
+
+// ---- sets
+
+void sadd(KeyCall& call) {
+  if (!check_member_type(call)) return;
+  int64_t added = 0;
+  for (size_t i = 2; i < call.args.size(); ++i) added += put_member(call, i, {}) ? 1 : 0;
+  call.out.integer(added);
+}
+
+void smismember(KeyCall& call) {
+  if (!check_member_type(call)) return;
+  call.out.array(call.args.size() - 2);
+  for (size_t i = 2; i < call.args.size(); ++i)
+    call.out.integer(call.key.member(subkey_at(call, i)) ? 1 : 0);
+}
+
+void spop(KeyCall& call) {
+  if (call.args.size() > 3) return call.out.error(kSyntaxError);
+  const bool has_count = call.args.size() == 3;
+  const int64_t count = has_count ? parse_integer(call.args[2]).value_or(-1) : 1;
+  if (count < 0) return call.out.error("ERR value is out of range, must be positive");
+  if (!check_member_type(call)) return;
+  const std::vector<std::string_view> picked = pick_members(call, uint64_t(count));
+  if (has_count) call.out.set(picked.size());
+  if (!has_count && picked.empty()) call.out.null();
+  for (const std::string_view member : picked) call.out.bulk(name_of(member));
+  // The views point into the entries, which each removal moves.
+  for (const std::string& member : std::vector<std::string>(picked.begin(), picked.end()))
+    call.writer->remove_member(member);
+}
+
+// ---- hashes
+
+void hset(KeyCall& call) {
+  if (call.args.size() % 2 != 0) return call.out.error(arity_error(call.command));
+  if (!check_member_type(call)) return;
+  int64_t added = 0;
+  for (size_t i = 2; i < call.args.size(); i += 2)
+    added += put_member(call, i, call.args[i + 1]) ? 1 : 0;
+  call.command.name == "hmset" ? call.out.ok() : call.out.integer(added);
+}
+
+void hsetnx(KeyCall& call) {
+  if (!check_member_type(call)) return;
+  const bool is_new = !call.key.member(subkey_at(call, 2));
+  if (is_new) put_member(call, 2, call.args[3]);
+  call.out.integer(is_new ? 1 : 0);
+}
+
+void hget(KeyCall& call) {
+  if (check_member_type(call)) call.reply_value(call.key.member(subkey_at(call, 2)));
+}
+
+void hmget(KeyCall& call) {
+  if (!check_member_type(call)) return;
+  call.out.array(call.args.size() - 2);
+  for (size_t i = 2; i < call.args.size() && call.out.bytes() <= kMaxKeyReplyBytes; ++i)
+    call.reply_value(call.key.member(subkey_at(call, i)));
+}
+
+void hstrlen(KeyCall& call) {
+  if (!check_member_type(call)) return;
+  const std::optional<Value> value = call.key.member(subkey_at(call, 2));
+  call.out.integer(value ? int64_t(value->text().size()) : 0);
+}
+
+void hincrby(KeyCall& call) {
+  const std::optional<int64_t> amount = call.integer(3);
+  if (!amount || !check_member_type(call)) return;
+  const std::string field = subkey_at(call, 2);
+  const std::optional<Value> text = call.key.member(field);
+  const std::optional<int64_t> value = text ? parse_integer(text->text()) : 0;
+  if (!value) return call.out.error("ERR hash value is not an integer");
+  int64_t sum = 0;
+  if (__builtin_add_overflow(*value, *amount, &sum) ||
+      !call.writer->increment(call.key, field, *amount))
+    return call.out.error(kOverflowError);
+  call.out.integer(sum);
+}
+
+void hincrbyfloat(KeyCall& call) {
+  if (!is_float(call.args[3])) return call.out.error(kFloatError);
+  if (!is_finite_float(call.args[3])) return call.out.error("ERR value is NaN or Infinity");
+  if (!check_member_type(call)) return;
+  const Value value = call.key.member(subkey_at(call, 2)).value_or(Value("0"));
+  if (!is_float(value.text())) return call.out.error("ERR hash value is not a float");
+  const std::optional<std::string> sum = add_floats(value.text(), call.args[3]);
+  if (!sum) return call.out.error(kInfinityError);
+  put_member(call, 2, *sum);
+  call.out.bulk(*sum);
+}
+
+}  // namespace vordb::redis::on_key

@@ -1,0 +1,258 @@
+#include "core/types/redis/commands/program.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "core/base/sort_unique.h"
+
+namespace vordb::redis {
+
+namespace {
+
+// The total size of the versions of a string that one transaction may write, as with APPEND.
+constexpr size_t kMaxRewrittenBytes = 64 << 20;
+
+// Calls visit(name) for each member that the command names.
+template <typename Visit>
+void for_each_named_member(const Command& command, Arguments arguments, Visit&& visit) {
+  if (command.needs == Needs::kOneMember) return visit(arguments[2]);
+  if (command.needs != Needs::kEachMember && command.needs != Needs::kEachField) return;
+  for (size_t i = 2; i < arguments.size(); i += command.needs == Needs::kEachField ? 2 : 1)
+    visit(arguments[i]);
+}
+
+// An invalid count selects nothing; the command reports the error.
+uint64_t sample_size(Arguments arguments) {
+  const int64_t count = arguments.size() > 2 ? parse_integer(arguments[2]).value_or(0) : 1;
+  return std::min<uint64_t>(count < 0 ? 0 - uint64_t(count) : uint64_t(count), INT32_MAX);
+}
+
+bool has_set_option(const Command& command, Arguments arguments,
+                    std::initializer_list<std::string_view> words) {
+  if (arguments.size() <= 3 || command.name != "set") return false;
+  return std::find_first_of(arguments.begin() + 3, arguments.end(), words.begin(), words.end(),
+                            matches_keyword) != arguments.end();
+}
+
+// Returns the scan for a command that runs alone.
+Selection scan_for(const Command& command, Arguments arguments, std::string_view page_begin,
+                   uint64_t seed) {
+  const Type type = command.member_type();
+  switch (command.needs) {
+    case Needs::kAllMembers:
+      return {{},
+              MemberScan::kPage,
+              std::string(page_begin.empty() ? members_begin(type) : page_begin),
+              kMaxPageMembers};
+    case Needs::kPage: {
+      const uint64_t count = parse_scan_options(arguments.subspan(3), false).count;
+      return {{},
+              MemberScan::kPage,
+              position_begin(type, uint32_t(parse_cursor(arguments[2]).value_or(0))),
+              uint32_t(std::min<uint64_t>(count, kMaxPageMembers))};
+    }
+    case Needs::kSample:
+      return {{},
+              MemberScan::kSample,
+              position_begin(type, uint32_t(seed)),
+              uint32_t(sample_size(arguments)) + kSampleSlack};
+    case Needs::kDeletion:
+      return {{}, MemberScan::kDeletion, std::string(kMembersBegin), 0};
+    default:
+      return {};
+  }
+}
+
+// Extends the scan of a transaction so that it also serves the scan `next`.
+void add_scan(Selection& all, const Selection& next) {
+  if (next.scan == MemberScan::kNone || all.scan == MemberScan::kDeletion) return;
+  const bool is_first = all.scan == MemberScan::kNone;
+  if (next.scan == MemberScan::kSample &&
+      (is_first || (all.scan == MemberScan::kSample && all.begin == next.begin))) {
+    all.scan = MemberScan::kSample;
+    all.begin = next.begin;
+    all.limit = uint32_t(std::min<uint64_t>(uint64_t{all.limit} + next.limit, INT32_MAX));
+    return;
+  }
+  all.scan = next.scan == MemberScan::kDeletion ? MemberScan::kDeletion : MemberScan::kAllTypes;
+  all.begin = kMembersBegin;
+  all.limit = kMaxPageMembers;
+}
+
+}  // namespace
+
+size_t member_count(const Command& command, Arguments arguments) {
+  size_t count = 0;
+  for_each_named_member(command, arguments, [&](std::string_view) { ++count; });
+  if (command.needs == Needs::kSample && command.has(Command::kWrites) && arguments.size() == 3)
+    count = size_t(std::clamp<int64_t>(parse_integer(arguments[2]).value_or(0), 0, INT32_MAX));
+  return std::max<size_t>(count, 1);
+}
+
+std::string size_error(const Command& command, Arguments arguments) {
+  std::string error;
+  const auto check = [&](std::string_view what, std::string_view bytes, size_t limit) {
+    if (bytes.size() <= limit || !error.empty()) return;
+    error =
+        concat({"ERR ", what, " exceeds maximum allowed size: it has ",
+                std::to_string(bytes.size()), " bytes, and the limit is ", std::to_string(limit)});
+  };
+  for (const std::string_view key : keys_of(command, arguments)) check("key", key, kMaxKeyBytes);
+  for_each_named_member(command, arguments, [&](std::string_view name) {
+    check("member or field name", name, kMaxMemberBytes);
+  });
+  for (const std::string_view argument : arguments) check("string", argument, kMaxValueBytes);
+  return error;
+}
+
+ClientError too_large_error() {
+  return {ErrorCode::kTooLarge, Outcome::kRejected, "the command involves too much data",
+          "specify fewer members, or use SSCAN or HSCAN"};
+}
+
+bool returns_data(const Command& command, Arguments arguments) {
+  return command.has(Command::kReads) || has_set_option(command, arguments, {"get"});
+}
+
+bool writes_and_returns_value(const Command& command, Arguments arguments) {
+  if (!command.has(Command::kWrites)) return false;
+  return command.name.starts_with("get") || command.needs == Needs::kSample ||
+         has_set_option(command, arguments, {"get"});
+}
+
+bool has_one_key(const Command& command, Arguments arguments) {
+  const auto [first, last, step] = command.keys;
+  if (first == 0 || arguments.size() <= size_t(first)) return false;
+  for (size_t i = size_t(first) + size_t(step); last < 0 && i < arguments.size();
+       i += size_t(step)) {
+    if (arguments[i] != arguments[size_t(first)]) return false;
+  }
+  return true;
+}
+
+Program::Program(std::string_view encoded) {
+  size_t members = 0;
+  std::string error;
+  const bool is_large = encoded.size() > kMaxKeyBytes;
+  if (encoded.size() > kMaxValueBytes + 2 * kMaxMemberBytes) return;
+  while (!encoded.empty()) {
+    Step& step = steps_.emplace_back();
+    if (!take_command(encoded, &step.arguments)) return;
+    step.command = resolve_command(step.arguments, &error);
+    if (!step.command || !step.command->on_key) return;
+    if (is_large && !size_error(*step.command, step.arguments).empty()) return;
+    flags_ |= step.command->flags;
+    members += member_count(*step.command, step.arguments);
+    if (steps_.size() > kMaxProgramCommands) return;
+  }
+  is_valid_ = !steps_.empty() &&
+              (members <= kMaxProgramMembers || distinct_members() <= kMaxProgramMembers);
+}
+
+size_t Program::distinct_members() const {
+  size_t unnamed = 0;
+  std::vector<std::string_view> names;
+  for (const Step& step : steps_) {
+    const Needs needs = step.command->needs;
+    const size_t before = names.size();
+    for_each_named_member(*step.command, step.arguments,
+                          [&](std::string_view name) { names.push_back(name); });
+    if (names.size() == before && needs != Needs::kHeader && needs != Needs::kBlindWrite)
+      unnamed += member_count(*step.command, step.arguments);
+    if (names.size() > kMaxProgramCommands) return names.size();
+  }
+  sort_unique(names);
+  return unnamed + names.size();
+}
+
+bool Program::lists_members() const {
+  return std::any_of(steps_.begin(), steps_.end(), [](const Step& step) {
+    const Needs needs = step.command->needs;
+    return needs == Needs::kAllMembers || needs == Needs::kPage || needs == Needs::kSample;
+  });
+}
+
+bool Program::returns_data() const {
+  return is_valid_ && std::any_of(steps_.begin(), steps_.end(), [](const Step& step) {
+           return redis::returns_data(*step.command, step.arguments);
+         });
+}
+
+bool Program::may_expand() const {
+  return std::any_of(steps_.begin(), steps_.end(), [&](const Step& step) {
+    const Command& command = *step.command;
+    return !command.has(Command::kWrites) || command.name == "append" ||
+           command.name == "setrange" || writes_and_returns_value(command, step.arguments);
+  });
+}
+
+bool Program::reads_only_header() const {
+  return std::all_of(steps_.begin(), steps_.end(),
+                     [](const Step& step) { return step.command->needs == Needs::kHeader; });
+}
+
+bool Program::reads_only_members_of(Type type) const {
+  return std::all_of(steps_.begin(), steps_.end(), [&](const Step& step) {
+    const Needs needs = step.command->needs;
+    return step.command->member_type() == type &&
+           (needs == Needs::kOneMember || needs == Needs::kEachMember ||
+            needs == Needs::kEachField ||
+            (!is_transaction() && (needs == Needs::kAllMembers || needs == Needs::kPage)));
+  });
+}
+
+uint64_t Program::draw_seed(Random& random) const {
+  const bool samples = std::any_of(steps_.begin(), steps_.end(), [](const Step& step) {
+    return step.command->needs == Needs::kSample;
+  });
+  return samples ? random.next() : 0;
+}
+
+Selection Program::select(std::string_view page_begin, uint64_t seed) const {
+  Selection selection;
+  for (const Step& step : steps_) {
+    const Command& command = *step.command;
+    Selection scan = scan_for(command, step.arguments, page_begin, seed);
+    if (steps_.size() == 1) {
+      selection = std::move(scan);
+      selection.is_blind_write =
+          command.needs == Needs::kBlindWrite &&
+          !has_set_option(command, step.arguments, {"nx", "xx", "get", "keepttl"});
+    } else {
+      add_scan(selection, scan);
+    }
+    for_each_named_member(command, step.arguments, [&](std::string_view name) {
+      selection.members.push_back(member_subkey(command.member_type(), name));
+    });
+  }
+  sort_unique(selection.members);
+  // Earlier commands may remove members of the sample.
+  if (selection.scan == MemberScan::kSample) selection.limit += uint32_t(selection.members.size());
+  return selection;
+}
+
+std::optional<std::string> Program::run(const KeyState& state, KeyWriter* writer,
+                                        RunContext context) const {
+  std::string replies;
+  ReplyWriter out(&replies, context.is_resp3);
+  size_t rewritten_bytes = 0;
+  const crdt::Entry* last_string = nullptr;
+  for (const Step& step : steps_) {
+    if (writer && &step != steps_.data()) {
+      writer->begin_next_command();
+      // The editor retains every version, so equal addresses mean an unchanged entry.
+      const crdt::Entry* string = state.find(crdt::kStringSubkey);
+      if (std::exchange(last_string, string) != string && string && !string->live.empty())
+        rewritten_bytes += string->live.back().payload.value.size();
+      if (rewritten_bytes > kMaxRewrittenBytes) return std::nullopt;
+    }
+    const KeyView key(state, context.now_ms);
+    KeyCall call{*step.command, step.arguments, key, writer, out, context};
+    step.command->on_key(call);
+    if (replies.size() > kMaxKeyReplyBytes) return std::nullopt;
+  }
+  return replies;
+}
+
+}  // namespace vordb::redis

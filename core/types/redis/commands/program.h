@@ -1,0 +1,92 @@
+// A program is the list of Redis commands in a single-key request: one command, or a transaction on
+// one key. The commands' arguments determine which of the key's members (set elements or hash
+// fields) must be loaded. The program then runs without interruption. It runs on one of the key's
+// replicas if it writes, and on the coordinator otherwise.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "core/env/random.h"
+#include "core/types/redis/commands/command_table.h"
+#include "core/types/redis/commands/key_call.h"
+#include "core/api/selection.h"
+
+namespace vordb::redis {
+
+// The limits of a program. They bound the work of one event loop iteration and the size of a
+// replication message.
+inline constexpr size_t kMaxProgramMembers = 1000;
+inline constexpr size_t kMaxProgramCommands = 10'000;
+// A command with more bytes is split by members. A transaction or a single value may be larger.
+inline constexpr size_t kMaxProgramBytes = 3 << 20;
+// The maximum number of members that one request returns for SMEMBERS, SSCAN and similar commands.
+inline constexpr uint32_t kMaxPageMembers = 10'000;
+// To pick N random members, a command loads N + kSampleSlack consecutive ones to choose from.
+inline constexpr uint32_t kSampleSlack = 64;
+
+// The number of members that a command names or removes, and at least 1.
+size_t member_count(const Command& command, Arguments arguments);
+// Returns the error for a key, member or value that exceeds its size limit, or an empty string.
+std::string size_error(const Command& command, Arguments arguments);
+// Whether the command needs the permission `read`.
+bool returns_data(const Command& command, Arguments arguments);
+// Whether the command is a write whose reply contains a stored value or member, which may be large.
+bool writes_and_returns_value(const Command& command, Arguments arguments);
+// Whether the command has at least one key, and all its keys are equal.
+bool has_one_key(const Command& command, Arguments arguments);
+
+// The error for a request that would load or return too much data.
+ClientError too_large_error();
+
+class Program {
+ public:
+  // `encoded` holds commands encoded with append_command(), and must outlive the program.
+  explicit Program(std::string_view encoded);
+
+  // False if `encoded` is malformed, exceeds a limit or contains a command that is not a single-key
+  // command. Only has() and returns_data() may be called on an invalid program.
+  bool is_valid() const { return is_valid_; }
+  bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }
+  bool returns_data() const;
+  // Whether the stored data or the replies can be much larger than the commands.
+  bool may_expand() const;
+  // Whether no command needs any member to be loaded.
+  bool reads_only_header() const;
+  // Whether the replies depend only on the members that select() loads, if the key has this type.
+  bool reads_only_members_of(Type type) const;
+  // Whether there are several commands. They cannot be paginated or applied in several steps.
+  bool is_transaction() const { return steps_.size() > 1; }
+  // Whether a command returns members that it does not name.
+  bool lists_members() const;
+  // Returns a random seed for select() and RunContext, or 0 if no command picks random members.
+  uint64_t draw_seed(Random& random) const;
+
+  // Returns the members to load. `page_begin` is the subkey at which a paginated command such as
+  // SMEMBERS continues, or empty for the first page.
+  Selection select(std::string_view page_begin, uint64_t seed) const;
+  // Returns the replies of all commands. `writer` must edit `state`; it may be null if no command
+  // writes. Returns nullopt if the replies exceed kMaxKeyReplyBytes, or the commands rewrite too
+  // much data; the edits must then be discarded.
+  std::optional<std::string> run(const KeyState& state, KeyWriter* writer,
+                                 RunContext context) const;
+
+ private:
+  struct Step {
+    const Command* command = nullptr;
+    ArgumentList arguments;
+  };
+
+  // Like the sum of member_count(), but a member that several commands name counts once.
+  size_t distinct_members() const;
+
+  absl::InlinedVector<Step, 1> steps_;
+  uint8_t flags_ = 0;
+  bool is_valid_ = false;
+};
+
+}  // namespace vordb::redis

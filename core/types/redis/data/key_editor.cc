@@ -1,0 +1,263 @@
+#include "core/types/redis/data/key_editor.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "core/crdt/counter.h"
+
+namespace vordb::redis {
+
+using crdt::Entry;
+
+KeyEditor::KeyEditor(KeyState& state) : state_(state) {
+  const KeyView view(state, 0);
+  summary_ = view.summary();
+  previous_due_time_ = view.due_time();
+}
+
+void KeyEditor::attach(std::string_view subkey) {
+  changes_.push_back({std::string(subkey), state_.share(subkey)});
+}
+
+void KeyEditor::put(std::string_view subkey, Entry entry) {
+  attach(subkey);
+  // `subkey` may point into the entry that is removed.
+  subkey = changes_.back().subkey;
+  const bool is_member = !is_header(subkey);
+  if (is_member) summary_.subtract(entries_with_prefix(state_, member_of(subkey)));
+  state_.set(subkey, entry.is_empty() ? nullptr : std::make_shared<const Entry>(std::move(entry)));
+  if (is_member) summary_.add(entries_with_prefix(state_, member_of(subkey)));
+}
+
+void KeyEditor::update_summary() {
+  SharedEntry before = state_.share(crdt::kSummarySubkey);
+  summary_.store_in(state_);
+  if (state_.find(crdt::kSummarySubkey) != before.get())
+    changes_.push_back({std::string(crdt::kSummarySubkey), std::move(before)});
+}
+
+std::span<const KeyEditor::Change> KeyEditor::finish() {
+  update_summary();
+  if (changes_.size() == 1) return changes_;
+  // The first change of an entry has its original state.
+  std::stable_sort(changes_.begin(), changes_.end(),
+                   [](const Change& a, const Change& b) { return a.subkey < b.subkey; });
+  changes_.erase(std::unique(changes_.begin(), changes_.end(),
+                             [](const Change& a, const Change& b) { return a.subkey == b.subkey; }),
+                 changes_.end());
+  return changes_;
+}
+
+void KeyWriter::begin_next_command() {
+  editor_.update_summary();
+  hlc_ = Hlc{std::min(hlc_.word + 1, Hlc::kMaxWord)};
+}
+
+// A purge assumes that the write which sets an expiration time precedes that time (R5).
+uint64_t KeyWriter::clamp_expiry_to_now(uint64_t time_ms) const {
+  return time_ms == 0 ? 0 : std::max(time_ms, hlc_.ms());
+}
+
+// Returns an entry that has seen, and does not hold, the live dots of the current one.
+Entry KeyWriter::make_superseding_entry(std::string_view subkey) const {
+  Entry entry;
+  const Entry* current = state().find(subkey);
+  if (!current) return entry;
+  entry.context = current->context;
+  for (const crdt::LiveDot& live : current->live) {
+    if (live.dot != dot_ && clock_.base_of(live.dot.replica) < live.dot.counter)
+      entry.context.raise(live.dot);
+  }
+  return entry;
+}
+
+void KeyWriter::replace(std::string_view subkey, crdt::Payload payload) {
+  Entry entry = make_superseding_entry(subkey);
+  entry.live.push_back({dot_, std::move(payload)});
+  editor_.put(subkey, std::move(entry));
+}
+
+void KeyWriter::set_string(std::string_view value, uint64_t expires_at_ms) {
+  crdt::Payload payload;
+  payload.hlc = hlc_;
+  payload.expires_at_ms = clamp_expiry_to_now(expires_at_ms);
+  payload.value = value;
+  replace(crdt::kStringSubkey, std::move(payload));
+}
+
+void KeyWriter::replace_with_tombstone() {
+  crdt::Payload payload;
+  payload.hlc = hlc_;
+  payload.is_tombstone = true;
+  replace(crdt::kStringSubkey, std::move(payload));
+}
+
+void KeyWriter::set_expiry(const KeyView& key, uint64_t expires_at_ms) {
+  crdt::Payload payload;
+  payload.hlc = hlc_;
+  payload.expires_at_ms = clamp_expiry_to_now(expires_at_ms);
+  payload.instance = key.next_cutoff();
+  replace(crdt::kExpirySubkey, std::move(payload));
+  // Another owner may still hold an expired string that this one has dropped. The new expiry
+  // would revive it there.
+  if (!key.has_string_value()) editor_.attach(crdt::kStringSubkey);
+}
+
+// Keeps a pending expiration time from applying to the instances that are created from now on. The
+// tombstone keeps the entry's timestamp, so that it does not override a concurrent EXPIRE.
+void KeyWriter::delete_expiry() {
+  const Entry* expiry = state().find(crdt::kExpirySubkey);
+  if (!expiry || expiry->live.empty()) return;
+  crdt::Payload payload = expiry->live.back().payload;
+  if (payload.is_tombstone || payload.expires_at_ms <= hlc_.ms()) return;
+  payload.is_tombstone = true;
+  payload.deleted_at = hlc_;
+  replace(crdt::kExpirySubkey, std::move(payload));
+  editor_.attach(crdt::kStringSubkey);  // as in set_expiry()
+}
+
+void KeyWriter::set_member(const KeyView& key, std::string_view member, std::string_view value) {
+  if (!key.exists()) delete_expiry();
+  crdt::Payload payload;
+  payload.instance = instance_for(key);
+  if (type_of(member) == Type::kHash) payload.hlc = hlc_;
+  payload.value = value;
+  replace(member, std::move(payload));
+  reset_subtotals(member);
+}
+
+void KeyWriter::remove_member(std::string_view member) {
+  editor_.put(member, make_superseding_entry(member));
+  reset_subtotals(member);
+}
+
+// Subtotals that are already reset are attached too. Otherwise this write could overtake their
+// reset, and an owner would add them to the new value.
+void KeyWriter::reset_subtotals(std::string_view field) {
+  const std::span<const KeyEntry> entries = entries_with_prefix(state(), field);
+  for (const KeyEntry& e : std::vector(entries.begin(), entries.end())) {
+    if (e.subkey == field) continue;
+    editor_.attach(e.subkey);
+    remove(e);
+  }
+}
+
+bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t amount) {
+  const Type type = prefix == kStringSubtotalPrefix ? Type::kString : Type::kHash;
+  const Hlc instance = instance_for(key);
+  std::string subkey = subtotal_subkey(prefix, dot_.replica, 0);
+  const Entry* continued = nullptr;
+  // The first own subtotal that is absent, reset or obsolete, unless one belongs to this instance.
+  unsigned index = 0;
+  const std::string_view own(subkey.data(), subkey.size() - 1);
+  for (const KeyEntry& e : entries_with_prefix(state(), own)) {
+    if (e.entry->live.empty()) continue;
+    const Hlc created = latest_instance(*e.entry);
+    const bool is_next = uint8_t(e.subkey.back()) == index;
+    const bool is_used = crdt::is_counter_present(*e.entry) && !key.is_obsolete(type, created);
+    if (created == instance || (is_next && is_used && index == UINT8_MAX)) {
+      continued = e.entry.get();
+      index = uint8_t(e.subkey.back());
+      break;
+    }
+    if (is_next && is_used) ++index;
+  }
+  subkey.back() = char(index);
+  Entry entry = make_superseding_entry(subkey);
+  crdt::Payload totals;
+  totals.counter_epoch = dot_.counter;
+  totals.instance = instance;
+  if (continued) {
+    totals = continued->live.back().payload;
+    entry.baseline = continued->baseline;
+  }
+  // An increment of 0 must still create the key.
+  totals.p += amount == 0 ? 1 : uint64_t(std::max<int64_t>(amount, 0));
+  totals.n += amount == 0 ? 1 : 0 - uint64_t(std::min<int64_t>(amount, 0));
+  if (totals.p > crdt::kMaxCounterTotal || totals.n > crdt::kMaxCounterTotal) return false;
+  entry.live.push_back({dot_, std::move(totals)});
+  editor_.put(subkey, std::move(entry));
+  if (!key.exists()) delete_expiry();
+  return true;
+}
+
+// Removes what this replica has seen of one entry. The string keeps its timestamp, so that the
+// removal does not hide a concurrent write, and its expiration time, which its subtotals depend on.
+void KeyWriter::remove(const KeyEntry& e) {
+  if (e.entry->live.empty()) return;
+  if (e.subkey == crdt::kStringSubkey) {
+    const crdt::Payload& current = e.entry->live.back().payload;
+    if (current.is_tombstone) return;
+    crdt::Payload tombstone;
+    tombstone.hlc = current.hlc;
+    tombstone.expires_at_ms = current.expires_at_ms;
+    tombstone.is_tombstone = true;
+    tombstone.deleted_at = hlc_;
+    replace(e.subkey, std::move(tombstone));
+  } else if (!is_subtotal(e.subkey)) {
+    editor_.put(e.subkey, make_superseding_entry(e.subkey));
+  } else if (crdt::is_counter_present(*e.entry)) {
+    editor_.put(e.subkey, crdt::counter_reset(*e.entry, hlc_));
+  }
+}
+
+void KeyWriter::remove_key() {
+  has_removed_key_ = true;
+  if (uses_tombstones_) return replace_with_tombstone();
+  // Backwards, so that a removal neither moves the remaining entries nor changes their indexes.
+  for (size_t i = state().entries.size(); i-- > 0;) {
+    const KeyEntry e = state().entries[i];
+    if (type_of(e.subkey) != Type::kNone) remove(e);
+  }
+  delete_expiry();
+}
+
+void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable,
+                            bool is_hidden_by_other_type) {
+  const Type type = type_of(e.subkey);
+  if (is_hidden_by_other_type) return remove(e);
+  if (e.subkey == crdt::kStringSubkey) {
+    if (!stable.has_string_value() && stable.expiry_applies_to_string()) remove(e);
+    return;
+  }
+  Entry kept = make_superseding_entry(e.subkey);
+  for (const crdt::LiveDot& live : e.entry->live) {
+    if (!stable.is_obsolete(type, live.payload.instance)) kept.live.push_back(live);
+  }
+  if (kept.live.size() == e.entry->live.size()) return;
+  if (is_subtotal(e.subkey)) return remove(e);
+  editor_.put(e.subkey, std::move(kept));
+}
+
+// The purge is replicated with its reasons. Otherwise they could be lost with this owner's disk,
+// and the other owners would have removed data for no reason.
+void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_view begin,
+                      std::string_view end) {
+  const auto instance_of = [](const KeyEntry& e) {
+    const bool is_string = e.subkey == crdt::kStringSubkey && !e.entry->live.empty();
+    return is_string ? e.entry->live.back().payload.hlc : latest_instance(*e.entry);
+  };
+  std::optional<std::string> winner;
+  for (const KeyEntry& e : state().entries) {
+    if (now.has_type_conflict() && type_of(e.subkey) == now.type() &&
+        instance_of(e) == now.instance() &&
+        (!is_subtotal(e.subkey) || crdt::is_counter_present(*e.entry)))
+      winner = e.subkey;
+  }
+  for (size_t i = state().entries.size(); i-- > 0;) {
+    const KeyEntry e = state().entries[i];
+    const Type type = type_of(e.subkey);
+    if (type == Type::kNone || (!is_header(e.subkey) && (e.subkey < begin || e.subkey >= end)))
+      continue;
+    purge_entry(e, stable, winner && type != now.type() && !now.is_obsolete(type, instance_of(e)));
+  }
+  if (stable.is_expiry_abandoned()) delete_expiry();
+  if (!editor_.has_changes()) return;
+  for (const std::string_view reason : {crdt::kStringSubkey, crdt::kExpirySubkey}) {
+    if (state().find(reason)) editor_.attach(reason);
+  }
+  if (winner) editor_.attach(*winner);
+}
+
+}  // namespace vordb::redis

@@ -1,0 +1,115 @@
+// Applies Redis writes to the in-memory copy of a key (R4, R5, R8). A key is stored as several
+// entries, each identified by a subkey. KeyWriter translates an operation such as "set this field"
+// into new entries. KeyEditor puts them into the key, records the changes for the replica to store,
+// and keeps the key's element counts (summary.h) up to date.
+//
+// A member is a set element or a hash field, and the header is the rest of the key. A subtotal
+// holds one replica's increments of a value. See key_layout.h for details.
+// Labels such as R4 refer to rules in docs/internals/redis.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "core/crdt/key_state.h"
+#include "core/crdt/vnode_clock.h"
+#include "core/types/redis/data/key_view.h"
+#include "core/types/redis/data/summary.h"
+
+namespace vordb::redis {
+
+class KeyEditor {
+ public:
+  struct Change {
+    std::string subkey;
+    SharedEntry before;  // null if the entry was absent
+  };
+
+  // `state` must hold the whole header, and all entries of every member that will be modified.
+  explicit KeyEditor(KeyState& state);
+
+  const KeyState& state() const { return state_; }
+  // Replaces the entry at `subkey`, or removes it if `entry` is empty.
+  void put(std::string_view subkey, crdt::Entry entry);
+  // Adds an unmodified entry to the changes, so that replicas receive it together with them.
+  void attach(std::string_view subkey);
+  // Updates the summary entry. Required before a new KeyView of the state is created.
+  void update_summary();
+
+  bool has_changes() const { return !changes_.empty(); }
+  // Returns the changed and attached entries, including the summary, sorted by subkey.
+  std::span<const Change> finish();
+  // The time for which the key's garbage collection was scheduled before the changes.
+  std::optional<Hlc> previous_due_time() const { return previous_due_time_; }
+
+ private:
+  KeyState& state_;
+  Summary summary_;
+  std::optional<Hlc> previous_due_time_;
+  absl::InlinedVector<Change, 2> changes_;
+};
+
+// Writes the entries of one mutation, and tags them all with its unique ID (its dot). A `key`
+// argument must be a view of the key as it was before the current command.
+class KeyWriter {
+ public:
+  // `clock` is the set of dots that the vnode has merged, and must not contain `dot` yet. `hlc` is
+  // the mutation's timestamp, and must be higher than every timestamp in the key.
+  KeyWriter(KeyEditor& editor, const crdt::VnodeClock& clock, const crdt::Dot& dot, Hlc hlc)
+      : editor_(editor), clock_(clock), dot_(dot), hlc_(hlc) {}
+
+  const KeyState& state() const { return editor_.state(); }
+  // The highest timestamp used so far.
+  Hlc hlc() const { return hlc_; }
+  // Call between the commands of a transaction, which need distinct timestamps.
+  void begin_next_command();
+
+  // Both functions take the expiration time as a Unix time, or 0 for none. A time in the past takes
+  // effect now. set_expiry() changes only the expiration time, as EXPIRE and PERSIST do.
+  void set_string(std::string_view value, uint64_t expires_at_ms);
+  void set_expiry(const KeyView& key, uint64_t expires_at_ms);
+  // `member` is a member_subkey(). `value` is empty for a set element.
+  void set_member(const KeyView& key, std::string_view member, std::string_view value);
+  void remove_member(std::string_view member);
+  // Increments the string (`prefix` is kStringSubtotalPrefix) or a hash field (`prefix` is its
+  // subkey). Returns false, with no effect, if this replica's total would exceed kMaxCounterTotal.
+  bool increment(const KeyView& key, std::string_view prefix, int64_t amount);
+  // Removes the string and all loaded members.
+  void remove_key();
+  bool has_removed_key() const { return has_removed_key_; }
+  // Makes remove_key() write a tombstone instead, which hides all older data of the key, even data
+  // that is not loaded or not yet received here.
+  void delete_with_tombstones() { uses_tombstones_ = true; }
+
+  // Garbage-collects the header and the members in [begin, end), which must be fully loaded (R5).
+  // `now` is the current view of the key, and `stable` comes from KeyView::at_stable_time().
+  // Removes the entries that are overwritten or expired in `stable`, and those that are hidden in
+  // `now` because a concurrent write gave the key another type.
+  void purge(const KeyView& now, const KeyView& stable, std::string_view begin,
+             std::string_view end);
+
+ private:
+  Hlc instance_for(const KeyView& key) const { return key.exists() ? key.instance() : hlc_; }
+  void delete_expiry();
+  uint64_t clamp_expiry_to_now(uint64_t time_ms) const;
+  // Returns an empty entry that supersedes all writes in the current entry at `subkey`.
+  crdt::Entry make_superseding_entry(std::string_view subkey) const;
+  void replace(std::string_view subkey, crdt::Payload payload);
+  void replace_with_tombstone();
+  void remove(const KeyEntry& e);
+  void reset_subtotals(std::string_view field);
+  void purge_entry(const KeyEntry& e, const KeyView& stable, bool is_hidden_by_other_type);
+
+  KeyEditor& editor_;
+  const crdt::VnodeClock& clock_;
+  const crdt::Dot dot_;
+  Hlc hlc_;
+  bool has_removed_key_ = false;
+  bool uses_tombstones_ = false;
+};
+
+}  // namespace vordb::redis

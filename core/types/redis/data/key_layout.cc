@@ -1,0 +1,117 @@
+#include "core/types/redis/data/key_layout.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <algorithm>
+#include <array>
+
+#include "core/base/big_endian.h"
+#include "core/crdt/entry.h"
+#include "core/crdt/replica_key.h"
+#include "core/storage/record_keys.h"
+
+namespace vordb::redis {
+
+namespace {
+
+constexpr size_t kPositionBytes = 1 + 4;  // the tag and the hash
+
+// CRC-16/XMODEM, as in the Redis Cluster specification.
+constexpr std::array<uint16_t, 256> kCrcTable = [] {
+  std::array<uint16_t, 256> table{};
+  for (unsigned byte = 0; byte < table.size(); ++byte) {
+    unsigned crc = byte << 8;
+    for (int bit = 0; bit < 8; ++bit) crc = crc << 1 ^ ((crc & 0x8000) != 0 ? 0x1021 : 0);
+    table[byte] = uint16_t(crc);
+  }
+  return table;
+}();
+
+uint64_t name_hash(std::string_view name) { return XXH3_64bits(name.data(), name.size()); }
+
+}  // namespace
+
+const char* to_string(Type type) {
+  constexpr const char* kNames[] = {"none", "hash", "set", "string"};
+  return kNames[size_t(type)];
+}
+
+std::string stored_key(std::string_view key) {
+  std::string stored;
+  stored.reserve(kKeyPrefixBytes + key.size());
+  append_big_endian(stored, uint32_t(name_hash(key) >> 40));
+  stored.append(key);
+  return stored;
+}
+
+std::string_view client_key(std::string_view stored) {
+  return stored.substr(std::min(kKeyPrefixBytes, stored.size()));
+}
+
+uint16_t slot_of(std::string_view key) {
+  if (const size_t open = key.find('{'); open != std::string_view::npos) {
+    const size_t close = key.find('}', open);
+    if (close != std::string_view::npos && close > open + 1)
+      key = key.substr(open + 1, close - open - 1);
+  }
+  uint16_t crc = 0;
+  for (const char c : key) crc = uint16_t(crc << 8 ^ kCrcTable[crc >> 8 ^ uint8_t(c)]);
+  return crc % 16384;
+}
+
+Type type_of(std::string_view subkey) {
+  if (subkey == crdt::kStringSubkey || subkey.starts_with(kStringSubtotalPrefix))
+    return Type::kString;
+  if (is_header(subkey)) return Type::kNone;
+  return subkey[0] == crdt::kSetMemberTag ? Type::kSet : Type::kHash;
+}
+
+std::string_view members_begin(Type type) { return type == Type::kSet ? "\x06" : "\x07"; }
+std::string_view members_end(Type type) { return type == Type::kSet ? "\x07" : "\x08"; }
+
+std::string member_subkey(Type type, std::string_view name) {
+  std::string subkey = position_begin(type, uint32_t(name_hash(name) >> 32));
+  subkey.reserve(crdt::kMemberPrefixBytes + name.size());
+  append_big_endian(subkey, uint32_t(name.size()));
+  subkey.append(name);
+  return subkey;
+}
+
+std::string_view member_of(std::string_view subkey) {
+  return subkey.substr(0, crdt::kMemberPrefixBytes + name_of(subkey).size());
+}
+
+std::string_view name_of(std::string_view subkey) {
+  return subkey.substr(crdt::kMemberPrefixBytes,
+                       read_big_endian<uint32_t>(subkey.substr(kPositionBytes)));
+}
+
+std::string member_end(std::string_view member) { return vnode::prefix_end(std::string(member)); }
+
+std::string subtotal_subkey(std::string_view prefix, const crdt::ReplicaId& replica,
+                            uint8_t index) {
+  std::string subkey(prefix);
+  crdt::append_replica(subkey, replica);
+  subkey.push_back(char(index));
+  return subkey;
+}
+
+std::string position_begin(Type type, uint32_t position) {
+  std::string bound(members_begin(type));
+  append_big_endian(bound, position);
+  return bound;
+}
+
+std::string position_end(std::string_view subkey) {
+  return vnode::prefix_end(std::string(subkey.substr(0, kPositionBytes)));
+}
+
+// position_end() omits trailing zero bytes.
+uint32_t position_of(std::string_view bound) {
+  std::string padded(bound);
+  padded.resize(kPositionBytes);
+  return read_big_endian<uint32_t>(std::string_view(padded).substr(1));
+}
+
+}  // namespace vordb::redis

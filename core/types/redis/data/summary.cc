@@ -1,0 +1,156 @@
+#include "core/types/redis/data/summary.h"
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "core/base/big_endian.h"
+#include "core/base/fingerprint.h"
+#include "core/crdt/counter.h"
+
+namespace vordb::redis {
+
+namespace {
+
+// The encoding is `field_subtotals`, followed by the fields of each row.
+constexpr size_t kSummaryRowBytes = 1 + 3 * 8;
+
+}  // namespace
+
+std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix) {
+  const auto& entries = state.entries;
+  const auto first = std::partition_point(entries.begin(), entries.end(),
+                                          [&](const KeyEntry& e) { return e.subkey < prefix; });
+  const auto last = std::partition_point(
+      first, entries.end(), [&](const KeyEntry& e) { return e.subkey.starts_with(prefix); });
+  return {first, last};
+}
+
+uint64_t member_digest(const Summary& summary, const KeyState& state,
+                       std::span<const std::string> members, bool digest_covers_all_members) {
+  Fingerprint fingerprint;
+  for (const Summary::Row& row : summary.rows) {
+    fingerprint.add(uint8_t(row.type));
+    fingerprint.add(row.instance.word);
+    if (digest_covers_all_members) fingerprint.add(row.dots);
+  }
+  if (digest_covers_all_members) return fingerprint.digest().first;
+  for (const std::string& member : members) {
+    for (const KeyEntry& e : entries_with_prefix(state, member)) {
+      for (const crdt::LiveDot& live : e.entry->live) {
+        fingerprint.add(live.dot.replica.node);
+        fingerprint.add(live.dot.replica.incarnation);
+        fingerprint.add(live.dot.replica.generation);
+        fingerprint.add(live.dot.counter);
+      }
+    }
+  }
+  return fingerprint.digest().first;
+}
+
+bool is_subtotal(std::string_view subkey) {
+  return is_header(subkey) ? subkey.starts_with(kStringSubtotalPrefix)
+                           : member_of(subkey).size() != subkey.size();
+}
+
+SharedEntry summary_entry(std::string encoded) {
+  auto entry = std::make_shared<crdt::Entry>();
+  crdt::LiveDot& live = entry->live.emplace_back();
+  live.dot.counter = 1;  // a placeholder: the record format requires a dot
+  live.payload.value = std::move(encoded);
+  return entry;
+}
+
+std::string_view encoded_summary(const crdt::Entry& entry) {
+  return entry.live.empty() ? std::string_view() : entry.live[0].payload.value;
+}
+
+Summary Summary::stored_in(const KeyState& state) {
+  Summary summary;
+  if (state.entries.empty() || state.entries[0].subkey != crdt::kSummarySubkey) return summary;
+  std::string_view bytes = encoded_summary(*state.entries[0].entry);
+  if (bytes.size() < 8) return summary;
+  summary.field_subtotals = read_big_endian<uint64_t>(bytes);
+  for (bytes.remove_prefix(8); bytes.size() >= kSummaryRowBytes;
+       bytes.remove_prefix(kSummaryRowBytes)) {
+    summary.rows.push_back({bytes[0] == crdt::kSetMemberTag ? Type::kSet : Type::kHash,
+                            Hlc{read_big_endian<uint64_t>(bytes.substr(1))},
+                            read_big_endian<uint64_t>(bytes.substr(9)),
+                            read_big_endian<uint64_t>(bytes.substr(17))});
+  }
+  return summary;
+}
+
+Summary Summary::recount(const KeyState& state) {
+  Summary summary;
+  for (size_t next = 0; next < state.entries.size();) {
+    const std::string& subkey = state.entries[next].subkey;
+    if (is_header(subkey)) {
+      ++next;
+      continue;
+    }
+    const std::span<const KeyEntry> member = entries_with_prefix(state, member_of(subkey));
+    summary.add(member);
+    next += member.size();
+  }
+  return summary;
+}
+
+void Summary::store_in(KeyState& state) const {
+  if (rows.empty() && field_subtotals == 0 && !state.find(crdt::kExpirySubkey) &&
+      entries_with_prefix(state, kStringSubtotalPrefix).empty())
+    return state.set(crdt::kSummarySubkey, nullptr);
+  std::string bytes;
+  append_big_endian(bytes, field_subtotals);
+  for (const Row& each : rows) {
+    bytes.append(members_begin(each.type));
+    for (const uint64_t number : {each.instance.word, each.members, each.dots})
+      append_big_endian(bytes, number);
+  }
+  const crdt::Entry* stored = state.find(crdt::kSummarySubkey);
+  if (!stored || encoded_summary(*stored) != bytes)
+    state.set(crdt::kSummarySubkey, summary_entry(std::move(bytes)));
+}
+
+uint64_t Summary::total_members() const {
+  uint64_t total = 0;
+  for (const Row& each : rows) total += each.members;
+  return total;
+}
+
+bool Summary::has_same_instances(const Summary& other) const {
+  return std::equal(
+      rows.begin(), rows.end(), other.rows.begin(), other.rows.end(),
+      [](const Row& a, const Row& b) { return a.type == b.type && a.instance == b.instance; });
+}
+
+Summary::Row& Summary::row(Type type, Hlc instance) {
+  const auto at = std::partition_point(rows.begin(), rows.end(), [&](const Row& each) {
+    return std::tie(each.type, each.instance) < std::tie(type, instance);
+  });
+  if (at != rows.end() && at->type == type && at->instance == instance) return *at;
+  return *rows.insert(at, Row{type, instance, 0, 0});
+}
+
+// `step` is 1 or -1, modulo 2^64.
+void Summary::count(std::span<const KeyEntry> member, uint64_t step) {
+  if (member.empty()) return;
+  const Type type = type_of(member[0].subkey);
+  std::optional<Hlc> latest;
+  for (const KeyEntry& e : member) {
+    if (is_subtotal(e.subkey)) {
+      field_subtotals += step;
+      if (!crdt::is_counter_present(*e.entry)) continue;
+    }
+    for (const crdt::LiveDot& live : e.entry->live) {
+      row(type, live.payload.instance).dots += step;
+      latest = std::max(latest.value_or(Hlc{}), live.payload.instance);
+    }
+  }
+  if (latest) row(type, *latest).members += step;
+  rows.erase(std::remove_if(rows.begin(), rows.end(), [](const Row& r) { return r.dots == 0; }),
+             rows.end());
+}
+
+}  // namespace vordb::redis

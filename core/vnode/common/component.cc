@@ -1,0 +1,109 @@
+#include "core/vnode/common/component.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include "core/storage/codec.h"
+#include "core/wire/peer_wire.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::vnode {
+
+Family Component::column_family() const {
+  return Family(1 + vnode.id.partition % turn.options.column_families);
+}
+
+ReadRequest Component::table_read(Table table) const {
+  ReadRequest request;
+  request.family = column_family();
+  request.begin = table_begin(vnode.id, table);
+  request.end = table_end(vnode.id, table);
+  return request;
+}
+
+ReadRequest Component::point_read(Table table, std::string_view name) const {
+  ReadRequest request;
+  request.family = column_family();
+  request.begin = record_key(vnode.id, table, name);
+  return request;
+}
+
+ReadRequest Component::range_read(Table table, std::string_view begin, std::string_view end) const {
+  ReadRequest request;
+  request.family = column_family();
+  request.begin = record_key(vnode.id, table, begin);
+  request.end = record_key(vnode.id, table, end);
+  return request;
+}
+
+std::optional<ReadResult> Component::read(const ReadRequest& request) {
+  return turn.env.disk.read(ActorId{ActorKind::kVnode, 0, vnode.id}, vnode.tasks.new_op(), request);
+}
+
+SharedEntry Component::decode(const Record& record, absl::Status* status) {
+  auto entry = std::make_shared<crdt::Entry>();
+  const absl::Status decoded = decode_entry(record.key, record.value, entry.get());
+  if (decoded.ok()) {
+    // Only on a disk that has lost its HLC upper bound (D2).
+    if (const Hlc stored = entry->highest_hlc(); stored > vnode.time.last()) [[unlikely]]
+      vnode.time.observe(stored, turn.env.clock.now());
+    return entry;
+  }
+  status->Update(decoded);
+  check_corruption(decoded);
+  return nullptr;
+}
+
+void Component::check_corruption(const absl::Status& status) {
+  if (!absl::IsDataLoss(status) || vnode.is_corrupt()) return;
+  vnode.lifecycle.mark_corrupt();
+  turn.env.telemetry.log(
+      LogLevel::kError,
+      "partition " + std::to_string(vnode.id.partition) + " (n=" + std::to_string(vnode.id.n) +
+          ") is corrupt and has stopped serving: " + std::string(status.message()));
+}
+
+CommitGroup& Component::open_group() {
+  CommitGroup& group = vnode.uncommitted.open_group();
+  if (!std::exchange(group.in_use, true)) turn.vnodes_to_flush.push_back(vnode.id);
+  return group;
+}
+
+ReplicaStatus& Component::mutable_status() {
+  CommitGroup& group = open_group();
+  group.record_changed = true;
+  return vnode.status;
+}
+
+void Component::add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const {
+  causal_delta.add_to(updates);
+  updates->set_hlc(vnode.durable.hlc.word);
+}
+
+Hlc Component::announced_time() {
+  return vnode.time.announce(vnode.uncommitted.lowest_hlc(),
+                             vnode.hlc_upper_bound(turn.hlc_upper_bound), turn.env.clock.now());
+}
+
+void Component::send(std::span<const NodeNumber> to, pb::PeerMessage& message) {
+  message.set_partition(vnode.id.partition);
+  message.set_replication_n(vnode.id.n);
+  message.set_from_node(vnode.self.node);
+  message.set_cluster(turn.configuration.cluster_hash());
+  message.set_epoch(vnode.roles.epoch);
+  message.set_partition_version(vnode.roles.partition_version);
+  if (!message.has_back_refs()) to_pb(vnode.self, message.mutable_from_replica());
+  const auto form_for = [&](NodeNumber node) { return wire_form(turn.configuration, node); };
+  const auto is_short = [&](NodeNumber node) { return form_for(node) == WireForm::kShort; };
+  if (std::all_of(to.begin(), to.end(), is_short)) {
+    convert_to_form(WireForm::kShort, &message);
+    return turn.env.network.send_all(to, message);
+  }
+  for (const NodeNumber node : to) {
+    convert_to_form(form_for(node), &message);
+    turn.env.network.send(node, message);
+  }
+}
+
+}  // namespace vordb::vnode

@@ -1,0 +1,157 @@
+#include "core/vnode/common/group_committer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/crdt/register.h"
+#include "core/env/vnode_fault_points.h"
+#include "core/storage/codec.h"
+#include "core/storage/hlc_upper_bounds.h"
+#include "core/vnode/replication/ack_sender.h"
+#include "core/vnode/replication/announcer.h"
+#include "core/vnode/replication/delta_sender.h"
+#include "core/vnode/gc/garbage_collector.h"
+#include "core/vnode/handoff.h"
+#include "core/vnode/read/reader.h"
+#include "core/vnode/snapshot/snapshot_receiver.h"
+#include "core/vnode/replication/stability_tracker.h"
+#include "core/vnode/state/stored_vnode.h"
+#include "proto/storage.pb.h"
+
+namespace vordb::vnode {
+
+void GroupCommitter::flush() {
+  CommitGroup& group = vnode.uncommitted.open_group();
+  if (!group.in_use) return;
+  const Instant now = turn.env.clock.now();
+  group.hlc_upper_bound =
+      turn.hlc_upper_bound.raise(vnode.time.last(), vnode.time.at(now), now, turn.env.knobs.vnode);
+  if (group.hlc_upper_bound || group.batch.empty()) {
+    put_hlc_upper_bound(turn.shard, turn.hlc_upper_bound.written_bound(), &group.batch);
+  }
+  if (group.erases_vnode) {
+    erase_stored_vnode(vnode.id, &group.batch);
+  } else if (!vnode.is_erased()) {
+    put_clock(group);
+  }
+  const bool rewrite = turn.env.buggify(VnodeFaultPoint::kRewriteVnodeRecord);
+  if (group.erases_vnode || group.record_changed || !vnode.durable.has_batch || rewrite) {
+    // A batch that follows the drop must not mark the erased replica as live again.
+    put_record(vnode.id, vnode.to_record(vnode.is_erased()), &group.batch);
+    group.status = vnode.status;
+  }
+  group.unstripped_contexts = vnode.unstripped_entries.highest_counters();
+  group.highest_hlc = vnode.time.last();
+  VORDB_ASSERT(group.unlogged_dots == 0, "a batch must log every dot that it settles (D15)");
+  if (!vnode.is_sole_owner()) {
+    // A delta must carry each entry as of the end of the batch, because its clock base covers every
+    // dot of the batch.
+    for (Change& change : group.changes) {
+      const SharedEntry* newest =
+          vnode.uncommitted.find(entry_name(change.bucket, change.key, change.subkey));
+      if (newest) change.entry = *newest;
+    }
+  }
+  CommitGroup& committing = vnode.uncommitted.close_group(vnode.tasks.new_op());
+  turn.env.disk.commit(ActorId{ActorKind::kVnode, 0, vnode.id}, committing.op,
+                       std::move(committing.batch));
+  committing.batch.clear();
+}
+
+void GroupCommitter::put_clock(CommitGroup& group) {
+  const uint64_t lead = vnode.is_sole_owner() ? turn.env.knobs.vnode.own_clock_lead : 0;
+  const uint64_t newest = vnode.clock.highest_of(vnode.self);
+  if (const auto own = vnode.uncommitted.own_clock_row().counter_to_write(newest, lead))
+    put_clock_row(vnode.id, {vnode.self, *own, {}}, &group.batch);
+  put_clock_rows(vnode.id, vnode.clock, group, vnode.self, &group.batch);
+}
+
+void GroupCommitter::end_sole_ownership() {
+  const bool exact = vnode.uncommitted.own_clock_row().is_exact(vnode.clock.highest_of(vnode.self));
+  if (!vnode.is_sole_owner() && !exact) open_group();
+}
+
+void GroupCommitter::renew_upper_bound() {
+  const Instant now = turn.env.clock.now();
+  turn.hlc_upper_bound.request(vnode.stable_time.pending_request());
+  if (!vnode.durable.has_batch ||
+      turn.hlc_upper_bound.begin_renewal(vnode.time.at(now), now, turn.env.knobs.vnode) ||
+      turn.env.buggify(VnodeFaultPoint::kCommitEmptyBatch)) {
+    open_group();
+  }
+}
+
+void GroupCommitter::erase_dropped_buckets() {
+  const auto dropped = [&](BucketId id) { return turn.configuration.bucket(id) == nullptr; };
+  const std::vector<BucketId>& held = vnode.status.buckets;
+  if (std::none_of(held.begin(), held.end(), dropped)) return;
+  CommitGroup& group = open_group();
+  for (const BucketId bucket : held) {
+    if (!dropped(bucket)) continue;
+    const std::string begin = bucket_begin(bucket);
+    const std::string end = bucket_end(bucket);
+    for (const Table table : {Table::kEntries, Table::kUnstripped}) {
+      group.batch.erase_range(column_family(), record_key(vnode.id, table, begin),
+                              record_key(vnode.id, table, end));
+    }
+    vnode.unstripped_entries.erase(begin, end);
+    vnode.uncommitted.erase(begin, end);
+  }
+  std::erase_if(mutable_status().buckets, dropped);
+}
+
+std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
+  VORDB_ASSERT(
+      vnode.time.last_announced() < group.lowest_hlc || group.lowest_hlc.word == Hlc::kMaxWord,
+      "a timestamp must not be announced before all mutations up to it are durable");
+  vnode.durable.advance(group);
+  turn.background_limits.expansions.release(group.expanded_bytes);
+  if (group.hlc_upper_bound) turn.hlc_upper_bound.mark_durable(*group.hlc_upper_bound);
+  for (const Change& change : group.changes) {
+    const bool cached =
+        turn.cache.update(change.hash, change.bucket, change.key, change.subkey, change.entry);
+    if (!cached && (change.subkey == crdt::kRegisterSubkey || change.is_whole_key) &&
+        vnode.uncommitted.entries_of_key(change.bucket, change.key).empty() &&
+        !turn.env.buggify(VnodeFaultPoint::kSkipCachingWrite)) {
+      // A register's single entry is its complete state. It is not cached if a later batch changes
+      // it, because a disk read may already have returned the newer value.
+      turn.cache.put_value(change.hash, change.bucket, change.key, change.subkey, change.entry);
+    }
+  }
+  for (Waiter& waiter : group.waiters) AckSender(*this).send_reply(std::move(waiter));
+  for (const AckWaiter& waiter : group.acks) AckSender(*this).acknowledge_durable(waiter);
+  for (DelayedReply& held : group.delayed_replies)
+    ReadHandler(*this).send_delayed_reply(std::move(held));
+  for (KeyRead& read : group.deferred_reads) ReadHandler(*this).begin_deferred(std::move(read));
+  VORDB_ASSERT(vnode.durable.hlc <= turn.hlc_upper_bound.durable_bound(),
+               "a durable timestamp must not exceed the durable upper bound (D2)");
+  if (group.erases_vnode) {
+    vnode.lifecycle.end_drop();
+    vnode.clock = vnode.durable.clock = {};
+    vnode.unstripped_entries.clear();
+    vnode.status.buckets.clear();
+    turn.cache.clear();
+    return {};
+  }
+  if (!vnode.is_sole_owner()) replicate(group);
+  if (group.resumes_scans) GarbageCollector(*this).continue_fast_scans();
+  for (KeyTask& task : group.next_tasks) vnode.tasks.start(std::move(task));
+  return std::move(group.suspended_tasks);
+}
+
+void GroupCommitter::replicate(const CommitGroup& group) {
+  if (!group.deltas.empty())
+    vnode.progress.probe().begin(group.deltas.back().logged_dot.dot, turn.env.clock.monotonic_us());
+  AnnouncementHandler(*this).announce_if_urgent();
+  DeltaSender(*this).send_group(group);
+  if (vnode.stable_time.is_limited_locally) StabilityTracker(*this).update_stable_time();
+  AnnouncementHandler(*this).continue_catch_up();
+  if (const NodeNumber to = vnode.announcement_schedule.take_ack_peer(); to != 0) {
+    AnnouncementHandler(*this).announce({&to, 1}, false);
+  }
+  SnapshotReceiver(*this).advance();
+  Handoff(*this).advance();
+}
+
+}  // namespace vordb::vnode

@@ -1,0 +1,36 @@
+// Implements group commit. A vnode's accumulated changes, a CommitGroup, are written as one batch.
+// The replies and replication messages that depend on them are sent once the batch is durable (D1).
+// Labels such as D1 refer to rules in docs/internals/replication.md.
+#pragma once
+
+#include <vector>
+
+#include "core/vnode/common/component.h"
+#include "core/vnode/state/commit_group.h"
+
+namespace vordb::vnode {
+
+class GroupCommitter : Component {
+ public:
+  explicit GroupCommitter(const Component& component) : Component(component) {}
+
+  // Commits the current group, if it is in use, together with the vnode's changed metadata.
+  void flush();
+  // Schedules a commit that raises the persisted bound on the hybrid logical clock, if the bound
+  // would soon block an owner's garbage collection (state/hlc_upper_bound.h).
+  void renew_upper_bound();
+  // After a configuration change that gives the vnode its first peer, replaces the preallocated
+  // mutation counter on disk with the exact one (state/own_clock_row.h).
+  void end_sole_ownership();
+  // Erases the data of dropped buckets with the next batch.
+  void erase_dropped_buckets();
+  // Completes the oldest commit group in flight, which is now durable: updates the cache and sends
+  // the group's replies and replication messages. Returns the multi-step tasks that can resume.
+  std::vector<KeyTask> on_durable(CommitGroup&& group);
+
+ private:
+  void put_clock(CommitGroup& group);
+  void replicate(const CommitGroup& group);
+};
+
+}  // namespace vordb::vnode

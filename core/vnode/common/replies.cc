@@ -1,0 +1,86 @@
+#include "core/vnode/common/replies.h"
+
+namespace vordb::vnode {
+
+ClientError rejected(ErrorCode code, std::string message, std::string hint) {
+  return ClientError{code, Outcome::kRejected, std::move(message), std::move(hint)};
+}
+
+ClientError not_owner() {
+  return rejected(ErrorCode::kNotReady, "this node does not own the partition",
+                  "retry; cluster membership is changing");
+}
+
+ClientError corrupt_partition() {
+  return rejected(ErrorCode::kCorrupt, "the partition's data is corrupt on this node",
+                  "restore the node from its peers or a backup");
+}
+
+ClientError read_failed() {
+  return rejected(ErrorCode::kUnavailable, "a disk read failed on the replica", "retry");
+}
+
+ClientError not_synced() {
+  return rejected(ErrorCode::kNotReady,
+                  "this replica has not synchronized with the partition's other owners yet",
+                  "retry on another node");
+}
+
+ClientError replica_behind() {
+  return rejected(ErrorCode::kUnavailable,
+                  "this replica has not received all writes in the request's context yet", "retry");
+}
+
+ClientError idempotency_not_ready() {
+  return rejected(
+      ErrorCode::kUnavailable,
+      "this owner cannot determine yet whether a previous owner handled this idempotency key",
+      "retry with the same request_token");
+}
+
+ClientError clock_ahead() {
+  return rejected(ErrorCode::kNotReady,
+                  "the owner's clock is too far ahead of the other nodes' clocks",
+                  "correct the clock on that node");
+}
+
+ClientError disk_stalled() {
+  return rejected(ErrorCode::kUnavailable, "a replica's disk is stalled",
+                  "retry; /readyz identifies the affected node");
+}
+
+ClientError bucket_deleted() {
+  return rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", "");
+}
+
+void reject_without_vnode(const KeyMutation& mutation, NodeNumber self,
+                          std::vector<Envelope>& outbox) {
+  KeyMutationReply reply;
+  reply.op = mutation.op;
+  reply.error = not_owner();
+  outbox.push_back(to_coordinator(self, mutation, std::move(reply)));
+}
+
+void reject_without_vnode(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox) {
+  KeyReadReply reply;
+  reply.op = read.op;
+  reply.has_version_changed = true;
+  outbox.push_back(to_coordinator(self, read, std::move(reply)));
+}
+
+void reject_without_vnode(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox) {
+  KeyListReply reply;
+  reply.op = list.op;
+  reply.error = not_owner();
+  outbox.push_back(to_coordinator(self, list, std::move(reply)));
+}
+
+void reject_without_vnode(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox) {
+  KeyAck ack;
+  ack.op = push.op;
+  ack.source = self;
+  ack.is_rejected = true;
+  outbox.push_back(to_coordinator(self, push, ack));
+}
+
+}  // namespace vordb::vnode

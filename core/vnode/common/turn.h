@@ -1,0 +1,44 @@
+// Everything outside a vnode that it may use: the environment, the configuration, and the state
+// that the vnodes of one shard (thread) share. A Turn lives on the stack for at most one iteration
+// of the shard's event loop, and is passed to the vnode's methods.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "core/api/messages.h"
+#include "core/api/node_options.h"
+#include "core/base/ids.h"
+#include "core/base/tick.h"
+#include "core/cluster/config/configuration.h"
+#include "core/env/env.h"
+#include "core/vnode/state/metrics.h"
+#include "core/vnode/state/background_limits.h"
+#include "core/vnode/state/hlc_upper_bound.h"
+#include "core/vnode/state/key_cache.h"
+
+namespace vordb::vnode {
+
+struct Turn {
+  Env& env;
+  const Configuration& configuration;
+  const NodeOptions& options;
+  KeyCache& cache;
+  uint16_t shard = 0;
+  std::vector<Envelope>& outbox;              // messages to other actors
+  std::vector<PlacementId>& vnodes_to_flush;  // vnodes with a write batch to commit
+  HlcUpperBound& hlc_upper_bound;
+  uint32_t& incoming_snapshots;  // number in progress on this shard
+  VnodeMetrics& metrics;
+  BackgroundLimits& background_limits;
+  bool is_clock_ahead = false;   // the node's clock is too far ahead, so mutations are rejected
+  bool is_disk_stalled = false;  // the disk is unresponsive, so requests are rejected
+  std::span<const NodeNumber> blocked_peers = {};    // peers that are up but cannot store data
+  std::span<const NodeNumber> suspected_peers = {};  // peers not expected to respond
+};
+
+// The interval between calls of Vnode::poll().
+inline constexpr uint64_t kPollIntervalUs = kTickMs * 1000;
+
+}  // namespace vordb::vnode

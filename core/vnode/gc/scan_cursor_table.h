@@ -1,0 +1,81 @@
+// The cursors of the garbage collector's scans over a vnode's tables. A scan reads one page at a
+// time, and at most one scan of each kind is in progress. It ends at the end of the table or at a
+// read error.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "core/base/fields.h"
+#include "core/crdt/entry.h"
+#include "core/crdt/hlc.h"
+#include "core/env/disk.h"
+#include "core/vnode/state/key_task.h"
+
+namespace vordb::vnode {
+
+// Returns the time at which an entry is due for garbage collection, which is its sort key in
+// Table::kGcQueue. Returns nullopt if only a mutation can remove the entry.
+std::optional<Hlc> gc_due_time(std::string_view subkey, const crdt::Entry& entry);
+
+class ScanCursorTable {
+ public:
+  using Kind = ScanTask::Kind;
+  static constexpr Kind kKinds[] = {Kind::kDue, Kind::kResults, Kind::kDotLog, Kind::kUnstripped};
+
+  // Begins a scan, unless one of this kind is in progress. A kDue scan covers only entries that are
+  // due before `end_time`. Without this fixed end, it would never finish under constant load.
+  void begin(Kind kind, Hlc end_time = {});
+  Hlc end_time(Kind kind) const { return cursors_.at(kind).end_time; }
+  bool in_progress(Kind kind) const { return cursors_.contains(kind); }
+  // Whether the scan is in progress and has no read outstanding.
+  bool is_ready(Kind kind) const;
+  // The key of the last record scanned; empty at the beginning of the table.
+  const std::string& last_key(Kind kind) const { return cursors_.at(kind).last_key; }
+  // Records that a page read is outstanding.
+  void mark_waiting(Kind kind) { cursors_.at(kind).is_waiting = true; }
+  // Advances the cursor past `page`, or ends the scan if the page is the last or has an error.
+  void advance(Kind kind, const ReadResult& page);
+  // Records that the scan has fallen behind, so that its next page is read without delay.
+  void mark_backlog(Kind kind);
+  bool is_backlogged(Kind kind) const {
+    return in_progress(kind) && cursors_.at(kind).is_backlogged;
+  }
+  bool has_backlog() const;
+  // The number of due entries in the last complete scan. Used only as a metric.
+  uint64_t due_entries() const { return due_.last_total; }
+  // Rate-limits scans of the stored request results. `period` numbers the current time interval,
+  // and only the first call in each interval returns true.
+  bool try_begin_results_scan(uint64_t period) {
+    return std::exchange(results_period_, period) != period;
+  }
+  void end(Kind kind) { cursors_.erase(kind); }
+
+  bool operator==(const ScanCursorTable&) const = default;
+
+ private:
+  struct Cursor {
+    std::string last_key;
+    Hlc end_time;
+    bool is_waiting = false;
+    bool is_backlogged = false;
+    bool operator==(const Cursor&) const = default;
+    VORDB_FIELDS(Cursor, last_key, end_time, is_waiting, is_backlogged)
+  };
+  struct DueCount {
+    uint64_t running_count = 0;
+    uint64_t last_total = 0;
+    bool operator==(const DueCount&) const = default;
+    void add_to(Fingerprint&) const {}
+    VORDB_FIELDS(DueCount, running_count, last_total)
+  };
+  std::map<Kind, Cursor> cursors_;
+  DueCount due_;
+  uint64_t results_period_ = UINT64_MAX;
+  VORDB_FIELDS(ScanCursorTable, cursors_, due_, results_period_)
+};
+
+}  // namespace vordb::vnode

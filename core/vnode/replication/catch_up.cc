@@ -1,0 +1,110 @@
+#include "core/vnode/replication/catch_up.h"
+
+#include <optional>
+#include <utility>
+
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
+#include "core/storage/codec.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::vnode {
+
+using Phase = CatchUpState::Phase;
+
+// Returns the peer's announcement if the peer can supply missing dots, otherwise null.
+const PeerView* CatchUp::source_view(NodeNumber peer) const {
+  if (!vnode.roles.is_serving() || !vnode.status.is_activated || vnode.is_corrupt() ||
+      vnode.is_erased() || vnode.incoming_snapshot.in_progress() ||
+      vnode.incoming_snapshot.queued_source() != 0 || contains(turn.blocked_peers, peer))
+    return nullptr;
+  const PeerView* view = vnode.peers.find_current(peer, vnode.peer_context(turn.configuration));
+  return view && view->is_complete && !vnode.clock.covers(view->clock) ? view : nullptr;
+}
+
+uint64_t CatchUp::next_deadline_us() const {
+  return turn.env.clock.monotonic_us() +
+         turn.env.knobs.vnode.catch_up_timeout_intervals * turn.options.sync_interval_ms * 1000 +
+         kPollIntervalUs;
+}
+
+// A peer's deltas precede its announcement on the same link, so its own dots are missing only if
+// they were lost. Dots of third nodes may still be in flight, and count only once they are overdue.
+void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
+  CatchUpState& state = vnode.catch_up;
+  const PeerView* view = source_view(peer);
+  if (!view) {
+    state.first_missing.erase(peer);
+    return;
+  }
+  const auto previous = state.first_missing.find(peer);
+  const bool overdue =
+      previous != state.first_missing.end() && !vnode.clock.contains(previous->second);
+  view->clock.for_each_missing(vnode.clock, [&](const crdt::Dot& dot) {
+    state.first_missing[peer] = dot;
+    return false;
+  });
+  crdt::VnodeClock lost;
+  for (const crdt::VnodeClock::Replica& replica : view->clock.replicas()) {
+    if (is_first || !vnode.status.is_complete || replica.id.node == peer) lost.join(replica);
+  }
+  const bool due = overdue ||
+                   lost.count_missing(vnode.clock) > turn.env.knobs.vnode.catch_up_threshold ||
+                   turn.env.buggify(VnodeFaultPoint::kStartCatchUpEarly);
+  // The peer that announced last is the most likely to be up when a slot becomes free.
+  if ((due && !state.is_active()) || state.session.phase == Phase::kQueued)
+    state.session = {Phase::kQueued, peer, next_deadline_us(), {}};
+}
+
+void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
+  CatchUpState::Session& session = vnode.catch_up.session;
+  crdt::VnodeClock dots;
+  for (const pb::Dot& dot : updates.voids()) dots.add(from_pb(dot));
+  for (const pb::KeyUpdate& key : updates.keys()) {
+    for (const pb::LoggedDot& logged : key.dots()) dots.add(from_pb(logged.dot()));
+  }
+  const bool progress = !vnode.clock.covers(dots);
+  // A batch that arrives after its timeout has used the link too.
+  turn.background_limits.catch_up_rate.charge(
+      updates.ByteSizeLong(), turn.options.handoff_bytes_per_s, turn.env.clock.monotonic_us());
+  if (session.phase != Phase::kRequested || session.source != peer) {
+    if (progress) vnode.announcement_schedule.schedule_ack(peer);
+    return;
+  }
+  if (!progress) return stop();
+  session = {Phase::kMerging, peer, next_deadline_us(), std::move(dots)};
+}
+
+NodeNumber CatchUp::advance() {
+  CatchUpState::Session& session = vnode.catch_up.session;
+  if (session.phase == Phase::kIdle) return 0;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  if (session.phase == Phase::kMerging && vnode.durable.clock.covers(session.batch)) {
+    vnode.announcement_schedule.schedule_ack(session.source);
+    session = {Phase::kQueued, session.source, next_deadline_us(), {}};
+  }
+  if (now_us >= session.deadline_us ||
+      (session.phase != Phase::kMerging && !source_view(session.source))) {
+    stop();
+    return 0;
+  }
+  const uint64_t deadline_us = next_deadline_us();
+  // A peer serves only a replica that announces itself as fenced.
+  if (session.phase != Phase::kQueued || !vnode.durable.status.is_activated ||
+      !turn.background_limits.catch_up_rate.allows(now_us) ||
+      turn.env.disk.free_space() == FreeSpace::kCritical ||
+      !turn.background_limits.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.max_catch_ups,
+                                                now_us, deadline_us))
+    return 0;
+  vnode.announcement_schedule.cancel_ack(session.source);
+  session.phase = Phase::kRequested;
+  session.deadline_us = deadline_us;
+  return session.source;
+}
+
+void CatchUp::stop() {
+  vnode.catch_up.session = {};
+  turn.background_limits.catch_ups.release(vnode.id);
+}
+
+}  // namespace vordb::vnode

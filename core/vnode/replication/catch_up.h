@@ -1,0 +1,32 @@
+// Fetches a large backlog of missed mutations, for example after downtime. Peers resend only a few
+// missed mutations on their own (gossip.h). A vnode that has missed more requests them from one
+// peer, one batch per message (D18). The receiver drives this catch-up, because only it can limit
+// the combined load from all peers and prevent them from sending the same mutations.
+// Labels such as D18 refer to rules in docs/internals/replication.md.
+#pragma once
+
+#include "core/vnode/common/component.h"
+
+namespace vordb::vnode {
+
+class CatchUp : Component {
+ public:
+  explicit CatchUp(const Component& component) : Component(component) {}
+
+  // Queues a catch-up if the peer's latest status message shows that this vnode has a backlog.
+  // `is_first` is true for the first such message received since this vnode started.
+  void maybe_queue(NodeNumber peer, bool is_first);
+  // Records the arrival of a batch of mutations from a peer. Call before merging the batch.
+  void record_batch(NodeNumber peer, const pb::Updates& updates);
+  // Ends a catch-up that is complete or has timed out. Returns the peer from which the caller must
+  // request the next batch now, or 0.
+  NodeNumber advance();
+
+ private:
+  // Returns the peer's reported state if the peer can supply missing mutations, otherwise null.
+  const PeerView* source_view(NodeNumber peer) const;
+  uint64_t next_deadline_us() const;
+  void stop();
+};
+
+}  // namespace vordb::vnode

@@ -1,0 +1,62 @@
+#include "core/vnode/replication/causal_delta_reader.h"
+
+#include <utility>
+
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
+
+namespace vordb::vnode {
+
+CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) const {
+  const BodyLimits body = turn.env.buggify(VnodeFaultPoint::kSingleKeyUpdateMessage)
+                              ? BodyLimits{1, 1, 1, 1}
+                              : BodyLimits::of(turn.env.knobs.vnode);
+  crdt::VersionVector known = vnode.peers.acknowledged_base(vnode.durable.clock.base(), to,
+                                                            vnode.peer_context(turn.configuration));
+  known.join(vnode.log.trimmed_through());
+  return {vnode.id, turn.env.disk.open_snapshot(), turn.options.max_reply_bytes, body,
+          crdt::VnodeClock(known)};
+}
+
+// Every write can start a push or a causal delta for a stale replica, with a size that depends on
+// earlier writes. Without these limits, they would starve the catch-up that ends the need for them
+// (I8).
+bool CausalDeltaReader::exceeds_limits(const CollectTask& task) const {
+  constexpr size_t kConcurrentLargeClosures = 4;
+  const size_t large = turn.env.knobs.vnode.max_push_entries;
+  const size_t entries = task.causal_delta.entry_count();
+  const size_t others = vnode.tasks.parked_delta_entries();
+  const bool is_over_budget = entries + others > kConcurrentLargeClosures * large;
+  if (std::holds_alternative<KeyPush>(task.purpose)) return entries > large || is_over_budget;
+  // A write's own delta is normally small, and a step of a large deletion runs alone.
+  return entries > large && others > 0 && is_over_budget;
+}
+
+std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResult* read_result) {
+  absl::Status status;
+  const auto* round = std::get_if<GossipRound>(&task.purpose);
+  while (status.ok()) {
+    // The peer needs a snapshot, which will include the remaining dots.
+    if (round && round->is_peer_incomplete && !read_result &&
+        task.causal_delta.first_unlogged_dot())
+      break;
+    if (!round && !read_result && exceeds_limits(task)) {
+      status = absl::ResourceExhaustedError("the repair is left to gossip");
+      break;
+    }
+    std::optional<ReadRequest> request;
+    if (!read_result && !(request = task.causal_delta.next_read(column_family()))) break;
+    const std::optional<ReadResult> result =
+        next_result(task, read_result, [&] { return *std::move(request); });
+    if (!result) return std::nullopt;
+    status = task.causal_delta.consume(*result, turn.configuration);
+  }
+  if (absl::IsNotFound(status) && vnode.durable.has_batch) {
+    status = absl::DataLossError("vnode state record is missing");
+  }
+  check_corruption(status);
+  turn.env.disk.close_snapshot(task.causal_delta.disk_snapshot());
+  return status;
+}
+
+}  // namespace vordb::vnode

@@ -1,0 +1,30 @@
+// Performs the disk reads that collect a causal delta: a set of mutations and entries that must be
+// replicated together (state/causal_delta.h).
+#pragma once
+
+#include <optional>
+#include <span>
+
+#include "absl/status/status.h"
+#include "core/vnode/common/component.h"
+#include "core/vnode/state/key_task.h"
+
+namespace vordb::vnode {
+
+class CausalDeltaReader : Component {
+ public:
+  explicit CausalDeltaReader(const Component& component) : Component(component) {}
+
+  // Opens a disk snapshot and returns it with the size limits of a causal delta for the nodes `to`.
+  CausalDelta::Bounds begin(std::span<const NodeNumber> to) const;
+  // Continues reading, starting with `read_result` if it is non-null. Returns nullopt if the task
+  // was suspended to wait for the disk. Otherwise closes the disk snapshot and returns OK, an error
+  // of CausalDelta::consume(), or ResourceExhausted if the data is so large that it is left to
+  // anti-entropy.
+  std::optional<absl::Status> read(CollectTask& task, ReadResult* read_result);
+
+ private:
+  bool exceeds_limits(const CollectTask& task) const;
+};
+
+}  // namespace vordb::vnode

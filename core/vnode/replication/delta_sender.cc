@@ -1,0 +1,236 @@
+#include "core/vnode/replication/delta_sender.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "core/base/assert.h"
+#include "core/base/sort_unique.h"
+#include "core/base/stack_arena.h"
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
+#include "core/storage/codec.h"
+#include "core/vnode/replication/ack_sender.h"
+#include "core/vnode/replication/causal_delta_reader.h"
+#include "core/vnode/replication/key_update.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::vnode {
+
+using crdt::Dot;
+using crdt::Entry;
+
+namespace {
+
+// Arena size that fits a typical delta. Larger deltas allocate from the heap.
+constexpr size_t kBodyArenaBytes = 4096;
+
+// One message, sent to all receivers.
+struct Body {
+  // User-provided, so that value initialization does not zero the arena.
+  Body() : message(arena.make<pb::PeerMessage>()) {}
+
+  StackArena<kBodyArenaBytes> arena;
+  pb::PeerMessage* message;
+  BodySize size;
+};
+
+using KeyName = std::pair<BucketId, std::string_view>;
+using EntryId = std::tuple<BucketId, std::string_view, std::string_view>;
+
+KeyName key_of(const Delta* delta) { return {delta->bucket, delta->key}; }
+EntryId entry_id_of(const Change* change) { return {change->bucket, change->key, change->subkey}; }
+
+template <typename T, typename Order>
+void sort_by(std::vector<const T*>& all, Order order) {
+  std::stable_sort(all.begin(), all.end(),
+                   [order](const T* a, const T* b) { return order(a) < order(b); });
+}
+
+// `changes` must be sorted by entry_id_of().
+const Entry& entry_at(const std::vector<const Change*>& changes, const EntryId& id) {
+  const auto at = std::lower_bound(
+      changes.begin(), changes.end(), id,
+      [](const Change* change, const EntryId& wanted) { return entry_id_of(change) < wanted; });
+  VORDB_ASSERT(at != changes.end() && entry_id_of(*at) == id,
+               "every touched entry must be in the batch");
+  return *(*at)->entry;
+}
+
+// Returns the subkeys that the mutations touched, sorted and unique.
+std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
+  std::vector<std::string_view> touched;
+  for (const Delta* delta : deltas) {
+    touched.insert(touched.end(), delta->logged_dot.subkeys.begin(),
+                   delta->logged_dot.subkeys.end());
+  }
+  sort_unique(touched);
+  return touched;
+}
+
+}  // namespace
+
+// Entries are sent with the clock base as of the batch. All mutations of one key go in the same
+// message, because its entries reflect all of them (D3).
+void DeltaSender::send_group(const CommitGroup& group) {
+  if (group.deltas.empty() || !vnode.durable.status.is_activated || vnode.roles.receivers.empty())
+    return;
+  std::vector<const Delta*> deltas;
+  std::vector<Dot> voids;
+  for (const Delta& delta : group.deltas) {
+    VORDB_SLOW_ASSERT(vnode.durable.clock.contains(delta.logged_dot.dot),
+                      "a delta must be durable before it is sent (D1)");
+    if (turn.configuration.bucket(delta.bucket)) {
+      deltas.push_back(&delta);
+    } else {
+      voids.push_back(delta.logged_dot.dot);
+    }
+  }
+  sort_by(deltas, key_of);
+  // All changes of one entry hold its value as of the end of the batch.
+  std::vector<const Change*> changes;
+  for (const Change& change : group.changes) changes.push_back(&change);
+  sort_by(changes, entry_id_of);
+
+  const BodyLimits limits = BodyLimits::of(turn.env.knobs.vnode);
+  const uint64_t receivers = vnode.roles.receivers.size();
+  std::optional<Body> body;
+  const auto open_body = [&]() -> pb::Updates* {
+    if (!body) body.emplace();
+    return body->message->mutable_delta();
+  };
+  const auto send_body = [&] {
+    to_pb(vnode.durable.clock.base(), open_body()->mutable_base());
+    open_body()->set_hlc(group.highest_hlc.word);
+    turn.metrics.replication.delta_messages += receivers;
+    turn.metrics.replication.delta_bytes += body->size.bytes * receivers;
+    for (const NodeNumber receiver : vnode.roles.receivers) {
+      if (turn.env.buggify(VnodeFaultPoint::kDuplicateDelta)) send(receiver, *body->message);
+    }
+    send(vnode.roles.receivers, *body->message);
+    body.reset();
+  };
+  for (size_t next = 0; next < deltas.size();) {
+    const KeyName name = key_of(deltas[next]);
+    const size_t first = next;
+    while (next < deltas.size() && key_of(deltas[next]) == name) ++next;
+    const std::span<const Delta* const> of_key(&deltas[first], next - first);
+    if (std::any_of(of_key.begin(), of_key.end(),
+                    [](const Delta* d) { return d->needs_dependencies; })) {
+      begin_delta_with_dependencies(of_key);
+      continue;
+    }
+    pb::KeyUpdate* key = open_body()->add_keys();
+    key->set_bucket_id(name.first);
+    key->set_key(std::string(name.second));
+    for (const Delta* delta : of_key) {
+      add_dot(delta->logged_dot, key);
+      if (const auto origin = ack_recipient_of(*delta)) add_ack_recipient(*origin, key);
+    }
+    for (const std::string_view subkey : touched_by(of_key)) {
+      add_entry(subkey, entry_at(changes, {name.first, name.second, subkey}), key);
+    }
+    turn.metrics.replication.delta_keys += receivers;
+    const bool full = body->size.add_and_check_full(key->ByteSizeLong(), of_key.size(), limits);
+    if (full || turn.env.buggify(VnodeFaultPoint::kFlushDeltaEarly)) send_body();
+  }
+  for (const Dot& dot : voids) {
+    to_pb(dot, open_body()->add_voids());
+    if (body->size.add_and_check_full(kDotNameBytes, 1, limits)) send_body();
+  }
+  if (body) send_body();
+}
+
+// Returns the coordinator that receivers must acknowledge the delta to, unless the partition
+// version has changed since the mutation arrived.
+std::optional<Origin> DeltaSender::ack_recipient_of(const Delta& delta) const {
+  const std::optional<Waiter>& waiter = delta.waiter;
+  if (!waiter || !waiter->wants_acks || waiter->partition_version != vnode.roles.partition_version)
+    return std::nullopt;
+  return Origin{waiter->op, waiter->from == 0 ? vnode.self.node : waiter->from, waiter->shard};
+}
+
+// A mutation of a purged key must not arrive before the purge, or its renewed expiry would revive
+// the expired data (D12). It is therefore sent with its causal closure, which includes the purge.
+void DeltaSender::begin_delta_with_dependencies(std::span<const Delta* const> deltas) {
+  std::vector<Dot> dots;
+  std::vector<Origin> origins;
+  for (const Delta* each : deltas) {
+    dots.push_back(each->logged_dot.dot);
+    if (const auto origin = ack_recipient_of(*each)) origins.push_back(*origin);
+  }
+  // The closure for a stale receiver can be large, and must not delay the other receivers.
+  for (const NodeNumber to : vnode.roles.receivers) {
+    // Skip peers that are down, or the purge would be resent with every write until they return.
+    if (contains(turn.suspected_peers, to)) continue;
+    vnode.tasks.start(
+        CollectTask{DeltaWithDependencies{to, origins},
+                    CausalDelta::from_dots(CausalDeltaReader(*this).begin({&to, 1}), dots)});
+  }
+}
+
+void DeltaSender::finish_delta_with_dependencies(const DeltaWithDependencies& delta,
+                                                 const CausalDelta& causal_delta) {
+  // The bucket was dropped or the causal delta is too large. Gossip handles both cases.
+  if (causal_delta.keys().empty()) return;
+  pb::PeerMessage message;
+  add_updates(causal_delta, message.mutable_delta());
+  pb::KeyUpdate* key = message.mutable_delta()->mutable_keys(0);
+  for (const Origin& origin : delta.origins) add_ack_recipient(origin, key);
+  ++turn.metrics.replication.delta_messages;
+  ++turn.metrics.replication.delta_keys;
+  turn.metrics.replication.delta_bytes += message.delta().ByteSizeLong();
+  send(delta.to, message);
+}
+
+// Like gossip, a push sends a causal delta of durable data. Each target acknowledges it to the
+// coordinator.
+void DeltaSender::begin_push(KeyPush push) {
+  const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
+  const bool by_dot = push.dot.counter != 0;
+  const bool is_empty = push.subkeys.empty() && !by_dot;
+  if (vnode.is_corrupt() || vnode.is_erased() || !vnode.status.is_activated ||
+      push.partition_version != vnode.roles.partition_version || is_empty || turn.is_disk_stalled ||
+      turn.env.buggify(VnodeFaultPoint::kRejectPushRequest) ||
+      (by_dot && !vnode.durable.clock_without_voids().contains(push.dot))) {
+    return AckSender(*this).send_ack(waiter, true);
+  }
+  // If this owner is the only target, its clock proves that it has the dot, even if the log record
+  // was trimmed.
+  const bool only_self = push.targets.size() == 1 && push.targets[0] == vnode.self.node;
+  if (by_dot && only_self) {
+    return AckSender(*this).send_ack(waiter, !vnode.roles.is_serving());
+  }
+  std::vector<NodeNumber> others = push.targets;
+  std::erase(others, vnode.self.node);
+  const CausalDelta::Bounds bounds = CausalDeltaReader(*this).begin(others);
+  CausalDelta causal_delta =
+      by_dot ? CausalDelta::from_dots(bounds, {push.dot})
+             : CausalDelta::from_entries(bounds, push.bucket, push.key, push.subkeys);
+  vnode.tasks.start(CollectTask{std::move(push), std::move(causal_delta)});
+}
+
+void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok) {
+  const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
+  if (!ok || vnode.is_corrupt() || causal_delta.keys().empty() ||
+      push.partition_version != vnode.roles.partition_version) {
+    return AckSender(*this).send_ack(waiter, true);
+  }
+  pb::PeerMessage message;
+  add_updates(causal_delta, message.mutable_push());
+  const Origin origin{push.op, push.from == 0 ? vnode.self.node : push.from, push.shard};
+  add_ack_recipient(origin, message.mutable_push()->mutable_keys(0));
+  for (const NodeNumber target : push.targets) {
+    if (target == vnode.self.node) {
+      AckSender(*this).send_ack(waiter, false);
+    } else {
+      if (turn.env.buggify(VnodeFaultPoint::kDuplicatePush)) send(target, message);
+      send(target, message);
+    }
+  }
+}
+
+}  // namespace vordb::vnode

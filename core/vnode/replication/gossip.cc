@@ -1,0 +1,100 @@
+#include "core/vnode/replication/gossip.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
+#include "core/vnode/replication/causal_delta_reader.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::vnode {
+
+using crdt::Dot;
+
+namespace {
+
+// Unsolicited gossip may use this fraction of the rate limit of catch-ups.
+constexpr uint64_t kUnsolicitedRateDivisor = 8;
+
+}  // namespace
+
+void Gossip::maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas) {
+  if (vnode.progress.in_round(to, true) || turn.env.buggify(VnodeFaultPoint::kDelayGossip)) return;
+  if (!turn.background_limits.gossip_rate.allows(turn.env.clock.monotonic_us())) return;
+  begin(to, false, active_replicas);
+}
+
+void Gossip::begin_requested_round(NodeNumber to) { begin(to, true, {}); }
+
+// An incomplete vnode sends nothing, because its entries may contain dots that its clock lacks.
+void Gossip::begin(NodeNumber to, bool is_requested,
+                   const std::vector<crdt::ReplicaId>& active_replicas) {
+  if (contains(turn.blocked_peers, to)) return;
+  const PeerView* peer = vnode.peers.find(to);
+  const bool receives = contains(vnode.roles.receivers, to);
+  if (!receives || !peer || !peer->is_activated || vnode.progress.in_round(to, is_requested))
+    return;
+  if (!vnode.durable.status.is_complete) return;
+  const VnodeKnobs& knobs = turn.env.knobs.vnode;
+  const crdt::VnodeClock known = vnode.durable.clock_without_voids();
+  crdt::VnodeClock omitted = peer->covered_dots();
+  for (const crdt::ReplicaId& replica : active_replicas) {
+    const crdt::VnodeClock::Range tail{omitted.highest_of(replica) + 1, known.highest_of(replica)};
+    if (tail.first <= tail.last && !turn.env.buggify(VnodeFaultPoint::kGossipInFlightMutations))
+      omitted.add(replica, tail);
+  }
+  if (!is_requested && known.count_missing(omitted) > knobs.catch_up_threshold) return;
+  if (const std::optional<Dot> after = vnode.progress.take_skip_position(to)) {
+    for (const crdt::VnodeClock::Replica& replica : known.replicas()) {
+      if (replica.id < after->replica) omitted.join(replica);
+    }
+    omitted.raise_base(after->replica, after->counter);
+  }
+  const uint64_t limit =
+      turn.env.buggify(VnodeFaultPoint::kSingleMutationGossip) ? 1 : knobs.max_gossip_dots;
+  std::vector<Dot> wanted;
+  known.for_each_missing(omitted, [&](const Dot& dot) {
+    wanted.push_back(dot);
+    return wanted.size() < limit;
+  });
+  if (wanted.empty()) return;
+  GossipRound round;
+  round.to = to;
+  round.is_peer_incomplete = !peer->is_complete;
+  round.is_requested = is_requested;
+  if (wanted.size() == limit) round.last = wanted.back();
+  vnode.progress.begin_round(to, is_requested);
+  CausalDelta causal_delta =
+      CausalDelta::from_dots(CausalDeltaReader(*this).begin({&to, 1}), std::move(wanted));
+  vnode.tasks.start(CollectTask{round, std::move(causal_delta)});
+}
+
+void Gossip::finish(const GossipRound& round, const CausalDelta& causal_delta, bool ok) {
+  vnode.progress.end_round(round.to, round.is_requested);
+  if (!ok) return;
+  // None of the dots looked up is in the log, so the next round starts after them.
+  if (causal_delta.included_dots().empty() && round.last)
+    vnode.progress.skip_through(round.to, *round.last);
+  if (causal_delta.empty()) return;
+  VORDB_ASSERT(vnode.durable.status.is_complete,
+               "only a replica with a full copy of the partition may send gossip");
+  pb::PeerMessage message;
+  add_updates(causal_delta, message.mutable_gossip());
+  message.mutable_gossip()->set_unlogged(causal_delta.first_unlogged_dot().has_value());
+  const uint64_t bytes = message.gossip().ByteSizeLong();
+  if (!round.is_requested) {
+    // A few dots per vnode can amount to gigabytes. The peer requests what is not sent here (D18).
+    ByteRateLimit& rate = turn.background_limits.gossip_rate;
+    const uint64_t now_us = turn.env.clock.monotonic_us();
+    const bool is_allowed = rate.allows(now_us);
+    rate.charge(bytes * kUnsolicitedRateDivisor, turn.options.handoff_bytes_per_s, now_us);
+    if (!is_allowed) return;
+  }
+  turn.metrics.replication.gossip_keys += causal_delta.keys().size();
+  turn.metrics.replication.gossip_bytes += bytes;
+  send(round.to, message);
+}
+
+}  // namespace vordb::vnode

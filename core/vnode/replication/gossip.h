@@ -1,0 +1,31 @@
+// Gossip is the anti-entropy protocol. Owners regularly report which mutations they have. In one
+// round of gossip, this vnode sends a peer the mutations that the peer's report lacks, together
+// with their dependencies (D3). The peer's next report serves as the acknowledgement.
+// Labels such as D3 refer to rules in docs/internals/replication.md.
+#pragma once
+
+#include <vector>
+
+#include "core/vnode/common/component.h"
+#include "core/vnode/state/key_task.h"
+
+namespace vordb::vnode {
+
+class Gossip : Component {
+ public:
+  explicit Gossip(const Component& component) : Component(component) {}
+
+  // Begins a round if the peer lacks only a few mutations. A peer with a larger backlog requests it
+  // (catch_up.h). `active_replicas` are the replicas from which the peer is currently receiving
+  // mutations. Their newest mutations are probably in flight, and are not resent.
+  void maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas);
+  // Begins a round that the peer requested.
+  void begin_requested_round(NodeNumber to);
+  // Sends the collected causal delta. `ok` is false after a read error.
+  void finish(const GossipRound& round, const CausalDelta& causal_delta, bool ok);
+
+ private:
+  void begin(NodeNumber to, bool is_requested, const std::vector<crdt::ReplicaId>& active_replicas);
+};
+
+}  // namespace vordb::vnode

@@ -1,0 +1,270 @@
+#include "core/vnode/scrub/scrubber.h"
+
+#include <string_view>
+#include <utility>
+
+#include "core/base/fingerprint.h"
+#include "core/crdt/counter.h"
+#include "core/crdt/register.h"
+#include "core/crdt/set.h"
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
+#include "core/storage/codec.h"
+#include "core/vnode/state/session_id.h"
+#include "core/vnode/state/stored_vnode.h"
+#include "proto/peer.pb.h"
+#include "proto/storage.pb.h"
+
+namespace vordb::vnode {
+
+using crdt::Entry;
+
+namespace {
+
+// A per-vnode pseudo-random value that staggers scrubs.
+uint64_t spread(PlacementId id, NodeNumber node) {
+  Fingerprint fingerprint;
+  fingerprint.add(id.partition);
+  fingerprint.add(id.n);
+  fingerprint.add(node);
+  return fingerprint.digest().first;
+}
+
+// Whether an owner may have dropped or changed the entry by `time`, without a mutation. For a Redis
+// expiry, that depends on the rest of the key, which a range may not include.
+bool is_dropped_locally(crdt::EntryKind kind, const Entry& entry, Hlc time) {
+  switch (kind) {
+    case crdt::EntryKind::kRegister:
+    case crdt::EntryKind::kRedisString:
+      return crdt::can_drop_register(entry, time);
+    case crdt::EntryKind::kCounter:
+    case crdt::EntryKind::kRedisCounter:
+      return crdt::can_drop_counter(entry, time);
+    default:
+      return kind == crdt::EntryKind::kRedisExpiry;
+  }
+}
+
+}  // namespace
+
+bool Scrubber::can_scrub() const {
+  return vnode.roles.is_owner && vnode.roles.move_epoch == 0 && vnode.durable.status.is_activated &&
+         !vnode.is_corrupt() && !vnode.is_erased() && !vnode.incoming_snapshot.in_progress();
+}
+
+void Scrubber::tick() {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  if (vnode.scrub.in_progress()) {
+    if (vnode.scrub.has_suspected_mismatch()) check_suspected_mismatch();
+    if (vnode.scrub.in_progress() && vnode.scrub.should_request(now_us, turn.env.knobs.vnode))
+      compare_range();
+    return;
+  }
+  if (interval_us() == 0) return;
+  if (vnode.scrub.poll_schedule(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
+      turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
+    begin(false);
+}
+
+void Scrubber::begin(bool is_urgent) {
+  vnode.scrub.reschedule(turn.env.clock.monotonic_us() + interval_us());
+  if (can_scrub() && vnode.scrub.begin(vnode.roles.owners, vnode.self.node, is_urgent))
+    compare_range();
+}
+
+void Scrubber::compare_range() {
+  if (!can_scrub()) return vnode.scrub.stop();
+  const NodeNumber peer = vnode.scrub.peer();
+  if (!contains(vnode.roles.owners, peer) || vnode.scrub.is_out_of_retries() ||
+      turn.env.buggify(VnodeFaultPoint::kAbortScrub))
+    return abandon_peer();
+  ScrubTask task;
+  task.peer = peer;
+  task.session = new_session_id(turn.env.random);
+  task.epoch = turn.configuration.epoch;
+  task.disk_snapshot = turn.env.disk.open_snapshot();
+  task.cursor = vnode.scrub.range_begin();
+  task.hlc = vnode.time.last();
+  vnode.scrub.record_request(task.session, turn.env.clock.monotonic_us());
+  resume(std::move(task), nullptr);
+}
+
+void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch) {
+  if (!can_scrub() || epoch != turn.configuration.epoch ||
+      turn.env.buggify(VnodeFaultPoint::kReportScrubIncomparable))
+    return respond(from, request.session(), kIncomparable, 0);
+  ScrubTask task;
+  task.peer = from;
+  task.is_responder = true;
+  task.session = request.session();
+  task.epoch = epoch;
+  task.disk_snapshot = turn.env.disk.open_snapshot();
+  task.cursor = request.from();
+  task.range_end = request.to();
+  task.hlc = Hlc{request.hlc()};
+  task.peer_clock_hash = {request.clock_high(), request.clock_low()};
+  task.peer_digest = {request.entries(), {request.hash_high(), request.hash_low()}};
+  resume(std::move(task), nullptr);
+}
+
+void Scrubber::receive(const pb::ScrubResponse& response, NodeNumber from) {
+  if (!vnode.scrub.expects(from, response.session())) return;
+  switch (Verdict(response.verdict())) {
+    case kSame:
+      ++turn.metrics.scrub.matched_ranges;
+      turn.metrics.scrub.matched_entries += response.entries();
+      return advance();
+    case kDifferent:
+      vnode.scrub.suspect_mismatch(vnode.time.last(), response.entries());
+      return vnode.stable_time.request(vnode.time.last());
+    case kIncomparable:
+      vnode.scrub.schedule_retry();
+  }
+}
+
+void Scrubber::check_suspected_mismatch() {
+  using Finding = ScrubProgress::MismatchStatus;
+  const auto others = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));
+  const Finding finding =
+      others ? vnode.scrub.evaluate_mismatch(*others, vnode.durable) : Finding::kUndecided;
+  if (finding == Finding::kUndecided) return;
+  if (finding == Finding::kInconclusive) return vnode.scrub.schedule_retry();
+  ++turn.metrics.scrub.differences;
+  turn.env.telemetry.log(
+      LogLevel::kError,
+      "partition " + std::to_string(vnode.id.partition) + " (n=" + std::to_string(vnode.id.n) +
+          "): scrub found that the data on node " + std::to_string(vnode.scrub.peer()) +
+          " differs from the local data despite equal clocks, in a range of " +
+          std::to_string(vnode.scrub.suspected_entries()) + " entries");
+  advance();
+}
+
+void Scrubber::advance() {
+  if (vnode.scrub.advance()) compare_range();
+}
+
+void Scrubber::abandon_peer() {
+  ++turn.metrics.scrub.skipped_peers;
+  if (vnode.scrub.next_peer()) compare_range();
+}
+
+void Scrubber::resume(ScrubTask task, ReadResult* read_result) {
+  for (;;) {
+    std::optional<ReadRequest> request;
+    if (!read_result && !(request = next_read(task))) return finish(std::move(task));
+    const std::optional<ReadResult> result =
+        next_result(task, read_result, [&] { return *std::move(request); });
+    if (!result) return;
+    const absl::Status status = consume(*result, task);
+    check_corruption(status);
+    if (status.ok()) continue;
+    turn.env.disk.close_snapshot(task.disk_snapshot);
+    if (!task.is_responder) vnode.scrub.stop();
+    return;
+  }
+}
+
+std::optional<ReadRequest> Scrubber::next_read(const ScrubTask& task) const {
+  if (!task.has_clock) {
+    ReadRequest stored = stored_vnode_request(vnode.id);
+    stored.snapshot = task.disk_snapshot;
+    return stored;
+  }
+  // Beyond this many entries the range is known to differ. The limit is relative to the peer's
+  // count, because the peer's range size may be much larger than the local one.
+  const uint64_t max_entries = task.peer_digest.entries + 4 * turn.env.knobs.vnode.scrub_records;
+  const bool differs = task.is_responder && (task.clock_hash != task.peer_clock_hash ||
+                                             task.digest.entries > max_entries);
+  if (task.is_done || differs) return std::nullopt;
+  ReadRequest page = table_read(Table::kEntries);
+  page.begin.append(task.cursor);
+  if (task.is_responder && !task.range_end.empty())
+    page.end = record_key(vnode.id, Table::kEntries, task.range_end);
+  page.limit_records = uint32_t(turn.env.knobs.vnode.scrub_records);
+  page.snapshot = task.disk_snapshot;
+  return page;
+}
+
+absl::Status Scrubber::consume(const ReadResult& result, ScrubTask& task) {
+  if (!result.status.ok()) return result.status;
+  if (!task.has_clock) {
+    StoredVnode stored;
+    absl::Status decoded = decode_stored_vnode(vnode.id, result.records, &stored);
+    if (!decoded.ok()) return decoded;
+    task.has_clock = true;
+    task.clock_hash = digest_of_fields(stored.clock);
+    task.base = stored.clock.base();
+    return absl::OkStatus();
+  }
+  for (const Record& record : result.records) {
+    if (absl::Status added = hash_entry(record, task); !added.ok()) return added;
+  }
+  if (result.more) task.cursor = result.records.back().key.substr(kTablePrefixBytes) + '\0';
+  if (!task.is_responder) task.range_end = result.more ? task.cursor : std::string();
+  task.is_done = !task.is_responder || !result.more;
+  return absl::OkStatus();
+}
+
+// Adds an entry to the hash in its stripped form. Entries that each owner garbage-collects
+// independently are excluded.
+absl::Status Scrubber::hash_entry(const Record& record, ScrubTask& task) const {
+  const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
+  EntryName name;
+  Entry entry;
+  crdt::EntryKind kind;
+  if (absl::Status decoded = decode_entry(record.key, record.value, &entry); !decoded.ok())
+    return decoded;
+  const bool has_name = parse_entry_name(raw, &name);
+  if (has_name && name.subkey == crdt::kSummarySubkey) return absl::OkStatus();
+  if (!has_name || !crdt::parse_kind(name.subkey, &kind))
+    return absl::DataLossError("corrupt entry record: invalid key");
+  entry.context.remove_covered(task.base);
+  if (is_dropped_locally(kind, entry, task.hlc) || entry.is_empty() ||
+      !turn.configuration.bucket(name.bucket))
+    return absl::OkStatus();
+  Fingerprint fingerprint;
+  fingerprint.add(task.digest.hash.first);
+  fingerprint.add(task.digest.hash.second);
+  fingerprint.add(raw);
+  add_fields(entry, fingerprint);
+  task.digest.hash = fingerprint.digest();
+  ++task.digest.entries;
+  return absl::OkStatus();
+}
+
+void Scrubber::finish(ScrubTask task) {
+  turn.env.disk.close_snapshot(task.disk_snapshot);
+  if (task.is_responder) {
+    const bool comparable =
+        task.clock_hash == task.peer_clock_hash && task.epoch == turn.configuration.epoch;
+    const Verdict verdict = !comparable                       ? kIncomparable
+                            : task.digest == task.peer_digest ? kSame
+                                                              : kDifferent;
+    return respond(task.peer, task.session, verdict, task.digest.entries);
+  }
+  if (!vnode.scrub.record_local_read(task)) return;
+  if (task.epoch != turn.configuration.epoch) return vnode.scrub.schedule_retry();
+  pb::PeerMessage message;
+  pb::ScrubRequest* request = message.mutable_scrub_request();
+  request->set_session(task.session);
+  request->set_hlc(task.hlc.word);
+  request->set_from(vnode.scrub.range_begin());
+  request->set_to(std::move(task.range_end));
+  request->set_clock_high(task.clock_hash.first);
+  request->set_clock_low(task.clock_hash.second);
+  request->set_entries(task.digest.entries);
+  request->set_hash_high(task.digest.hash.first);
+  request->set_hash_low(task.digest.hash.second);
+  send(task.peer, message);
+}
+
+void Scrubber::respond(NodeNumber to, uint64_t session, Verdict verdict, uint64_t entries) {
+  pb::PeerMessage message;
+  pb::ScrubResponse* response = message.mutable_scrub_response();
+  response->set_session(session);
+  response->set_verdict(verdict);
+  response->set_entries(entries);
+  send(to, message);
+}
+
+}  // namespace vordb::vnode

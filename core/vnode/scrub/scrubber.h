@@ -1,0 +1,48 @@
+// Runs scrubs, which detect silent divergence by comparing hashes of this vnode's entries with
+// those of the other owners, range by range (state/scrub.h).
+#pragma once
+
+#include "core/vnode/common/component.h"
+#include "core/vnode/scrub/scrub_task.h"
+#include "core/vnode/state/key_task.h"
+
+namespace vordb::pb {
+class ScrubRequest;
+class ScrubResponse;
+}  // namespace vordb::pb
+
+namespace vordb::vnode {
+
+class Scrubber : Component {
+ public:
+  explicit Scrubber(const Component& component) : Component(component) {}
+
+  // Called every sync interval. Begins a scrub if one is scheduled, and sends pending requests.
+  void tick();
+  // Begins a scrub now: with all other owners if `is_urgent`, otherwise only with those that have
+  // higher node numbers, so that each pair is compared once.
+  void begin(bool is_urgent);
+  void receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch);
+  void receive(const pb::ScrubResponse& response, NodeNumber from);
+  // Continues hashing a range. `read_result` is the disk read that the task waited for, or null.
+  void resume(ScrubTask task, ReadResult* read_result);
+
+ private:
+  // The result for one range. It is kIncomparable if, for example, the owners have merged different
+  // mutations or have different configurations.
+  enum Verdict : uint32_t { kSame, kDifferent, kIncomparable };
+
+  bool can_scrub() const;
+  uint64_t interval_us() const { return turn.options.scrub_interval_ms * 1000; }
+  void compare_range();
+  void check_suspected_mismatch();
+  void advance();
+  void abandon_peer();
+  std::optional<ReadRequest> next_read(const ScrubTask& task) const;
+  absl::Status consume(const ReadResult& result, ScrubTask& task);
+  absl::Status hash_entry(const Record& record, ScrubTask& task) const;
+  void finish(ScrubTask task);
+  void respond(NodeNumber to, uint64_t session, Verdict verdict, uint64_t entries);
+};
+
+}  // namespace vordb::vnode

@@ -1,0 +1,182 @@
+#include "core/vnode/snapshot/snapshot_page.h"
+
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/storage/codec.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::vnode {
+
+using crdt::Entry;
+
+namespace {
+
+EntryName parsed(std::string_view raw) {
+  EntryName name;
+  VORDB_ASSERT(parse_entry_name(raw, &name),
+               "entry names must have been validated when the page was read");
+  return name;
+}
+
+std::string key_of(std::string_view raw) {
+  const EntryName name = parsed(raw);
+  return key_begin(name.bucket, name.key);
+}
+
+}  // namespace
+
+ReadRequest SnapshotPage::request(Family data_family, Table table, std::string_view begin,
+                                  uint32_t limit) const {
+  ReadRequest request;
+  request.family = data_family;
+  request.snapshot = bounds_.disk_snapshot;
+  request.begin = record_key(bounds_.id, table, begin);
+  request.end = table_end(bounds_.id, table);
+  request.limit_records = limit;
+  return request;
+}
+
+// Most entries no longer appear in the dot log. One index read finds the next key that does, and
+// all keys before it are sent without dots.
+std::optional<ReadRequest> SnapshotPage::next_read(Family data_family,
+                                                   const Configuration& configuration) {
+  if (!has_read_rows_) {
+    step_ = Step::kRows;
+    ReadRequest rows = request(data_family, Table::kEntries, begin_, limits_.records);
+    rows.limit_bytes = limits_.bytes;
+    return rows;
+  }
+  for (;;) {
+    if (causal_delta_) {
+      step_ = Step::kCausalDelta;
+      if (std::optional<ReadRequest> next = causal_delta_->next_read(data_family)) return next;
+      end_causal_delta();
+    }
+    if (next_ == rows_.size() || is_full()) return std::nullopt;
+    const std::string key = key_of(rows_[next_].name);
+    const bool dropped = !configuration.bucket(parsed(rows_[next_].name).bucket);
+    const bool may_have_dots = !dropped && key != oversized_key_ && !is_index_exhausted_;
+    if (may_have_dots && next_index_row_ < key) {
+      step_ = Step::kNextEntryDot;
+      return request(data_family, Table::kEntryDots, key, 1);
+    }
+    if (may_have_dots && next_index_row_.starts_with(key)) {
+      step_ = Step::kEntryDots;
+      ReadRequest index_rows = request(data_family, Table::kEntryDots, key, limits_.records);
+      index_rows.end = record_key(bounds_.id, Table::kEntryDots, prefix_end(key));
+      return index_rows;
+    }
+    end_key();
+  }
+}
+
+absl::Status SnapshotPage::consume(const ReadResult& result, const Configuration& configuration) {
+  if (!result.status.ok()) return result.status;
+  switch (step_) {
+    case Step::kRows:
+      return consume_rows(result);
+    case Step::kNextEntryDot:
+      is_index_exhausted_ = result.records.empty();
+      if (!is_index_exhausted_) next_index_row_ = result.records[0].key.substr(kTablePrefixBytes);
+      return absl::OkStatus();
+    case Step::kEntryDots:
+      begin_causal_delta(result);
+      return absl::OkStatus();
+    case Step::kCausalDelta:
+      return causal_delta_->consume(result, configuration);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotPage::consume_rows(const ReadResult& result) {
+  has_read_rows_ = true;
+  has_more_ = result.more;
+  for (const Record& record : result.records) {
+    auto entry = std::make_shared<Entry>();
+    absl::Status decoded = decode_entry(record.key, record.value, entry.get());
+    if (!decoded.ok()) return decoded;
+    EntryName name;
+    Row& row = rows_.emplace_back();
+    row.name = record.key.substr(kTablePrefixBytes);
+    row.entry = std::move(entry);
+    row.bytes = record.value.size();
+    if (!parse_entry_name(row.name, &name)) {
+      return absl::DataLossError("corrupt entry record: invalid key");
+    }
+  }
+  return absl::OkStatus();
+}
+
+// An index row consists of the key, the subkey length, the subkey and the dot.
+void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
+  const EntryName first = parsed(rows_[next_].name);
+  const std::string key = key_begin(first.bucket, first.key);
+  absl::btree_set<std::string_view> touched;
+  for (const Record& record : index_rows.records) {
+    const std::string_view row = std::string_view(record.key).substr(kTablePrefixBytes);
+    const size_t prefix_bytes = key.size() + sizeof(uint32_t);
+    if (row.size() < prefix_bytes + kDotNameBytes) continue;
+    touched.insert(row.substr(prefix_bytes, row.size() - prefix_bytes - kDotNameBytes));
+  }
+  std::vector<std::string> subkeys;
+  for (size_t i = next_; i < rows_.size() && rows_[i].name.starts_with(key); ++i) {
+    const std::string_view subkey = std::string_view(rows_[i].name).substr(key.size());
+    if (subkey == crdt::kSummarySubkey || sent_entries_.contains(rows_[i].name)) continue;
+    if (index_rows.more || touched.contains(subkey)) subkeys.emplace_back(subkey);
+  }
+  if (subkeys.empty()) return end_key();
+  causal_delta_ = CausalDelta::from_entries(bounds_, first.bucket, std::string(first.key), subkeys);
+}
+
+void SnapshotPage::end_causal_delta() {
+  const CausalDelta causal_delta = *std::exchange(causal_delta_, std::nullopt);
+  const std::string key = key_of(rows_[next_].name);
+  if (causal_delta.keys().empty()) oversized_key_ = key;
+  for (const CausalDelta::Key& included : causal_delta.keys()) {
+    for (const KeyEntry& e : included.entries) {
+      if (!e.entry->is_empty()) sent_entries_.insert(key + e.subkey);
+    }
+    records_ += included.entries.size() + included.dots.size();
+    keys_.push_back(included);
+  }
+  bytes_ += causal_delta.bytes();
+  end_key();
+}
+
+void SnapshotPage::end_key() {
+  const EntryName first = parsed(rows_[next_].name);
+  const std::string key = key_begin(first.bucket, first.key);
+  CausalDelta::Key rest;
+  rest.bucket = first.bucket;
+  rest.key = std::string(first.key);
+  for (; next_ < rows_.size() && rows_[next_].name.starts_with(key); ++next_) {
+    Row& row = rows_[next_];
+    const std::string_view subkey = std::string_view(row.name).substr(key.size());
+    if (subkey == crdt::kSummarySubkey || sent_entries_.contains(row.name)) continue;
+    bytes_ += row.bytes;
+    ++records_;
+    rest.entries.push_back(KeyEntry{std::string(subkey), std::move(row.entry)});
+  }
+  if (!rest.entries.empty()) keys_.push_back(std::move(rest));
+}
+
+void SnapshotPage::add_to(pb::Updates* updates) const {
+  for (const CausalDelta::Key& key : keys_) key.add_to(updates);
+}
+
+SnapshotPosition SnapshotPage::next_position() const {
+  SnapshotPosition position;
+  if (next_ == rows_.size() && !has_more_) {
+    position.table = Table::kDots;
+    return position;
+  }
+  position.name = rows_[next_ - 1].name + '\0';
+  position.oversized_key = oversized_key_;
+  position.sent_entries.insert(sent_entries_.lower_bound(position.name), sent_entries_.end());
+  return position;
+}
+
+}  // namespace vordb::vnode

@@ -1,0 +1,270 @@
+// Entries are merged as they arrive, and their dots are added to the clock. A final batch merges
+// each local entry that the snapshot lacks with an absent entry (as of the snapshot's clock base),
+// stores the rest of the snapshot's dot log, and joins its clock. If the clock were joined earlier,
+// an aborted session would lose the removals that the snapshot contains.
+#include "core/vnode/snapshot/snapshot_receiver.h"
+
+#include <string_view>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/crdt/merge.h"
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
+#include "core/storage/codec.h"
+#include "core/vnode/replication/ack_sender.h"
+#include "core/vnode/common/change_writer.h"
+#include "core/vnode/gc/garbage_collector.h"
+#include "core/vnode/replication/stability_tracker.h"
+#include "core/vnode/replication/key_update.h"
+#include "core/vnode/state/session_id.h"
+#include "core/vnode/replication/merger.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::vnode {
+
+using crdt::Dot;
+using crdt::Entry;
+using crdt::ReplicaId;
+
+namespace {
+
+EntryName entry_name_of(const Record& record) {
+  EntryName name;
+  parse_entry_name(std::string_view(record.key).substr(kTablePrefixBytes), &name);
+  return name;
+}
+
+}  // namespace
+
+void SnapshotReceiver::maybe_fetch(NodeNumber from) {
+  IncomingSnapshot& snapshot = vnode.incoming_snapshot;
+  const PeerView* peer = vnode.peers.find(from);
+  snapshot.set_queued_source(0);
+  if (snapshot.in_progress() || vnode.is_corrupt() || vnode.is_erased()) return;
+  if (!(vnode.roles.is_serving() || vnode.needs_snapshot_to_drain()) || !peer) return;
+  if (vnode.clock.covers(peer->clock) && !turn.env.buggify(VnodeFaultPoint::kForceSnapshotFetch))
+    return;
+  if (turn.incoming_snapshots >= turn.env.knobs.vnode.max_fetches ||
+      turn.env.buggify(VnodeFaultPoint::kDelaySnapshotFetch))
+    return snapshot.set_queued_source(from);
+  ++turn.incoming_snapshots;
+  VORDB_ASSERT(turn.incoming_snapshots <= turn.env.knobs.vnode.max_fetches,
+               "the number of incoming snapshots per shard must not exceed max_fetches");
+  snapshot.begin(from, new_session_id(turn.env.random));
+  request_part();
+}
+
+void SnapshotReceiver::request_part() {
+  pb::PeerMessage message;
+  vnode.incoming_snapshot.build_request(turn.env.clock.monotonic_us(),
+                                        message.mutable_snapshot_pull());
+  if (turn.env.buggify(VnodeFaultPoint::kDuplicatePartRequest))
+    send(vnode.incoming_snapshot.source(), message);
+  send(vnode.incoming_snapshot.source(), message);
+}
+
+void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& from) {
+  IncomingSnapshot& snapshot = vnode.incoming_snapshot;
+  if (!snapshot.expects(part, from.node)) return;
+  if (snapshot.should_abort(part, from) || turn.env.buggify(VnodeFaultPoint::kAbortSnapshotFetch))
+    return abort_session();
+  if (!snapshot.begin_part(part, from)) return;
+  MergeTask common;
+  common.from = from;
+  common.base = snapshot.tail().base;
+  common.hlc = Hlc{part.updates().hlc()};
+  common.is_background = true;
+  common.snapshot_session_id = part.receiver_session();
+  turn.metrics.replication.snapshot_bytes_received += part.ByteSizeLong();
+  for (const pb::KeyUpdate& key : part.updates().keys()) {
+    turn.metrics.replication.snapshot_entries_received += uint64_t(key.entries_size());
+    // For example, the bucket is not known here yet, so its data cannot be stored.
+    if (!UpdateMerger(*this).receive_key(key, common)) return abort_session();
+  }
+  for (const pb::KeyedResult& result : part.results()) {
+    AckSender(*this).store_result({result.token(), from_pb(result.result())});
+  }
+  for (const pb::KeyUpdate& update : part.log()) add_merged_dots(update);
+  if (!snapshot.buffer_log(part, vnode.roles.epoch, vnode.clock)) return abort_session();
+  // The shard's incoming snapshots share the configured rate.
+  const uint64_t rate = turn.options.handoff_bytes_per_s;
+  const uint64_t cost_us =
+      rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate;
+  snapshot.end_part(part.last(), turn.env.clock.monotonic_us() + cost_us);
+  if (part.last()) {
+    vnode.tasks.pause_key_tasks();
+    return advance();
+  }
+  if (cost_us < kPollIntervalUs) request_part();
+}
+
+void SnapshotReceiver::add_merged_dots(const pb::KeyUpdate& update) {
+  std::vector<LoggedDot> dots;
+  if (!turn.configuration.bucket(update.bucket_id()) || !decode_dots(update, &dots)) return;
+  const KeyTask task = KeyTask::of(update.bucket_id(), update.key());
+  for (const LoggedDot& logged : dots) {
+    if (vnode.clock.contains(logged.dot) || !vnode.incoming_snapshot.can_add_to_clock(task, logged))
+      continue;
+    ChangeWriter(*this).add_remote_dot(logged.dot);
+    if (logged.stored_result) AckSender(*this).store_result(*logged.stored_result);
+    ChangeWriter(*this).write_log(task, logged);
+  }
+}
+
+void SnapshotReceiver::poll() {
+  IncomingSnapshot& snapshot = vnode.incoming_snapshot;
+  if (snapshot.queued_source() != 0) maybe_fetch(snapshot.queued_source());
+  if (!snapshot.in_progress()) return;
+  if (snapshot.has_all_parts()) return advance();
+  const VnodeKnobs& knobs = turn.env.knobs.vnode;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const bool sender_left = !contains(vnode.roles.peers, snapshot.source());
+  // A corrupt vnode accepts no parts.
+  if (sender_left || vnode.is_corrupt() || snapshot.is_out_of_retries(now_us, knobs))
+    return abort_session();
+  if (snapshot.should_request(now_us, knobs) ||
+      turn.env.buggify(VnodeFaultPoint::kRequestPartWithoutDelay))
+    request_part();
+}
+
+void SnapshotReceiver::advance() {
+  if (!vnode.incoming_snapshot.has_all_parts() || !vnode.tasks.are_key_tasks_idle() ||
+      !vnode.uncommitted.empty())
+    return;
+  if (vnode.incoming_snapshot.begin_comparison())
+    resume(SnapshotScanTask{table_begin(vnode.id, Table::kEntries)}, nullptr);
+}
+
+void SnapshotReceiver::resume(SnapshotScanTask task, ReadResult* read_result) {
+  for (;;) {
+    const auto request = [&] {
+      ReadRequest page = table_read(Table::kEntries);
+      page.begin = task.from;
+      page.limit_records = uint32_t(turn.env.knobs.vnode.fetch_scan_records);
+      return page;
+    };
+    const std::optional<ReadResult> result = next_result(task, read_result, request);
+    if (!result) return;
+    absl::Status status = result->status;
+    for (const Record& record : result->records) {
+      const std::string_view name = std::string_view(record.key).substr(kTablePrefixBytes);
+      const bool is_local_only = !vnode.incoming_snapshot.has_merged(name);
+      if (!status.ok() || !track_redis_record(task, record, is_local_only, &status)) continue;
+      if (is_local_only)
+        vnode.incoming_snapshot.add_local_only_entry(name, decode(record, &status));
+    }
+    if (!result->more) save_redis_records(task, &status);
+    check_corruption(status);
+    if (!status.ok()) return abort_session();
+    if (!result->more) return finish();
+    task.from = result->records.back().key + '\0';
+  }
+}
+
+// Returns false for a summary, which takes no part in the comparison.
+bool SnapshotReceiver::track_redis_record(SnapshotScanTask& task, const Record& record,
+                                          bool is_local_only, absl::Status* status) {
+  const EntryName name = entry_name_of(record);
+  const Bucket* bucket = turn.configuration.bucket(name.bucket);
+  if (!bucket || !bucket->is_redis()) return true;
+  const bool is_header = redis::is_header(name.subkey);
+  if (!task.redis_member_records.empty() || !task.redis_header.empty()) {
+    const EntryName last =
+        entry_name_of(task.redis_member_records.empty() ? task.redis_header.back()
+                                                        : task.redis_member_records.front());
+    const bool is_same_key = last.bucket == name.bucket && last.key == name.key;
+    if (!is_same_key || (!is_header && (redis::is_header(last.subkey) ||
+                                        !name.subkey.starts_with(redis::member_of(last.subkey)))))
+      save_redis_records(task, status);
+    if (!is_same_key) task.redis_header.clear();
+  }
+  (is_header ? task.redis_header : task.redis_member_records).push_back(record);
+  if (name.subkey == crdt::kSummarySubkey) return false;
+  task.has_local_only_entry |= is_local_only;
+  return true;
+}
+
+void SnapshotReceiver::save_redis_records(SnapshotScanTask& task, absl::Status* status) {
+  std::vector<Record> member = std::exchange(task.redis_member_records, {});
+  if (!std::exchange(task.has_local_only_entry, false)) return;
+  const EntryName first = entry_name_of(member.empty() ? task.redis_header[0] : member[0]);
+  KeyState& state = vnode.incoming_snapshot.redis_key(key_begin(first.bucket, first.key));
+  if (state.entries.empty())
+    member.insert(member.begin(), task.redis_header.begin(), task.redis_header.end());
+  for (const Record& record : member)
+    state.set(entry_name_of(record).subkey, decode(record, status));
+}
+
+void SnapshotReceiver::finish() {
+  // If the sender was retired meanwhile, some of its data may have been rejected.
+  const bool sender_retired =
+      is_retired(vnode.incoming_snapshot.sender(), vnode.status.fence, turn.configuration);
+  if (sender_retired || !vnode.incoming_snapshot.is_intact()) return abort_session();
+  VORDB_ASSERT(vnode.incoming_snapshot.has_all_parts() && vnode.tasks.are_key_tasks_idle(),
+               "a snapshot's clock must be applied after all its entries (D16)");
+  SnapshotTail tail = vnode.incoming_snapshot.end();
+  --turn.incoming_snapshots;
+  ++turn.metrics.replication.received_snapshots;
+  const crdt::VersionVector base_before = vnode.clock.base();
+  CommitGroup& group = open_group();
+  mutable_status().is_complete = true;
+  add_logged_dots(tail);
+  group.snapshot_clock.join(tail.clock);
+  vnode.clock.join(tail.clock);
+  // Adopt the sender's seals too, because the clock base is the only trace of a removed entry.
+  StabilityTracker(*this).apply_seals(tail.base);
+  merge_local_only_entries(tail, base_before);
+  GarbageCollector(*this).begin_strips();
+  vnode.tasks.resume_key_tasks();
+}
+
+// Goes backwards, so that removals from a large Redis key do not move its remaining entries.
+void SnapshotReceiver::merge_local_only_entries(SnapshotTail& tail,
+                                                const crdt::VersionVector& base_before) {
+  static const Entry kAbsent;
+  const crdt::VersionVector base_after = vnode.clock.base();
+  for (auto at = tail.local_only_entries.rbegin(); at != tail.local_only_entries.rend(); ++at) {
+    const auto& [raw, entry] = *at;
+    EntryName name;
+    crdt::EntryKind kind;
+    if (!parse_entry_name(raw, &name) || !crdt::parse_kind(name.subkey, &kind)) continue;
+    const KeyTask task = KeyTask::of(name.bucket, name.key);
+    Entry after = crdt::merge(kind, {*entry, base_before}, {kAbsent, tail.base});
+    after.context.remove_covered(base_after);
+    if (after == *entry) continue;
+    if (!crdt::is_redis(kind)) {
+      ChangeWriter(*this).write_entry(task, name.subkey, entry.get(), std::move(after));
+    } else if (turn.configuration.bucket(name.bucket)) {
+      redis::KeyEditor editor(tail.redis_keys[key_begin(name.bucket, name.key)]);
+      editor.put(name.subkey, std::move(after));
+      ChangeWriter(*this).write_redis_changes(task, editor);
+    }
+  }
+}
+
+// Adds and logs the dots that arrived without entries: removals, void dots, and dots of oversized
+// keys. Without their log records, this owner could not forward the dots in its new clock (D16).
+void SnapshotReceiver::add_logged_dots(const SnapshotTail& tail) {
+  for (const CausalDelta::Key& key : tail.log) {
+    const KeyTask task = KeyTask::of(key.bucket, key.key);
+    for (const LoggedDot& logged : key.dots) {
+      if (vnode.clock.contains(logged.dot)) continue;
+      if (turn.configuration.bucket(key.bucket) == nullptr) {
+        ChangeWriter(*this).add_noop_dot(logged.dot);
+        continue;
+      }
+      ChangeWriter(*this).add_remote_dot(logged.dot);
+      ChangeWriter(*this).write_log(task, logged);
+    }
+  }
+  for (const Dot& dot : tail.void_dots) ChangeWriter(*this).add_noop_dot(dot);
+}
+
+void SnapshotReceiver::abort_session() {
+  vnode.incoming_snapshot.end();
+  --turn.incoming_snapshots;
+  vnode.tasks.resume_key_tasks();
+}
+
+}  // namespace vordb::vnode

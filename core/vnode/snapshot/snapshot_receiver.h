@@ -1,0 +1,50 @@
+// Requests and merges a snapshot, a full copy of another owner's vnode (D16). A vnode needs one
+// when it lacks mutations that are no longer in the peer's replication log, so that anti-entropy
+// cannot supply them.
+// Labels such as D16 refer to rules in docs/internals/replication.md.
+#pragma once
+
+#include "core/vnode/common/component.h"
+#include "core/vnode/state/key_task.h"
+
+namespace vordb::pb {
+class KeyUpdate;
+class SnapshotPart;
+}  // namespace vordb::pb
+
+namespace vordb::vnode {
+
+class SnapshotReceiver : Component {
+ public:
+  explicit SnapshotReceiver(const Component& component) : Component(component) {}
+
+  // Requests a snapshot from `from`, or queues the request, if this vnode lacks any mutation that
+  // `from` has reported.
+  void maybe_fetch(NodeNumber from);
+  void receive(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
+  // Called every shard tick. Sends scheduled requests and retries those that timed out.
+  void poll();
+  // Begins comparing the local entries with the snapshot, once all parts have arrived and no commit
+  // is pending.
+  void advance();
+  void resume(SnapshotScanTask task, ReadResult* read_result);
+
+ private:
+  void request_part();
+  // Buffers a scanned record of a Redis key, because changing one entry requires the key's related
+  // entries. Returns false if the record is never replicated and so must not be compared.
+  bool track_redis_record(SnapshotScanTask& task, const Record& record, bool is_local_only,
+                          absl::Status* status);
+  // Saves the buffered records for finish() if the snapshot lacks one of them.
+  void save_redis_records(SnapshotScanTask& task, absl::Status* status);
+  // Builds the final write batch, which applies the snapshot's removals and its vnode clock.
+  void finish();
+  void merge_local_only_entries(SnapshotTail& tail, const crdt::VersionVector& base_before);
+  // These two functions add dots (mutation IDs) to the vnode clock and the replication log. The
+  // first adds those whose entries are already merged, and the second adds the rest at the end.
+  void add_merged_dots(const pb::KeyUpdate& update);
+  void add_logged_dots(const SnapshotTail& tail);
+  void abort_session();
+};
+
+}  // namespace vordb::vnode

@@ -1,0 +1,199 @@
+#include "core/vnode/snapshot/snapshot_sender.h"
+
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "core/base/assert.h"
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
+#include "core/storage/codec.h"
+#include "core/vnode/replication/key_update.h"
+#include "core/vnode/state/session_id.h"
+#include "core/vnode/state/stored_vnode.h"
+#include "proto/peer.pb.h"
+#include "proto/storage.pb.h"
+
+namespace vordb::vnode {
+
+using crdt::Dot;
+
+void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber from) {
+  using Action = SnapshotSessionTable::Action;
+  const ReplicaStatus& status = vnode.durable.status;
+  if (!vnode.durable.has_batch || !status.is_activated || !status.is_complete) return;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  SnapshotSessionTable& sessions = vnode.snapshot_sessions;
+  if (sessions.is_outdated(from, pull) ||
+      (sessions.is_idle(from) && turn.env.buggify(VnodeFaultPoint::kDropSenderSession)))
+    end_session(from);
+  const Action action = sessions.handle_request(from, pull, now_us);
+  if (action == Action::kNone) return;
+  if (action == Action::kReject) return reject(pull, from);
+  if (action == Action::kResend) return resend(from);
+  if (action == Action::kNewSession) {
+    const uint64_t id = new_session_id(turn.env.random);
+    sessions.begin(from, pull, id, turn.env.disk.open_snapshot(), now_us);
+  }
+  resume(SnapshotSendTask{from, std::nullopt}, nullptr);
+}
+
+void SnapshotSender::reject(const pb::SnapshotPull& pull, NodeNumber from) {
+  pb::PeerMessage message;
+  message.mutable_snapshot_part()->set_receiver_session(pull.receiver_session());
+  send(from, message);
+}
+
+void SnapshotSender::resend(NodeNumber to) {
+  const std::string& part = vnode.snapshot_sessions.get(to).encoded_part;
+  pb::PeerMessage message;
+  const bool parsed = message.mutable_snapshot_part()->ParseFromString(part);
+  VORDB_ASSERT(parsed, "a stored snapshot part must parse");
+  turn.metrics.replication.snapshot_bytes_sent += part.size();
+  send(to, message);
+}
+
+void SnapshotSender::resume(SnapshotSendTask task, ReadResult* read_result) {
+  for (;;) {
+    const SnapshotSession& session = vnode.snapshot_sessions.get(task.to);
+    std::optional<ReadRequest> request;
+    if (!read_result && !(request = next_read(session, task))) return send_part(task, {});
+    const std::optional<ReadResult> result =
+        next_result(task, read_result, [&] { return *std::move(request); });
+    if (!result) return;
+    absl::Status status = result->status;
+    if (status.ok() && !session.has_clock) {
+      status = consume_clock(task.to, *result);
+    } else if (status.ok() && task.page) {
+      status = task.page->consume(*result, turn.configuration);
+    } else if (status.ok()) {
+      return send_part(task, *result);
+    }
+    check_corruption(status);
+    if (!status.ok()) return end_session(task.to);
+  }
+}
+
+PartLimits SnapshotSender::part_limits() const {
+  if (turn.env.buggify(VnodeFaultPoint::kSingleRecordSnapshotPart)) return {1, 1};
+  return {uint32_t(turn.env.knobs.vnode.part_records), turn.env.knobs.vnode.part_bytes};
+}
+
+std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& session,
+                                                     SnapshotSendTask& task) {
+  if (!session.has_clock) {
+    ReadRequest clock = stored_vnode_request(vnode.id);
+    clock.snapshot = session.disk_snapshot;
+    return clock;
+  }
+  if (session.begin.table == Table::kEntries) {
+    const CausalDelta::Bounds bounds{vnode.id, session.disk_snapshot, turn.options.max_reply_bytes,
+                                     BodyLimits::of(turn.env.knobs.vnode),
+                                     crdt::VnodeClock(vnode.log.trimmed_through())};
+    if (!task.page) task.page = SnapshotPage(bounds, part_limits(), session.begin);
+    return task.page->next_read(column_family(), turn.configuration);
+  }
+  ReadRequest rows = table_read(session.begin.table);
+  rows.begin.append(session.begin.name);
+  const PartLimits limits = part_limits();
+  rows.limit_records = limits.records;
+  rows.limit_bytes = limits.bytes;
+  rows.snapshot = session.disk_snapshot;
+  return rows;
+}
+
+absl::Status SnapshotSender::consume_clock(NodeNumber to, const ReadResult& result) {
+  StoredVnode stored;
+  absl::Status decoded = decode_stored_vnode(vnode.id, result.records, &stored);
+  if (!decoded.ok()) return decoded;
+  if (!stored.exists) return absl::DataLossError("vnode state record is missing");
+  vnode.snapshot_sessions.set_clock(
+      to, decode_status(stored.record).seals.without_voids(stored.clock), stored.clock.base());
+  return absl::OkStatus();
+}
+
+void SnapshotSender::send_part(const SnapshotSendTask& task, const ReadResult& rows) {
+  VORDB_ASSERT(vnode.durable.status.is_complete,
+               "only a replica with a full copy of the partition may send a snapshot");
+  const SnapshotSession& session = vnode.snapshot_sessions.get(task.to);
+  pb::PeerMessage message;
+  pb::SnapshotPart* part = message.mutable_snapshot_part();
+  part->set_session(session.id);
+  part->set_receiver_session(session.receiver_session);
+  part->set_part(session.part);
+  to_pb(session.clock, part->mutable_clock());
+  to_pb(session.base, part->mutable_updates()->mutable_base());
+  part->mutable_updates()->set_hlc(vnode.durable.hlc.word);
+  std::optional<SnapshotPosition> next;
+  if (task.page) {
+    task.page->add_to(part->mutable_updates());
+    next = task.page->next_position();
+  } else {
+    const Table table = session.begin.table;
+    const absl::Status added =
+        table == Table::kDots ? add_log(rows.records, part) : add_results(rows.records, part);
+    check_corruption(added);
+    if (!added.ok()) return end_session(task.to);
+    next = position_after(table, rows);
+  }
+  part->set_last(!next);
+  std::string bytes = part->SerializeAsString();
+  turn.metrics.replication.snapshot_bytes_sent += bytes.size();
+  vnode.snapshot_sessions.store_part(task.to, std::move(bytes), std::move(next));
+  send(task.to, message);
+}
+
+// Adds all records, including those already sent with entries. The receiver skips dots that it has.
+absl::Status SnapshotSender::add_log(const std::vector<Record>& records, pb::SnapshotPart* part) {
+  for (const Record& row : records) {
+    Dot dot;
+    pb::DotRecord record;
+    absl::Status opened = decode_record(row.key, row.value, &record);
+    if (!opened.ok()) return opened;
+    if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) {
+      return absl::DataLossError("corrupt dot log record: invalid key");
+    }
+    if (record.is_void() || !turn.configuration.bucket(record.bucket_id())) {
+      to_pb(dot, part->add_voids());
+      continue;
+    }
+    pb::KeyUpdate* key = part->add_log();
+    key->set_bucket_id(record.bucket_id());
+    key->set_key(record.key());
+    add_dot(decode_logged_dot(dot, record), key);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotSender::add_results(const std::vector<Record>& records,
+                                         pb::SnapshotPart* part) {
+  for (const Record& record : records) {
+    pb::KeyedResult* result = part->add_results();
+    result->set_token(record.key.substr(kTablePrefixBytes));
+    absl::Status opened = decode_record(record.key, record.value, result->mutable_result());
+    if (!opened.ok()) return opened;
+  }
+  return absl::OkStatus();
+}
+
+void SnapshotSender::end_session(NodeNumber to) {
+  turn.env.disk.close_snapshot(vnode.snapshot_sessions.end(to));
+}
+
+void SnapshotSender::end_idle_sessions() {
+  const SnapshotSessionTable& sessions = vnode.snapshot_sessions;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  for (const NodeNumber to : sessions.receivers()) {
+    // `peers` rather than `receivers`, because an incomplete former owner also fetches snapshots.
+    const bool receiver_left = !contains(vnode.roles.peers, to);
+    const bool timed_out =
+        sessions.has_timed_out(to, now_us, turn.env.knobs.vnode.snapshot_idle_timeout_us) ||
+        turn.env.buggify(VnodeFaultPoint::kTimeOutSenderSession);
+    const PeerView* view = vnode.peers.find_current(to, vnode.peer_context(turn.configuration));
+    const bool delivered = view && sessions.is_delivered(to, *view);
+    if (sessions.is_idle(to) && (receiver_left || timed_out || delivered)) end_session(to);
+  }
+}
+
+}  // namespace vordb::vnode

@@ -1,0 +1,130 @@
+#include "core/vnode/state/shared_state.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/storage/codec.h"
+#include "proto/storage.pb.h"
+
+namespace vordb::vnode {
+
+State::State(PlacementId placement, const VnodeInit& init, const Configuration& configuration)
+    : id(placement),
+      self{init.node, init.incarnation, init.generation},
+      time(init.hlc_floor),
+      log(placement),
+      tasks(init.first_op) {
+  update_roles(configuration);
+  // There is no fence to learn (D8) if the placement still has its initial owners, so that nothing
+  // was written before, or if no other node can have data.
+  const bool is_initial_owner =
+      roles.is_owner && id.n > 0 && id.n <= kMaxReplication &&
+      roles.partition_version <= configuration.replication_since[id.n - 1];
+  status.is_activated = status.is_complete = status.can_serve_reads =
+      is_sole_owner() || is_initial_owner;
+  if (is_initial_owner) status.results_since_epoch = roles.idempotency_owner_since;
+  status.fence.raise(self);
+}
+
+pb::VnodeState State::to_record(bool is_dropped) const {
+  pb::VnodeState record;
+  to_pb(self, record.mutable_self());
+  record.set_dropped(is_dropped);
+  if (is_dropped) return record;
+  encode_status(status, &record);
+  return record;
+}
+
+PeerView State::own_view(const Configuration& configuration) const {
+  PeerView view;
+  view.replica = self;
+  view.clock = durable.clock_without_voids();
+  view.stable_time = stable_time.local;
+  view.fence = durable.status.fence;
+  view.retired_contexts = retired_contexts(durable, configuration);
+  view.sealed_counters = sealed_counters(durable);
+  view.epoch = roles.epoch;
+  view.partition_version = roles.partition_version;
+  view.is_activated = durable.status.is_activated;
+  view.is_complete = durable.status.is_complete;
+  view.content_hash = announcement_hash(view);
+  return view;
+}
+
+bool State::is_converged(const Configuration& configuration) const {
+  if (stable_time.pending_request() != Hlc{} || !durable.status.is_activated ||
+      !durable.status.is_complete)
+    return false;
+  const auto views = peers.agreeing_views(peer_context(configuration));
+  if (!views) return false;
+  const crdt::VnodeClock local = durable.clock_without_voids();
+  return std::all_of(views->begin(), views->end(), [&](const PeerView* view) {
+    return view->is_complete && view->clock.covers(local) && local.covers(view->clock);
+  });
+}
+
+std::vector<std::pair<NodeNumber, uint64_t>> State::unacknowledged_dots() const {
+  const crdt::VnodeClock local = durable.clock_without_voids();
+  std::vector<std::pair<NodeNumber, uint64_t>> missing;
+  for (const NodeNumber receiver : roles.receivers) {
+    const PeerView* peer = peers.find(receiver);
+    missing.emplace_back(receiver,
+                         local.count_missing(peer ? peer->covered_dots() : crdt::VnodeClock{}));
+  }
+  return missing;
+}
+
+void State::update_roles(const Configuration& configuration) {
+  const uint64_t partition_version_before = roles.partition_version;
+  roles = compute_roles(configuration, id, self.node);
+  // Announcements made under another partition version do not count toward a move.
+  if (roles.partition_version != partition_version_before) announcement_schedule.mark_urgent();
+  peers.retain_peers(roles.peers);
+  progress.retain_peers(roles.peers);
+  std::erase_if(catch_up.first_missing,
+                [&](const auto& peer) { return !contains(roles.peers, peer.first); });
+  lifecycle.set_current_move(roles.move_epoch);
+  if (is_sole_owner()) status.results_since_epoch = roles.idempotency_owner_since;
+}
+
+bool State::has_pending_results() const {
+  return !roles.is_idempotency_owner && uncommitted.any_group([&](const CommitGroup& group) {
+    return std::any_of(
+        group.stored_results.begin(), group.stored_results.end(),
+        [&](const KeyedResult& result) { return result.second.dot.replica == self; });
+  });
+}
+
+void State::add_to(Fingerprint& fingerprint) const {
+  for_each_field(
+      [&](std::string_view name, const auto& field) {
+        // The uncommitted writes contain operation IDs.
+        if (name != "uncommitted") add_fields(field, fingerprint);
+      },
+      *this);
+  uncommitted.add_to(fingerprint, tasks.next_op());
+}
+
+void State::check_invariants() const {
+  VORDB_ASSERT(uncommitted.open_group().unlogged_dots == 0,
+               "every dot must be committed together with its log record");
+  VORDB_ASSERT(stable_time.local <= time.last(),
+               "later mutations must be above the stable time (D10)");
+  VORDB_ASSERT(status.is_complete || !durable.status.is_complete,
+               "a complete replica must stay complete (D16)");
+  VORDB_SLOW_ASSERT(clock.covers(durable.clock), "the vnode clock must only grow (I7)");
+  VORDB_SLOW_ASSERT(!uncommitted.empty() || clock == durable.clock,
+                    "every change of the clock must be in a batch (D1)");
+  VORDB_SLOW_ASSERT(status.fence.latest(self.node) && *status.fence.latest(self.node) >= self,
+                    "the fence must retire the earlier generations of this vnode (D8)");
+  VORDB_SLOW_ASSERT(is_erased() || durable.clock.base().covers(log.trimmed_through()),
+                    "the log must be trimmed only within the durable base (D15)");
+  tasks.check_invariants();
+  incoming_snapshot.check_invariants();
+  snapshot_sessions.check_invariants();
+  scrub.check_invariants();
+  requests.check_invariants();
+}
+
+}  // namespace vordb::vnode

@@ -1,0 +1,152 @@
+// The complete state of a vnode (one replica of a partition), which the components (component.h)
+// read and modify. See vnode.h for owners and announcements. The vnode clock is the set of IDs of
+// all mutations that the vnode has merged.
+// Rules such as D1 are in docs/internals/replication.md, and those such as C22 in membership.md.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/base/ids.h"
+#include "core/cluster/config/configuration.h"
+#include "core/crdt/vnode_clock.h"
+#include "core/vnode/replication/announcement_schedule.h"
+#include "core/vnode/peers/catch_up_state.h"
+#include "core/vnode/replication/gossip_progress.h"
+#include "core/vnode/peers/peer_view_table.h"
+#include "core/vnode/peers/roles.h"
+#include "core/vnode/peers/stable_time.h"
+#include "core/vnode/peers/vnode_time.h"
+#include "core/vnode/state/dot_log.h"
+#include "core/vnode/state/durable_state.h"
+#include "core/vnode/state/hlc_upper_bound.h"
+#include "core/vnode/snapshot/incoming_snapshot.h"
+#include "core/vnode/state/lifecycle.h"
+#include "core/vnode/write/request_tracker.h"
+#include "core/vnode/gc/scan_cursor_table.h"
+#include "core/vnode/scrub/scrub_progress.h"
+#include "core/vnode/snapshot/snapshot_session_table.h"
+#include "core/vnode/state/task_table.h"
+#include "core/vnode/state/uncommitted_writes.h"
+#include "core/vnode/state/unstripped_entries.h"
+
+namespace vordb::pb {
+class VnodeState;
+}
+
+namespace vordb::vnode {
+
+// The identity and initial hybrid logical clock (HLC) value of a new vnode. The first three fields
+// form its replica ID (crdt::ReplicaId), which changes whenever the vnode starts.
+struct VnodeInit {
+  NodeNumber node = 0;
+  uint64_t incarnation = 0;
+  uint64_t generation = 0;
+  OpId first_op = 1;  // earlier vnodes of this partition used lower operation IDs
+  Hlc hlc_floor;      // upper bound on the timestamps of earlier generations
+  VORDB_FIELDS(VnodeInit, node, incarnation, generation, first_op, hlc_floor)
+};
+
+struct State {
+  State() = default;  // for decoding a checkpoint
+  State(PlacementId placement, const VnodeInit& init, const Configuration& configuration);
+
+  PlacementId id;
+  crdt::ReplicaId self;
+  Roles roles;
+
+  // The current state, including uncommitted changes.
+  crdt::VnodeClock clock;
+  ReplicaStatus status;
+  VnodeTime time;
+  UnstrippedEntries unstripped_entries;
+  DotLog log;
+  Lifecycle lifecycle;
+  // The state as of the last durable write batch. Clients and other nodes see only this (D1).
+  DurableState durable;
+
+  // Replication with the other owners.
+  PeerViewTable peers;
+  StableTime stable_time;
+  AnnouncementSchedule announcement_schedule;
+  GossipProgress progress;
+  CatchUpState catch_up;
+
+  IncomingSnapshot incoming_snapshot;
+  SnapshotSessionTable snapshot_sessions;  // outgoing
+
+  // Work in progress.
+  UncommittedWrites uncommitted;
+  TaskTable tasks;
+  ScanCursorTable scan_cursors;
+  RequestTracker requests;
+
+  ScrubProgress scrub;
+
+  // Whether this former owner lacks a full copy, and so needs a snapshot before it can hand off its
+  // data (C22).
+  bool needs_snapshot_to_drain() const { return roles.is_draining && !status.is_complete; }
+  // Whether the data has been or is being erased. The vnode then ignores all events.
+  bool is_erased() const { return lifecycle.is_dropping() || lifecycle.is_dropped(); }
+  bool is_corrupt() const { return lifecycle.is_corrupt(); }
+  // Whether this owner deduplicates retries and has every stored request result, so that an unknown
+  // idempotency key must belong to a new request (D17).
+  bool has_all_results() const {
+    return roles.is_idempotency_owner &&
+           status.results_since_epoch == roles.idempotency_owner_since;
+  }
+  // Whether this node has stopped deduplicating idempotency keys but has stored results that are
+  // not durable yet. Until they are, it must not announce its vnode clock, because the owner that
+  // takes over would assume that this clock covers all results (D17).
+  bool has_pending_results() const;
+  // Whether no other node has or will receive data of this partition.
+  bool is_sole_owner() const { return roles.peers.empty() && roles.is_owner; }
+  // Whether every mutation in `past` is durable or in an uncommitted write batch.
+  bool has_applied(const crdt::CausalPast& past) {
+    const crdt::CausalPast& durable_past = durable.token(id)->decoded.past;
+    if (durable_past.covers(past)) return true;
+    crdt::CausalPast applied(clock);
+    applied.join(durable_past);
+    return applied.covers(past);
+  }
+  // Whether a mutation may overwrite an entry without reading it, which requires a vnode clock
+  // without gaps and no entries with a stored causal context.
+  bool allows_blind_writes() const { return unstripped_entries.empty() && clock.is_contiguous(); }
+  // Whether this owner may lack many writes, because it is still fetching missed mutations or has
+  // received no announcement since it started (D18).
+  bool is_stale() const { return catch_up.is_active() || (peers.empty() && !roles.peers.empty()); }
+  // Whether a newer generation of this vnode exists, which means that this one runs from a cloned
+  // disk or a restored backup.
+  bool is_superseded() const { return status.fence.is_retired(self); }
+  bool is_idle() const { return tasks.is_idle() && uncommitted.empty(); }
+  // The highest timestamp that may be announced. A sole owner has no peers, and therefore no limit.
+  Hlc hlc_upper_bound(const HlcUpperBound& shard_bound) const {
+    return is_sole_owner() ? Hlc{UINT64_MAX} : shard_bound.durable_bound();
+  }
+  PeerContext peer_context(const Configuration& configuration) const {
+    return {roles, durable.status.fence, configuration};
+  }
+  // The content of this vnode's announcement, without its HLC timestamp.
+  PeerView own_view(const Configuration& configuration) const;
+  // Whether all owners have announced the same mutations, and neither garbage collection nor a
+  // scrub on this vnode is waiting for the stable time to advance.
+  bool is_converged(const Configuration& configuration) const;
+  // For each node in Roles::receivers, the number of durable mutations that it has not confirmed.
+  std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const;
+  // Builds the on-disk state record. A dropped vnode's record has only the replica ID and a flag.
+  pb::VnodeState to_record(bool is_dropped) const;
+
+  void update_roles(const Configuration& configuration);
+  // Hashes all state that affects future behavior. Metrics are excluded, and operation IDs are
+  // hashed relative to the next one, so that equivalent states have equal fingerprints.
+  void add_to(Fingerprint& fingerprint) const;
+  void check_invariants() const;
+  VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped_entries, log, lifecycle,
+               durable, peers, stable_time, announcement_schedule, progress, catch_up,
+               incoming_snapshot, snapshot_sessions, uncommitted, tasks, scan_cursors, requests,
+               scrub)
+};
+
+}  // namespace vordb::vnode
