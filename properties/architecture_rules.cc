@@ -145,6 +145,18 @@ std::vector<std::string> forbidden_directories(const SourceFile& file) {
   return {};
 }
 
+// The code that stores, replicates and transmits keys uses data types through DataType. The
+// exceptions are the encodings of Redis keys and summaries, and two files that load Redis keys.
+bool bypasses_data_type(const SourceFile& file, const std::string& included) {
+  const bool is_generic = is_under(file, "core/vnode") || is_under(file, "core/coordinator") ||
+                          is_under(file, "core/wire");
+  if (!is_generic || is_test(file) || contains(file.path, "/testing/")) return false;
+  if (!included.starts_with("core/types/redis/")) return false;
+  return !included.ends_with("/key_layout.h") && !included.ends_with("/summary.h") &&
+         !file.path.starts_with("core/vnode/common/redis_loader.") &&
+         file.path != "core/coordinator/redis_reader.cc";
+}
+
 }  // namespace
 
 Violations include_violations(const SourceFile& file) {
@@ -164,6 +176,10 @@ Violations include_violations(const SourceFile& file) {
             format_violation(file, i, "must not include from " + directory + ": " + included));
       }
     }
+    if (bypasses_data_type(file, included)) {
+      violations.push_back(
+          format_violation(file, i, "must use core/types/data_type.h instead of " + included));
+    }
     for (const std::string_view rule : kNondeterministicHeaders) {
       if (!must_be_deterministic(file) || !matches(included, rule)) continue;
       if (may_use_files(file) && (rule == "fstream" || rule == "filesystem")) continue;
@@ -182,7 +198,7 @@ namespace {
 // runs. These files may use them because they only look up keys and never iterate.
 const std::vector<std::string> kLookupOnlyFiles = {"core/vnode/state/key_cache.h",
                                                    "core/schema/constraint_rules.h",
-                                                   "core/coordinator/lock_table.h"};
+                                                   "core/coordinator/state/lock_table.h"};
 
 std::string ban_reason(const std::string& path, const std::string& name) {
   constexpr std::array kBanned = {

@@ -85,6 +85,7 @@ TEST_CASE("architecture: the include rules detect violations") {
   CHECK(violations("sim/cli/commands/run.cc", "#include <boost/asio.hpp>") == 1);
   CHECK(violations("server/node.cc", "#include \"sim/world/world.h\"") == 1);
   CHECK(violations("properties/helper.h", "#include <random>") == 1);
+  CHECK(violations("core/vnode/a.cc", "#include \"core/types/redis/commands/program.h\"") == 1);
 
   CHECK(violations("core/a.cc", "#include \"core/b.h\"") == 0);
   CHECK(violations("core/a.cc", "// #include <thread>") == 0);

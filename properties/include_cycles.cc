@@ -15,7 +15,9 @@ bool is_test_code(const std::string& path) {
 
 // Returns the path without its extension, or an empty string if the file is not a vnode component.
 std::string component_of(const std::string& path) {
-  return directory_of(path) == "core/vnode" ? path.substr(0, path.rfind('.')) : "";
+  const bool is_state =
+      path.starts_with("core/vnode/state/") || path.starts_with("core/vnode/peers/");
+  return path.starts_with("core/vnode/") && !is_state ? path.substr(0, path.rfind('.')) : "";
 }
 
 // Maps each group of files to the groups that it includes, with one including file as an example.

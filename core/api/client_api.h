@@ -35,7 +35,7 @@ struct BucketConfig {
 struct ClientRequest {
   ClientId client = 0;
   // All requests of a connection go to the same coordinator, which orders them per key
-  // (core/coordinator/lock_table.h). 0: not ordered with any other request.
+  // (core/coordinator/state/lock_table.h). 0: not ordered with any other request.
   uint64_t connection = 0;
   UserId user = kAdminUser;  // the authenticated user of the connection
   Operation operation = Operation::kPing;

@@ -118,7 +118,7 @@ enum class MemberScan : uint8_t {
 };
 
 // Coordinator -> vnode: read one key, or a page of a set. For a Redis key, `subkeys`, `scan`,
-// `after` and `limit` encode a redis::Selection, and a "whole key" read returns only the key's
+// `after` and `limit` encode a Selection, and a "whole key" read returns only the key's
 // header: all entries except those of set elements and hash fields.
 struct KeyRead {
   OpId op = 0;

@@ -2,17 +2,21 @@
 // properties.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "core/api/permissions.h"
 
 namespace vordb {
 
+// These values determine the IDs of the default buckets. Add new ones at the end.
 enum class BucketType : uint8_t { kLww, kOrswot, kPnCounter, kRedis };
 
 // These values are sent between nodes. Add new ones at the end.
@@ -40,7 +44,17 @@ enum class Operation : uint8_t {
   kRedisOpen,  // creates the bucket of a numbered database before its first write
   kRedisFlush,
 };
-inline constexpr int kOperationCount = 21;
+
+// Returns a copy of the rows of `kTable` whose bucket type is not `redis`.
+template <const auto& kTable>
+constexpr auto native_rows() {
+  constexpr auto is_native = [](const auto& row) { return row.type != BucketType::kRedis; };
+  std::array<std::remove_cvref_t<decltype(kTable[0])>,
+             size_t(std::count_if(std::begin(kTable), std::end(kTable), is_native))>
+      rows{};
+  std::copy_if(std::begin(kTable), std::end(kTable), rows.begin(), is_native);
+  return rows;
+}
 
 struct BucketTypeRow {
   BucketType type;
@@ -58,14 +72,14 @@ inline constexpr BucketTypeRow kBucketTypes[] = {
     {BucketType::kRedis, "redis", "", Operation::kGet, Operation::kRedisWrite},
 };
 // The "native" bucket types: those whose keys are accessible over HTTP and the binary protocol.
-inline constexpr auto kNativeBucketTypes = std::span(kBucketTypes).first<3>();
+inline constexpr auto kNativeBucketTypes = native_rows<kBucketTypes>();
 
 struct OperationRow {
   Operation operation;
   // Its field name in proto/client.proto; also used in metrics, errors and traces.
   const char* name;
   // The required permission. list_buckets and get_bucket also return a bucket to a user who has any
-  // permission on it (core/coordinator/authorize.cc).
+  // permission on it (core/coordinator/validation.cc).
   Permission permission;
   bool is_key_op;  // operates on a key, not on a bucket or the node
   bool is_mutation;
@@ -76,7 +90,7 @@ struct OperationRow {
   const char* help = nullptr;     // help text of the command
 };
 
-inline constexpr OperationRow kOperationTable[kOperationCount] = {
+inline constexpr OperationRow kOperationTable[] = {
     {Operation::kPut, "put", Permission::kWrite, true, true, BucketType::kLww, nullptr, "put",
      "Write a register"},
     {Operation::kGet, "get", Permission::kRead, true, false, BucketType::kLww, nullptr, "get",
@@ -109,8 +123,9 @@ inline constexpr OperationRow kOperationTable[kOperationCount] = {
     {Operation::kRedisOpen, "redis_open", Permission::kWrite, false, true, BucketType::kRedis},
     {Operation::kRedisFlush, "redis_flush", Permission::kWrite, false, true, BucketType::kRedis},
 };
+inline constexpr int kOperationCount = int(std::size(kOperationTable));
 // The operations of HTTP and the binary protocol.
-inline constexpr auto kNativeOperations = std::span(kOperationTable).first<16>();
+inline constexpr auto kNativeOperations = native_rows<kOperationTable>();
 
 // A consistency level: a named pair of write and read quorums.
 struct Consistency {

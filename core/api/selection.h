@@ -1,5 +1,5 @@
 // Describes the members (set elements or hash fields) of a Redis key that a request needs to load.
-// The key's other entries, its header (key_layout.h), are loaded in addition.
+// The key's other entries, its header (core/types/redis/data/key_layout.h), are loaded too.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include "core/api/messages.h"
 #include "core/base/fields.h"
 
-namespace vordb::redis {
+namespace vordb {
 
 struct Selection {
   std::vector<std::string> members;  // member subkeys, sorted and unique
@@ -41,4 +41,4 @@ inline bool is_recount(const KeyRead& read) {
 }
 inline constexpr uint64_t kMaxRecountedBytes = 1 << 20;
 
-}  // namespace vordb::redis
+}  // namespace vordb

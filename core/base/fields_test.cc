@@ -9,6 +9,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "core/shard/shard.h"
+#include "core/vnode/snapshot/snapshot_state.h"
 #include "core/vnode/state/shared_state.h"
 #include "proto/storage.pb.h"
 
@@ -163,20 +164,19 @@ TEST_CASE("fields: an added field affects equality, fingerprint and differences"
 }
 
 TEST_CASE("fields: an actor's fingerprint covers its state but not its operation IDs") {
-  using vordb::vnode::State;
+  using State = vordb::vnode::SharedState;
   const vordb::Configuration configuration;
   State one({3, 7}, {1, 16, 1, 1, {}}, configuration);
   State other({3, 7}, {1, 16, 1, 500, {}}, configuration);
   CHECK(digest_of_fields(one) == digest_of_fields(other));
   CHECK_FALSE(same_fields(one, other));
-  one.tasks.new_op();
-  one.tasks.park(vordb::vnode::SnapshotScanTask{"a"});
-  const vordb::OpId read = other.tasks.new_op();
-  other.tasks.park(vordb::vnode::SnapshotScanTask{"a"});
-  CHECK(digest_of_fields(one) == digest_of_fields(other));
-  other.tasks.unpark(read);
-  other.tasks.park(vordb::vnode::SnapshotScanTask{"b"});
-  CHECK(digest_of_fields(one) != digest_of_fields(other));
+  vordb::vnode::ParkedTasks<vordb::vnode::SnapshotScanTask> scans, other_scans;
+  scans.park(1, {"a"});
+  other_scans.park(500, {"a"});
+  CHECK(digest_of_fields(scans) == digest_of_fields(other_scans));
+  other_scans.unpark(500);
+  other_scans.park(500, {"b"});
+  CHECK(digest_of_fields(scans) != digest_of_fields(other_scans));
   // Regression: the digest once omitted peer clocks, fences and pending tasks.
   State third = one;
   vordb::vnode::PeerView view;
@@ -187,7 +187,8 @@ TEST_CASE("fields: an actor's fingerprint covers its state but not its operation
   fourth.status.fence.raise({2, 16, 9});
   CHECK(digest_of_fields(one) != digest_of_fields(fourth));
   State fifth = one;
-  fifth.requests.delay_ack({}, 1);
+  fifth.tasks.new_op();
+  fifth.tasks.begin_wait(vordb::vnode::TaskKind::kRead);
   CHECK(digest_of_fields(one) != digest_of_fields(fifth));
 }
 

@@ -97,8 +97,8 @@ std::string meta_subkey();
 std::string element_subkey(std::string_view element);
 std::string counter_subkey(const ReplicaId& replica);
 
-// The subkeys of Redis keys (core/types/redis/data/key_layout.h). The summary entry is never replicated,
-// so parse_kind() rejects its subkey. Tags from 8 on are reserved.
+// The subkeys of Redis keys (core/types/redis/data/key_layout.h). The summary entry is never
+// replicated, so parse_kind() rejects its subkey. Tags from 8 on are reserved.
 inline constexpr std::string_view kSummarySubkey = "\x02";
 inline constexpr std::string_view kStringSubkey = "\x03";
 inline constexpr std::string_view kExpirySubkey = "\x04";

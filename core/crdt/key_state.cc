@@ -53,21 +53,6 @@ size_t KeyState::bytes() const {
   return total;
 }
 
-bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_ms) {
-  crdt::EntryKind kind;
-  if (!crdt::parse_kind(subkey, &kind)) return false;
-  switch (kind) {
-    case crdt::EntryKind::kRegister:
-      return crdt::register_read(entry, now_ms) != nullptr;
-    case crdt::EntryKind::kElement:
-      return crdt::is_element_present(entry);
-    case crdt::EntryKind::kCounter:
-      return crdt::is_counter_present(entry);
-    default:
-      return false;
-  }
-}
-
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,
                      uint64_t later_ms) {
   if (subkey == crdt::meta_subkey() || subkey == crdt::kStringSubkey ||

@@ -32,10 +32,6 @@ struct KeyState {
   VORDB_FIELDS(KeyState, entries)
 };
 
-// Whether the entry contributes a value, an element or a count to a read. Always false for a meta
-// (expiration time) entry and for Redis entries. `now_ms` applies only to registers; sets and
-// counters expire through their meta entry.
-bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t now_ms);
 // Whether an entry with an expiration time is unexpired at `earlier_ms` and expired at `later_ms`.
 // The second overload checks a whole key.
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,

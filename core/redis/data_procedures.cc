@@ -3,9 +3,9 @@
 #include <set>
 #include <utility>
 
-#include "core/types/redis/commands/program.h"
 #include "core/redis/job.h"
 #include "core/redis/sintercard_options.h"
+#include "core/types/redis/commands/program.h"
 
 namespace vordb::redis::procedure {
 

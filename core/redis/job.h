@@ -10,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "core/types/redis/commands/functions.h"
-#include "core/types/redis/commands/key_call.h"
 #include "core/redis/session.h"
 #include "core/redis/task.h"
+#include "core/types/redis/commands/functions.h"
+#include "core/types/redis/commands/key_call.h"
 
 namespace vordb::redis {
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/types/redis/commands/glob.h"
 #include "core/redis/job.h"
+#include "core/types/redis/commands/glob.h"
 
 namespace vordb::redis::procedure {
 

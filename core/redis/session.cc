@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "core/api/redis_database.h"
-#include "core/types/redis/commands/program.h"
 #include "core/redis/job.h"
+#include "core/types/redis/commands/program.h"
 
 namespace vordb::redis {
 

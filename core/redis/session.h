@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/types/redis/commands/command_table.h"
 #include "core/redis/session_host.h"
+#include "core/types/redis/commands/command_table.h"
 
 namespace vordb::redis {
 

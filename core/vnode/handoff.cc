@@ -5,7 +5,6 @@
 #include "core/base/assert.h"
 #include "core/cluster/consensus/config_operations.h"
 #include "core/env/vnode_fault_points.h"
-#include "core/vnode/snapshot/snapshot_receiver.h"
 
 namespace vordb::vnode {
 
@@ -77,7 +76,7 @@ void Handoff::update_results_since() {
 
 void Handoff::advance() {
   if (vnode.is_corrupt()) return maybe_drop();
-  if (!vnode.status.is_activated || vnode.incoming_snapshot.in_progress() ||
+  if (!vnode.status.is_activated || snapshots_.is_fetching() ||
       turn.env.buggify(VnodeFaultPoint::kDelayHandoff))
     return;
   update_results_since();
@@ -105,7 +104,7 @@ void Handoff::advance() {
 void Handoff::fetch_snapshot() {
   for (const NodeNumber node : vnode.roles.receivers) {
     const PeerView* view = vnode.peers.find_current(node, vnode.peer_context(turn.configuration));
-    if (view && view->is_complete) return SnapshotReceiver(*this).maybe_fetch(node);
+    if (view && view->is_complete) return receiver_.maybe_fetch(node);
   }
 }
 
@@ -126,8 +125,8 @@ bool Handoff::is_handed_off() const {
 // cannot be handed off. It is treated as a lost disk (C23), and the move has completed without it.
 void Handoff::maybe_drop() {
   if (!vnode.roles.is_draining || vnode.is_erased()) return;
-  if (!vnode.is_idle() || vnode.progress.in_any_round() || !vnode.snapshot_sessions.empty()) return;
-  if (vnode.incoming_snapshot.in_progress()) return;
+  if (!vnode.is_idle() || is_sending_ || snapshots_.is_sending()) return;
+  if (snapshots_.is_fetching()) return;
   if (!vnode.is_corrupt() && !is_handed_off()) return;
   if (turn.env.buggify(VnodeFaultPoint::kDelayErase)) return;
   VORDB_ASSERT(!vnode.roles.is_serving(), "only a former owner may erase its replica (C22)");

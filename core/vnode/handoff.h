@@ -6,12 +6,16 @@
 #pragma once
 
 #include "core/vnode/common/component.h"
+#include "core/vnode/snapshot/snapshot_receiver.h"
 
 namespace vordb::vnode {
 
 class Handoff : Component {
  public:
-  explicit Handoff(const Component& component) : Component(component) {}
+  // `is_sending` means that data for a peer is being read, other than a snapshot.
+  Handoff(const Component& component, const SnapshotState& snapshots,
+          const SnapshotReceiver& receiver, bool is_sending)
+      : Component(component), snapshots_(snapshots), receiver_(receiver), is_sending_(is_sending) {}
 
   // Activates an inactive vnode if `view` comes from an active peer that knows this vnode's replica
   // ID, or if all peers have turned out to be new and empty too.
@@ -34,6 +38,10 @@ class Handoff : Component {
   bool is_handed_off() const;
   void maybe_drop();
   void erase_all(Batch& batch) const;
+
+  const SnapshotState& snapshots_;
+  SnapshotReceiver receiver_;
+  bool is_sending_;
 };
 
 }  // namespace vordb::vnode

@@ -2,6 +2,7 @@
 // vnode announces next, and gossip sends it to the owners that lack it.
 #include "core/vnode/recovery.h"
 
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/vnode/state/stored_vnode.h"
 

@@ -10,31 +10,21 @@
 // disk, network, clock and configuration for one iteration of the shard's event loop. Changes are
 // collected in a write batch, and clients and other nodes see them only once they are durable (D1).
 //
-// The state is defined in state.h. The behavior is divided among stateless components:
+// The code is organized by feature. Each feature has private state, and components that operate on
+// it and on the state that all features share. dispatcher.h connects them.
 //
-//   tasks        task_runner           plans, loads and applies tasks
-//                key_loader            reads the state that a key task needs
-//                redis_loader          reads the selected entries of a Redis key
-//                change_writer         adds changes to the current write batch
-//   clients      mutation_handler      admits a mutation and plans its reads
-//                mutation_applier      applies a mutation to its key
-//                redis_handler         executes Redis commands, and collects Redis keys' garbage
-//                read_handler          serves reads and key listings
-//                ack_sender            replies to coordinators once data is durable
-//   replication  delta_sender          pushes durable mutations and read repairs
-//                gossip                sends the mutations that a peer lacks
-//                causal_delta_reader   reads mutations with their dependencies
-//                catch_up              requests a large backlog from one peer
-//                update_merger         merges entries from other owners
-//                announcement_handler  exchanges announcements with other owners
-//                stability_tracker     determines which mutations can still arrive
-//                scrubber              compares entry hashes with other owners
-//   cleanup      garbage_collector     deletes data that no owner needs any more
-//   moves        handoff               joins and leaves the placement's owners
-//                snapshot_sender       sends a full copy where gossip is insufficient
-//                snapshot_receiver     requests and merges such a copy
-//   disk         group_committer       performs group commit
-//                recovery              restores the state at startup
+//   write/        executes clients' mutations
+//   read/         serves reads and key listings
+//   replication/  exchanges deltas, announcements and gossip with the other owners, and merges them
+//   snapshot/     transfers a full copy where gossip is insufficient
+//   gc/           deletes data that no owner needs any more
+//   scrub/        compares entry hashes with other owners
+//   handoff.h     joins and leaves the placement's owners
+//   recovery.h    restores the state at startup
+//
+//   common/       the code that the features share: loading a key and committing its changes
+//   state/        the shared state: the vnode clock, the log, tasks and writes in progress
+//   peers/        the shared knowledge of the other owners
 // Rules such as D1 are in docs/internals/replication.md, and those such as C19 in membership.md.
 #pragma once
 
@@ -45,8 +35,9 @@
 #include "core/api/messages.h"
 #include "core/api/receiver_state.h"
 #include "core/base/fields.h"
-#include "core/vnode/state/shared_state.h"
 #include "core/vnode/common/turn.h"
+#include "core/vnode/dispatcher.h"
+#include "core/vnode/state/shared_state.h"
 
 namespace vordb {
 namespace pb {
@@ -56,7 +47,6 @@ class PeerMessage;
 
 namespace vordb::vnode {
 
-struct Component;
 struct StoredVnode;
 
 class Vnode {
@@ -109,7 +99,7 @@ class Vnode {
   // Continues background work that the shard's BackgroundLimits may have throttled: fetching missed
   // mutations, or a garbage collection scan that has fallen behind.
   void resume_backlog(Turn& turn);
-  bool has_backlog() const { return is_catching_up() || state_.scan_cursors.has_backlog(); }
+  bool has_backlog() const { return is_catching_up() || features_.gc.has_backlog(); }
   // Submits the current write batch to the disk. Called at the end of the event loop iteration.
   void flush(Turn& turn);
 
@@ -144,27 +134,30 @@ class Vnode {
   bool is_converged(const Configuration& configuration) const {
     return state_.is_converged(configuration);
   }
-  bool is_fetching_snapshot() const { return state_.incoming_snapshot.in_progress(); }
-  bool is_catching_up() const { return state_.catch_up.is_active(); }
+  bool is_fetching_snapshot() const { return features_.snapshot.is_fetching(); }
+  bool is_catching_up() const { return features_.replication.is_catching_up(); }
   // An upper bound on the number of replication log records. It is too high after a restart.
   uint64_t dot_log_records() const;
-  bool is_scrubbing() const { return state_.scrub.in_progress(); }
+  bool is_scrubbing() const { return features_.scrub.in_progress(); }
   // For each node that this vnode replicates to, the number of mutations that it has not confirmed.
   std::vector<std::pair<NodeNumber, uint64_t>> unacknowledged_dots() const {
     return state_.unacknowledged_dots();
   }
   // The number of garbage collection candidates that the last complete scan found.
-  uint64_t due_entries() const { return state_.scan_cursors.due_entries(); }
+  uint64_t due_entries() const { return features_.gc.due_entries(); }
   bool is_idle() const { return state_.is_idle(); }
-  const State& state() const { return state_; }
+  const SharedState& state() const { return state_; }
+  const FeatureStates& features() const { return features_; }
 
  private:
-  template <typename Step>
-  void run_step(Turn& turn, Step&& step);
-  void receive(const pb::PeerMessage& message, const Component& component);
+  Dispatcher dispatcher(Turn& turn) { return {state_, features_, turn}; }
+  // Calls `handle` with a Dispatcher, and then runs all tasks that it has started.
+  template <typename Handle>
+  void run_event(Turn& turn, Handle&& handle);
 
-  State state_;
-  VORDB_FIELDS(Vnode, state_)
+  SharedState state_;
+  FeatureStates features_;
+  VORDB_FIELDS(Vnode, state_, features_)
 };
 
 }  // namespace vordb::vnode

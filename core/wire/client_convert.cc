@@ -6,7 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/types/redis/commands/program.h"
+#include "core/types/redis/data/key_layout.h"
+#include "core/types/redis_type.h"
 #include "core/wire/client_codec.h"
 #include "core/wire/request_body.h"
 
@@ -49,8 +50,7 @@ absl::Status apply_preset(std::string_view name, BucketConfig* config) {
 // The coordinator rejects invalid commands.
 Operation redis_operation(std::string_view commands) {
   if (commands.empty()) return Operation::kRedisScan;
-  return redis::Program(commands).has(redis::Command::kWrites) ? Operation::kRedisWrite
-                                                               : Operation::kRedisRead;
+  return types::redis_commands_write(commands) ? Operation::kRedisWrite : Operation::kRedisRead;
 }
 
 }  // namespace
@@ -153,7 +153,7 @@ absl::Status decode_redis(pb::RedisRequest* body, ClientRequest* request) {
   request->value = std::move(*body->mutable_commands());
   if (request->operation != Operation::kRedisScan) {
     *body->mutable_key() = redis::stored_key(body->key());
-    request->returns_data = redis::Program(request->value).returns_data();
+    request->returns_data = types::redis_commands_return_data(request->value);
     body->clear_limit();
     body->clear_after();
   }

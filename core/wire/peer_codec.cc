@@ -6,9 +6,9 @@
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
 #include "core/crdt/key_state.h"
-#include "core/types/redis/data/summary.h"
 #include "core/storage/causal_token.h"
 #include "core/storage/codec.h"
+#include "core/types/redis/data/summary.h"
 #include "proto/peer.pb.h"
 
 namespace vordb {

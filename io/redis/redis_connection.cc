@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
-#include "core/types/redis/commands/text.h"
 #include "core/redis/job.h"
+#include "core/types/redis/commands/text.h"
 #include "io/net/steady_time.h"
 
 namespace vordb::io {

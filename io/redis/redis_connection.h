@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "core/types/redis/commands/resp.h"
 #include "core/redis/session.h"
+#include "core/types/redis/commands/resp.h"
 #include "io/connection/server_connection.h"
 #include "io/redis/redis_node_state.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/base/big_endian.h"
-#include "core/coordinator/coordinator.h"
+#include "core/coordinator/validation.h"
 #include "io/net/steady_time.h"
 
 namespace vordb::io {

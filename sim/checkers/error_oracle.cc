@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/coordinator/admission.h"
+#include "core/coordinator/load/admission.h"
 
 namespace vordb::sim {
 

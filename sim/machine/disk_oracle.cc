@@ -5,10 +5,10 @@
 
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
-#include "core/types/redis/data/key_view.h"
-#include "core/types/redis/testing/redis_test_support.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
+#include "core/types/redis/data/key_view.h"
+#include "core/types/redis/testing/redis_test_support.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/storage.pb.h"
 #include "sim/machine/trace.h"

@@ -1,4 +1,4 @@
-// Runs the server's Redis session code (core/redis/session/) for one simulated connection, whose
+// Runs the server's Redis session code (core/redis/) for one simulated connection, whose
 // input arrives all at once.
 //
 // A session consists of coroutines and cannot be copied, but a simulation must be. The session is

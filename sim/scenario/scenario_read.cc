@@ -166,8 +166,8 @@ ScriptedStep read_step(const Json& json) {
   for (size_t i = 0; i < std::size(ScriptedStep::kFaultNames); ++i) {
     if (action == ScriptedStep::kFaultNames[i]) step.action = ScriptedStep::Action(i);
   }
-  for (int operation = 0; operation < int(kNativeOperations.size()); ++operation) {
-    if (action == to_string(Operation(operation))) step.operation = Operation(operation);
+  for (const OperationRow& row : kNativeOperations) {
+    if (action == row.name) step.operation = row.operation;
   }
   read_number(json, "at_ms", step.at_ms);
   read_number(json, "within_ms", step.within_ms);
@@ -235,9 +235,8 @@ Scenario read_scenario(const Json& json) {
   for (const Json& bucket : child_of(json, "buckets"))
     read_bucket(bucket, scenario.node, workload.buckets.emplace_back());
   read_clients(child_of(json, "clients"), workload);
-  for (int operation = 0; operation < int(kNativeOperations.size()); ++operation)
-    read_number(child_of(json, "operations"), to_string(Operation(operation)),
-                workload.weights[size_t(operation)]);
+  for (const OperationRow& row : kNativeOperations)
+    read_number(child_of(json, "operations"), row.name, workload.weights[size_t(row.operation)]);
   read_open_loop(child_of(json, "open_loop"), scenario.open_loop);
   read_number(child_of(json, "redis"), "clients", scenario.redis.clients);
   read_number(child_of(json, "redis"), "activity_per_million", scenario.redis.activity_per_million);

@@ -6,7 +6,7 @@
 #include "core/cluster/config/quorum.h"
 #include "core/cluster/config/ring.h"
 #include "core/cluster/consensus/paxos.h"
-#include "core/coordinator/admission.h"
+#include "core/coordinator/load/admission.h"
 #include "core/env/knobs.h"
 
 namespace vordb::sim {

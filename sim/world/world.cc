@@ -9,7 +9,7 @@
 #include "core/base/assert.h"
 #include "core/base/fingerprint.h"
 #include "core/cluster/config/configuration.h"
-#include "core/coordinator/admission.h"
+#include "core/coordinator/load/admission.h"
 #include "core/env/coordinator_fault_points.h"
 #include "core/env/knobs.h"
 #include "core/env/membership_fault_points.h"

@@ -1,13 +1,12 @@
 // Adds changes to a vnode's current write batch, and keeps the indexes consistent with them. Each
 // mutation is identified by a *dot*. The dot is added to the vnode clock, the set of all merged
 // dots, and to the replication log, which records the entries that the mutation changed.
+// Labels such as D17 refer to rules in docs/internals/replication.md.
 #pragma once
 
+#include <optional>
 #include <string>
-#include <string_view>
-#include <vector>
 
-#include "core/types/redis/data/key_editor.h"
 #include "core/vnode/common/component.h"
 #include "core/vnode/state/commit_group.h"
 #include "core/vnode/state/key_task.h"
@@ -18,22 +17,25 @@ class ChangeWriter : Component {
  public:
   explicit ChangeWriter(const Component& component) : Component(component) {}
 
-  // Replaces `old_entry`, which is null if absent, and returns the new entry.
-  SharedEntry write_entry(const KeyTask& task, std::string_view subkey,
-                          const crdt::Entry* old_entry, crdt::Entry new_entry);
-  // Like write_entry(), but takes the old entry from `task` and updates it there. Also supports
-  // Redis keys.
-  void replace_entry(KeyTask& task, std::string_view subkey, crdt::Entry new_entry);
-  // Writes the changes to a Redis key, and updates the key's summary (element and field counts) and
-  // its row in the garbage collection queue. Returns the subkeys that a mutation must replicate.
-  std::vector<std::string> write_redis_changes(const KeyTask& task, redis::KeyEditor& editor);
-  // Assigns this vnode's next dot to a mutation with timestamp `hlc`.
-  crdt::Dot assign_dot(KeyTask& task, Hlc hlc);
-  crdt::Dot next_dot() const { return {vnode.self, vnode.clock.highest_of(vnode.self) + 1}; }
-  // Logs a local mutation and queues the changed entries for replication. For `is_purge`, see
-  // LoggedDot::is_purge.
-  void log_dot(const KeyTask& task, const crdt::Dot& dot, std::vector<std::string> affected_subkeys,
-               bool is_purge);
+  // Returns the identity of the next local mutation, with the timestamp `hlc`.
+  types::Stamp next_stamp(Hlc hlc) const {
+    return {{vnode.self, vnode.clock.highest_of(vnode.self) + 1}, hlc, vnode.clock};
+  }
+  // Commits a local mutation, which is the only way to issue a dot. Adds the dot of `stamp` to the
+  // vnode clock, and the changed entries, the request's `result` and the log record to the batch.
+  // The caller must pass the returned record to replicate().
+  [[nodiscard]] LoggedDot commit(const KeyTask& task, const types::DataType& type,
+                                 const types::Edit& edit, const types::Stamp& stamp,
+                                 std::optional<KeyedResult> result = std::nullopt);
+  // Sends a committed mutation to the other owners once it is durable. See Delta for the arguments.
+  void replicate(const KeyTask& task, LoggedDot&& logged_dot,
+                 const std::optional<AckRequest>& ack_request = std::nullopt,
+                 bool needs_dependencies = false);
+
+  // Stores an edit that is not a new mutation: the result of a merge, or local garbage collection.
+  void store(const KeyTask& task, const types::DataType& type, const types::Edit& edit);
+  // Stores the result of a request under its idempotency key, for retries (D17).
+  void store_result(const KeyedResult& result);
   // Adds another owner's dot to the vnode clock. The caller must also call write_log().
   void add_remote_dot(const crdt::Dot& dot);
   // Adds a dot that has no effect, because its bucket was dropped, to the vnode clock and the log.
@@ -44,8 +46,8 @@ class ChangeWriter : Component {
   bool has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const;
 
  private:
-  void write_entry_and_indexes(const KeyTask& task, std::string_view subkey,
-                               const crdt::Entry* old_entry, const SharedEntry& new_entry);
+  void write_entry(const KeyTask& task, const types::DataType& type,
+                   const types::EntryChange& change, const SharedEntry& entry);
   // Reschedules an entry in the garbage collection queue. A time of nullopt means "not queued".
   void move_gc_queue_row(const std::string& name, std::optional<Hlc> before,
                          std::optional<Hlc> after);

@@ -37,8 +37,10 @@ ReadRequest Component::range_read(Table table, std::string_view begin, std::stri
   return request;
 }
 
-std::optional<ReadResult> Component::read(const ReadRequest& request) {
-  return turn.env.disk.read(ActorId{ActorKind::kVnode, 0, vnode.id}, vnode.tasks.new_op(), request);
+TaskStatus Component::continue_after_commit(KeyTask& task) {
+  vnode.tasks.latch(task);
+  open_group().suspended_tasks.push_back(std::move(task));
+  return TaskStatus::kWaiting;
 }
 
 SharedEntry Component::decode(const Record& record, absl::Status* status) {
@@ -74,11 +76,6 @@ ReplicaStatus& Component::mutable_status() {
   CommitGroup& group = open_group();
   group.record_changed = true;
   return vnode.status;
-}
-
-void Component::add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const {
-  causal_delta.add_to(updates);
-  updates->set_hlc(vnode.durable.hlc.word);
 }
 
 Hlc Component::announced_time() {

@@ -1,9 +1,10 @@
-// The base class of a vnode's components (listed in vnode.h). A component has no state of its own.
-// It is created on the stack for one call and operates on the vnode's State within a Turn (one
-// event loop iteration). The base class provides disk reads, the open commit group, and messaging
-// to the other owners.
+// The base class of a vnode's components (listed in vnode.h). A component is created on the stack
+// for one call. It refers to the vnode's SharedState, to the current Turn (one event loop
+// iteration) and, if its feature has private state, to that state. The base class provides disk
+// reads, the open commit group, and messaging.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -12,24 +13,27 @@
 #include "absl/status/status.h"
 #include "core/crdt/key_state.h"
 #include "core/env/disk.h"
-#include "core/vnode/state/shared_state.h"
+#include "core/storage/record_keys.h"
+#include "core/types/data_type.h"
+#include "core/vnode/common/replies.h"
+#include "core/vnode/common/turn.h"
 #include "core/vnode/state/commit_group.h"
 #include "core/vnode/state/key_task.h"
-#include "core/vnode/common/turn.h"
+#include "core/vnode/state/shared_state.h"
 
 namespace vordb::pb {
 class PeerMessage;
-class Updates;
 }  // namespace vordb::pb
 
 namespace vordb::vnode {
 
 struct Component {
-  Component(State& state, Turn& current_turn) : vnode(state), turn(current_turn) {}
+  Component(SharedState& state, Turn& current_turn) : vnode(state), turn(current_turn) {}
 
-  State& vnode;
+  SharedState& vnode;
   Turn& turn;
 
+  ActorId actor_id() const { return {ActorKind::kVnode, 0, vnode.id}; }
   // The column family that stores this vnode's data.
   Family column_family() const;
   // These functions build a request for a whole table, one record or a range, but do not issue it.
@@ -37,23 +41,35 @@ struct Component {
   ReadRequest point_read(Table table, std::string_view name) const;
   ReadRequest range_read(Table table, std::string_view begin, std::string_view end) const;
 
-  // Issues a disk read. Returns the result if it is available immediately. Otherwise the caller
-  // must suspend its task with TaskTable::park().
-  std::optional<ReadResult> read(const ReadRequest& request);
+  // Returns the type of a bucket. A task on a dropped bucket only runs to its end, so any type will
+  // do.
+  static const types::DataType& type_of(const Bucket* bucket) {
+    return bucket ? types::data_type(*bucket) : types::set_type();
+  }
+
   // Consumes and returns `read_result` if it is non-null. Otherwise issues `request()` and returns
-  // its result, or suspends the task and returns nullopt if the read has to wait for the disk.
-  template <typename AnyTask, typename MakeRequest>
-  std::optional<ReadResult> next_result(AnyTask& task, ReadResult*& read_result,
+  // its result. If the read has to wait for the disk, moves `task` into `parked`, which is a
+  // ParkedTasks or has the same park(), and returns nullopt.
+  template <typename Parked, typename Task, typename MakeRequest>
+  std::optional<ReadResult> next_result(Parked& parked, Task& task, ReadResult*& read_result,
                                         MakeRequest&& request) {
     if (ReadResult* ready = std::exchange(read_result, nullptr)) return std::move(*ready);
     ReadRequest next = request();
-    next.is_background = is_background(task);
-    std::optional<ReadResult> result = read(next);
-    if (!result) vnode.tasks.park(std::move(task));
+    next.is_background = task.is_background();
+    std::optional<ReadResult> result = turn.env.disk.read(actor_id(), vnode.tasks.new_op(), next);
+    if (!result) parked.park(vnode.tasks.begin_wait(Task::kKind), std::move(task));
     return result;
   }
+  // Runs the task again once the open commit group is durable, and keeps its key latched meanwhile.
+  // A task on a large key calls this after each page, which bounds the work of a turn and the size
+  // of a batch.
+  TaskStatus continue_after_commit(KeyTask& task);
   // Whether the task's reads succeeded and the vnode is not corrupt.
   bool is_loaded(const KeyTask& task) const { return task.load.status.ok() && !vnode.is_corrupt(); }
+  // The error for a client whose request failed in a disk read.
+  ClientError read_error() const {
+    return vnode.is_corrupt() ? corrupt_partition() : read_failed();
+  }
   // Decodes an entry. If it is corrupt, returns null, updates `status` and calls
   // check_corruption().
   SharedEntry decode(const Record& record, absl::Status* status);
@@ -65,8 +81,14 @@ struct Component {
   // Returns the ReplicaStatus for modification, and schedules a write of the vnode's state record.
   ReplicaStatus& mutable_status();
 
-  // Copies `causal_delta` and the timestamp of the durable state into a replication message.
-  void add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const;
+  // Sends `reply` to the coordinator of `request`.
+  template <typename Request>
+  void reply_to(const Request& request, Message&& reply) {
+    turn.outbox.push_back(to_coordinator(vnode.self.node, request, std::move(reply)));
+  }
+  // Returns a random nonzero ID for a snapshot transfer or scrub. It must be unique across
+  // restarts, because messages of an earlier session may still be in flight.
+  uint64_t new_session_id() { return std::max<uint64_t>(turn.env.random.next(), 1); }
   // Returns the HLC timestamp to report to the other owners. Later mutations get higher timestamps.
   Hlc announced_time();
   // Sends a message to other owners, after filling in the fields that describe the sender.

@@ -6,16 +6,9 @@
 #include "core/base/assert.h"
 #include "core/crdt/register.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/storage/hlc_upper_bounds.h"
-#include "core/vnode/replication/ack_sender.h"
-#include "core/vnode/replication/announcer.h"
-#include "core/vnode/replication/delta_sender.h"
-#include "core/vnode/gc/garbage_collector.h"
-#include "core/vnode/handoff.h"
-#include "core/vnode/read/reader.h"
-#include "core/vnode/snapshot/snapshot_receiver.h"
-#include "core/vnode/replication/stability_tracker.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/storage.pb.h"
 
@@ -54,8 +47,7 @@ void GroupCommitter::flush() {
     }
   }
   CommitGroup& committing = vnode.uncommitted.close_group(vnode.tasks.new_op());
-  turn.env.disk.commit(ActorId{ActorKind::kVnode, 0, vnode.id}, committing.op,
-                       std::move(committing.batch));
+  turn.env.disk.commit(actor_id(), committing.op, std::move(committing.batch));
   committing.batch.clear();
 }
 
@@ -101,7 +93,7 @@ void GroupCommitter::erase_dropped_buckets() {
   std::erase_if(mutable_status().buckets, dropped);
 }
 
-std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
+void GroupCommitter::record_durable(const CommitGroup& group) {
   VORDB_ASSERT(
       vnode.time.last_announced() < group.lowest_hlc || group.lowest_hlc.word == Hlc::kMaxWord,
       "a timestamp must not be announced before all mutations up to it are durable");
@@ -119,39 +111,16 @@ std::vector<KeyTask> GroupCommitter::on_durable(CommitGroup&& group) {
       turn.cache.put_value(change.hash, change.bucket, change.key, change.subkey, change.entry);
     }
   }
-  for (Waiter& waiter : group.waiters) AckSender(*this).send_reply(std::move(waiter));
-  for (const AckWaiter& waiter : group.acks) AckSender(*this).acknowledge_durable(waiter);
-  for (DelayedReply& held : group.delayed_replies)
-    ReadHandler(*this).send_delayed_reply(std::move(held));
-  for (KeyRead& read : group.deferred_reads) ReadHandler(*this).begin_deferred(std::move(read));
   VORDB_ASSERT(vnode.durable.hlc <= turn.hlc_upper_bound.durable_bound(),
                "a durable timestamp must not exceed the durable upper bound (D2)");
-  if (group.erases_vnode) {
-    vnode.lifecycle.end_drop();
-    vnode.clock = vnode.durable.clock = {};
-    vnode.unstripped_entries.clear();
-    vnode.status.buckets.clear();
-    turn.cache.clear();
-    return {};
-  }
-  if (!vnode.is_sole_owner()) replicate(group);
-  if (group.resumes_scans) GarbageCollector(*this).continue_fast_scans();
-  for (KeyTask& task : group.next_tasks) vnode.tasks.start(std::move(task));
-  return std::move(group.suspended_tasks);
 }
 
-void GroupCommitter::replicate(const CommitGroup& group) {
-  if (!group.deltas.empty())
-    vnode.progress.probe().begin(group.deltas.back().logged_dot.dot, turn.env.clock.monotonic_us());
-  AnnouncementHandler(*this).announce_if_urgent();
-  DeltaSender(*this).send_group(group);
-  if (vnode.stable_time.is_limited_locally) StabilityTracker(*this).update_stable_time();
-  AnnouncementHandler(*this).continue_catch_up();
-  if (const NodeNumber to = vnode.announcement_schedule.take_ack_peer(); to != 0) {
-    AnnouncementHandler(*this).announce({&to, 1}, false);
-  }
-  SnapshotReceiver(*this).advance();
-  Handoff(*this).advance();
+void GroupCommitter::finish_erase() {
+  vnode.lifecycle.end_drop();
+  vnode.clock = vnode.durable.clock = {};
+  vnode.unstripped_entries.clear();
+  vnode.status.buckets.clear();
+  turn.cache.clear();
 }
 
 }  // namespace vordb::vnode

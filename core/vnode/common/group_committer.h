@@ -3,8 +3,6 @@
 // Labels such as D1 refer to rules in docs/internals/replication.md.
 #pragma once
 
-#include <vector>
-
 #include "core/vnode/common/component.h"
 #include "core/vnode/state/commit_group.h"
 
@@ -24,13 +22,13 @@ class GroupCommitter : Component {
   void end_sole_ownership();
   // Erases the data of dropped buckets with the next batch.
   void erase_dropped_buckets();
-  // Completes the oldest commit group in flight, which is now durable: updates the cache and sends
-  // the group's replies and replication messages. Returns the multi-step tasks that can resume.
-  std::vector<KeyTask> on_durable(CommitGroup&& group);
+  // Advances the durable state and the cache after the oldest group in flight has become durable.
+  void record_durable(const CommitGroup& group);
+  // Clears the state in memory once the group that erases the vnode is durable.
+  void finish_erase();
 
  private:
   void put_clock(CommitGroup& group);
-  void replicate(const CommitGroup& group);
 };
 
 }  // namespace vordb::vnode

@@ -1,9 +1,11 @@
 #include "core/vnode/common/key_loader.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
 #include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/vnode/common/change_writer.h"
 #include "core/vnode/common/redis_loader.h"
@@ -11,15 +13,52 @@
 
 namespace vordb::vnode {
 
-LoadProgress KeyLoader::load(KeyTask& task, ReadResult* read_result) {
+void KeyLoader::plan(KeyTask& task, types::LoadPlan&& plan) const {
+  using Range = types::LoadPlan::Range;
+  KeyLoadState& load = task.load = KeyLoadState{};
+  load.seed = plan.seed;
+  if (plan.selection) {
+    load.redis = Box<RedisLoad>::make();
+    load.redis->selection = *std::move(plan.selection);
+    if (std::holds_alternative<MutateTask>(task.action))
+      load.redis->max_bytes = std::max<uint64_t>(2 * turn.options.max_reply_bytes, 32 << 20);
+    return;
+  }
+  load.point_subkeys = std::move(plan.subkeys);
+  load.reads_range = plan.range != Range::kNone;
+  load.range_after = std::move(plan.range_after);
+  if (plan.range == Range::kPage) load.limit = uint32_t(turn.env.knobs.vnode.max_step_entries);
+}
+
+types::LoadedKey KeyLoader::loaded_key(KeyTask& task) {
   KeyLoadState& load = task.load;
+  if (!load.redis) return {load.state, load.has_more, load.last_subkey};
+  const RedisLoad& redis = *load.redis;
+  return {.state = load.state,
+          .has_more = !redis.page_end.empty(),
+          .last_subkey = redis.last_subkey,
+          .selection = &redis.selection,
+          .page_end = redis.page_end,
+          .member_bytes = redis.bytes,
+          .is_too_large = redis.is_too_large};
+}
+
+// Only a Redis program can fail after it has changed entries.
+void KeyLoader::discard(KeyTask& task) {
+  if (task.load.redis) task.load.redis->has_header = false;
+}
+
+LoadProgress KeyLoader::load(KeyTask& task, TaskInput input) {
+  KeyLoadState& load = task.load;
+  ReadResult* read_result = input.read_result;
+  if (input.previous_load) reuse_previous_load(task, std::move(*input.previous_load));
   if (load.request_token) {
     if (load_stored_result(task, read_result) == LoadProgress::kWaiting)
       return LoadProgress::kWaiting;
     read_result = nullptr;
   }
   if (load.redis && !load.redis->is_done()) {
-    if (!RedisLoader(*this).load(task, read_result)) return LoadProgress::kWaiting;
+    if (load_selection(task, read_result) == LoadProgress::kWaiting) return LoadProgress::kWaiting;
     read_result = nullptr;
   }
   if (load.reads_range) {
@@ -33,12 +72,12 @@ LoadProgress KeyLoader::load(KeyTask& task, ReadResult* read_result) {
   return check_log_indexes(task, read_result);
 }
 
+// Reuses the entries that the previous task on the key has loaded and updated.
 // A range read takes a round trip to the disk's threads while the key is latched. Without this, a
 // hot key that is not cached would complete one task per round trip.
 void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoadState&& previous) {
   KeyLoadState& load = task.load;
-  const bool mutates = std::holds_alternative<MutateTask>(task.action);
-  if (!previous.status.ok() || !(mutates || std::holds_alternative<MergeTask>(task.action))) return;
+  if (!previous.status.ok()) return;
   if (load.redis && previous.redis) return RedisLoader::reuse(load, std::move(previous));
   if (previous.is_complete && load.limit == 0) {
     load.state = std::move(previous.state);
@@ -54,6 +93,20 @@ void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoadState&& previous) {
   }
 }
 
+LoadProgress KeyLoader::load_selection(KeyTask& task, ReadResult* read_result) {
+  RedisLoader loader(*this);
+  const RedisLoader::Target target{task.bucket, task.hash, task.key, *task.load.redis,
+                                   task.load.state};
+  while (read_result || loader.needs_read(target)) {
+    const std::optional<ReadResult> result =
+        next_result(vnode.tasks, task, read_result, [&] { return loader.next_read(target); });
+    if (!result) return LoadProgress::kWaiting;
+    loader.consume(target, *result);
+  }
+  task.load.status.Update(target.load.status);
+  return LoadProgress::kReady;
+}
+
 LoadProgress KeyLoader::load_stored_result(KeyTask& task, ReadResult* read_result) {
   KeyLoadState& load = task.load;
   const std::string token = *load.request_token;
@@ -63,7 +116,7 @@ LoadProgress KeyLoader::load_stored_result(KeyTask& task, ReadResult* read_resul
     return LoadProgress::kReady;
   }
   const auto request = [&] { return point_read(Table::kResults, token); };
-  const std::optional<ReadResult> result = next_result(task, read_result, request);
+  const std::optional<ReadResult> result = next_result(vnode.tasks, task, read_result, request);
   if (!result) return LoadProgress::kWaiting;
   load.request_token.reset();
   if (!result->status.ok()) {
@@ -106,11 +159,11 @@ LoadProgress KeyLoader::load_range(KeyTask& task, ReadResult* read_result) {
                    key_end(task.bucket, task.key));
     page.limit_records = load.limit == 0 ? UINT32_MAX : load.limit;
     if (load.limit == 0) return page;
-    page.limit_bytes = kMaxDotBytes;
+    page.limit_bytes = types::kMaxDotBytes;
     if (turn.env.buggify(VnodeFaultPoint::kSingleEntryDeleteStep)) page.limit_records = 1;
     return page;
   };
-  const std::optional<ReadResult> result = next_result(task, read_result, request);
+  const std::optional<ReadResult> result = next_result(vnode.tasks, task, read_result, request);
   if (!result) return LoadProgress::kWaiting;
   consume_range(task, *result);
   return LoadProgress::kReady;
@@ -157,7 +210,7 @@ LoadProgress KeyLoader::load_points(KeyTask& task, ReadResult* read_result) {
       continue;
     }
     const auto request = [&] { return point_read(Table::kEntries, name); };
-    const std::optional<ReadResult> result = next_result(task, read_result, request);
+    const std::optional<ReadResult> result = next_result(vnode.tasks, task, read_result, request);
     if (!result) return LoadProgress::kWaiting;
     load.point_subkeys.pop_back();
     load.status.Update(result->status);
@@ -179,7 +232,7 @@ LoadProgress KeyLoader::check_log_indexes(KeyTask& task, ReadResult* read_result
       probe.end = load.probes.back().end;
       return probe;
     };
-    const std::optional<ReadResult> result = next_result(task, read_result, request);
+    const std::optional<ReadResult> result = next_result(vnode.tasks, task, read_result, request);
     if (!result) return LoadProgress::kWaiting;
     load.probes.pop_back();
     load.status.Update(result->status);

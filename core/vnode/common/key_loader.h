@@ -14,13 +14,19 @@ class KeyLoader : Component {
  public:
   explicit KeyLoader(const Component& component) : Component(component) {}
 
-  // Performs the reads planned in `task.load`, starting with `read_result` if the task was waiting
-  // for one. Returns kWaiting if the task was suspended to wait for the disk.
-  LoadProgress load(KeyTask& task, ReadResult* read_result);
-  // Avoids disk reads by reusing the entries that the previous task on the key loaded and updated.
-  void reuse_previous_load(KeyTask& task, KeyLoadState&& previous);
+  // Replaces `task.load` with the reads of `plan`. The caller may then add a request token and log
+  // probes.
+  void plan(KeyTask& task, types::LoadPlan&& plan) const;
+  // Performs or continues the planned reads. Returns kWaiting if it has parked the task.
+  LoadProgress load(KeyTask& task, TaskInput input);
+  // Returns the loaded entries in the form that a data type takes. The result refers into `task`.
+  static types::LoadedKey loaded_key(KeyTask& task);
+  // Keeps the next task on the key from reusing entries whose changes were not committed.
+  static void discard(KeyTask& task);
 
  private:
+  void reuse_previous_load(KeyTask& task, KeyLoadState&& previous);
+  LoadProgress load_selection(KeyTask& task, ReadResult* read_result);
   LoadProgress load_stored_result(KeyTask& task, ReadResult* read_result);
   LoadProgress load_range(KeyTask& task, ReadResult* read_result);
   bool load_cached(KeyTask& task);

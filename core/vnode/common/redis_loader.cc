@@ -76,28 +76,10 @@ uint64_t live_members(const redis::KeyView& key) {
 
 }  // namespace
 
-bool RedisLoader::load(KeyTask& task, ReadResult* read_result) {
-  RedisLoad& load = *task.load.redis;
-  if (!run(task, {task.bucket, task.hash, task.key, load, task.load.state, nullptr}, read_result))
-    return false;
-  task.load.status.Update(load.status);
-  return true;
-}
-
-bool RedisLoader::load(ReadTask& task, ReadResult* read_result) {
-  const KeyRead& read = task.read;
-  RedisLoad& load = *task.redis;
-  if (!read_result) load.snapshot = turn.env.disk.open_snapshot();
-  if (!run(task, {read.bucket, read.key_hash, read.key, load, task.state, &task}, read_result))
-    return false;
-  turn.env.disk.close_snapshot(load.snapshot);
-  return true;
-}
-
 void RedisLoader::reuse(KeyLoadState& load, KeyLoadState&& previous) {
   if (!previous.redis->has_header || previous.redis->is_too_large) return;
-  const redis::Selection& before = previous.redis->selection;
-  const redis::Selection& selection = load.redis->selection;
+  const Selection& before = previous.redis->selection;
+  const Selection& selection = load.redis->selection;
   const bool has_members = before.scan == MemberScan::kNone &&
                            selection.scan == MemberScan::kNone &&
                            before.members == selection.members;
@@ -109,23 +91,22 @@ void RedisLoader::reuse(KeyLoadState& load, KeyLoadState&& previous) {
   load.redis->stage = has_members ? RedisLoad::Stage::kDone : RedisLoad::Stage::kHeader;
 }
 
-// `target` refers into `task`, and is invalid once the task is parked.
-template <typename AnyTask>
-bool RedisLoader::run(AnyTask& task, const Target& target, ReadResult* read_result) {
-  RedisLoad& load = target.load;
-  while (!load.is_done()) {
-    if (load.fetches.empty()) {
+bool RedisLoader::needs_read(const Target& target) {
+  while (!target.load.is_done()) {
+    if (target.load.fetches.empty()) {
       advance(target);
-    } else if (read_result || !try_fetch_from_uncommitted(target)) {
-      const std::optional<ReadResult> result =
-          next_result(task, read_result, [&] { return next_read(target); });
-      if (!result) return false;
-      consume(target, *result);
-      load.is_too_large = load.bytes > load.max_bytes;
-      if (!load.status.ok() || load.is_too_large) load.stage = RedisLoad::Stage::kDone;
+    } else if (!try_fetch_from_uncommitted(target)) {
+      return true;
     }
   }
-  return true;
+  return false;
+}
+
+void RedisLoader::consume(const Target& target, const ReadResult& result) {
+  RedisLoad& load = target.load;
+  add_entries(target, result);
+  load.is_too_large = load.bytes > load.max_bytes;
+  if (!load.status.ok() || load.is_too_large) load.stage = RedisLoad::Stage::kDone;
 }
 
 // Plans the fetches of the next stage.
@@ -157,7 +138,7 @@ void RedisLoader::begin_header(const Target& target) {
   std::vector<KeyEntry> uncommitted =
       vnode.uncommitted.entries_in(target.bucket, target.key, {}, redis::kMembersBegin);
   // The disk may already hold a batch that the cache lacks, and the next read must not go back.
-  if (target.reader && !uncommitted.empty()) turn.cache.erase(target.hash);
+  if (target.is_read && !uncommitted.empty()) turn.cache.erase(target.hash);
   const KeyState* cached = turn.cache.peek(target.hash, target.bucket, target.key);
   if (!cached || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnLoad)) {
     load.is_header_current = uncommitted.empty();
@@ -179,7 +160,7 @@ void RedisLoader::end_header(const Target& target) {
   load.has_header = true;
   load.stage = RedisLoad::Stage::kMembers;
   // Unlike a key task, a read does not keep other tasks from changing the key meanwhile.
-  if (target.reader && target.reader->commit_count_at_start != vnode.durable.durable_commit_count())
+  if (target.is_read && target.commit_count_at_start != vnode.durable.durable_commit_count())
     load.is_header_current = false;
   if (load.is_header_current && !turn.env.buggify(VnodeFaultPoint::kSkipCachingLoad))
     turn.cache.put(target.hash, target.bucket, target.key,
@@ -189,10 +170,10 @@ void RedisLoader::end_header(const Target& target) {
   if (load.selection.scan == MemberScan::kPurge) {
     plan_purge(load, target.state, key);
   } else {
-    plan_scan(load, key, target.reader == nullptr);
+    plan_scan(load, key, !target.is_read);
   }
   // Members that the summary does not count can hold nothing but a causal context.
-  if (!target.reader && key.summary() == redis::Summary{} && vnode.allows_blind_writes()) return;
+  if (!target.is_read && key.summary() == redis::Summary{} && vnode.allows_blind_writes()) return;
   const std::vector<std::string>& members = load.selection.members;
   for (auto member = members.rbegin(); member != members.rend(); ++member) {
     if (redis::is_header(*member)) continue;
@@ -203,7 +184,7 @@ void RedisLoader::end_header(const Target& target) {
 }
 
 void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key, bool is_write) const {
-  const redis::Selection& selection = load.selection;
+  const Selection& selection = load.selection;
   const std::string& begin = selection.begin;
   if (selection.scan == MemberScan::kNone || redis::is_header(begin) || begin >= redis::kMembersEnd)
     return;
@@ -266,7 +247,7 @@ void RedisLoader::plan_purge(RedisLoad& load, const KeyState& header,
 // Completes the fetch of one entry without the disk, if the entry has an uncommitted write.
 bool RedisLoader::try_fetch_from_uncommitted(const Target& target) {
   const Fetch& fetch = target.load.fetches.back();
-  if (target.reader || !fetch.end.empty()) return false;
+  if (target.is_read || !fetch.end.empty()) return false;
   const SharedEntry* newest =
       vnode.uncommitted.find(entry_name(target.bucket, target.key, fetch.begin));
   if (!newest) return false;
@@ -291,7 +272,7 @@ ReadRequest RedisLoader::next_read(const Target& target) {
   if (fetch.end.empty()) return request;
   // The key is latched during the read, so only writes that are uncommitted now can differ from the
   // disk.
-  if (!target.reader) {
+  if (!target.is_read) {
     load.uncommitted_entries =
         vnode.uncommitted.entries_in(target.bucket, target.key, fetch.begin, fetch.end);
   }
@@ -318,7 +299,7 @@ std::vector<KeyEntry> RedisLoader::decode_entries(RedisLoad& load, const ReadRes
   return entries;
 }
 
-void RedisLoader::consume(const Target& target, const ReadResult& result) {
+void RedisLoader::add_entries(const Target& target, const ReadResult& result) {
   RedisLoad& load = target.load;
   std::vector<KeyEntry> stored = decode_entries(load, result);
   if (!load.status.ok()) return;

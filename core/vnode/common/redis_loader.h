@@ -17,28 +17,28 @@ class RedisLoader : Component {
  public:
   explicit RedisLoader(const Component& component) : Component(component) {}
 
-  // Both overloads continue with `read_result` if the task was waiting for one, and return false if
-  // the task was suspended to wait for the disk. A KeyTask sees uncommitted writes. A ReadTask sees
-  // a consistent snapshot of the durable state.
-  bool load(KeyTask& task, ReadResult* read_result);
-  bool load(ReadTask& task, ReadResult* read_result);
-
-  // Avoids disk reads by reusing the entries that the previous task on the key loaded and updated.
-  static void reuse(KeyLoadState& load, KeyLoadState&& previous);
-
- private:
-  // References to the fields of a KeyTask or ReadTask that the loader uses.
+  // References to the fields of the task that loads the key.
   struct Target {
     BucketId bucket;
     uint64_t hash;
     std::string_view key;
     RedisLoad& load;
     KeyState& state;
-    const ReadTask* reader;  // the task if it is a client read; null for a KeyTask
+    // A client's read sees a snapshot of the durable state. Other tasks see uncommitted writes too.
+    bool is_read = false;
+    uint64_t commit_count_at_start = 0;  // for a read: DurableState::durable_commit_count()
   };
 
-  template <typename AnyTask>
-  bool run(AnyTask& task, const Target& target, ReadResult* read_result);
+  // Loads as much as possible from memory. While it returns true, the caller must issue
+  // next_read() and pass the result to consume().
+  bool needs_read(const Target& target);
+  ReadRequest next_read(const Target& target);
+  void consume(const Target& target, const ReadResult& result);
+
+  // Avoids disk reads by reusing the entries that the previous task on the key loaded and updated.
+  static void reuse(KeyLoadState& load, KeyLoadState&& previous);
+
+ private:
   // Moves to the next RedisLoad::Stage and plans its reads.
   void advance(const Target& target);
   void begin_header(const Target& target);
@@ -46,9 +46,8 @@ class RedisLoader : Component {
   void plan_scan(RedisLoad& load, const redis::KeyView& key, bool is_write) const;
   void plan_purge(RedisLoad& load, const KeyState& header, const redis::KeyView& key) const;
   bool try_fetch_from_uncommitted(const Target& target);
-  ReadRequest next_read(const Target& target);
   std::vector<KeyEntry> decode_entries(RedisLoad& load, const ReadResult& result);
-  void consume(const Target& target, const ReadResult& result);
+  void add_entries(const Target& target, const ReadResult& result);
   // Plans the rest of a range after a read that found `members` members. `last_subkey` is empty if
   // the read reached the end of the range.
   static void continue_range(RedisLoad& load, uint64_t members, const std::string& last_subkey);

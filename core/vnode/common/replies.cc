@@ -26,11 +26,6 @@ ClientError not_synced() {
                   "retry on another node");
 }
 
-ClientError replica_behind() {
-  return rejected(ErrorCode::kUnavailable,
-                  "this replica has not received all writes in the request's context yet", "retry");
-}
-
 ClientError idempotency_not_ready() {
   return rejected(
       ErrorCode::kUnavailable,

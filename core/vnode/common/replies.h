@@ -26,7 +26,6 @@ ClientError not_owner();
 ClientError corrupt_partition();
 ClientError read_failed();            // a disk read failed without evidence of corruption
 ClientError not_synced();             // the vnode is new and has too little data to serve
-ClientError replica_behind();         // the client's causal token is ahead of this replica
 ClientError idempotency_not_ready();  // a previous owner may have handled the idempotency key
 ClientError clock_ahead();
 ClientError disk_stalled();

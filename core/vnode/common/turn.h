@@ -13,10 +13,10 @@
 #include "core/base/tick.h"
 #include "core/cluster/config/configuration.h"
 #include "core/env/env.h"
-#include "core/vnode/state/metrics.h"
 #include "core/vnode/state/background_limits.h"
 #include "core/vnode/state/hlc_upper_bound.h"
 #include "core/vnode/state/key_cache.h"
+#include "core/vnode/state/metrics.h"
 
 namespace vordb::vnode {
 

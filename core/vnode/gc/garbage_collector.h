@@ -8,18 +8,35 @@
 //
 // The collector scans tables page by page. Entries that expire or were deleted are queued in
 // Table::kGcQueue by their *due time*, the earliest time at which they may be collected. The scan
-// of that queue starts a SweepTask for each entry whose due time has passed.
+// of that queue starts a SweepTask (sweeper.h) for each entry whose due time has passed.
 // Labels such as D6 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/common/component.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/gc/scan_cursor_table.h"
 
 namespace vordb::vnode {
 
+// The state that is private to the GarbageCollector.
+class GarbageState {
+ public:
+  // Whether a scan has fallen behind.
+  bool has_backlog() const { return cursors_.has_backlog(); }
+  bool is_scanning(ScanTask::Kind kind) const { return cursors_.in_progress(kind); }
+  // The number of due entries in the last complete scan.
+  uint64_t due_entries() const { return cursors_.due_entries(); }
+
+ private:
+  friend class GarbageCollector;
+  ScanCursorTable cursors_;
+  ParkedTasks<ScanTask> scans_;
+  VORDB_FIELDS(GarbageState, cursors_, scans_)
+};
+
 class GarbageCollector : Component {
  public:
-  explicit GarbageCollector(const Component& component) : Component(component) {}
+  GarbageCollector(const Component& component, GarbageState& state)
+      : Component(component), state_(state) {}
 
   // Begins scanning a table, unless a scan of this kind is in progress.
   void begin_scan(ScanTask::Kind kind);
@@ -29,23 +46,8 @@ class GarbageCollector : Component {
   void continue_scans();
   // Reads the next page of each scan that has fallen behind, if the shard's limit allows it.
   void continue_fast_scans();
-  void process_page(const ScanTask& task, const ReadResult& result);
-  // Lists the reads that a SweepTask needs.
-  void plan(KeyTask& task);
-  // Runs a SweepTask: deletes the loaded entry or purges its key, if that is safe by now. Returns
-  // false if another page must be loaded.
-  bool sweep(KeyTask& task);
-  // Deletes the row of Table::kGcQueue that started this SweepTask.
-  void erase_gc_queue_row(const KeyTask& task);
-  // Whether this owner may purge data that became collectable at `due_time`. Each owner waits for a
-  // different delay, so that usually only the first one purges a key.
-  bool may_purge(Hlc due_time, Hlc now) const;
-  // Whether the vnode lacks a mutation from a replica ID that is no longer in use, and the owners
-  // have not yet agreed that this mutation is lost (D9). Tombstones must be kept until they have.
-  bool has_unsealed_gaps() const;
-  // Whether this vnode has every acknowledged write that could have extended a TTL beyond `expiry`
-  // (D12).
-  bool has_all_renewals(const Bucket& bucket, Hlc expiry) const;
+  // Continues the scan that has waited for the disk operation `op`.
+  void resume(OpId op, const ReadResult& result) { process_page(state_.scans_.unpark(op), result); }
 
   // Starts a limited number of StripTasks, which remove redundant causality metadata from entries
   // (D6). Called when the gap-free prefix of the vnode clock grows, and periodically for the
@@ -53,17 +55,19 @@ class GarbageCollector : Component {
   void begin_strips();
   // Runs a StripTask. This removes only redundant data, so it need not be atomic with the update of
   // the vnode clock.
-  void strip(KeyTask& task);
+  TaskStatus strip(KeyTask& task, ReadResult* read_result);
 
  private:
   void scan(ScanTask::Kind kind, uint64_t records);
+  void process_page(const ScanTask& task, const ReadResult& result);
   std::optional<crdt::Dot> next_trim_target() const;
   void end_scan(ScanTask::Kind kind);
   void start_sweeps(const ReadResult& result);
   void start_strips(const std::vector<std::string>& names);
   void expire_results(const ReadResult& result);
   void trim_log(const crdt::Dot& last, const ReadResult& result);
-  bool purge(KeyTask& task);
+
+  GarbageState& state_;
 };
 
 }  // namespace vordb::vnode

@@ -3,36 +3,8 @@
 #include <algorithm>
 
 #include "core/base/assert.h"
-#include "core/crdt/counter.h"
-#include "core/crdt/register.h"
-#include "core/crdt/set.h"
 
 namespace vordb::vnode {
-
-std::optional<Hlc> gc_due_time(std::string_view subkey, const crdt::Entry& entry) {
-  crdt::EntryKind kind;
-  if (entry.live.empty() || !crdt::parse_kind(subkey, &kind)) return std::nullopt;
-  switch (kind) {
-    case crdt::EntryKind::kRegister: {
-      const crdt::Payload& payload = entry.live.back().payload;
-      if (payload.is_tombstone) return payload.hlc;
-      if (payload.expires_at_ms == 0) return std::nullopt;
-      return std::max(payload.hlc, Hlc::from_ms(payload.expires_at_ms));
-    }
-    case crdt::EntryKind::kMeta:
-      return Hlc::from_ms(crdt::meta_expiry_ms(entry));
-    case crdt::EntryKind::kCounter:
-    case crdt::EntryKind::kRedisCounter:
-      if (crdt::is_counter_present(entry)) return std::nullopt;
-      return entry.baseline.reset_hlc;
-    case crdt::EntryKind::kElement:
-    case crdt::EntryKind::kRedisString:  // the other Redis entries are due by key, not by entry
-    case crdt::EntryKind::kRedisExpiry:
-    case crdt::EntryKind::kRedisMember:
-      return std::nullopt;
-  }
-  return std::nullopt;
-}
 
 void ScanCursorTable::begin(Kind kind, Hlc end_time) {
   const bool inserted = cursors_.try_emplace(kind, Cursor{{}, end_time}).second;

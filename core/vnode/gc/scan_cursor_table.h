@@ -4,22 +4,31 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "core/base/fields.h"
-#include "core/crdt/entry.h"
+#include "core/crdt/dot.h"
 #include "core/crdt/hlc.h"
 #include "core/env/disk.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/state/parked_tasks.h"
 
 namespace vordb::vnode {
 
-// Returns the time at which an entry is due for garbage collection, which is its sort key in
-// Table::kGcQueue. Returns nullopt if only a mutation can remove the entry.
-std::optional<Hlc> gc_due_time(std::string_view subkey, const crdt::Entry& entry);
+// Reads one page of a table for the garbage collector.
+struct ScanTask {
+  static constexpr TaskKind kKind = TaskKind::kGarbageScan;
+  static bool is_background() { return true; }
+
+  enum class Kind : uint8_t {
+    kDue,         // entries that are due for garbage collection
+    kResults,     // stored results of idempotent requests
+    kDotLog,      // replication log records that all owners have
+    kUnstripped,  // entries that still store a causal context
+  } kind = Kind::kDue;
+  crdt::Dot last = {};  // for kDotLog: the last dot of the range being trimmed
+  VORDB_FIELDS(ScanTask, kind, last)
+};
 
 class ScanCursorTable {
  public:

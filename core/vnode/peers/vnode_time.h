@@ -27,6 +27,11 @@ class VnodeTime {
   // Records a timestamp from another node or a client. Later mutations get a higher one (D4).
   void observe(Hlc timestamp, const Instant& now) { clock_.observe(timestamp, now); }
   Hlc advance(const Instant& now) { return clock_.advance(now); }
+  // Ensures that later mutations follow a read that evaluated expiry at `now_ms` (D14).
+  Hlc observe_read(uint64_t now_ms, const Instant& now) {
+    observe(Hlc::from_ms(now_ms), now);
+    return advance(now);
+  }
   Hlc at(const Instant& now) const { return clock_.at(now); }
   Hlc last() const { return clock_.last(); }
 

@@ -1,37 +1,18 @@
-// Sends a vnode's replies to request coordinators: the result of a mutation, and the
-// acknowledgement of data replicated from another owner. Both are sent only once the data is
-// durable.
-// Rules such as D17 are in docs/internals/replication.md, and those such as C12 in membership.md.
+// Tells a request's coordinator that data from another owner has become durable here, so that this
+// owner counts toward the request's quorum.
+// Labels such as C12 refer to rules in docs/internals/membership.md.
 #pragma once
 
-#include <string>
-
-#include "core/storage/stored_result.h"
 #include "core/vnode/common/component.h"
-#include "core/vnode/state/commit_group.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/replication/replication_state.h"
 
 namespace vordb::vnode {
 
 class AckSender : Component {
  public:
-  explicit AckSender(const Component& component) : Component(component) {}
+  AckSender(const Component& component, ReplicationState& state)
+      : Component(component), state_(state) {}
 
-  // Schedules the reply to the task's mutation. The reply is sent once `dot`, the mutation's ID, is
-  // durable.
-  void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
-  // Schedules the reply to a mutation that had no effect.
-  void acknowledge_noop(KeyTask& task, Hlc hlc);
-  // Stores the result of a request under its idempotency key, for retries (D17).
-  void store_result(const KeyedResult& result);
-  // Called between the steps of a mutation. Keeps the coordinator from timing out.
-  void report_progress(MutateTask& mutate);
-  // Sends an error reply immediately.
-  void reject(const KeyMutation& mutation, ClientError error);
-  // Rejects the mutation, and asks its coordinator to read the key from all owners first (D19).
-  void request_read(KeyMutation&& mutation);
-  // Sends the reply to a mutation that has become durable.
-  void send_reply(Waiter&& waiter);
   // Acknowledges data from another owner once all pending write batches are durable. If
   // `is_rejected` is set, sends a rejection immediately instead.
   void acknowledge_merge(const AckWaiter& waiter, bool is_rejected);
@@ -39,11 +20,12 @@ class AckSender : Component {
   // since it was sent (C12). If the sender has a newer configuration, the acknowledgement is
   // delayed until this node has it too.
   void acknowledge_durable(const AckWaiter& waiter);
+  // Sends the acknowledgements that were delayed until the configuration changed.
+  void send_delayed_acks();
   void send_ack(const AckWaiter& waiter, bool is_rejected);
 
  private:
-  void add_waiter(const KeyTask& task, const crdt::Dot& dot, Hlc hlc);
-  std::string make_reply_token(const KeyTask& task, Hlc hlc) const;
+  ReplicationState& state_;
 };
 
 }  // namespace vordb::vnode

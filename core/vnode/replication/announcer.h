@@ -6,11 +6,13 @@
 // rules in docs/internals/replication.md.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <vector>
 
 #include "core/crdt/dot.h"
 #include "core/vnode/common/component.h"
+#include "core/vnode/replication/replication_state.h"
 
 namespace vordb::pb {
 class PeerMessage;
@@ -18,32 +20,45 @@ class PeerMessage;
 
 namespace vordb::vnode {
 
-class AnnouncementHandler : Component {
+class Announcer : Component {
  public:
-  explicit AnnouncementHandler(const Component& component) : Component(component) {}
+  Announcer(const Component& component, ReplicationState& state)
+      : Component(component), state_(state) {}
 
-  // Sends an announcement. `request_reply` asks the recipients for their announcements.
-  // `request_catch_up` asks for the next batch of mutations that this vnode has missed
-  // (catch_up.h).
-  void announce(std::span<const NodeNumber> to, bool request_reply, bool request_catch_up = false);
-  // Requests the next batch of missed mutations, if the vnode is ready for it.
-  void continue_catch_up();
   // Called every sync interval. Announces if anything but the timestamps has changed.
   void tick();
   // Announces if the vnode has just started or the owners have changed.
   void announce_if_urgent();
   // Announces to all peers and requests their announcements.
   void announce_to_all();
-  void receive(const pb::PeerMessage& message, const crdt::ReplicaId& from);
-  // Handles a heartbeat from the peer `from`. Updates the peer's timestamps, or requests a full
-  // announcement if the hash differs from that of the last one received.
-  void on_vnode_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch);
+  // Asks `source` for the next batch of mutations that this vnode has missed (catch_up.h).
+  void request_catch_up(NodeNumber source) { announce({&source, 1}, false, true); }
+  // Acknowledges the mutations that a peer has resent, if any. Call when a batch becomes durable.
+  void acknowledge_gossip();
+  // Returns a hash of the last announcement with the current timestamps, or nullopt if the vnode
+  // has changed and must send a full announcement.
+  static std::optional<VnodeHeartbeat> make_heartbeat(const SharedState& vnode,
+                                                      const ReplicationState& state,
+                                                      const Turn& turn);
+
+  // What an announcement has revealed.
+  struct PeerUpdate {
+    PeerView view;
+    bool is_first = false;  // no announcement had arrived since this vnode started
+    // The replicas from which the peer has received mutations since its previous announcement.
+    std::vector<crdt::ReplicaId> active_replicas;
+  };
+  // Records a peer's announcement. Returns nullopt if it is outdated.
+  std::optional<PeerUpdate> receive(const pb::PeerMessage& message, const crdt::ReplicaId& from);
+  // Handles a heartbeat, and returns whether it has updated the peer's timestamps. If its hash
+  // differs from that of the last announcement, requests a full announcement instead.
+  bool try_apply_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch);
 
  private:
-  // Runs the work that depends on a peer's state, such as anti-entropy and handoff. For the
-  // arguments, see CatchUp::maybe_queue() and Gossip::maybe_begin_round().
-  void on_peer_update(NodeNumber from, bool is_first,
-                      const std::vector<crdt::ReplicaId>& active_replicas);
+  // `request_reply` asks the recipients for their announcements.
+  void announce(std::span<const NodeNumber> to, bool request_reply, bool request_catch_up = false);
+
+  ReplicationState& state_;
 };
 
 }  // namespace vordb::vnode

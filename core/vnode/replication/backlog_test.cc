@@ -217,7 +217,7 @@ TEST_CASE("I8: frequent sweeps do not rescan the idempotency keys") {
   harness.sweep_all();
   harness.disk(1).async_reads = true;
   harness.sweep(1);
-  CHECK_FALSE(harness.vnode(1).state().scan_cursors.in_progress(vnode::ScanTask::Kind::kResults));
+  CHECK_FALSE(harness.vnode(1).features().gc.is_scanning(vnode::ScanTask::Kind::kResults));
 }
 
 TEST_CASE("deadlines: a mutation that waits for the disk beyond its timeout is not applied") {

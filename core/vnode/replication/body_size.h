@@ -6,17 +6,17 @@
 #include <cstdint>
 
 #include "core/base/fields.h"
-
-namespace vordb {
-struct VnodeKnobs;
-}
+#include "core/env/vnode_knobs.h"
 
 namespace vordb::vnode {
 
 // A message ends after the key that reaches a limit. The update of one key is never split, because
 // its entries reflect all of its mutations (D3). Mutations are counted by their IDs, called dots.
 struct BodyLimits {
-  static BodyLimits of(const VnodeKnobs& knobs);
+  static BodyLimits of(const VnodeKnobs& knobs) {
+    return {knobs.max_body_bytes, knobs.max_body_dots, knobs.max_body_requested,
+            uint32_t(knobs.max_entry_dots), knobs.max_body_dots};
+  }
 
   size_t max_bytes = SIZE_MAX;
   size_t max_dots = SIZE_MAX;

@@ -6,6 +6,7 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
+#include "core/vnode/replication/announcer.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::vnode {
@@ -15,8 +16,7 @@ using Phase = CatchUpState::Phase;
 // Returns the peer's announcement if the peer can supply missing dots, otherwise null.
 const PeerView* CatchUp::source_view(NodeNumber peer) const {
   if (!vnode.roles.is_serving() || !vnode.status.is_activated || vnode.is_corrupt() ||
-      vnode.is_erased() || vnode.incoming_snapshot.in_progress() ||
-      vnode.incoming_snapshot.queued_source() != 0 || contains(turn.blocked_peers, peer))
+      vnode.is_erased() || awaits_snapshot_ || contains(turn.blocked_peers, peer))
     return nullptr;
   const PeerView* view = vnode.peers.find_current(peer, vnode.peer_context(turn.configuration));
   return view && view->is_complete && !vnode.clock.covers(view->clock) ? view : nullptr;
@@ -31,7 +31,7 @@ uint64_t CatchUp::next_deadline_us() const {
 // A peer's deltas precede its announcement on the same link, so its own dots are missing only if
 // they were lost. Dots of third nodes may still be in flight, and count only once they are overdue.
 void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
-  CatchUpState& state = vnode.catch_up;
+  CatchUpState& state = state_.catch_up_;
   const PeerView* view = source_view(peer);
   if (!view) {
     state.first_missing.erase(peer);
@@ -57,7 +57,7 @@ void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
 }
 
 void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
-  CatchUpState::Session& session = vnode.catch_up.session;
+  CatchUpState::Session& session = state_.catch_up_.session;
   crdt::VnodeClock dots;
   for (const pb::Dot& dot : updates.voids()) dots.add(from_pb(dot));
   for (const pb::KeyUpdate& key : updates.keys()) {
@@ -68,25 +68,24 @@ void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
   turn.background_limits.catch_up_rate.charge(
       updates.ByteSizeLong(), turn.options.handoff_bytes_per_s, turn.env.clock.monotonic_us());
   if (session.phase != Phase::kRequested || session.source != peer) {
-    if (progress) vnode.announcement_schedule.schedule_ack(peer);
+    if (progress) state_.announcements_.schedule_ack(peer);
     return;
   }
   if (!progress) return stop();
   session = {Phase::kMerging, peer, next_deadline_us(), std::move(dots)};
 }
 
-NodeNumber CatchUp::advance() {
-  CatchUpState::Session& session = vnode.catch_up.session;
-  if (session.phase == Phase::kIdle) return 0;
+void CatchUp::advance() {
+  CatchUpState::Session& session = state_.catch_up_.session;
+  if (session.phase == Phase::kIdle) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (session.phase == Phase::kMerging && vnode.durable.clock.covers(session.batch)) {
-    vnode.announcement_schedule.schedule_ack(session.source);
+    state_.announcements_.schedule_ack(session.source);
     session = {Phase::kQueued, session.source, next_deadline_us(), {}};
   }
   if (now_us >= session.deadline_us ||
       (session.phase != Phase::kMerging && !source_view(session.source))) {
-    stop();
-    return 0;
+    return stop();
   }
   const uint64_t deadline_us = next_deadline_us();
   // A peer serves only a replica that announces itself as fenced.
@@ -95,15 +94,15 @@ NodeNumber CatchUp::advance() {
       turn.env.disk.free_space() == FreeSpace::kCritical ||
       !turn.background_limits.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.max_catch_ups,
                                                 now_us, deadline_us))
-    return 0;
-  vnode.announcement_schedule.cancel_ack(session.source);
+    return;
+  state_.announcements_.cancel_ack(session.source);
   session.phase = Phase::kRequested;
   session.deadline_us = deadline_us;
-  return session.source;
+  Announcer(*this, state_).request_catch_up(session.source);
 }
 
 void CatchUp::stop() {
-  vnode.catch_up.session = {};
+  state_.catch_up_.session = {};
   turn.background_limits.catch_ups.release(vnode.id);
 }
 

@@ -6,27 +6,33 @@
 #pragma once
 
 #include "core/vnode/common/component.h"
+#include "core/vnode/replication/replication_state.h"
 
 namespace vordb::vnode {
 
 class CatchUp : Component {
  public:
-  explicit CatchUp(const Component& component) : Component(component) {}
+  // `awaits_snapshot` means that the vnode is fetching a full copy, or is about to.
+  CatchUp(const Component& component, ReplicationState& state, bool awaits_snapshot)
+      : Component(component), state_(state), awaits_snapshot_(awaits_snapshot) {}
 
   // Queues a catch-up if the peer's latest status message shows that this vnode has a backlog.
   // `is_first` is true for the first such message received since this vnode started.
   void maybe_queue(NodeNumber peer, bool is_first);
   // Records the arrival of a batch of mutations from a peer. Call before merging the batch.
   void record_batch(NodeNumber peer, const pb::Updates& updates);
-  // Ends a catch-up that is complete or has timed out. Returns the peer from which the caller must
-  // request the next batch now, or 0.
-  NodeNumber advance();
+  // Requests the next batch if the vnode is ready for it, or ends a catch-up that is complete or
+  // has timed out.
+  void advance();
 
  private:
   // Returns the peer's reported state if the peer can supply missing mutations, otherwise null.
   const PeerView* source_view(NodeNumber peer) const;
   uint64_t next_deadline_us() const;
   void stop();
+
+  ReplicationState& state_;
+  bool awaits_snapshot_;
 };
 
 }  // namespace vordb::vnode

@@ -4,6 +4,7 @@
 
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
+#include "proto/peer.pb.h"
 
 namespace vordb::vnode {
 
@@ -25,7 +26,7 @@ bool CausalDeltaReader::exceeds_limits(const CollectTask& task) const {
   constexpr size_t kConcurrentLargeClosures = 4;
   const size_t large = turn.env.knobs.vnode.max_push_entries;
   const size_t entries = task.causal_delta.entry_count();
-  const size_t others = vnode.tasks.parked_delta_entries();
+  const size_t others = state_.parked_tasks_.foreground_entries();
   const bool is_over_budget = entries + others > kConcurrentLargeClosures * large;
   if (std::holds_alternative<KeyPush>(task.purpose)) return entries > large || is_over_budget;
   // A write's own delta is normally small, and a step of a large deletion runs alone.
@@ -47,7 +48,7 @@ std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResul
     std::optional<ReadRequest> request;
     if (!read_result && !(request = task.causal_delta.next_read(column_family()))) break;
     const std::optional<ReadResult> result =
-        next_result(task, read_result, [&] { return *std::move(request); });
+        next_result(state_.parked_tasks_, task, read_result, [&] { return *std::move(request); });
     if (!result) return std::nullopt;
     status = task.causal_delta.consume(*result, turn.configuration);
   }
@@ -57,6 +58,11 @@ std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResul
   check_corruption(status);
   turn.env.disk.close_snapshot(task.causal_delta.disk_snapshot());
   return status;
+}
+
+void CausalDeltaReader::add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const {
+  causal_delta.add_to(updates);
+  updates->set_hlc(vnode.durable.hlc.word);
 }
 
 }  // namespace vordb::vnode

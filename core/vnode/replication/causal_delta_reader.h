@@ -1,5 +1,5 @@
 // Performs the disk reads that collect a causal delta: a set of mutations and entries that must be
-// replicated together (state/causal_delta.h).
+// replicated together (causal_delta.h).
 #pragma once
 
 #include <optional>
@@ -7,13 +7,14 @@
 
 #include "absl/status/status.h"
 #include "core/vnode/common/component.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/replication/replication_state.h"
 
 namespace vordb::vnode {
 
 class CausalDeltaReader : Component {
  public:
-  explicit CausalDeltaReader(const Component& component) : Component(component) {}
+  CausalDeltaReader(const Component& component, ReplicationState& state)
+      : Component(component), state_(state) {}
 
   // Opens a disk snapshot and returns it with the size limits of a causal delta for the nodes `to`.
   CausalDelta::Bounds begin(std::span<const NodeNumber> to) const;
@@ -22,9 +23,13 @@ class CausalDeltaReader : Component {
   // of CausalDelta::consume(), or ResourceExhausted if the data is so large that it is left to
   // anti-entropy.
   std::optional<absl::Status> read(CollectTask& task, ReadResult* read_result);
+  // Copies a collected causal delta and the timestamp of the durable state into a message.
+  void add_updates(const CausalDelta& causal_delta, pb::Updates* updates) const;
 
  private:
   bool exceeds_limits(const CollectTask& task) const;
+
+  ReplicationState& state_;
 };
 
 }  // namespace vordb::vnode

@@ -15,6 +15,7 @@
 #include "core/storage/codec.h"
 #include "core/vnode/replication/ack_sender.h"
 #include "core/vnode/replication/causal_delta_reader.h"
+#include "core/vnode/replication/gossip.h"
 #include "core/vnode/replication/key_update.h"
 #include "proto/peer.pb.h"
 
@@ -76,8 +77,9 @@ std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
 // Entries are sent with the clock base as of the batch. All mutations of one key go in the same
 // message, because its entries reflect all of them (D3).
 void DeltaSender::send_group(const CommitGroup& group) {
-  if (group.deltas.empty() || !vnode.durable.status.is_activated || vnode.roles.receivers.empty())
-    return;
+  if (group.deltas.empty()) return;
+  state_.probe_.begin(group.deltas.back().logged_dot.dot, turn.env.clock.monotonic_us());
+  if (!vnode.durable.status.is_activated || vnode.roles.receivers.empty()) return;
   std::vector<const Delta*> deltas;
   std::vector<Dot> voids;
   for (const Delta& delta : group.deltas) {
@@ -147,10 +149,9 @@ void DeltaSender::send_group(const CommitGroup& group) {
 // Returns the coordinator that receivers must acknowledge the delta to, unless the partition
 // version has changed since the mutation arrived.
 std::optional<Origin> DeltaSender::ack_recipient_of(const Delta& delta) const {
-  const std::optional<Waiter>& waiter = delta.waiter;
-  if (!waiter || !waiter->wants_acks || waiter->partition_version != vnode.roles.partition_version)
-    return std::nullopt;
-  return Origin{waiter->op, waiter->from == 0 ? vnode.self.node : waiter->from, waiter->shard};
+  const std::optional<AckRequest>& request = delta.ack_request;
+  if (!request || request->partition_version != vnode.roles.partition_version) return std::nullopt;
+  return request->origin;
 }
 
 // A mutation of a purged key must not arrive before the purge, or its renewed expiry would revive
@@ -166,9 +167,9 @@ void DeltaSender::begin_delta_with_dependencies(std::span<const Delta* const> de
   for (const NodeNumber to : vnode.roles.receivers) {
     // Skip peers that are down, or the purge would be resent with every write until they return.
     if (contains(turn.suspected_peers, to)) continue;
-    vnode.tasks.start(
-        CollectTask{DeltaWithDependencies{to, origins},
-                    CausalDelta::from_dots(CausalDeltaReader(*this).begin({&to, 1}), dots)});
+    state_.queued_tasks_.push(CollectTask{
+        DeltaWithDependencies{to, origins},
+        CausalDelta::from_dots(CausalDeltaReader(*this, state_).begin({&to, 1}), dots)});
   }
 }
 
@@ -177,7 +178,7 @@ void DeltaSender::finish_delta_with_dependencies(const DeltaWithDependencies& de
   // The bucket was dropped or the causal delta is too large. Gossip handles both cases.
   if (causal_delta.keys().empty()) return;
   pb::PeerMessage message;
-  add_updates(causal_delta, message.mutable_delta());
+  CausalDeltaReader(*this, state_).add_updates(causal_delta, message.mutable_delta());
   pb::KeyUpdate* key = message.mutable_delta()->mutable_keys(0);
   for (const Origin& origin : delta.origins) add_ack_recipient(origin, key);
   ++turn.metrics.replication.delta_messages;
@@ -196,40 +197,68 @@ void DeltaSender::begin_push(KeyPush push) {
       push.partition_version != vnode.roles.partition_version || is_empty || turn.is_disk_stalled ||
       turn.env.buggify(VnodeFaultPoint::kRejectPushRequest) ||
       (by_dot && !vnode.durable.clock_without_voids().contains(push.dot))) {
-    return AckSender(*this).send_ack(waiter, true);
+    return AckSender(*this, state_).send_ack(waiter, true);
   }
   // If this owner is the only target, its clock proves that it has the dot, even if the log record
   // was trimmed.
   const bool only_self = push.targets.size() == 1 && push.targets[0] == vnode.self.node;
   if (by_dot && only_self) {
-    return AckSender(*this).send_ack(waiter, !vnode.roles.is_serving());
+    return AckSender(*this, state_).send_ack(waiter, !vnode.roles.is_serving());
   }
   std::vector<NodeNumber> others = push.targets;
   std::erase(others, vnode.self.node);
-  const CausalDelta::Bounds bounds = CausalDeltaReader(*this).begin(others);
+  const CausalDelta::Bounds bounds = CausalDeltaReader(*this, state_).begin(others);
   CausalDelta causal_delta =
       by_dot ? CausalDelta::from_dots(bounds, {push.dot})
              : CausalDelta::from_entries(bounds, push.bucket, push.key, push.subkeys);
-  vnode.tasks.start(CollectTask{std::move(push), std::move(causal_delta)});
+  state_.queued_tasks_.push(CollectTask{std::move(push), std::move(causal_delta)});
 }
 
 void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
   if (!ok || vnode.is_corrupt() || causal_delta.keys().empty() ||
       push.partition_version != vnode.roles.partition_version) {
-    return AckSender(*this).send_ack(waiter, true);
+    return AckSender(*this, state_).send_ack(waiter, true);
   }
   pb::PeerMessage message;
-  add_updates(causal_delta, message.mutable_push());
+  CausalDeltaReader(*this, state_).add_updates(causal_delta, message.mutable_push());
   const Origin origin{push.op, push.from == 0 ? vnode.self.node : push.from, push.shard};
   add_ack_recipient(origin, message.mutable_push()->mutable_keys(0));
   for (const NodeNumber target : push.targets) {
     if (target == vnode.self.node) {
-      AckSender(*this).send_ack(waiter, false);
+      AckSender(*this, state_).send_ack(waiter, false);
     } else {
       if (turn.env.buggify(VnodeFaultPoint::kDuplicatePush)) send(target, message);
       send(target, message);
     }
+  }
+}
+
+void DeltaSender::record_convergence() {
+  ConvergenceProbe& probe = state_.probe_;
+  if (probe.dot() && vnode.peers.all_have_dot(*probe.dot(), vnode.peer_context(turn.configuration)))
+    probe.end(turn.env.clock.monotonic_us(), turn.metrics.convergence);
+}
+
+void DeltaSender::run_queued_tasks() {
+  while (Box<CollectTask> task = state_.queued_tasks_.pop()) collect_and_send(*task, nullptr);
+}
+
+void DeltaSender::resume(OpId op, ReadResult& result) {
+  CollectTask task = state_.parked_tasks_.unpark(op);
+  collect_and_send(task, &result);
+}
+
+void DeltaSender::collect_and_send(CollectTask& task, ReadResult* read_result) {
+  const std::optional<absl::Status> status =
+      CausalDeltaReader(*this, state_).read(task, read_result);
+  if (!status) return;
+  if (const auto* round = std::get_if<GossipRound>(&task.purpose)) {
+    Gossip(*this, state_).finish(*round, task.causal_delta, status->ok());
+  } else if (const auto* delta = std::get_if<DeltaWithDependencies>(&task.purpose)) {
+    if (status->ok()) finish_delta_with_dependencies(*delta, task.causal_delta);
+  } else {
+    finish_push(std::get<KeyPush>(task.purpose), task.causal_delta, status->ok());
   }
 }
 

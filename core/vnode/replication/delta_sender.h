@@ -6,33 +6,42 @@
 #include <vector>
 
 #include "core/vnode/common/component.h"
-#include "core/vnode/state/commit_group.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/replication/replication_state.h"
 
 namespace vordb::vnode {
 
 class DeltaSender : Component {
  public:
-  explicit DeltaSender(const Component& component) : Component(component) {}
+  DeltaSender(const Component& component, ReplicationState& state)
+      : Component(component), state_(state) {}
 
   // Sends the deltas of a write batch that has become durable.
   void send_group(const CommitGroup& group);
-  // Sends `causal_delta`, which holds new mutations together with those that they depend on, once
-  // it has been read from disk.
-  void finish_delta_with_dependencies(const DeltaWithDependencies& delta,
-                                      const CausalDelta& causal_delta);
+  // Ends the measurement of replication lag if all owners have confirmed the sampled mutation.
+  void record_convergence();
 
   // Begins a push, which copies entries to other owners so that a quorum has them. A coordinator
   // requests a push for a read repair, or to resend a mutation after the owners have changed.
   void begin_push(KeyPush push);
-  // Sends the push once its causal delta has been collected. `ok` is false after a read error.
-  void finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok);
+
+  // Runs the tasks that collect data for pushes, gossip and deltas with dependencies.
+  void run_queued_tasks();
+  // Continues the task that has waited for the disk operation `op`.
+  void resume(OpId op, ReadResult& result);
 
  private:
+  void collect_and_send(CollectTask& task, ReadResult* read_result);
+  // Sends `causal_delta`, which holds new mutations together with those that they depend on.
+  void finish_delta_with_dependencies(const DeltaWithDependencies& delta,
+                                      const CausalDelta& causal_delta);
+  // `ok` is false after a read error.
+  void finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok);
   // Returns the coordinator that waits for the other owners to acknowledge `delta`, if any.
   std::optional<Origin> ack_recipient_of(const Delta& delta) const;
   // Begins collecting the mutations that `deltas` depend on, to send them in the same message.
   void begin_delta_with_dependencies(std::span<const Delta* const> deltas);
+
+  ReplicationState& state_;
 };
 
 }  // namespace vordb::vnode

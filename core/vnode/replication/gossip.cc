@@ -21,7 +21,7 @@ constexpr uint64_t kUnsolicitedRateDivisor = 8;
 }  // namespace
 
 void Gossip::maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas) {
-  if (vnode.progress.in_round(to, true) || turn.env.buggify(VnodeFaultPoint::kDelayGossip)) return;
+  if (state_.gossip_.in_round(to, true) || turn.env.buggify(VnodeFaultPoint::kDelayGossip)) return;
   if (!turn.background_limits.gossip_rate.allows(turn.env.clock.monotonic_us())) return;
   begin(to, false, active_replicas);
 }
@@ -34,7 +34,7 @@ void Gossip::begin(NodeNumber to, bool is_requested,
   if (contains(turn.blocked_peers, to)) return;
   const PeerView* peer = vnode.peers.find(to);
   const bool receives = contains(vnode.roles.receivers, to);
-  if (!receives || !peer || !peer->is_activated || vnode.progress.in_round(to, is_requested))
+  if (!receives || !peer || !peer->is_activated || state_.gossip_.in_round(to, is_requested))
     return;
   if (!vnode.durable.status.is_complete) return;
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
@@ -46,7 +46,7 @@ void Gossip::begin(NodeNumber to, bool is_requested,
       omitted.add(replica, tail);
   }
   if (!is_requested && known.count_missing(omitted) > knobs.catch_up_threshold) return;
-  if (const std::optional<Dot> after = vnode.progress.take_skip_position(to)) {
+  if (const std::optional<Dot> after = state_.gossip_.take_skip_position(to)) {
     for (const crdt::VnodeClock::Replica& replica : known.replicas()) {
       if (replica.id < after->replica) omitted.join(replica);
     }
@@ -65,23 +65,23 @@ void Gossip::begin(NodeNumber to, bool is_requested,
   round.is_peer_incomplete = !peer->is_complete;
   round.is_requested = is_requested;
   if (wanted.size() == limit) round.last = wanted.back();
-  vnode.progress.begin_round(to, is_requested);
+  state_.gossip_.begin_round(to, is_requested);
   CausalDelta causal_delta =
-      CausalDelta::from_dots(CausalDeltaReader(*this).begin({&to, 1}), std::move(wanted));
-  vnode.tasks.start(CollectTask{round, std::move(causal_delta)});
+      CausalDelta::from_dots(CausalDeltaReader(*this, state_).begin({&to, 1}), std::move(wanted));
+  state_.queued_tasks_.push(CollectTask{round, std::move(causal_delta)});
 }
 
 void Gossip::finish(const GossipRound& round, const CausalDelta& causal_delta, bool ok) {
-  vnode.progress.end_round(round.to, round.is_requested);
+  state_.gossip_.end_round(round.to, round.is_requested);
   if (!ok) return;
   // None of the dots looked up is in the log, so the next round starts after them.
   if (causal_delta.included_dots().empty() && round.last)
-    vnode.progress.skip_through(round.to, *round.last);
+    state_.gossip_.skip_through(round.to, *round.last);
   if (causal_delta.empty()) return;
   VORDB_ASSERT(vnode.durable.status.is_complete,
                "only a replica with a full copy of the partition may send gossip");
   pb::PeerMessage message;
-  add_updates(causal_delta, message.mutable_gossip());
+  CausalDeltaReader(*this, state_).add_updates(causal_delta, message.mutable_gossip());
   message.mutable_gossip()->set_unlogged(causal_delta.first_unlogged_dot().has_value());
   const uint64_t bytes = message.gossip().ByteSizeLong();
   if (!round.is_requested) {

@@ -7,13 +7,14 @@
 #include <vector>
 
 #include "core/vnode/common/component.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/replication/replication_state.h"
 
 namespace vordb::vnode {
 
 class Gossip : Component {
  public:
-  explicit Gossip(const Component& component) : Component(component) {}
+  Gossip(const Component& component, ReplicationState& state)
+      : Component(component), state_(state) {}
 
   // Begins a round if the peer lacks only a few mutations. A peer with a larger backlog requests it
   // (catch_up.h). `active_replicas` are the replicas from which the peer is currently receiving
@@ -26,6 +27,8 @@ class Gossip : Component {
 
  private:
   void begin(NodeNumber to, bool is_requested, const std::vector<crdt::ReplicaId>& active_replicas);
+
+  ReplicationState& state_;
 };
 
 }  // namespace vordb::vnode

@@ -12,7 +12,6 @@
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/crdt/dot.h"
-#include "core/vnode/replication/convergence_probe.h"
 #include "core/vnode/peers/peer_view.h"
 
 namespace vordb::vnode {
@@ -30,18 +29,20 @@ class GossipProgress {
   // replication log has none of the peer's missing mutations up to `last`.
   void skip_through(NodeNumber to, const crdt::Dot& last) { skip_positions_[to] = last; }
   // Returns and clears the position set by skip_through().
-  std::optional<crdt::Dot> take_skip_position(NodeNumber to);
+  std::optional<crdt::Dot> take_skip_position(NodeNumber to) {
+    const auto position = skip_positions_.extract(to);
+    return position ? std::optional(position.mapped()) : std::nullopt;
+  }
 
   // Forgets the positions of all peers that are not in `nodes`.
-  void retain_peers(const std::vector<NodeNumber>& nodes);
-
-  ConvergenceProbe& probe() { return probe_; }
+  void retain_peers(const std::vector<NodeNumber>& nodes) {
+    std::erase_if(skip_positions_, [&](const auto& row) { return !contains(nodes, row.first); });
+  }
 
  private:
   std::set<std::pair<NodeNumber, bool>> rounds_;  // (peer, is_requested)
   std::map<NodeNumber, crdt::Dot> skip_positions_;
-  ConvergenceProbe probe_;
-  VORDB_FIELDS(GossipProgress, rounds_, skip_positions_, probe_)
+  VORDB_FIELDS(GossipProgress, rounds_, skip_positions_)
 };
 
 }  // namespace vordb::vnode

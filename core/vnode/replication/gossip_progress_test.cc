@@ -2,28 +2,40 @@
 
 #include <doctest/doctest.h>
 
-namespace vordb::vnode::peer_progress_test {
+namespace vordb::vnode::gossip_progress_test {
 namespace {
 
-crdt::Dot dot(uint64_t counter) { return {{1, 1, 1}, counter}; }
+constexpr NodeNumber kPeer = 2;
+constexpr NodeNumber kOtherPeer = 3;
+constexpr bool kRequested = true;
+constexpr bool kUnsolicited = false;
+constexpr crdt::Dot kUnloggedDot{.replica = {.node = 1}, .counter = 5};
 
-}  // namespace
-TEST_CASE("peer progress: tracks rounds per peer and skips unlogged dots once") {
+TEST_CASE("gossip progress: requested and unsolicited rounds are tracked separately per peer") {
   GossipProgress progress;
   CHECK_FALSE(progress.in_any_round());
-  progress.begin_round(2, true);
-  CHECK(progress.in_round(2, true));
-  CHECK_FALSE(progress.in_round(2, false));
-  CHECK_FALSE(progress.in_round(3, true));
-  progress.end_round(2, true);
+  progress.begin_round(kPeer, kRequested);
+  CHECK(progress.in_round(kPeer, kRequested));
+  CHECK_FALSE(progress.in_round(kPeer, kUnsolicited));
+  CHECK_FALSE(progress.in_round(kOtherPeer, kRequested));
+  progress.end_round(kPeer, kRequested);
   CHECK_FALSE(progress.in_any_round());
-  progress.skip_through(2, dot(5));
-  CHECK_FALSE(progress.take_skip_position(3));
-  CHECK(progress.take_skip_position(2) == dot(5));
-  CHECK_FALSE(progress.take_skip_position(2));
-  progress.skip_through(2, dot(5));
-  progress.retain_peers({3});
-  CHECK_FALSE(progress.take_skip_position(2));
 }
 
-}  // namespace vordb::vnode::peer_progress_test
+TEST_CASE("gossip progress: only the next round to a peer skips its unlogged dots") {
+  GossipProgress progress;
+  progress.skip_through(kPeer, kUnloggedDot);
+  CHECK_FALSE(progress.take_skip_position(kOtherPeer));
+  CHECK(progress.take_skip_position(kPeer) == kUnloggedDot);
+  CHECK_FALSE(progress.take_skip_position(kPeer));
+}
+
+TEST_CASE("gossip progress: the position of a former peer is forgotten") {
+  GossipProgress progress;
+  progress.skip_through(kPeer, kUnloggedDot);
+  progress.retain_peers({kOtherPeer});
+  CHECK_FALSE(progress.take_skip_position(kPeer));
+}
+
+}  // namespace
+}  // namespace vordb::vnode::gossip_progress_test

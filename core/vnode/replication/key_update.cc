@@ -23,9 +23,9 @@ void add_dot(const LoggedDot& logged_dot, pb::KeyUpdate* update) {
   if (logged_dot.stored_result) to_pb(*logged_dot.stored_result, update->add_results());
 }
 
-bool decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots) {
+absl::Status decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots) {
   for (const pb::LoggedDot& d : update.dots()) {
-    if (d.dot().counter() == 0) return false;
+    if (d.dot().counter() == 0) return absl::InvalidArgumentError("a dot has the counter 0");
     LoggedDot& logged_dot = dots->emplace_back();
     logged_dot.dot = from_pb(d.dot());
     logged_dot.subkeys.assign(d.subkeys().begin(), d.subkeys().end());
@@ -40,7 +40,7 @@ bool decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots) {
     const auto result = results.find(logged_dot.dot);
     if (result != results.end()) logged_dot.stored_result = std::move(result->second);
   }
-  return true;
+  return absl::OkStatus();
 }
 
 void add_ack_recipient(const Origin& origin, pb::KeyUpdate* update) {

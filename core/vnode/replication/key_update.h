@@ -4,6 +4,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "core/crdt/entry.h"
 #include "core/vnode/state/dot_log.h"
 #include "core/vnode/state/key_task.h"
@@ -17,8 +18,8 @@ namespace vordb::vnode {
 void add_entry(std::string_view subkey, const crdt::Entry& entry, pb::KeyUpdate* update);
 // Adds a dot (mutation ID), and its stored result if the request had an idempotency key.
 void add_dot(const LoggedDot& logged_dot, pb::KeyUpdate* update);
-// Decodes the dots and their stored results. Returns false if a dot is malformed.
-bool decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots);
+// Decodes the dots and their stored results. Returns InvalidArgument if a dot is malformed.
+absl::Status decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots);
 // Adds a coordinator to which the receiver must acknowledge the update.
 void add_ack_recipient(const Origin& origin, pb::KeyUpdate* update);
 

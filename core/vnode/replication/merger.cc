@@ -8,9 +8,9 @@
 #include "core/base/assert.h"
 #include "core/crdt/merge.h"
 #include "core/storage/codec.h"
-#include "core/vnode/replication/ack_sender.h"
 #include "core/vnode/common/change_writer.h"
-#include "core/vnode/gc/garbage_collector.h"
+#include "core/vnode/common/key_loader.h"
+#include "core/vnode/replication/ack_sender.h"
 #include "core/vnode/replication/key_update.h"
 #include "proto/peer.pb.h"
 
@@ -19,8 +19,8 @@ namespace vordb::vnode {
 using crdt::Entry;
 using crdt::ReplicaId;
 
-void UpdateMerger::receive(const pb::Updates& updates, const ReplicaId& from,
-                           uint64_t partition_version, bool is_background) {
+void Merger::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t partition_version,
+                     bool is_background) {
   MergeTask prototype;
   prototype.is_background = is_background;
   prototype.partition_version = partition_version;
@@ -28,13 +28,15 @@ void UpdateMerger::receive(const pb::Updates& updates, const ReplicaId& from,
   prototype.base = vector_from_pb(updates.base());
   prototype.hlc = Hlc{updates.hlc()};
   for (const pb::Dot& dot : updates.voids()) ChangeWriter(*this).add_noop_dot(from_pb(dot));
-  for (const pb::KeyUpdate& update : updates.keys()) receive_key(update, prototype);
+  // A skipped key stays unacknowledged, and gossip resends it.
+  for (const pb::KeyUpdate& update : updates.keys()) receive_key(update, prototype).IgnoreError();
 }
 
-bool UpdateMerger::receive_key(const pb::KeyUpdate& update, const MergeTask& prototype) {
+absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& prototype) {
   VORDB_ASSERT(vnode.status.is_activated, "a vnode must have the fence before it accepts data");
-  // The bucket is from a configuration that this node does not have yet. Gossip resends the data.
-  if (update.bucket_id() > turn.configuration.epoch) return false;
+  // A bucket's ID is the epoch of its creation.
+  if (update.bucket_id() > turn.configuration.epoch)
+    return absl::UnavailableError("the bucket is not known yet");
   KeyTask task = KeyTask::of(update.bucket_id(), update.key());
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   MergeTask merge = prototype;
@@ -45,27 +47,65 @@ bool UpdateMerger::receive_key(const pb::KeyUpdate& update, const MergeTask& pro
     if (!decoded.ok() || !crdt::parse_kind(e.subkey(), &kind) ||
         (bucket && bucket->is_redis() != crdt::is_redis(kind))) {
       turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed entry from a peer");
-      return false;
+      return absl::InvalidArgumentError("an entry is malformed");
     }
     merge.entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
   }
-  if (!decode_dots(update, &merge.dots)) return false;
+  if (absl::Status status = decode_dots(update, &merge.dots); !status.ok()) return status;
   for (const pb::Origin& origin : update.origins()) {
     merge.origins.push_back({origin.op(), origin.node(), uint16_t(origin.shard())});
   }
   task.action = std::move(merge);
   vnode.tasks.start(std::move(task));
-  return true;
+  return absl::OkStatus();
 }
 
-void UpdateMerger::apply(KeyTask& task) {
-  MergeTask& merge = std::get<MergeTask>(task.action);
-  if (!is_loaded(task)) return vnode.incoming_snapshot.record_merge_failure(merge);
-  // The sender may have been retired while the task waited for the disk.
-  if (is_retired(merge.from, vnode.status.fence, turn.configuration)) return;
+TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
+  const MergeTask& merge = std::get<MergeTask>(task.action);
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  const types::DataType& type = type_of(bucket);
+
+  // 1. Load the local versions of the entries.
+  KeyLoader loader(*this);
+  if (!input.read_result) {
+    std::vector<std::string> subkeys;
+    for (const KeyEntry& remote : merge.entries) subkeys.push_back(remote.subkey);
+    loader.plan(task, type.plan_replace(std::move(subkeys)));
+  }
+  if (loader.load(task, input) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
+  if (!is_loaded(task)) {
+    snapshot_.record_failure(merge);
+    return TaskStatus::kFinished;
+  }
+
+  // 2. Admit the update. Its sender may have been retired while the task waited for the disk.
+  if (is_retired(merge.from, vnode.status.fence, turn.configuration)) return TaskStatus::kFinished;
   vnode.time.observe(merge.hlc, turn.env.clock.now());
-  const bool dropped = turn.configuration.bucket(task.bucket) == nullptr;
+
+  // 3. Add its dots to the vnode clock and the log.
   const crdt::VersionVector base_before = vnode.clock.base();
+  add_dots(task, bucket == nullptr);
+
+  // 4. Merge the entries, and store the changed ones with this turn's batch.
+  if (bucket) {
+    ChangeWriter(*this).store(task, type,
+                              type.replace(task.load.state, merge_entries(task, base_before)));
+  }
+  snapshot_.record_merge(task);
+  collector_.begin_strips();  // the new dots may have made stored contexts redundant
+
+  // 5. Acknowledge the update once the batch is durable.
+  for (const Origin& origin : merge.origins) {
+    AckSender(*this, state_)
+        .acknowledge_merge(
+            {origin.op, origin.node, origin.shard, merge.partition_version, merge.from.node},
+            bucket == nullptr);
+  }
+  return TaskStatus::kFinished;
+}
+
+void Merger::add_dots(const KeyTask& task, bool is_bucket_dropped) {
+  const MergeTask& merge = std::get<MergeTask>(task.action);
   absl::btree_set<std::string_view> received;
   for (const KeyEntry& remote : merge.entries) received.insert(remote.subkey);
   for (const LoggedDot& logged : merge.dots) {
@@ -73,12 +113,12 @@ void UpdateMerger::apply(KeyTask& task) {
         std::all_of(logged.subkeys.begin(), logged.subkeys.end(),
                     [&](const auto& subkey) { return received.contains(subkey); });
     if (!has_all_entries || vnode.clock.contains(logged.dot)) continue;
-    if (dropped) {
+    if (is_bucket_dropped) {
       ChangeWriter(*this).add_noop_dot(logged.dot);
       continue;
     }
     ChangeWriter(*this).add_remote_dot(logged.dot);
-    if (logged.stored_result) AckSender(*this).store_result(*logged.stored_result);
+    if (logged.stored_result) ChangeWriter(*this).store_result(*logged.stored_result);
     // In a catch-up, this owner is usually the last to get the dot, so no peer will request it and
     // it needs no log record (D15).
     if (merge.is_background &&
@@ -88,31 +128,24 @@ void UpdateMerger::apply(KeyTask& task) {
       ChangeWriter(*this).write_log(task, logged);
     }
   }
-  if (!dropped) merge_entries(task, base_before);
-  vnode.incoming_snapshot.record_merge(task);
-  GarbageCollector(*this).begin_strips();
-  for (const Origin& origin : merge.origins) {
-    AckSender(*this).acknowledge_merge(
-        {origin.op, origin.node, origin.shard, merge.partition_version, merge.from.node}, dropped);
-  }
 }
 
-// `base_before` is the clock's base without the dots of this update.
-void UpdateMerger::merge_entries(KeyTask& task, const crdt::VersionVector& base_before) {
+// Returns the entries that change. `base_before` is the clock's base without the dots of this
+// update.
+types::DataType::Replacements Merger::merge_entries(const KeyTask& task,
+                                                    const crdt::VersionVector& base_before) {
   const MergeTask& merge = std::get<MergeTask>(task.action);
-  std::optional<redis::KeyEditor> redis_editor;
-  if (task.load.redis) redis_editor.emplace(task.load.state);
+  types::DataType::Replacements merged;
   const crdt::VersionVector base_after = vnode.clock.base();
-  const IncomingSnapshot::ImplicitContext implicit_context(vnode.incoming_snapshot, base_before);
+  const SnapshotMerges::ImplicitContext implicit_context(snapshot_, base_before);
   for (const KeyEntry& remote : merge.entries) {
     crdt::EntryKind kind;
     crdt::parse_kind(remote.subkey, &kind);
-    const Entry* found = task.load.state.find(remote.subkey);
-    const Entry before = found ? *found : Entry{};
+    const Entry& before = types::entry_or_empty(task.load.state, remote.subkey);
     vnode.time.observe(remote.entry->highest_hlc(), turn.env.clock.now());
     Entry after = crdt::merge(kind, {before, implicit_context.for_entry(task, remote.subkey)},
                               {*remote.entry, merge.base});
-    vnode.incoming_snapshot.shorten_context(merge, before.context, &after.context);
+    snapshot_.shorten_context(merge, before.context, &after.context);
     if (crdt::is_single_value(remote.subkey) && !remote.entry->live.empty() &&
         merge.snapshot_session_id == 0) {
       // A live value supersedes everything that its sender had seen, so it needs no context to
@@ -124,14 +157,9 @@ void UpdateMerger::merge_entries(KeyTask& task, const crdt::VersionVector& base_
       }
     }
     after.context.remove_covered(base_after);
-    if (after == before) continue;
-    if (redis_editor) {
-      redis_editor->put(remote.subkey, std::move(after));
-    } else {
-      ChangeWriter(*this).replace_entry(task, remote.subkey, std::move(after));
-    }
+    if (after != before) merged.emplace_back(remote.subkey, std::move(after));
   }
-  if (redis_editor) ChangeWriter(*this).write_redis_changes(task, *redis_editor);
+  return merged;
 }
 
 }  // namespace vordb::vnode

@@ -3,8 +3,11 @@
 // Labels such as D4 refer to rules in docs/internals/replication.md.
 #pragma once
 
+#include "absl/status/status.h"
 #include "core/vnode/common/component.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/gc/garbage_collector.h"
+#include "core/vnode/replication/replication_state.h"
+#include "core/vnode/replication/snapshot_merges.h"
 
 namespace vordb::pb {
 class KeyUpdate;
@@ -13,22 +16,31 @@ class Updates;
 
 namespace vordb::vnode {
 
-class UpdateMerger : Component {
+class Merger : Component {
  public:
-  explicit UpdateMerger(const Component& component) : Component(component) {}
+  Merger(const Component& component, ReplicationState& state, SnapshotMerges& snapshot,
+         const GarbageCollector& collector)
+      : Component(component), state_(state), snapshot_(snapshot), collector_(collector) {}
 
   // Starts a merge task for each key. `partition_version` is the sender's partition version.
   // `is_background` gives the disk reads low priority.
   void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t partition_version,
                bool is_background = false);
   // Starts the merge task of one key. `prototype` has the fields shared by all keys of the message.
-  // Returns false if the update is malformed or its bucket is not known yet.
-  bool receive_key(const pb::KeyUpdate& update, const MergeTask& prototype);
-  // Merges the received entries once the local ones are loaded.
-  void apply(KeyTask& task);
+  // Returns InvalidArgument if the update is malformed, or Unavailable if its bucket is not known
+  // yet.
+  absl::Status receive_key(const pb::KeyUpdate& update, const MergeTask& prototype);
+  // Runs a merge task until it ends or has to wait for the disk. It has all steps of a merge.
+  TaskStatus merge(KeyTask& task, TaskInput input);
 
  private:
-  void merge_entries(KeyTask& task, const crdt::VersionVector& base_before);
+  void add_dots(const KeyTask& task, bool is_bucket_dropped);
+  types::DataType::Replacements merge_entries(const KeyTask& task,
+                                              const crdt::VersionVector& base_before);
+
+  ReplicationState& state_;
+  SnapshotMerges& snapshot_;
+  GarbageCollector collector_;
 };
 
 }  // namespace vordb::vnode

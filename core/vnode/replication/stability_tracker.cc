@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "core/env/vnode_fault_points.h"
-#include "core/vnode/gc/garbage_collector.h"
 
 namespace vordb::vnode {
 
@@ -34,12 +33,12 @@ void StabilityTracker::merge_fence(const Fence& fence) {
       "deactivating this vnode");
 }
 
-void StabilityTracker::seal_retired_replicas() {
+bool StabilityTracker::try_seal_retired_replicas() {
   const Configuration& configuration = turn.configuration;
   const Fence& fence = vnode.durable.status.fence;
-  if (!vnode.durable.has_batch) return;
+  if (!vnode.durable.has_batch) return false;
   const auto views = vnode.peers.agreeing_views(vnode.peer_context(configuration));
-  if (!views) return;
+  if (!views) return false;
   VersionVector highest;
   const auto raise = [&](const ReplicaId& id, uint64_t counter) {
     if (is_retired(id, fence, configuration)) highest.raise(id, counter);
@@ -54,7 +53,7 @@ void StabilityTracker::seal_retired_replicas() {
   raise_clock(vnode.durable.clock);
   raise_all(vnode.durable.unstripped_contexts);
   for (const PeerView* view : *views) {
-    if (!vnode.durable.clock.covers(view->clock)) return;
+    if (!vnode.durable.clock.covers(view->clock)) return false;
     raise_clock(view->clock);
     raise_all(view->sealed_counters);
     raise_all(view->retired_contexts);
@@ -63,7 +62,7 @@ void StabilityTracker::seal_retired_replicas() {
   if (!vnode.status.seals.all_sealed(fence, configuration)) {
     mutable_status().seals.mark_all_sealed(fence, configuration);
   }
-  GarbageCollector(*this).begin_strips();
+  return true;
 }
 
 void StabilityTracker::apply_seals(const VersionVector& sealed_counters) {

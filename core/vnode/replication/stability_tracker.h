@@ -24,8 +24,8 @@ class StabilityTracker : Component {
   void merge_fence(const Fence& fence);
   // Once all owners agree, seals each retired replica up to the highest counter that appears in any
   // owner's vnode clock, seals or stored causal contexts. All owners therefore choose the same
-  // counter.
-  void seal_retired_replicas();
+  // counter. Returns whether the owners agreed.
+  bool try_seal_retired_replicas();
   // Adds all mutation IDs up to `sealed_counters` to the vnode clock. Missing mutations count as
   // no-ops.
   void apply_seals(const crdt::VersionVector& sealed_counters);

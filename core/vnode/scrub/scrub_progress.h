@@ -17,8 +17,8 @@
 #include "core/crdt/hlc.h"
 #include "core/env/vnode_knobs.h"
 #include "core/vnode/peers/peer_view.h"
-#include "core/vnode/state/durable_state.h"
 #include "core/vnode/scrub/scrub_task.h"
+#include "core/vnode/state/durable_state.h"
 
 namespace vordb::vnode {
 

@@ -14,6 +14,7 @@
 #include "core/crdt/hlc.h"
 #include "core/crdt/version_vector.h"
 #include "core/env/disk.h"
+#include "core/vnode/state/parked_tasks.h"
 
 namespace vordb::vnode {
 
@@ -31,6 +32,9 @@ struct RangeDigest {
 // Hashes one range of entries and the vnode clock, both read from the same disk snapshot. The
 // initiator sends its hashes to `peer`, which hashes the same range and compares.
 struct ScrubTask {
+  static constexpr TaskKind kKind = TaskKind::kScrub;
+  static bool is_background() { return true; }
+
   NodeNumber peer = 0;
   bool is_responder = false;  // the peer began the scrub and sent `peer_digest`
   uint64_t session = 0;

@@ -4,13 +4,9 @@
 #include <utility>
 
 #include "core/base/fingerprint.h"
-#include "core/crdt/counter.h"
-#include "core/crdt/register.h"
-#include "core/crdt/set.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
-#include "core/vnode/state/session_id.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/peer.pb.h"
 #include "proto/storage.pb.h"
@@ -30,63 +26,49 @@ uint64_t spread(PlacementId id, NodeNumber node) {
   return fingerprint.digest().first;
 }
 
-// Whether an owner may have dropped or changed the entry by `time`, without a mutation. For a Redis
-// expiry, that depends on the rest of the key, which a range may not include.
-bool is_dropped_locally(crdt::EntryKind kind, const Entry& entry, Hlc time) {
-  switch (kind) {
-    case crdt::EntryKind::kRegister:
-    case crdt::EntryKind::kRedisString:
-      return crdt::can_drop_register(entry, time);
-    case crdt::EntryKind::kCounter:
-    case crdt::EntryKind::kRedisCounter:
-      return crdt::can_drop_counter(entry, time);
-    default:
-      return kind == crdt::EntryKind::kRedisExpiry;
-  }
-}
-
 }  // namespace
 
 bool Scrubber::can_scrub() const {
   return vnode.roles.is_owner && vnode.roles.move_epoch == 0 && vnode.durable.status.is_activated &&
-         !vnode.is_corrupt() && !vnode.is_erased() && !vnode.incoming_snapshot.in_progress();
+         !vnode.is_corrupt() && !vnode.is_erased() && !is_fetching_snapshot_;
 }
 
 void Scrubber::tick() {
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  if (vnode.scrub.in_progress()) {
-    if (vnode.scrub.has_suspected_mismatch()) check_suspected_mismatch();
-    if (vnode.scrub.in_progress() && vnode.scrub.should_request(now_us, turn.env.knobs.vnode))
+  if (state_.progress_.in_progress()) {
+    if (state_.progress_.has_suspected_mismatch()) check_suspected_mismatch();
+    if (state_.progress_.in_progress() &&
+        state_.progress_.should_request(now_us, turn.env.knobs.vnode))
       compare_range();
     return;
   }
   if (interval_us() == 0) return;
-  if (vnode.scrub.poll_schedule(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
+  if (state_.progress_.poll_schedule(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
       turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
     begin(false);
 }
 
 void Scrubber::begin(bool is_urgent) {
-  vnode.scrub.reschedule(turn.env.clock.monotonic_us() + interval_us());
-  if (can_scrub() && vnode.scrub.begin(vnode.roles.owners, vnode.self.node, is_urgent))
+  state_.progress_.reschedule(turn.env.clock.monotonic_us() + interval_us());
+  if (can_scrub() && state_.progress_.begin(vnode.roles.owners, vnode.self.node, is_urgent))
     compare_range();
 }
 
 void Scrubber::compare_range() {
-  if (!can_scrub()) return vnode.scrub.stop();
-  const NodeNumber peer = vnode.scrub.peer();
-  if (!contains(vnode.roles.owners, peer) || vnode.scrub.is_out_of_retries() ||
+  if (!can_scrub()) return state_.progress_.stop();
+  const NodeNumber peer = state_.progress_.peer();
+  if (!contains(vnode.roles.owners, peer) || state_.progress_.is_out_of_retries() ||
       turn.env.buggify(VnodeFaultPoint::kAbortScrub))
     return abandon_peer();
   ScrubTask task;
   task.peer = peer;
-  task.session = new_session_id(turn.env.random);
+  task.session = new_session_id();
   task.epoch = turn.configuration.epoch;
   task.disk_snapshot = turn.env.disk.open_snapshot();
-  task.cursor = vnode.scrub.range_begin();
+  task.cursor = state_.progress_.range_begin();
   task.hlc = vnode.time.last();
-  vnode.scrub.record_request(task.session, turn.env.clock.monotonic_us());
-  resume(std::move(task), nullptr);
+  state_.progress_.record_request(task.session, turn.env.clock.monotonic_us());
+  hash_range(std::move(task), nullptr);
 }
 
 void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch) {
@@ -104,21 +86,21 @@ void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_
   task.hlc = Hlc{request.hlc()};
   task.peer_clock_hash = {request.clock_high(), request.clock_low()};
   task.peer_digest = {request.entries(), {request.hash_high(), request.hash_low()}};
-  resume(std::move(task), nullptr);
+  hash_range(std::move(task), nullptr);
 }
 
 void Scrubber::receive(const pb::ScrubResponse& response, NodeNumber from) {
-  if (!vnode.scrub.expects(from, response.session())) return;
+  if (!state_.progress_.expects(from, response.session())) return;
   switch (Verdict(response.verdict())) {
     case kSame:
       ++turn.metrics.scrub.matched_ranges;
       turn.metrics.scrub.matched_entries += response.entries();
       return advance();
     case kDifferent:
-      vnode.scrub.suspect_mismatch(vnode.time.last(), response.entries());
+      state_.progress_.suspect_mismatch(vnode.time.last(), response.entries());
       return vnode.stable_time.request(vnode.time.last());
     case kIncomparable:
-      vnode.scrub.schedule_retry();
+      state_.progress_.schedule_retry();
   }
 }
 
@@ -126,40 +108,40 @@ void Scrubber::check_suspected_mismatch() {
   using Finding = ScrubProgress::MismatchStatus;
   const auto others = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));
   const Finding finding =
-      others ? vnode.scrub.evaluate_mismatch(*others, vnode.durable) : Finding::kUndecided;
+      others ? state_.progress_.evaluate_mismatch(*others, vnode.durable) : Finding::kUndecided;
   if (finding == Finding::kUndecided) return;
-  if (finding == Finding::kInconclusive) return vnode.scrub.schedule_retry();
+  if (finding == Finding::kInconclusive) return state_.progress_.schedule_retry();
   ++turn.metrics.scrub.differences;
   turn.env.telemetry.log(
       LogLevel::kError,
       "partition " + std::to_string(vnode.id.partition) + " (n=" + std::to_string(vnode.id.n) +
-          "): scrub found that the data on node " + std::to_string(vnode.scrub.peer()) +
+          "): scrub found that the data on node " + std::to_string(state_.progress_.peer()) +
           " differs from the local data despite equal clocks, in a range of " +
-          std::to_string(vnode.scrub.suspected_entries()) + " entries");
+          std::to_string(state_.progress_.suspected_entries()) + " entries");
   advance();
 }
 
 void Scrubber::advance() {
-  if (vnode.scrub.advance()) compare_range();
+  if (state_.progress_.advance()) compare_range();
 }
 
 void Scrubber::abandon_peer() {
   ++turn.metrics.scrub.skipped_peers;
-  if (vnode.scrub.next_peer()) compare_range();
+  if (state_.progress_.next_peer()) compare_range();
 }
 
-void Scrubber::resume(ScrubTask task, ReadResult* read_result) {
+void Scrubber::hash_range(ScrubTask task, ReadResult* read_result) {
   for (;;) {
     std::optional<ReadRequest> request;
     if (!read_result && !(request = next_read(task))) return finish(std::move(task));
     const std::optional<ReadResult> result =
-        next_result(task, read_result, [&] { return *std::move(request); });
+        next_result(state_.tasks_, task, read_result, [&] { return *std::move(request); });
     if (!result) return;
     const absl::Status status = consume(*result, task);
     check_corruption(status);
     if (status.ok()) continue;
     turn.env.disk.close_snapshot(task.disk_snapshot);
-    if (!task.is_responder) vnode.scrub.stop();
+    if (!task.is_responder) state_.progress_.stop();
     return;
   }
 }
@@ -219,8 +201,9 @@ absl::Status Scrubber::hash_entry(const Record& record, ScrubTask& task) const {
   if (!has_name || !crdt::parse_kind(name.subkey, &kind))
     return absl::DataLossError("corrupt entry record: invalid key");
   entry.context.remove_covered(task.base);
-  if (is_dropped_locally(kind, entry, task.hlc) || entry.is_empty() ||
-      !turn.configuration.bucket(name.bucket))
+  const Bucket* bucket = turn.configuration.bucket(name.bucket);
+  if (!bucket || entry.is_empty() ||
+      types::data_type(*bucket).may_be_dropped(kind, entry, task.hlc))
     return absl::OkStatus();
   Fingerprint fingerprint;
   fingerprint.add(task.digest.hash.first);
@@ -242,13 +225,13 @@ void Scrubber::finish(ScrubTask task) {
                                                               : kDifferent;
     return respond(task.peer, task.session, verdict, task.digest.entries);
   }
-  if (!vnode.scrub.record_local_read(task)) return;
-  if (task.epoch != turn.configuration.epoch) return vnode.scrub.schedule_retry();
+  if (!state_.progress_.record_local_read(task)) return;
+  if (task.epoch != turn.configuration.epoch) return state_.progress_.schedule_retry();
   pb::PeerMessage message;
   pb::ScrubRequest* request = message.mutable_scrub_request();
   request->set_session(task.session);
   request->set_hlc(task.hlc.word);
-  request->set_from(vnode.scrub.range_begin());
+  request->set_from(state_.progress_.range_begin());
   request->set_to(std::move(task.range_end));
   request->set_clock_high(task.clock_hash.first);
   request->set_clock_low(task.clock_hash.second);

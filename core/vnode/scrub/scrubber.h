@@ -1,10 +1,10 @@
 // Runs scrubs, which detect silent divergence by comparing hashes of this vnode's entries with
-// those of the other owners, range by range (state/scrub.h).
+// those of the other owners, range by range (scrub_task.h).
 #pragma once
 
 #include "core/vnode/common/component.h"
+#include "core/vnode/scrub/scrub_progress.h"
 #include "core/vnode/scrub/scrub_task.h"
-#include "core/vnode/state/key_task.h"
 
 namespace vordb::pb {
 class ScrubRequest;
@@ -13,9 +13,23 @@ class ScrubResponse;
 
 namespace vordb::vnode {
 
+// The state that is private to the Scrubber.
+class ScrubState {
+ public:
+  bool in_progress() const { return progress_.in_progress(); }
+  void check_invariants() const { progress_.check_invariants(); }
+
+ private:
+  friend class Scrubber;
+  ScrubProgress progress_;
+  ParkedTasks<ScrubTask> tasks_;
+  VORDB_FIELDS(ScrubState, progress_, tasks_)
+};
+
 class Scrubber : Component {
  public:
-  explicit Scrubber(const Component& component) : Component(component) {}
+  Scrubber(const Component& component, ScrubState& state, bool is_fetching_snapshot)
+      : Component(component), state_(state), is_fetching_snapshot_(is_fetching_snapshot) {}
 
   // Called every sync interval. Begins a scrub if one is scheduled, and sends pending requests.
   void tick();
@@ -24,8 +38,8 @@ class Scrubber : Component {
   void begin(bool is_urgent);
   void receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch);
   void receive(const pb::ScrubResponse& response, NodeNumber from);
-  // Continues hashing a range. `read_result` is the disk read that the task waited for, or null.
-  void resume(ScrubTask task, ReadResult* read_result);
+  // Continues the task that has waited for the disk operation `op`.
+  void resume(OpId op, ReadResult& result) { hash_range(state_.tasks_.unpark(op), &result); }
 
  private:
   // The result for one range. It is kIncomparable if, for example, the owners have merged different
@@ -38,11 +52,15 @@ class Scrubber : Component {
   void check_suspected_mismatch();
   void advance();
   void abandon_peer();
+  void hash_range(ScrubTask task, ReadResult* read_result);
   std::optional<ReadRequest> next_read(const ScrubTask& task) const;
   absl::Status consume(const ReadResult& result, ScrubTask& task);
   absl::Status hash_entry(const Record& record, ScrubTask& task) const;
   void finish(ScrubTask task);
   void respond(NodeNumber to, uint64_t session, Verdict verdict, uint64_t entries);
+
+  ScrubState& state_;
+  bool is_fetching_snapshot_;
 };
 
 }  // namespace vordb::vnode

@@ -1,15 +1,5 @@
-// The receiver's state while it copies a snapshot of another owner's vnode (D16).
-//
-// Entries are merged as they arrive. Normally, each would have to store a causal context, the dots
-// (mutation IDs) that it has seen, until the snapshot's vnode clock is applied at the end. To avoid
-// writing and then removing all those contexts, an entry from the snapshot is assumed to have seen
-// the snapshot's *base*, the gap-free prefix of its vnode clock, while the transfer lasts.
-//
-// If the transfer is aborted, the assumption is dropped, and the next snapshot merges the entries
-// again. Dots that are already in the local vnode clock are never sent again, however, so the
-// removals that they made must stay in effect. This requires two exceptions:
-// - An entry that arrives together with dots keeps its full context.
-// - A context that is already stored is never reduced.
+// The receiver's state while it copies a snapshot of another owner's vnode (D16): the progress of
+// the transfer, and the data that is applied at its end.
 // Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -21,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_set.h"
+#include "absl/status/status.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/crdt/key_state.h"
@@ -29,7 +19,7 @@
 #include "core/crdt/vnode_clock.h"
 #include "core/env/vnode_knobs.h"
 #include "core/vnode/replication/causal_delta.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/replication/snapshot_merges.h"
 
 namespace vordb::pb {
 class SnapshotPart;
@@ -37,21 +27,6 @@ class SnapshotPull;
 }  // namespace vordb::pb
 
 namespace vordb::vnode {
-
-// A compact set of names that supports only membership tests. It stores 128-bit hashes, because a
-// snapshot may contain millions of entries.
-class NameSet {
- public:
-  void insert(std::string_view name) { hashes_.insert(hash_of(name)); }
-  bool contains(std::string_view name) const { return hashes_.contains(hash_of(name)); }
-
- private:
-  using Hash = std::pair<uint64_t, uint64_t>;
-  static Hash hash_of(std::string_view name);
-
-  absl::btree_set<Hash> hashes_;
-  VORDB_FIELDS(NameSet, hashes_)
-};
 
 // The data that is applied in the final batch of a snapshot transfer.
 struct SnapshotTail {
@@ -70,8 +45,6 @@ struct SnapshotTail {
 };
 
 class IncomingSnapshot {
-  struct Session;
-
  public:
   bool in_progress() const { return session_.has_value(); }
   // The owner from which to request a snapshot once the shard has a free slot; 0 if none.
@@ -92,42 +65,18 @@ class IncomingSnapshot {
   // Whether the session must be aborted, because the sender has restarted, the sender's session has
   // changed or ended, or a local merge failed.
   bool should_abort(const pb::SnapshotPart& part, const crdt::ReplicaId& from) const;
-  // Returns false if `part` is not the next one.
-  bool begin_part(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
-  // Buffers the part's replication log records, except for dots in `local_clock`. Returns false if
+  // False for a duplicate, which the sender has sent in response to a repeated request.
+  bool is_next_part(const pb::SnapshotPart& part) const;
+  void begin_part(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
+  // Buffers the part's replication log records, except for dots in `local_clock`. Fails if
   // a record is malformed or belongs to a bucket created after `epoch`.
-  bool buffer_log(const pb::SnapshotPart& part, uint64_t epoch,
-                  const crdt::VnodeClock& local_clock);
+  absl::Status buffer_log(const pb::SnapshotPart& part, uint64_t epoch,
+                          const crdt::VnodeClock& local_clock);
   // Completes the current part. The next part is not requested before `due_us`.
   void end_part(bool last, uint64_t due_us);
 
-  // ---- merging entries, from the snapshot or from other messages, during the transfer
-  //
-  // Provides the dots that a local entry has implicitly seen in addition to its stored context:
-  // `base`, plus the snapshot's base if the entry was merged from the snapshot. Both constructor
-  // arguments must outlive the object.
-  class ImplicitContext {
-   public:
-    ImplicitContext(const IncomingSnapshot& snapshot, const crdt::VersionVector& base);
-    const crdt::VersionVector& for_entry(const KeyTask& key, std::string_view subkey) const;
-
-   private:
-    const Session* session_;
-    const crdt::VersionVector& base_;
-    crdt::VersionVector base_with_snapshot_;
-  };
-  // Removes the dots implied by the snapshot's base from `merged_context`, subject to the two
-  // exceptions in the file comment.
-  void shorten_context(const MergeTask& merge, const crdt::VersionVector& old_context,
-                       crdt::VersionVector* merged_context) const;
-  // Whether every entry that the dot touched was merged with its full context. Such a dot can be
-  // added to the vnode clock before the transfer ends (D5), which avoids buffering a hot key's log
-  // records.
-  bool can_add_to_clock(const KeyTask& key, const LoggedDot& logged_dot) const;
-  // Remembers the entries that `task` has merged, if they came from the snapshot.
-  void record_merge(const KeyTask& task);
-  // A failed merge of snapshot data invalidates the snapshot. Anti-entropy resends other data.
-  void record_merge_failure(const MergeTask& merge);
+  // The record of the entries that were merged during the transfer.
+  SnapshotMerges& merges() { return merges_; }
 
   // ---- completion
   //
@@ -136,12 +85,10 @@ class IncomingSnapshot {
   bool has_all_parts() const { return session_ && session_->phase != Phase::kParts; }
   // Enters the phase that compares local entries with the snapshot. Returns false if already in it.
   bool begin_comparison();
-  bool has_merged(std::string_view name) const { return session_->merged_names.contains(name); }
   void add_local_only_entry(std::string_view name, SharedEntry entry);
   // Returns SnapshotTail::redis_keys[key], creating it if necessary.
   KeyState& redis_key(const std::string& key) { return session_->tail.redis_keys[key]; }
   const crdt::ReplicaId& sender() const { return session_->sender; }
-  bool is_intact() const { return !session_->merge_failed; }
   const SnapshotTail& tail() const { return session_->tail; }
   // Ends the session, whether complete or aborted, and returns the data for the final batch.
   SnapshotTail end();
@@ -165,23 +112,17 @@ class IncomingSnapshot {
     Phase phase = Phase::kParts;
     uint64_t part = 0;  // index of the next part
     uint64_t requested_us = 0;
-    uint32_t attempts = 0;       // requests sent for this part
-    uint64_t due_us = 0;         // earliest time to request the next part
-    NameSet merged_names;        // entries merged from the snapshot
-    NameSet names_with_context;  // the subset of `merged_names` that arrived with dots
-    bool merge_failed = false;   // an entry was not merged because a local read failed
+    uint32_t attempts = 0;  // requests sent for this part
+    uint64_t due_us = 0;    // earliest time to request the next part
     SnapshotTail tail;
     VORDB_FIELDS(Session, from, receiver_session, session, sender, phase, part, requested_us,
-                 attempts, due_us, merged_names, names_with_context, merge_failed, tail)
+                 attempts, due_us, tail)
   };
-
-  bool is_from_snapshot(const MergeTask& merge) const {
-    return session_ && merge.snapshot_session_id == session_->receiver_session;
-  }
 
   NodeNumber queued_source_ = 0;
   std::optional<Session> session_;
-  VORDB_FIELDS(IncomingSnapshot, queued_source_, session_)
+  SnapshotMerges merges_;
+  VORDB_FIELDS(IncomingSnapshot, queued_source_, session_, merges_)
 };
 
 }  // namespace vordb::vnode

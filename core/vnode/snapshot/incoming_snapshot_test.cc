@@ -47,7 +47,7 @@ IncomingSnapshot started() {
 
 IncomingSnapshot with_first_part() {
   IncomingSnapshot snapshot = started();
-  REQUIRE(snapshot.begin_part(part(0), kSender));
+  snapshot.begin_part(part(0), kSender);
   snapshot.end_part(false, 0);
   snapshot.check_invariants();
   return snapshot;
@@ -92,7 +92,7 @@ TEST_CASE("incoming snapshot: a request is retried after a timeout, up to a limi
 TEST_CASE("incoming snapshot: the next part is requested when it is due") {
   IncomingSnapshot snapshot = started();
   build_pull(snapshot, 1000);
-  REQUIRE(snapshot.begin_part(part(0), kSender));
+  snapshot.begin_part(part(0), kSender);
   snapshot.end_part(false, 5000);
   CHECK_FALSE(snapshot.should_request(4999, kKnobs));
   CHECK(snapshot.should_request(5000, kKnobs));
@@ -117,8 +117,9 @@ TEST_CASE("incoming snapshot: parts of another session are ignored or abort the 
     CHECK(snapshot.should_abort(other, kSender));
   }
   CHECK_MESSAGE(started().should_abort(other, kSender), "the sender rejected the request");
-  CHECK_FALSE(snapshot.begin_part(part(0), kSender));
-  CHECK(snapshot.begin_part(part(1), kSender));
+  CHECK_FALSE(snapshot.is_next_part(part(0)));
+  CHECK(snapshot.is_next_part(part(1)));
+  snapshot.begin_part(part(1), kSender);
   snapshot.end_part(true, 0);
   CHECK(snapshot.has_all_parts());
   CHECK_FALSE(snapshot.expects(part(1), kSender.node));
@@ -126,40 +127,39 @@ TEST_CASE("incoming snapshot: parts of another session are ignored or abort the 
 
 TEST_CASE("incoming snapshot: a failed merge aborts it only if the data was from the snapshot") {
   IncomingSnapshot snapshot = with_first_part();
-  snapshot.record_merge_failure(std::get<MergeTask>(merge_of("k", 0).action));
-  CHECK(snapshot.is_intact());
-  snapshot.record_merge_failure(std::get<MergeTask>(merge_of("k", kReceiverSession).action));
-  CHECK_FALSE(snapshot.is_intact());
+  snapshot.merges().record_failure(std::get<MergeTask>(merge_of("k", 0).action));
+  CHECK_FALSE(snapshot.merges().has_failed());
+  snapshot.merges().record_failure(std::get<MergeTask>(merge_of("k", kReceiverSession).action));
+  CHECK(snapshot.merges().has_failed());
   CHECK(snapshot.should_abort(part(1), kSender));
 }
 
 TEST_CASE("incoming snapshot: only merged entries have implicitly seen the snapshot's base") {
   IncomingSnapshot snapshot = with_first_part();
   const KeyTask task = merge_of("k", kReceiverSession);
-  snapshot.record_merge(task);
-  snapshot.record_merge(merge_of("gossip", 0));
+  snapshot.merges().record_merge(task);
+  snapshot.merges().record_merge(merge_of("gossip", 0));
   const crdt::VersionVector base = up_to(3);
-  const IncomingSnapshot::ImplicitContext seen(snapshot, base);
+  const SnapshotMerges::ImplicitContext seen(snapshot.merges(), base);
   CHECK(seen.for_entry(task, "e") == up_to(20));
   CHECK(seen.for_entry(task, "f") == up_to(3));
   CHECK(seen.for_entry(merge_of("gossip", 0), "e") == up_to(3));
-  CHECK(IncomingSnapshot::ImplicitContext(IncomingSnapshot(), base).for_entry(task, "e") ==
-        up_to(3));
+  CHECK(SnapshotMerges::ImplicitContext(SnapshotMerges(), base).for_entry(task, "e") == up_to(3));
 }
 
 TEST_CASE("incoming snapshot: contexts omit the snapshot's base but keep their earlier dots") {
-  const IncomingSnapshot snapshot = with_first_part();
+  IncomingSnapshot snapshot = with_first_part();
   MergeTask merge = std::get<MergeTask>(merge_of("k", kReceiverSession).action);
   crdt::VersionVector context = up_to(20);
-  snapshot.shorten_context(merge, up_to(7), &context);
+  snapshot.merges().shorten_context(merge, up_to(7), &context);
   CHECK(context == up_to(7));
   context = up_to(20);
   merge.dots.push_back({});
-  snapshot.shorten_context(merge, {}, &context);
+  snapshot.merges().shorten_context(merge, {}, &context);
   CHECK_MESSAGE(context == up_to(20), "the entry arrived with a dot, which is never sent again");
   merge.dots.clear();
   merge.snapshot_session_id = 0;
-  snapshot.shorten_context(merge, {}, &context);
+  snapshot.merges().shorten_context(merge, {}, &context);
   CHECK(context == up_to(20));
 }
 
@@ -168,11 +168,12 @@ TEST_CASE("incoming snapshot: the tail has the dots of its clock that are missin
   pb::SnapshotPart last = part(0);
   for (const uint64_t counter : {3, 4, 21}) add_log(&last, 20, counter);
   for (const uint64_t counter : {5, 21}) to_pb(crdt::Dot{kWriter, counter}, last.add_voids());
-  REQUIRE(snapshot.begin_part(last, kSender));
+  snapshot.begin_part(last, kSender);
   crdt::VnodeClock local_clock;
   local_clock.raise_base(kWriter, 3);
-  CHECK(snapshot.buffer_log(last, 20, local_clock));
-  CHECK_MESSAGE(!snapshot.buffer_log(last, 19, local_clock), "the bucket is from a later epoch");
+  CHECK(snapshot.buffer_log(last, 20, local_clock).ok());
+  CHECK_MESSAGE(!snapshot.buffer_log(last, 19, local_clock).ok(),
+                "the bucket is from a later epoch");
   snapshot.end_part(true, 0);
   CHECK(snapshot.begin_comparison());
   CHECK_FALSE(snapshot.begin_comparison());

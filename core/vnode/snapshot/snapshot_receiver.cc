@@ -12,13 +12,10 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
-#include "core/vnode/replication/ack_sender.h"
+#include "core/types/redis/data/key_layout.h"
 #include "core/vnode/common/change_writer.h"
-#include "core/vnode/gc/garbage_collector.h"
-#include "core/vnode/replication/stability_tracker.h"
 #include "core/vnode/replication/key_update.h"
-#include "core/vnode/state/session_id.h"
-#include "core/vnode/replication/merger.h"
+#include "core/vnode/replication/stability_tracker.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::vnode {
@@ -38,7 +35,7 @@ EntryName entry_name_of(const Record& record) {
 }  // namespace
 
 void SnapshotReceiver::maybe_fetch(NodeNumber from) {
-  IncomingSnapshot& snapshot = vnode.incoming_snapshot;
+  IncomingSnapshot& snapshot = state_.incoming_;
   const PeerView* peer = vnode.peers.find(from);
   snapshot.set_queued_source(0);
   if (snapshot.in_progress() || vnode.is_corrupt() || vnode.is_erased()) return;
@@ -51,25 +48,25 @@ void SnapshotReceiver::maybe_fetch(NodeNumber from) {
   ++turn.incoming_snapshots;
   VORDB_ASSERT(turn.incoming_snapshots <= turn.env.knobs.vnode.max_fetches,
                "the number of incoming snapshots per shard must not exceed max_fetches");
-  snapshot.begin(from, new_session_id(turn.env.random));
+  snapshot.begin(from, new_session_id());
   request_part();
 }
 
 void SnapshotReceiver::request_part() {
   pb::PeerMessage message;
-  vnode.incoming_snapshot.build_request(turn.env.clock.monotonic_us(),
-                                        message.mutable_snapshot_pull());
+  state_.incoming_.build_request(turn.env.clock.monotonic_us(), message.mutable_snapshot_pull());
   if (turn.env.buggify(VnodeFaultPoint::kDuplicatePartRequest))
-    send(vnode.incoming_snapshot.source(), message);
-  send(vnode.incoming_snapshot.source(), message);
+    send(state_.incoming_.source(), message);
+  send(state_.incoming_.source(), message);
 }
 
 void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& from) {
-  IncomingSnapshot& snapshot = vnode.incoming_snapshot;
+  IncomingSnapshot& snapshot = state_.incoming_;
   if (!snapshot.expects(part, from.node)) return;
   if (snapshot.should_abort(part, from) || turn.env.buggify(VnodeFaultPoint::kAbortSnapshotFetch))
     return abort_session();
-  if (!snapshot.begin_part(part, from)) return;
+  if (!snapshot.is_next_part(part)) return;
+  snapshot.begin_part(part, from);
   MergeTask common;
   common.from = from;
   common.base = snapshot.tail().base;
@@ -80,13 +77,13 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   for (const pb::KeyUpdate& key : part.updates().keys()) {
     turn.metrics.replication.snapshot_entries_received += uint64_t(key.entries_size());
     // For example, the bucket is not known here yet, so its data cannot be stored.
-    if (!UpdateMerger(*this).receive_key(key, common)) return abort_session();
+    if (!merger_.receive_key(key, common).ok()) return abort_session();
   }
   for (const pb::KeyedResult& result : part.results()) {
-    AckSender(*this).store_result({result.token(), from_pb(result.result())});
+    ChangeWriter(*this).store_result({result.token(), from_pb(result.result())});
   }
   for (const pb::KeyUpdate& update : part.log()) add_merged_dots(update);
-  if (!snapshot.buffer_log(part, vnode.roles.epoch, vnode.clock)) return abort_session();
+  if (!snapshot.buffer_log(part, vnode.roles.epoch, vnode.clock).ok()) return abort_session();
   // The shard's incoming snapshots share the configured rate.
   const uint64_t rate = turn.options.handoff_bytes_per_s;
   const uint64_t cost_us =
@@ -101,19 +98,20 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
 
 void SnapshotReceiver::add_merged_dots(const pb::KeyUpdate& update) {
   std::vector<LoggedDot> dots;
-  if (!turn.configuration.bucket(update.bucket_id()) || !decode_dots(update, &dots)) return;
+  if (!turn.configuration.bucket(update.bucket_id()) || !decode_dots(update, &dots).ok()) return;
   const KeyTask task = KeyTask::of(update.bucket_id(), update.key());
   for (const LoggedDot& logged : dots) {
-    if (vnode.clock.contains(logged.dot) || !vnode.incoming_snapshot.can_add_to_clock(task, logged))
+    if (vnode.clock.contains(logged.dot) || !state_.incoming_.tail().clock.contains(logged.dot) ||
+        !state_.merges().has_full_contexts(task, logged))
       continue;
     ChangeWriter(*this).add_remote_dot(logged.dot);
-    if (logged.stored_result) AckSender(*this).store_result(*logged.stored_result);
+    if (logged.stored_result) ChangeWriter(*this).store_result(*logged.stored_result);
     ChangeWriter(*this).write_log(task, logged);
   }
 }
 
 void SnapshotReceiver::poll() {
-  IncomingSnapshot& snapshot = vnode.incoming_snapshot;
+  IncomingSnapshot& snapshot = state_.incoming_;
   if (snapshot.queued_source() != 0) maybe_fetch(snapshot.queued_source());
   if (!snapshot.in_progress()) return;
   if (snapshot.has_all_parts()) return advance();
@@ -129,14 +127,14 @@ void SnapshotReceiver::poll() {
 }
 
 void SnapshotReceiver::advance() {
-  if (!vnode.incoming_snapshot.has_all_parts() || !vnode.tasks.are_key_tasks_idle() ||
+  if (!state_.incoming_.has_all_parts() || !vnode.tasks.are_key_tasks_idle() ||
       !vnode.uncommitted.empty())
     return;
-  if (vnode.incoming_snapshot.begin_comparison())
-    resume(SnapshotScanTask{table_begin(vnode.id, Table::kEntries)}, nullptr);
+  if (state_.incoming_.begin_comparison())
+    scan_local_entries(SnapshotScanTask{table_begin(vnode.id, Table::kEntries)}, nullptr);
 }
 
-void SnapshotReceiver::resume(SnapshotScanTask task, ReadResult* read_result) {
+void SnapshotReceiver::scan_local_entries(SnapshotScanTask task, ReadResult* read_result) {
   for (;;) {
     const auto request = [&] {
       ReadRequest page = table_read(Table::kEntries);
@@ -144,15 +142,14 @@ void SnapshotReceiver::resume(SnapshotScanTask task, ReadResult* read_result) {
       page.limit_records = uint32_t(turn.env.knobs.vnode.fetch_scan_records);
       return page;
     };
-    const std::optional<ReadResult> result = next_result(task, read_result, request);
+    const std::optional<ReadResult> result = next_result(state_.scans_, task, read_result, request);
     if (!result) return;
     absl::Status status = result->status;
     for (const Record& record : result->records) {
       const std::string_view name = std::string_view(record.key).substr(kTablePrefixBytes);
-      const bool is_local_only = !vnode.incoming_snapshot.has_merged(name);
+      const bool is_local_only = !state_.merges().has_merged(name);
       if (!status.ok() || !track_redis_record(task, record, is_local_only, &status)) continue;
-      if (is_local_only)
-        vnode.incoming_snapshot.add_local_only_entry(name, decode(record, &status));
+      if (is_local_only) state_.incoming_.add_local_only_entry(name, decode(record, &status));
     }
     if (!result->more) save_redis_records(task, &status);
     check_corruption(status);
@@ -189,7 +186,7 @@ void SnapshotReceiver::save_redis_records(SnapshotScanTask& task, absl::Status* 
   std::vector<Record> member = std::exchange(task.redis_member_records, {});
   if (!std::exchange(task.has_local_only_entry, false)) return;
   const EntryName first = entry_name_of(member.empty() ? task.redis_header[0] : member[0]);
-  KeyState& state = vnode.incoming_snapshot.redis_key(key_begin(first.bucket, first.key));
+  KeyState& state = state_.incoming_.redis_key(key_begin(first.bucket, first.key));
   if (state.entries.empty())
     member.insert(member.begin(), task.redis_header.begin(), task.redis_header.end());
   for (const Record& record : member)
@@ -199,11 +196,11 @@ void SnapshotReceiver::save_redis_records(SnapshotScanTask& task, absl::Status* 
 void SnapshotReceiver::finish() {
   // If the sender was retired meanwhile, some of its data may have been rejected.
   const bool sender_retired =
-      is_retired(vnode.incoming_snapshot.sender(), vnode.status.fence, turn.configuration);
-  if (sender_retired || !vnode.incoming_snapshot.is_intact()) return abort_session();
-  VORDB_ASSERT(vnode.incoming_snapshot.has_all_parts() && vnode.tasks.are_key_tasks_idle(),
+      is_retired(state_.incoming_.sender(), vnode.status.fence, turn.configuration);
+  if (sender_retired || state_.merges().has_failed()) return abort_session();
+  VORDB_ASSERT(state_.incoming_.has_all_parts() && vnode.tasks.are_key_tasks_idle(),
                "a snapshot's clock must be applied after all its entries (D16)");
-  SnapshotTail tail = vnode.incoming_snapshot.end();
+  SnapshotTail tail = state_.incoming_.end();
   --turn.incoming_snapshots;
   ++turn.metrics.replication.received_snapshots;
   const crdt::VersionVector base_before = vnode.clock.base();
@@ -215,7 +212,7 @@ void SnapshotReceiver::finish() {
   // Adopt the sender's seals too, because the clock base is the only trace of a removed entry.
   StabilityTracker(*this).apply_seals(tail.base);
   merge_local_only_entries(tail, base_before);
-  GarbageCollector(*this).begin_strips();
+  collector_.begin_strips();
   vnode.tasks.resume_key_tasks();
 }
 
@@ -229,17 +226,17 @@ void SnapshotReceiver::merge_local_only_entries(SnapshotTail& tail,
     EntryName name;
     crdt::EntryKind kind;
     if (!parse_entry_name(raw, &name) || !crdt::parse_kind(name.subkey, &kind)) continue;
-    const KeyTask task = KeyTask::of(name.bucket, name.key);
+    const Bucket* bucket = turn.configuration.bucket(name.bucket);
     Entry after = crdt::merge(kind, {*entry, base_before}, {kAbsent, tail.base});
     after.context.remove_covered(base_after);
-    if (after == *entry) continue;
-    if (!crdt::is_redis(kind)) {
-      ChangeWriter(*this).write_entry(task, name.subkey, entry.get(), std::move(after));
-    } else if (turn.configuration.bucket(name.bucket)) {
-      redis::KeyEditor editor(tail.redis_keys[key_begin(name.bucket, name.key)]);
-      editor.put(name.subkey, std::move(after));
-      ChangeWriter(*this).write_redis_changes(task, editor);
-    }
+    if (after == *entry || !bucket) continue;
+    const types::DataType& type = types::data_type(*bucket);
+    KeyState single_entry{{KeyEntry{std::string(name.subkey), entry}}};
+    KeyState& state = type.layout() == types::Layout::kHeaderAndMembers
+                          ? tail.redis_keys[key_begin(name.bucket, name.key)]
+                          : single_entry;
+    ChangeWriter(*this).store(KeyTask::of(name.bucket, name.key), type,
+                              type.replace(state, {{name.subkey, std::move(after)}}));
   }
 }
 
@@ -262,7 +259,7 @@ void SnapshotReceiver::add_logged_dots(const SnapshotTail& tail) {
 }
 
 void SnapshotReceiver::abort_session() {
-  vnode.incoming_snapshot.end();
+  state_.incoming_.end();
   --turn.incoming_snapshots;
   vnode.tasks.resume_key_tasks();
 }

@@ -5,7 +5,9 @@
 #pragma once
 
 #include "core/vnode/common/component.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/gc/garbage_collector.h"
+#include "core/vnode/replication/merger.h"
+#include "core/vnode/snapshot/snapshot_state.h"
 
 namespace vordb::pb {
 class KeyUpdate;
@@ -16,7 +18,9 @@ namespace vordb::vnode {
 
 class SnapshotReceiver : Component {
  public:
-  explicit SnapshotReceiver(const Component& component) : Component(component) {}
+  SnapshotReceiver(const Component& component, SnapshotState& state, const Merger& merger,
+                   const GarbageCollector& collector)
+      : Component(component), state_(state), merger_(merger), collector_(collector) {}
 
   // Requests a snapshot from `from`, or queues the request, if this vnode lacks any mutation that
   // `from` has reported.
@@ -27,10 +31,14 @@ class SnapshotReceiver : Component {
   // Begins comparing the local entries with the snapshot, once all parts have arrived and no commit
   // is pending.
   void advance();
-  void resume(SnapshotScanTask task, ReadResult* read_result);
+  // Continues the comparison, which has waited for the disk operation `op`.
+  void resume(OpId op, ReadResult& result) {
+    scan_local_entries(state_.scans_.unpark(op), &result);
+  }
 
  private:
   void request_part();
+  void scan_local_entries(SnapshotScanTask task, ReadResult* read_result);
   // Buffers a scanned record of a Redis key, because changing one entry requires the key's related
   // entries. Returns false if the record is never replicated and so must not be compared.
   bool track_redis_record(SnapshotScanTask& task, const Record& record, bool is_local_only,
@@ -45,6 +53,10 @@ class SnapshotReceiver : Component {
   void add_merged_dots(const pb::KeyUpdate& update);
   void add_logged_dots(const SnapshotTail& tail);
   void abort_session();
+
+  SnapshotState& state_;
+  Merger merger_;
+  GarbageCollector collector_;
 };
 
 }  // namespace vordb::vnode

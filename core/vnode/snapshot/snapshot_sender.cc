@@ -10,7 +10,6 @@
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/vnode/replication/key_update.h"
-#include "core/vnode/state/session_id.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/peer.pb.h"
 #include "proto/storage.pb.h"
@@ -24,7 +23,7 @@ void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber fro
   const ReplicaStatus& status = vnode.durable.status;
   if (!vnode.durable.has_batch || !status.is_activated || !status.is_complete) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  SnapshotSessionTable& sessions = vnode.snapshot_sessions;
+  SnapshotSessionTable& sessions = state_.sessions_;
   if (sessions.is_outdated(from, pull) ||
       (sessions.is_idle(from) && turn.env.buggify(VnodeFaultPoint::kDropSenderSession)))
     end_session(from);
@@ -33,10 +32,10 @@ void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber fro
   if (action == Action::kReject) return reject(pull, from);
   if (action == Action::kResend) return resend(from);
   if (action == Action::kNewSession) {
-    const uint64_t id = new_session_id(turn.env.random);
+    const uint64_t id = new_session_id();
     sessions.begin(from, pull, id, turn.env.disk.open_snapshot(), now_us);
   }
-  resume(SnapshotSendTask{from, std::nullopt}, nullptr);
+  read_part(SnapshotSendTask{from, std::nullopt}, nullptr);
 }
 
 void SnapshotSender::reject(const pb::SnapshotPull& pull, NodeNumber from) {
@@ -46,7 +45,7 @@ void SnapshotSender::reject(const pb::SnapshotPull& pull, NodeNumber from) {
 }
 
 void SnapshotSender::resend(NodeNumber to) {
-  const std::string& part = vnode.snapshot_sessions.get(to).encoded_part;
+  const std::string& part = state_.sessions_.get(to).encoded_part;
   pb::PeerMessage message;
   const bool parsed = message.mutable_snapshot_part()->ParseFromString(part);
   VORDB_ASSERT(parsed, "a stored snapshot part must parse");
@@ -54,13 +53,13 @@ void SnapshotSender::resend(NodeNumber to) {
   send(to, message);
 }
 
-void SnapshotSender::resume(SnapshotSendTask task, ReadResult* read_result) {
+void SnapshotSender::read_part(SnapshotSendTask task, ReadResult* read_result) {
   for (;;) {
-    const SnapshotSession& session = vnode.snapshot_sessions.get(task.to);
+    const SnapshotSession& session = state_.sessions_.get(task.to);
     std::optional<ReadRequest> request;
     if (!read_result && !(request = next_read(session, task))) return send_part(task, {});
     const std::optional<ReadResult> result =
-        next_result(task, read_result, [&] { return *std::move(request); });
+        next_result(state_.sends_, task, read_result, [&] { return *std::move(request); });
     if (!result) return;
     absl::Status status = result->status;
     if (status.ok() && !session.has_clock) {
@@ -108,15 +107,15 @@ absl::Status SnapshotSender::consume_clock(NodeNumber to, const ReadResult& resu
   absl::Status decoded = decode_stored_vnode(vnode.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
   if (!stored.exists) return absl::DataLossError("vnode state record is missing");
-  vnode.snapshot_sessions.set_clock(
-      to, decode_status(stored.record).seals.without_voids(stored.clock), stored.clock.base());
+  state_.sessions_.set_clock(to, decode_status(stored.record).seals.without_voids(stored.clock),
+                             stored.clock.base());
   return absl::OkStatus();
 }
 
 void SnapshotSender::send_part(const SnapshotSendTask& task, const ReadResult& rows) {
   VORDB_ASSERT(vnode.durable.status.is_complete,
                "only a replica with a full copy of the partition may send a snapshot");
-  const SnapshotSession& session = vnode.snapshot_sessions.get(task.to);
+  const SnapshotSession& session = state_.sessions_.get(task.to);
   pb::PeerMessage message;
   pb::SnapshotPart* part = message.mutable_snapshot_part();
   part->set_session(session.id);
@@ -140,7 +139,7 @@ void SnapshotSender::send_part(const SnapshotSendTask& task, const ReadResult& r
   part->set_last(!next);
   std::string bytes = part->SerializeAsString();
   turn.metrics.replication.snapshot_bytes_sent += bytes.size();
-  vnode.snapshot_sessions.store_part(task.to, std::move(bytes), std::move(next));
+  state_.sessions_.store_part(task.to, std::move(bytes), std::move(next));
   send(task.to, message);
 }
 
@@ -178,11 +177,11 @@ absl::Status SnapshotSender::add_results(const std::vector<Record>& records,
 }
 
 void SnapshotSender::end_session(NodeNumber to) {
-  turn.env.disk.close_snapshot(vnode.snapshot_sessions.end(to));
+  turn.env.disk.close_snapshot(state_.sessions_.end(to));
 }
 
 void SnapshotSender::end_idle_sessions() {
-  const SnapshotSessionTable& sessions = vnode.snapshot_sessions;
+  const SnapshotSessionTable& sessions = state_.sessions_;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   for (const NodeNumber to : sessions.receivers()) {
     // `peers` rather than `receivers`, because an incomplete former owner also fetches snapshots.

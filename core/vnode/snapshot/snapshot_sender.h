@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "core/vnode/common/component.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/snapshot/snapshot_state.h"
 
 namespace vordb::pb {
 class SnapshotPart;
@@ -19,17 +19,20 @@ namespace vordb::vnode {
 
 class SnapshotSender : Component {
  public:
-  explicit SnapshotSender(const Component& component) : Component(component) {}
+  SnapshotSender(const Component& component, SnapshotState& state)
+      : Component(component), state_(state) {}
 
   // Handles a request for a part, beginning a session if necessary.
   void handle_request(const pb::SnapshotPull& pull, NodeNumber from);
   // Responds that the session is unknown or no snapshot is available. The receiver then aborts.
   void reject(const pb::SnapshotPull& pull, NodeNumber from);
-  void resume(SnapshotSendTask task, ReadResult* read_result);
+  // Continues the task that has waited for the disk operation `op`.
+  void resume(OpId op, ReadResult& result) { read_part(state_.sends_.unpark(op), &result); }
   // Ends the sessions that were delivered, have timed out, or whose receiver has left.
   void end_idle_sessions();
 
  private:
+  void read_part(SnapshotSendTask task, ReadResult* read_result);
   absl::Status consume_clock(NodeNumber to, const ReadResult& result);
   PartLimits part_limits() const;
   // Returns the next read, or nullopt if `task.page` is complete.
@@ -40,6 +43,8 @@ class SnapshotSender : Component {
   absl::Status add_log(const std::vector<Record>& records, pb::SnapshotPart* part);
   absl::Status add_results(const std::vector<Record>& records, pb::SnapshotPart* part);
   void end_session(NodeNumber to);
+
+  SnapshotState& state_;
 };
 
 }  // namespace vordb::vnode

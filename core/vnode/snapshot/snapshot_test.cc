@@ -136,7 +136,7 @@ TEST_CASE("snapshot: an owner that is receiving one is not notified again that i
 TEST_CASE("snapshot: the sender ends the session if the receiver got the data from another owner") {
   VnodeHarness harness(3);
   fill_and_wipe(harness);
-  const auto sending = [&] { return !harness.vnode(1).state().snapshot_sessions.empty(); };
+  const auto sending = [&] { return harness.vnode(1).features().snapshot.is_sending(); };
   harness.run_rounds(4, [](const VnodeHarness::Packet& packet, const auto&) {
     return packet.from != 2 && !is_part(packet);
   });
@@ -159,8 +159,7 @@ TEST_CASE("snapshot: the log of a hot key is settled as it arrives, and not kept
   harness.deliver_all_except_to(3);
   size_t kept = 0;
   harness.run_rounds(6, [&](const auto&, const auto&) {
-    const auto& snapshot = harness.vnode(3).state().incoming_snapshot;
-    if (snapshot.in_progress()) kept = std::max(kept, snapshot.tail().log.size());
+    kept = std::max(kept, harness.vnode(3).features().snapshot.buffered_log_keys());
     return true;
   });
   CHECK(harness.snapshots_received(3) == 1);

@@ -32,11 +32,9 @@ struct Waiter {
   uint64_t partition_version = 0;
   uint64_t timestamp_ms = 0;
   crdt::Dot dot;
-  bool wants_acks = false;  // the other owners must also send acknowledgements to the coordinator
   std::string causal_token;
-  std::string result = {};  // the replies to Redis commands
-  VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, wants_acks,
-               causal_token, result)
+  std::string result = {};  // types::Edit::result
+  VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, causal_token, result)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
 struct AckWaiter {
@@ -57,14 +55,20 @@ struct Change {
   bool is_whole_key = false;  // the key has no other entry
   VORDB_FIELDS(Change, bucket, hash, key, subkey, entry, is_whole_key)
 };
+// A coordinator that waits for the other owners to acknowledge a local mutation.
+struct AckRequest {
+  Origin origin;
+  uint64_t partition_version = 0;  // the version under which the coordinator sent the mutation
+  VORDB_FIELDS(AckRequest, origin, partition_version)
+};
 // A local mutation to replicate once it is durable.
 struct Delta {
   BucketId bucket = 0;
   std::string key;
   LoggedDot logged_dot;
-  std::optional<Waiter> waiter;     // the coordinator that awaits the receivers' acks
+  std::optional<AckRequest> ack_request;
   bool needs_dependencies = false;  // must be sent together with its dependencies
-  VORDB_FIELDS(Delta, bucket, key, logged_dot, waiter, needs_dependencies)
+  VORDB_FIELDS(Delta, bucket, key, logged_dot, ack_request, needs_dependencies)
 };
 // Notes that the group writes a replication log record for a key that can expire. Tasks check these
 // notes because they cannot find an uncommitted record on disk.

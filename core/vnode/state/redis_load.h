@@ -1,6 +1,6 @@
-// The progress of loading the selected entries of a Redis key (core/vnode/common/redis_loader.h). A member
-// is a set element or hash field, and the header consists of all other entries. A key that is
-// replaced or created again is a new instance, identified by its creation timestamp.
+// The progress of loading the selected entries of a Redis key (core/vnode/common/redis_loader.h). A
+// member is a set element or hash field, and the header consists of all other entries. A key that
+// is replaced or created again is a new instance, identified by its creation timestamp.
 #pragma once
 
 #include <cstdint>
@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "core/api/selection.h"
 #include "core/base/fields.h"
 #include "core/crdt/key_state.h"
 #include "core/env/disk.h"
-#include "core/api/selection.h"
 
 namespace vordb::vnode {
 
@@ -32,13 +32,13 @@ struct RedisLoad {
   // The part of the key that is being read. The summary is the header entry with the member counts.
   enum class Stage : uint8_t { kStart, kSummary, kHeader, kMembers, kDone };
 
-  redis::Selection selection;
+  Selection selection;
   uint64_t page_bytes = 2 << 20;    // a page ends after this many bytes of records
   uint64_t max_bytes = UINT64_MAX;  // beyond this, the load ends with `is_too_large`
 
   Stage stage = Stage::kStart;
   std::vector<Fetch> fetches;  // pending fetches, taken from the back
-  SnapshotId snapshot = 0;     // the disk snapshot of a ReadTask
+  SnapshotId snapshot = 0;     // the disk snapshot of a client's read
   // The uncommitted writes in the range that is being read. Empty entries are removals.
   std::vector<KeyEntry> uncommitted_entries;
 
@@ -46,7 +46,6 @@ struct RedisLoad {
   uint64_t bytes = 0;  // total size of the member records loaded
   uint64_t skipped_entries = 0;
   bool is_too_large = false;
-  bool is_deferred = false;        // postponed because the ExpansionBudget is exhausted
   bool has_header = false;         // the whole header is loaded
   bool is_header_current = false;  // the header equals the durable state, so it may be cached
   std::string page_end;            // subkey at which the next page starts; empty: no next page
@@ -54,8 +53,8 @@ struct RedisLoad {
 
   bool is_done() const { return stage == Stage::kDone; }
   VORDB_FIELDS(RedisLoad, selection, page_bytes, max_bytes, stage, fetches, snapshot,
-               uncommitted_entries, status, bytes, skipped_entries, is_too_large, is_deferred,
-               has_header, is_header_current, page_end, last_subkey)
+               uncommitted_entries, status, bytes, skipped_entries, is_too_large, has_header,
+               is_header_current, page_end, last_subkey)
 };
 
 }  // namespace vordb::vnode

@@ -9,7 +9,8 @@
 
 namespace vordb::vnode {
 
-State::State(PlacementId placement, const VnodeInit& init, const Configuration& configuration)
+SharedState::SharedState(PlacementId placement, const VnodeInit& init,
+                         const Configuration& configuration)
     : id(placement),
       self{init.node, init.incarnation, init.generation},
       time(init.hlc_floor),
@@ -27,7 +28,7 @@ State::State(PlacementId placement, const VnodeInit& init, const Configuration& 
   status.fence.raise(self);
 }
 
-pb::VnodeState State::to_record(bool is_dropped) const {
+pb::VnodeState SharedState::to_record(bool is_dropped) const {
   pb::VnodeState record;
   to_pb(self, record.mutable_self());
   record.set_dropped(is_dropped);
@@ -36,7 +37,7 @@ pb::VnodeState State::to_record(bool is_dropped) const {
   return record;
 }
 
-PeerView State::own_view(const Configuration& configuration) const {
+PeerView SharedState::own_view(const Configuration& configuration) const {
   PeerView view;
   view.replica = self;
   view.clock = durable.clock_without_voids();
@@ -52,7 +53,7 @@ PeerView State::own_view(const Configuration& configuration) const {
   return view;
 }
 
-bool State::is_converged(const Configuration& configuration) const {
+bool SharedState::is_converged(const Configuration& configuration) const {
   if (stable_time.pending_request() != Hlc{} || !durable.status.is_activated ||
       !durable.status.is_complete)
     return false;
@@ -64,7 +65,7 @@ bool State::is_converged(const Configuration& configuration) const {
   });
 }
 
-std::vector<std::pair<NodeNumber, uint64_t>> State::unacknowledged_dots() const {
+std::vector<std::pair<NodeNumber, uint64_t>> SharedState::unacknowledged_dots() const {
   const crdt::VnodeClock local = durable.clock_without_voids();
   std::vector<std::pair<NodeNumber, uint64_t>> missing;
   for (const NodeNumber receiver : roles.receivers) {
@@ -75,20 +76,30 @@ std::vector<std::pair<NodeNumber, uint64_t>> State::unacknowledged_dots() const 
   return missing;
 }
 
-void State::update_roles(const Configuration& configuration) {
-  const uint64_t partition_version_before = roles.partition_version;
+void SharedState::update_roles(const Configuration& configuration) {
   roles = compute_roles(configuration, id, self.node);
-  // Announcements made under another partition version do not count toward a move.
-  if (roles.partition_version != partition_version_before) announcement_schedule.mark_urgent();
   peers.retain_peers(roles.peers);
-  progress.retain_peers(roles.peers);
-  std::erase_if(catch_up.first_missing,
-                [&](const auto& peer) { return !contains(roles.peers, peer.first); });
   lifecycle.set_current_move(roles.move_epoch);
   if (is_sole_owner()) status.results_since_epoch = roles.idempotency_owner_since;
 }
 
-bool State::has_pending_results() const {
+// The purging owner must have every acknowledged renewal of the expiry, or it would
+// remove data that the renewal kept alive. W owners have such a renewal, so once all but W-1 owners
+// have announced a time after the expiry, one of their announcements includes it. A renewal that is
+// acknowledged later arrived after the key had expired.
+bool SharedState::has_all_renewals(const Bucket& bucket, Hlc expiry,
+                                   const Configuration& configuration) const {
+  const size_t owners = roles.owners.size();
+  const size_t w = std::min<size_t>(bucket.config.write_quorum, owners);
+  const auto is_covered = [&](NodeNumber owner) {
+    if (owner == self.node) return true;
+    const PeerView* view = peers.find_current(owner, peer_context(configuration));
+    return view && view->hlc > expiry && clock.covers(view->clock);
+  };
+  return size_t(std::count_if(roles.owners.begin(), roles.owners.end(), is_covered)) + w > owners;
+}
+
+bool SharedState::has_pending_results() const {
   return !roles.is_idempotency_owner && uncommitted.any_group([&](const CommitGroup& group) {
     return std::any_of(
         group.stored_results.begin(), group.stored_results.end(),
@@ -96,7 +107,7 @@ bool State::has_pending_results() const {
   });
 }
 
-void State::add_to(Fingerprint& fingerprint) const {
+void SharedState::add_to(Fingerprint& fingerprint) const {
   for_each_field(
       [&](std::string_view name, const auto& field) {
         // The uncommitted writes contain operation IDs.
@@ -106,7 +117,7 @@ void State::add_to(Fingerprint& fingerprint) const {
   uncommitted.add_to(fingerprint, tasks.next_op());
 }
 
-void State::check_invariants() const {
+void SharedState::check_invariants() const {
   VORDB_ASSERT(uncommitted.open_group().unlogged_dots == 0,
                "every dot must be committed together with its log record");
   VORDB_ASSERT(stable_time.local <= time.last(),
@@ -121,10 +132,6 @@ void State::check_invariants() const {
   VORDB_SLOW_ASSERT(is_erased() || durable.clock.base().covers(log.trimmed_through()),
                     "the log must be trimmed only within the durable base (D15)");
   tasks.check_invariants();
-  incoming_snapshot.check_invariants();
-  snapshot_sessions.check_invariants();
-  scrub.check_invariants();
-  requests.check_invariants();
 }
 
 }  // namespace vordb::vnode

@@ -1,6 +1,7 @@
-// The complete state of a vnode (one replica of a partition), which the components (component.h)
-// read and modify. See vnode.h for owners and announcements. The vnode clock is the set of IDs of
-// all mutations that the vnode has merged.
+// The state that all features of a vnode (one replica of a partition) share: its role, the merged
+// mutations, the writes in progress, and what it knows of the other owners. The state that only one
+// feature needs is private to that feature. See vnode.h for owners and announcements. The vnode
+// clock is the set of IDs of all mutations that the vnode has merged.
 // Rules such as D1 are in docs/internals/replication.md, and those such as C22 in membership.md.
 #pragma once
 
@@ -12,9 +13,6 @@
 #include "core/base/ids.h"
 #include "core/cluster/config/configuration.h"
 #include "core/crdt/vnode_clock.h"
-#include "core/vnode/replication/announcement_schedule.h"
-#include "core/vnode/peers/catch_up_state.h"
-#include "core/vnode/replication/gossip_progress.h"
 #include "core/vnode/peers/peer_view_table.h"
 #include "core/vnode/peers/roles.h"
 #include "core/vnode/peers/stable_time.h"
@@ -22,12 +20,7 @@
 #include "core/vnode/state/dot_log.h"
 #include "core/vnode/state/durable_state.h"
 #include "core/vnode/state/hlc_upper_bound.h"
-#include "core/vnode/snapshot/incoming_snapshot.h"
 #include "core/vnode/state/lifecycle.h"
-#include "core/vnode/write/request_tracker.h"
-#include "core/vnode/gc/scan_cursor_table.h"
-#include "core/vnode/scrub/scrub_progress.h"
-#include "core/vnode/snapshot/snapshot_session_table.h"
 #include "core/vnode/state/task_table.h"
 #include "core/vnode/state/uncommitted_writes.h"
 #include "core/vnode/state/unstripped_entries.h"
@@ -49,9 +42,9 @@ struct VnodeInit {
   VORDB_FIELDS(VnodeInit, node, incarnation, generation, first_op, hlc_floor)
 };
 
-struct State {
-  State() = default;  // for decoding a checkpoint
-  State(PlacementId placement, const VnodeInit& init, const Configuration& configuration);
+struct SharedState {
+  SharedState() = default;  // for decoding a checkpoint
+  SharedState(PlacementId placement, const VnodeInit& init, const Configuration& configuration);
 
   PlacementId id;
   crdt::ReplicaId self;
@@ -67,23 +60,13 @@ struct State {
   // The state as of the last durable write batch. Clients and other nodes see only this (D1).
   DurableState durable;
 
-  // Replication with the other owners.
+  // The progress of the other owners.
   PeerViewTable peers;
   StableTime stable_time;
-  AnnouncementSchedule announcement_schedule;
-  GossipProgress progress;
-  CatchUpState catch_up;
-
-  IncomingSnapshot incoming_snapshot;
-  SnapshotSessionTable snapshot_sessions;  // outgoing
 
   // Work in progress.
   UncommittedWrites uncommitted;
   TaskTable tasks;
-  ScanCursorTable scan_cursors;
-  RequestTracker requests;
-
-  ScrubProgress scrub;
 
   // Whether this former owner lacks a full copy, and so needs a snapshot before it can hand off its
   // data (C22).
@@ -114,9 +97,9 @@ struct State {
   // Whether a mutation may overwrite an entry without reading it, which requires a vnode clock
   // without gaps and no entries with a stored causal context.
   bool allows_blind_writes() const { return unstripped_entries.empty() && clock.is_contiguous(); }
-  // Whether this owner may lack many writes, because it is still fetching missed mutations or has
-  // received no announcement since it started (D18).
-  bool is_stale() const { return catch_up.is_active() || (peers.empty() && !roles.peers.empty()); }
+  // Whether this vnode has every acknowledged write that could have extended a TTL beyond `expiry`
+  // (D12).
+  bool has_all_renewals(const Bucket& bucket, Hlc expiry, const Configuration& configuration) const;
   // Whether a newer generation of this vnode exists, which means that this one runs from a cloned
   // disk or a restored backup.
   bool is_superseded() const { return status.fence.is_retired(self); }
@@ -143,10 +126,8 @@ struct State {
   // hashed relative to the next one, so that equivalent states have equal fingerprints.
   void add_to(Fingerprint& fingerprint) const;
   void check_invariants() const;
-  VORDB_FIELDS(State, id, self, roles, clock, status, time, unstripped_entries, log, lifecycle,
-               durable, peers, stable_time, announcement_schedule, progress, catch_up,
-               incoming_snapshot, snapshot_sessions, uncommitted, tasks, scan_cursors, requests,
-               scrub)
+  VORDB_FIELDS(SharedState, id, self, roles, clock, status, time, unstripped_entries, log,
+               lifecycle, durable, peers, stable_time, uncommitted, tasks)
 };
 
 }  // namespace vordb::vnode

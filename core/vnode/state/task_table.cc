@@ -8,16 +8,16 @@
 
 namespace vordb::vnode {
 
-namespace {
-
-size_t closure_entry_count(const Task& task) {
-  const auto* collect = std::get_if<CollectTask>(&task);
-  return collect && !std::holds_alternative<GossipRound>(collect->purpose)
-             ? collect->causal_delta.entry_count()
-             : 0;
+OpId TaskTable::begin_wait(TaskKind kind) {
+  waits_.emplace(next_op_ - 1, kind);
+  return next_op_ - 1;
 }
 
-}  // namespace
+TaskKind TaskTable::end_wait(OpId read) {
+  const auto wait = waits_.extract(read);
+  VORDB_ASSERT(!wait.empty(), "a task must wait for a completed read");
+  return wait.mapped();
+}
 
 void TaskTable::start(KeyTask&& task) {
   if (!latches_.queue_if_paused(task)) key_tasks_.push(std::move(task));
@@ -29,30 +29,9 @@ Box<KeyTask> TaskTable::next_key_task() {
   return task;
 }
 
-void TaskTable::park(Task task) {
-  if (const KeyTask* key_task = std::get_if<KeyTask>(&task)) latch(*key_task);
-  if (const auto* reader = std::get_if<ReadTask>(&task); reader && reader->read.is_whole_key())
-    whole_key_reads_[reader->read.key_hash] = next_op_ - 1;
-  parked_delta_entries_ += closure_entry_count(task);
-  parked_tasks_.emplace(next_op_ - 1, std::move(task));
-}
-
-Task TaskTable::unpark(OpId read) {
-  const auto it = parked_tasks_.find(read);
-  VORDB_ASSERT(it != parked_tasks_.end(), "a completed read must have a parked task");
-  Task task = std::move(it->second);
-  parked_tasks_.erase(it);
-  parked_delta_entries_ -= closure_entry_count(task);
-  if (const auto* reader = std::get_if<ReadTask>(&task))
-    whole_key_reads_.erase(reader->read.key_hash);
-  return task;
-}
-
-ReadTask* TaskTable::find_whole_key_read(const KeyRead& read) {
-  const auto it = whole_key_reads_.find(read.key_hash);
-  if (it == whole_key_reads_.end()) return nullptr;
-  ReadTask& task = std::get<ReadTask>(parked_tasks_.at(it->second));
-  return task.read.bucket == read.bucket && task.read.key == read.key ? &task : nullptr;
+void TaskTable::park(OpId read, KeyTask&& task) {
+  latch(task);
+  parked_tasks_.park(read, std::move(task));
 }
 
 bool TaskTable::is_latched(const KeyTask& task) const {
@@ -72,18 +51,18 @@ void TaskTable::resume_key_tasks() {
 
 void TaskTable::add_to(Fingerprint& fingerprint) const {
   add_fields(key_tasks_, fingerprint);
-  add_fields(collect_tasks_, fingerprint);
+  add_fields(parked_tasks_, fingerprint);
   add_fields(latches_, fingerprint);
-  fingerprint.add(parked_tasks_.size());
-  for (const auto& [read, task] : parked_tasks_) {
+  fingerprint.add(waits_.size());
+  for (const auto& [read, kind] : waits_) {
     fingerprint.add(next_op_ - read);
-    add_fields(task, fingerprint);
+    add_fields(kind, fingerprint);
   }
 }
 
 void TaskTable::check_invariants() const {
   VORDB_ASSERT(!has_runnable_tasks(), "all started tasks must have run by the end of a step");
-  VORDB_ASSERT(parked_tasks_.empty() || parked_tasks_.rbegin()->first < next_op_,
+  VORDB_ASSERT(waits_.empty() || waits_.rbegin()->first < next_op_,
                "a parked task must wait for a read that was issued");
 }
 

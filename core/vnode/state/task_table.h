@@ -1,6 +1,6 @@
-// The unfinished tasks of a vnode. A started task is queued and runs once the vnode has handled the
-// current event. While it waits for the disk, it is parked (suspended) under the operation ID of
-// its read. Tasks on the same key are serialized (key_latch_table.h).
+// The unfinished key tasks of a vnode, and the disk reads that tasks of any kind wait for. A
+// started key task is queued and runs once the vnode has handled the current event. Tasks on the
+// same key are serialized (key_latch_table.h).
 #pragma once
 
 #include <cstddef>
@@ -17,6 +17,24 @@
 
 namespace vordb::vnode {
 
+// A FIFO of started tasks. A vector suffices because the queue is drained after every event.
+template <typename TaskType>
+struct TaskQueue {
+  void push(TaskType&& task) { tasks.emplace_back(std::move(task)); }
+  Box<TaskType> pop() {
+    if (head < tasks.size()) return std::move(tasks[head++]);
+    tasks.clear();
+    head = 0;
+    return {};
+  }
+  bool empty() const { return head == tasks.size(); }
+  size_t size() const { return tasks.size() - head; }
+
+  std::vector<Box<TaskType>> tasks;
+  size_t head = 0;
+  VORDB_FIELDS(TaskQueue, tasks, head)
+};
+
 class TaskTable {
  public:
   TaskTable() = default;  // for decoding a checkpoint
@@ -29,23 +47,23 @@ class TaskTable {
   // Whether the operation was issued by this vnode rather than an earlier one of the partition.
   bool owns(OpId op) const { return op >= first_op_; }
 
+  // Records that a task waits for the most recently allocated operation ID, and returns that ID.
+  OpId begin_wait(TaskKind kind);
+  // Returns the kind of task that waits for `read`, which has completed.
+  TaskKind end_wait(OpId read);
+
   void start(KeyTask&& task);
-  void start(CollectTask&& task) { collect_tasks_.push(std::move(task)); }
   // Returns the next runnable task, or null. Tasks whose key is latched move to that key's queue.
   Box<KeyTask> next_key_task();
-  Box<CollectTask> next_collect_task() { return collect_tasks_.pop(); }
-  bool has_runnable_tasks() const { return !key_tasks_.empty() || !collect_tasks_.empty(); }
+  bool has_runnable_tasks() const { return !key_tasks_.empty(); }
+  // For a task that is run without start(). Moves it into a queue and returns true if it must wait.
+  bool queue_if_blocked(KeyTask& task) {
+    return latches_.queue_if_paused(task) || latches_.queue_if_latched(task);
+  }
 
-  // Parks the task under the most recently allocated operation ID. A key task latches its key.
-  void park(Task task);
-  // Removes and returns the task parked under `read`.
-  Task unpark(OpId read);
-  // Returns a parked task that reads all entries of the key of `read`, or null.
-  ReadTask* find_whole_key_read(const KeyRead& read);
-
-  // The total CausalDelta::entry_count() of parked CollectTasks, excluding anti-entropy tasks.
-  // CausalDeltaReader uses it to limit the total work.
-  size_t parked_delta_entries() const { return parked_delta_entries_; }
+  // Keeps a task that waits for `read`, and latches its key.
+  void park(OpId read, KeyTask&& task);
+  KeyTask unpark(OpId read) { return parked_tasks_.unpark(read); }
 
   // Whether the task would have to wait for another task on its key.
   bool is_latched(const KeyTask& task) const;
@@ -60,10 +78,8 @@ class TaskTable {
 
   // Whether no key task is in progress or ready to run. Paused tasks do not count.
   bool are_key_tasks_idle() const { return latches_.empty() && key_tasks_.empty(); }
-  bool is_idle() const {
-    return are_key_tasks_idle() && collect_tasks_.empty() && parked_tasks_.empty();
-  }
-  size_t size() const { return parked_tasks_.size() + key_tasks_.size() + collect_tasks_.size(); }
+  bool is_idle() const { return are_key_tasks_idle() && waits_.empty(); }
+  size_t size() const { return waits_.size() + key_tasks_.size(); }
 
   // Hashes operation IDs relative to next_op(), so that equivalent states have equal hashes.
   void add_to(Fingerprint& fingerprint) const;
@@ -71,34 +87,13 @@ class TaskTable {
   void check_invariants() const;
 
  private:
-  // A FIFO of started tasks. A vector suffices because the queue is drained after every event.
-  template <typename TaskType>
-  struct Queue {
-    void push(TaskType&& task) { tasks.emplace_back(std::move(task)); }
-    Box<TaskType> pop() {
-      if (head < tasks.size()) return std::move(tasks[head++]);
-      tasks.clear();
-      head = 0;
-      return {};
-    }
-    bool empty() const { return head == tasks.size(); }
-    size_t size() const { return tasks.size() - head; }
-
-    std::vector<Box<TaskType>> tasks;
-    size_t head = 0;
-    VORDB_FIELDS(Queue, tasks, head)
-  };
-
   OpId first_op_;
   OpId next_op_;
-  Queue<KeyTask> key_tasks_;
-  Queue<CollectTask> collect_tasks_;
-  absl::btree_map<OpId, Task> parked_tasks_;
-  absl::btree_map<uint64_t, OpId> whole_key_reads_;  // an index of parked_tasks_ by key hash
-  size_t parked_delta_entries_ = 0;
+  TaskQueue<KeyTask> key_tasks_;
+  absl::btree_map<OpId, TaskKind> waits_;
+  ParkedTasks<KeyTask> parked_tasks_;
   KeyLatchTable latches_;
-  VORDB_FIELDS(TaskTable, first_op_, next_op_, key_tasks_, collect_tasks_, parked_tasks_,
-               whole_key_reads_, parked_delta_entries_, latches_)
+  VORDB_FIELDS(TaskTable, first_op_, next_op_, key_tasks_, waits_, parked_tasks_, latches_)
 };
 
 }  // namespace vordb::vnode

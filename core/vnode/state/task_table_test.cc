@@ -32,13 +32,14 @@ TEST_CASE("task table: a task on a latched key runs after the previous task ends
   TaskTable tasks(1);
   const KeyTask first = named_task("a", "1");
   const vordb::OpId read = tasks.new_op();
-  tasks.park(first);
+  tasks.park(tasks.begin_wait(KeyTask::kKind), KeyTask(first));
   tasks.start(named_task("a", "2"));
   tasks.start(named_task("b", "3"));
   CHECK(name_of(tasks.next_key_task()) == "3");
   CHECK(!tasks.end(named_task("b", "3")));
   CHECK(name_of(tasks.next_key_task()) == "none");
-  CHECK(name_of(std::get<KeyTask>(tasks.unpark(read))) == "1");
+  CHECK(tasks.end_wait(read) == KeyTask::kKind);
+  CHECK(name_of(tasks.unpark(read)) == "1");
   CHECK(!tasks.are_key_tasks_idle());
   const std::optional<KeyTask> second = tasks.end(first);
   REQUIRE(second);
@@ -64,7 +65,7 @@ TEST_CASE("task table: tables that differ only in operation ids have equal finge
   const auto digest = [](vordb::OpId first, int operations) {
     TaskTable tasks(first);
     for (int i = 0; i < operations; ++i) tasks.new_op();
-    tasks.park(named_task("a", "1"));
+    tasks.park(tasks.begin_wait(KeyTask::kKind), named_task("a", "1"));
     vordb::Fingerprint fingerprint;
     tasks.add_to(fingerprint);
     return fingerprint.digest();

@@ -27,7 +27,7 @@ TEST_CASE("C23: a corrupt vnode receives no snapshot during or after dropping it
     harness.run_rounds(
         6, [&](const auto& packet, const auto& message) { return !is_pull(packet, message); });
     REQUIRE(harness.vnode(3).is_fetching_snapshot() == !queued);
-    REQUIRE((harness.vnode(3).state().incoming_snapshot.queued_source() != 0) == queued);
+    REQUIRE(harness.vnode(3).features().snapshot.is_fetch_queued() == queued);
 
     harness.put(3, "own", "v");
     harness.run_until_idle(3);

@@ -15,12 +15,6 @@ bool RequestTracker::try_record(NodeNumber from, uint16_t shard, OpId op) {
   return true;
 }
 
-bool RequestTracker::delay_ack(const AckWaiter& waiter, size_t limit) {
-  if (delayed_acks_.size() >= limit) return false;
-  delayed_acks_.push_back(waiter);
-  return true;
-}
-
 void RequestTracker::check_invariants() const {
   VORDB_ASSERT(recent_ids_.size() == recent_id_queue_.size() && recent_ids_.size() <= kHistorySize,
                "the mutation set and its FIFO must have the same, bounded size");

@@ -4,7 +4,6 @@
 
 namespace coordinator_requests_test {
 
-using vordb::vnode::AckWaiter;
 using vordb::vnode::RequestTracker;
 
 TEST_CASE("coordinator requests: duplicates are detected, and the oldest ids are evicted first") {
@@ -19,18 +18,6 @@ TEST_CASE("coordinator requests: duplicates are detected, and the oldest ids are
   }
   CHECK(requests.try_record(2, 0, 1));  // the first id was evicted
   CHECK_FALSE(requests.try_record(2, 1, 1));
-}
-
-TEST_CASE("coordinator requests: the number of delayed acknowledgements is limited") {
-  RequestTracker requests;
-  AckWaiter waiter;
-  waiter.op = 7;
-  CHECK(requests.delay_ack(waiter, 1));
-  CHECK_FALSE(requests.delay_ack(waiter, 1));
-  const auto delayed = requests.take_delayed_acks();
-  REQUIRE(delayed.size() == 1);
-  CHECK(delayed[0].op == 7);
-  CHECK(requests.take_delayed_acks().empty());
 }
 
 }  // namespace coordinator_requests_test

@@ -3,45 +3,156 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/crdt/register.h"
+#include "core/base/assert.h"
 #include "core/crdt/set.h"
+#include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
-#include "core/types/redis/commands/program.h"
 #include "core/storage/causal_token.h"
-#include "core/vnode/replication/ack_sender.h"
-#include "core/vnode/gc/garbage_collector.h"
-#include "core/vnode/mutation_applier.h"
-#include "core/vnode/redis_handler.h"
-#include "core/vnode/common/replies.h"
+#include "core/types/collection.h"
+#include "core/vnode/common/change_writer.h"
+#include "core/vnode/common/key_loader.h"
 
 namespace vordb::vnode {
 
+using crdt::Dot;
 using crdt::Entry;
 
-namespace {
-
-bool adds(Operation operation) {
-  return operation != Operation::kDelete && operation != Operation::kSetRemove;
+KeyTask Writer::make_task(KeyMutation&& mutation) {
+  return {mutation.bucket, mutation.key_hash, mutation.key, MutateTask{std::move(mutation)}};
 }
 
-bool needs_space(const KeyMutation& mutation) {
-  if (!is_redis(mutation.operation)) return adds(mutation.operation);
-  const redis::Program program(mutation.value);
-  return program.is_valid() && program.has(redis::Command::kAddsData);
+TaskStatus Writer::write(KeyTask& task, TaskInput input) {
+  MutateTask& mutate = std::get<MutateTask>(task.action);
+  KeyMutation& mutation = mutate.mutation;
+
+  // 1. Admit the mutation, and wait for the earlier tasks on its key.
+  if (!mutate.is_admitted) {
+    if (!try_admit(task)) return TaskStatus::kRejected;
+    if (vnode.tasks.queue_if_blocked(task)) return TaskStatus::kWaiting;
+  }
+
+  // 2. Load the entries that it depends on, and check that it can be applied to them.
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  if (!input.read_result) plan(task, bucket);
+  if (KeyLoader(*this).load(task, input) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
+  if (task.load.stored_result && bucket && is_loaded(task)) return repeat_result(task);
+  if (mutate.is_duplicate) return TaskStatus::kFinished;
+  if (auto error = execution_error(task, bucket)) return reject(mutate, *std::move(error));
+  const types::DataType& type = types::data_type(*bucket);
+  if (task.load.is_deferred || must_wait_for_budget(mutation, type)) return wait_for_commit(task);
+  const types::LoadedKey key = KeyLoader::loaded_key(task);
+  const auto has_applied = [&](const crdt::CausalPast& past) { return vnode.has_applied(past); };
+  if (auto error = type.check(mutation, key,
+                              {!mutate.resume_after_subkey, vnode.is_sole_owner(), has_applied})) {
+    KeyLoader::discard(task);
+    return reject(mutate, *std::move(error));
+  }
+  const Hlc hlc = vnode.time.tick(turn.env.clock.now());
+  VORDB_ASSERT(hlc > mutation.min_hlc || hlc.word == Hlc::kMaxWord,
+               "a mutation must follow the timestamps that its node has shown (D19)");
+  const Entry* expired_meta = bucket->has_expiry_entries() && !mutate.is_purged
+                                  ? types::expired_meta(key.state, hlc.ms())
+                                  : nullptr;
+  if (mutation.checks_node_context && may_lack_writes(mutate, *bucket, expired_meta))
+    return request_read(std::move(mutation));
+  if (mutate.is_purging || (expired_meta && !types::is_removal(mutation.operation)))
+    return purge_expired_key(task, type, hlc);
+
+  // 3. Apply it to the entries in memory. This may move its value, which the fingerprint covers.
+  ChangeWriter changes(*this);
+  const types::Stamp stamp = changes.next_stamp(hlc);
+  std::optional<KeyedResult> result;
+  if (!mutation.request_token.empty()) {
+    VORDB_ASSERT(vnode.has_all_results() && !task.load.stored_result,
+                 "an idempotency key must be known to be new before its mutation is applied (D17)");
+    result = {mutation.request_token, StoredResult{stamp.dot, hlc, request_fingerprint(mutation)}};
+  }
+  types::Edit edit = type.apply(mutation, key,
+                                {*bucket, stamp, mutate.resume_after_subkey, !mutate.dots.empty(),
+                                 vnode.is_sole_owner(), task.load.seed});
+  if (edit.error) {
+    KeyLoader::discard(task);
+    return reject(mutate, *std::move(edit.error));
+  }
+  if (edit.highest_hlc != Hlc{}) vnode.time.observe(edit.highest_hlc, turn.env.clock.now());
+  if (!edit.result.empty()) mutate.result = std::move(edit.result);
+  if (edit.expanded_bytes != 0) {
+    open_group().expanded_bytes += edit.expanded_bytes;
+    turn.background_limits.expansions.charge(edit.expanded_bytes, turn.env.clock.monotonic_us());
+  }
+
+  // 4. Commit the edit with this turn's batch. A no-op stores its result too, because a retry must
+  // not affect data that is written later. Results are replicated only with dots, so it gets one.
+  const bool is_last_step = !edit.resume_after;
+  const bool has_effect = !edit.changes.empty();
+  if (!is_last_step) result.reset();
+  if (result) result->second.is_noop = !has_effect;
+  edit.is_purge |= !is_last_step;  // so that a causal delta never omits an earlier step
+  std::optional<LoggedDot> committed;
+  if (has_effect || result) {
+    committed = changes.commit(task, type, edit, stamp, std::move(result));
+    mutate.dots.push_back(stamp.dot);
+  }
+
+  // 5. Acknowledge it once the batch is durable. That holds for a no-op too: the state that it
+  // observed and its timestamp may not be durable yet.
+  if (is_last_step) acknowledge(task, has_effect ? stamp.dot : Dot{}, hlc);
+
+  // 6. Replicate it once the batch is durable. It must not arrive before a purge of its key (D12),
+  // and an acknowledgement of its last step must imply the earlier ones.
+  if (committed && !vnode.is_sole_owner()) {
+    const bool is_awaited = is_last_step && has_effect;
+    std::optional<AckRequest> ack_request;
+    if (is_awaited && mutation.wants_acks) {
+      const NodeNumber coordinator = mutation.from == 0 ? vnode.self.node : mutation.from;
+      ack_request = {{mutation.op, coordinator, mutation.shard}, mutation.partition_version};
+    }
+    changes.replicate(task, *std::move(committed), ack_request,
+                      follows_purge(task, edit) || (is_awaited && mutate.dots.size() > 1));
+  }
+
+  if (is_last_step) return TaskStatus::kFinished;
+  mutate.resume_after_subkey = std::move(edit.resume_after);
+  return wait_for_commit(task);
 }
 
-bool is_collection(const Bucket& bucket) { return bucket.config.type != BucketType::kLww; }
+// ---- admission
 
-}  // namespace
+// A duplicate gets a reply only from a stored result: any other outcome could contradict that of
+// the original. With an idempotency key, it may be the retry after a lost reply (D17).
+bool Writer::try_admit(KeyTask& task) {
+  MutateTask& mutate = std::get<MutateTask>(task.action);
+  const KeyMutation& mutation = mutate.mutation;
+  mutate.is_duplicate = mutation.from != 0 &&
+                        !state_.requests_.try_record(mutation.from, mutation.shard, mutation.op);
+  if (mutate.is_duplicate && mutation.request_token.empty()) return false;
+  if (std::optional<ClientError> error = admission_error(mutation)) {
+    if (!mutate.is_duplicate) reject(mutate, *std::move(error));
+    return false;
+  }
+  if (const CausalToken* seen = mutation.causal_context.get()) {
+    observe_token_time(*seen, turn.env.clock.now(), turn.options.max_clock_drift_ms,
+                       vnode.time.clock());
+  }
+  vnode.time.observe(std::max(Hlc::from_ms(mutation.now_ms), mutation.min_hlc),
+                     turn.env.clock.now());
+  // The original may still be queued, and resends must not lengthen the queue of a hot key (I8).
+  if (mutate.is_duplicate && vnode.tasks.is_latched(task)) return false;
+  if (mutation.timeout_ms != 0)
+    mutate.deadline_us = turn.env.clock.monotonic_us() + uint64_t{mutation.timeout_ms} * 1000;
+  mutate.is_admitted = true;
+  return true;
+}
 
-std::optional<ClientError> MutationHandler::admission_error(const KeyMutation& mutation) const {
+std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation) const {
   if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.is_erased()) return not_owner();
   if (vnode.is_corrupt()) return corrupt_partition();
   if (!vnode.status.is_activated) return not_synced();
   if (turn.is_clock_ahead) return clock_ahead();
   if (turn.is_disk_stalled) return disk_stalled();
   const FreeSpace space = turn.env.disk.free_space();
-  if (space == FreeSpace::kLow && needs_space(mutation)) {
+  if (space == FreeSpace::kLow &&
+      types::data_type(row_of(mutation.operation).type).adds_data(mutation)) {
     return rejected(ErrorCode::kDiskFull, "free disk space is below min_free_mb",
                     "free up disk space; reads, removals and deletions still work");
   }
@@ -50,202 +161,222 @@ std::optional<ClientError> MutationHandler::admission_error(const KeyMutation& m
                     "free up disk space; reads and bucket deletions still work");
   }
   const CausalToken* seen = mutation.causal_context.get();
-  // RedisHandler checks the context of a Redis command once it has loaded the key.
+  // DataType::check() handles the context of a Redis command, because it needs the loaded key.
   if (seen && seen->placement == vnode.id && !is_redis(mutation.operation) &&
       !vnode.has_applied(seen->past)) {
-    return replica_behind();
+    return types::replica_behind();
   }
   return std::nullopt;
 }
 
-void MutationHandler::begin(KeyMutation&& mutation) {
-  // A duplicate gets a reply only from a stored result: any other outcome could contradict that of
-  // the original. With an idempotency key, it may be the retry after a lost reply (D17).
-  const bool duplicate =
-      mutation.from != 0 && !vnode.requests.try_record(mutation.from, mutation.shard, mutation.op);
-  if (duplicate && mutation.request_token.empty()) return;
-  if (std::optional<ClientError> error = admission_error(mutation)) {
-    if (!duplicate) AckSender(*this).reject(mutation, *std::move(error));
-    return;
-  }
-  if (const CausalToken* seen = mutation.causal_context.get()) {
-    observe_token_time(*seen, turn.env.clock.now(), turn.options.max_clock_drift_ms,
-                       vnode.time.clock());
-  }
-  vnode.time.observe(std::max(Hlc::from_ms(mutation.now_ms), mutation.min_hlc),
-                     turn.env.clock.now());
-  KeyTask task;
-  task.bucket = mutation.bucket;
-  task.hash = mutation.key_hash;
-  task.key = mutation.key;
-  // The original may still be queued, and resends must not lengthen the queue of a hot key (I8).
-  if (duplicate && vnode.tasks.is_latched(task)) return;
-  MutateTask& mutate = task.action.emplace<MutateTask>();
-  if (mutation.timeout_ms != 0)
-    mutate.deadline_us = turn.env.clock.monotonic_us() + uint64_t{mutation.timeout_ms} * 1000;
-  mutate.is_duplicate = duplicate;
-  mutate.mutation = std::move(mutation);
-  vnode.tasks.start(std::move(task));
-}
+// ---- loading and checking
 
 // Once true, it stays true, so a mutation that skipped its reads is never applied.
-bool MutationHandler::has_timed_out(const MutateTask& mutate) const {
+bool Writer::has_timed_out(const MutateTask& mutate) const {
   return mutate.dots.empty() && turn.env.clock.monotonic_us() > mutate.deadline_us;
 }
 
-void MutationHandler::plan(KeyTask& task) {
+// The budget is released when earlier batches become durable.
+bool Writer::must_wait_for_budget(const KeyMutation& mutation, const types::DataType& type) const {
+  return turn.background_limits.expansions.is_exhausted(turn.env.clock.monotonic_us()) &&
+         type.may_expand(mutation);
+}
+
+// Loads nothing for a mutation that execution_error() will reject.
+void Writer::plan(KeyTask& task, const Bucket* bucket) {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
-  const KeyMutation& m = mutate.mutation;
-  const Bucket* bucket = turn.configuration.bucket(task.bucket);
-  if (!bucket || has_timed_out(mutate) || bucket->is_redis() != is_redis(m.operation)) return;
-  if (bucket->is_redis()) return RedisHandler(*this).plan(task);
-  KeyLoadState& load = task.load;
-  if (!m.request_token.empty()) load.request_token = m.request_token;
-  const bool has_expiry = bucket->has_expiry_entries();
-  if (has_expiry) load.point_subkeys.push_back(crdt::meta_subkey());
-  if (has_expiry && vnode.log.has_purges() && !vnode.is_sole_owner()) {
-    load.probes.push_back(vnode.log.purge_range(task.bucket, task.key));
-    load.is_log_checked = true;
-  }
-  if (mutate.is_purging || (m.operation == Operation::kDelete && is_collection(*bucket))) {
-    load.reads_range = true;
-    load.range_after = mutate.resume_after_subkey;
-    if (!mutate.is_purging && mutate.resume_after_subkey)
-      load.point_subkeys.push_back(*mutate.resume_after_subkey);
-    // With some entries removed, a counter would show a value that it never had. It is therefore
-    // deleted in one step, unless it has already expired.
-    const bool whole = !mutate.is_purging && bucket->config.type == BucketType::kPnCounter;
-    load.limit = whole ? 0 : uint32_t(turn.env.knobs.vnode.max_step_entries);
+  const KeyMutation& mutation = mutate.mutation;
+  const KeyLoader loader(*this);
+  if (!bucket || has_timed_out(mutate) || bucket->is_redis() != is_redis(mutation.operation))
+    return loader.plan(task, {});
+  const types::DataType& type = types::data_type(*bucket);
+  if (must_wait_for_budget(mutation, type)) {
+    task.load = {.is_deferred = true};
     return;
   }
-  switch (m.operation) {
-    case Operation::kSetAdd:
-      if (vnode.allows_blind_writes() && !has_expiry) return;
-      [[fallthrough]];
-    case Operation::kSetRemove:
-      for (const std::string& element : m.elements)
-        load.point_subkeys.push_back(crdt::element_subkey(element));
-      return;
-    case Operation::kCounterIncrement:
-    case Operation::kCounterDecrement:
-      load.reads_range = true;
-      return;
-    default:
-      // A blind put leaves the due-index row of an old expiry or tombstone behind. The garbage
-      // collector deletes that row.
-      if (vnode.allows_blind_writes() && bucket->config.ttl_seconds == 0 && !m.causal_context)
-        return;
-      load.point_subkeys.emplace_back(crdt::kRegisterSubkey);
+  loader.plan(task,
+              mutate.is_purging
+                  ? type.plan_purge(mutate.resume_after_subkey)
+                  : type.plan_write(mutation, {*bucket, mutate.resume_after_subkey,
+                                               vnode.allows_blind_writes(), turn.env.random}));
+  if (!mutation.request_token.empty()) task.load.request_token = mutation.request_token;
+  if (bucket->has_expiry_entries() && vnode.log.has_purges() && !vnode.is_sole_owner()) {
+    task.load.probes.push_back(vnode.log.purge_range(task.bucket, task.key));
+    task.load.is_log_checked = true;
   }
 }
 
-bool MutationHandler::apply(KeyTask& task) {
-  MutateTask& mutate = std::get<MutateTask>(task.action);
-  const KeyMutation& m = mutate.mutation;
-  const Bucket* bucket = turn.configuration.bucket(task.bucket);
-  if (mutate.is_duplicate) {
-    const bool has_result =
-        bucket && !vnode.is_corrupt() && task.load.status.ok() && task.load.stored_result;
-    return !has_result || handle_retry(task);
-  }
-  const auto reject = [&](ClientError error) {
-    // Earlier steps of a deletion are not rolled back.
-    if ((m.operation == Operation::kDelete || is_redis(m.operation)) && !mutate.dots.empty())
-      error.outcome = Outcome::kUnknown;
-    AckSender(*this).reject(m, std::move(error));
-    return true;
-  };
-  if (!bucket) {
-    // The bucket was dropped, or its creation has not reached this node yet.
-    const bool ahead = task.bucket > turn.configuration.epoch;
-    return reject(ahead ? rejected(ErrorCode::kUnavailable,
-                                   "the bucket is not known to this node yet", "retry")
-                        : bucket_deleted());
-  }
-  if (vnode.is_corrupt()) return reject(corrupt_partition());
-  if (!task.load.status.ok()) return reject(read_failed());
-  if (task.load.stored_result) return handle_retry(task);
+std::optional<ClientError> Writer::execution_error(const KeyTask& task,
+                                                   const Bucket* bucket) const {
+  const MutateTask& mutate = std::get<MutateTask>(task.action);
+  const KeyMutation& mutation = mutate.mutation;
+  // A bucket's ID is the epoch of its creation.
+  if (!bucket && task.bucket > turn.configuration.epoch)
+    return rejected(ErrorCode::kUnavailable, "the bucket is not known to this node yet", "retry");
+  if (!bucket) return bucket_deleted();
+  if (vnode.is_corrupt()) return corrupt_partition();
+  if (!task.load.status.ok()) return read_failed();
   if (has_timed_out(mutate)) {
-    return reject(rejected(ErrorCode::kUnavailable, "the request timed out before it was applied",
-                           "retry later"));
+    return rejected(ErrorCode::kUnavailable, "the request timed out before it was applied",
+                    "retry later");
   }
-  if (bucket->is_redis() != is_redis(m.operation))
-    return reject(rejected(ErrorCode::kTypeMismatch, "bucket type mismatch", ""));
-  if (bucket->is_redis()) return RedisHandler(*this).mutate(task);
+  if (bucket->is_redis() != is_redis(mutation.operation))
+    return rejected(ErrorCode::kTypeMismatch, "bucket type mismatch", "");
   // A coordinator with a newer partition version may know that another owner has handled
   // idempotency keys in the meantime.
-  if (!m.request_token.empty() &&
-      (!vnode.has_all_results() || m.partition_version > vnode.roles.partition_version))
-    return reject(idempotency_not_ready());
-  const Hlc hlc = vnode.time.tick(turn.env.clock.now());
-  const Entry* meta = task.load.state.find(crdt::meta_subkey());
-  const bool expired = meta && !mutate.is_purged && crdt::is_expired_at(*meta, hlc.ms());
-  if (m.checks_node_context && may_lack_writes(mutate, *bucket, expired ? meta : nullptr)) {
-    AckSender(*this).request_read(std::move(mutate.mutation));
-    return true;
-  }
-  if (mutate.is_purging || (expired && adds(m.operation))) {
-    return clear_expired_key_step(task, hlc);
-  }
-  return MutationApplier(*this).apply(task, *bucket, hlc);
+  if (!mutation.request_token.empty() &&
+      (!vnode.has_all_results() || mutation.partition_version > vnode.roles.partition_version))
+    return idempotency_not_ready();
+  return std::nullopt;
 }
 
 // D19: whether the mutation could miss data that it must remove, or the key's latest TTL.
 // `expired_meta` is null unless the key has expired here. Only the first step is checked.
-bool MutationHandler::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
-                                      const Entry* expired_meta) const {
+bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
+                             const Entry* expired_meta) const {
   const KeyMutation& m = mutate.mutation;
   if (mutate.is_purging || mutate.is_purged || mutate.resume_after_subkey) return false;
   const bool may_be_renewed =
-      expired_meta && !GarbageCollector(*this).has_all_renewals(
-                          bucket, Hlc::from_ms(crdt::meta_expiry_ms(*expired_meta)));
-  if (!m.has_read_first && (may_be_renewed || vnode.is_stale() || !vnode.status.can_serve_reads))
+      expired_meta &&
+      !vnode.has_all_renewals(bucket, Hlc::from_ms(crdt::meta_expiry_ms(*expired_meta)),
+                              turn.configuration);
+  if (!m.has_read_first && (may_be_renewed || is_stale_ || !vnode.status.can_serve_reads))
     return true;
-  const bool is_removal = !adds(m.operation) && !m.causal_context;
+  const bool is_removal = types::is_removal(m.operation) && !m.causal_context;
   return (is_removal || may_be_renewed) && m.node_context &&
          !vnode.has_applied(m.node_context->past);
 }
 
-// The idempotency key has a stored result. A retry of the same request gets that result once it is
-// durable. A different request is rejected.
-bool MutationHandler::handle_retry(KeyTask& task) {
-  const KeyMutation& m = std::get<MutateTask>(task.action).mutation;
-  const StoredResult& stored = *task.load.stored_result;
-  if (stored.fingerprint != request_fingerprint(m)) {
-    AckSender(*this).reject(m,
-                            rejected(ErrorCode::kIdempotencyKeyReused,
-                                     "the idempotency key was already used for a different request",
-                                     "use a new idempotency key for each request"));
-    return true;
-  }
-  AckSender(*this).acknowledge_noop(task, stored.hlc);
-  return true;
-}
+// ---- large and expired keys
 
-// Performs one step of clearing an expired key before it is written again. Returns false if more
-// must be loaded. The expiry is kept until the write renews it; otherwise an element that arrives
-// late would never expire.
-bool MutationHandler::clear_expired_key_step(KeyTask& task, Hlc hlc) {
+// Removes one page of an expired key's entries before the key is written again. The expiration time
+// is kept until the write renews it; otherwise an element that arrives late would never expire.
+TaskStatus Writer::purge_expired_key(KeyTask& task, const types::DataType& type, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
-  const KeyMutation& m = mutate.mutation;
-  if (!mutate.is_purging) {
-    mutate.is_purging = true;
-    return false;
+  if (!std::exchange(mutate.is_purging, true)) return write(task, {});  // loads the first page
+  ChangeWriter changes(*this);
+  const types::Stamp stamp = changes.next_stamp(hlc);
+  types::Edit edit = type.purge(KeyLoader::loaded_key(task), stamp, vnode.stable_time.local);
+  if (!edit.changes.empty()) {
+    edit.is_purge = edit.is_purge || edit.resume_after;
+    changes.replicate(task, changes.commit(task, type, edit, stamp), std::nullopt,
+                      follows_purge(task, edit));
+    mutate.dots.push_back(stamp.dot);
   }
-  MutationApplier(*this).clear_entries(task, hlc, nullptr, false);
-  if (!task.load.has_more) {
+  mutate.resume_after_subkey = std::move(edit.resume_after);
+  if (!mutate.resume_after_subkey) {
     mutate.is_purging = false;
     mutate.is_purged = true;
-    mutate.resume_after_subkey.reset();
     ++turn.metrics.keys_purged;
-    return false;
+    return write(task, {});
   }
-  mutate.resume_after_subkey = task.load.last_subkey;
-  if (++mutate.purge_steps < turn.env.knobs.vnode.max_purge_steps) return false;
-  AckSender(*this).reject(
-      m, rejected(ErrorCode::kPurging,
-                  "the key has expired and its old data is still being removed", "retry"));
-  return true;
+  if (++mutate.purge_steps < turn.env.knobs.vnode.max_purge_steps) return wait_for_commit(task);
+  return reject(mutate,
+                rejected(ErrorCode::kPurging,
+                         "the key has expired and its old data is still being removed", "retry"));
+}
+
+// Whether the edit adds to a key with a purge that some owner may still lack.
+bool Writer::follows_purge(const KeyTask& task, const types::Edit& edit) const {
+  return !edit.is_purge && (task.load.has_log_record ||
+                            ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::is_purge));
+}
+
+// Once the mutation has changed the key, its coordinator is told regularly to keep waiting.
+TaskStatus Writer::wait_for_commit(KeyTask& task) {
+  MutateTask& mutate = std::get<MutateTask>(task.action);
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const uint64_t timeout_us = uint64_t{mutate.mutation.timeout_ms} * 1000;
+  if (!mutate.dots.empty() && now_us + timeout_us * 3 / 4 >= mutate.deadline_us) {
+    mutate.deadline_us = now_us + timeout_us;
+    reply_to(mutate.mutation, KeyMutationReply{.op = mutate.mutation.op, .is_in_progress = true});
+  }
+  return continue_after_commit(task);
+}
+
+// ---- replies
+
+void Writer::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc) {
+  MutateTask& mutate = std::get<MutateTask>(task.action);
+  const KeyMutation& m = mutate.mutation;
+  open_group().waiters.push_back(Waiter{m.op, m.from, m.shard, m.partition_version, hlc.ms(), dot,
+                                        make_reply_token(task, hlc), std::move(mutate.result)});
+}
+
+// The client's new causal token covers the token it sent and its own mutation. The reply reveals
+// nothing else of the vnode's state.
+std::string Writer::make_reply_token(const KeyTask& task, Hlc hlc) const {
+  const MutateTask& mutate = std::get<MutateTask>(task.action);
+  if (is_redis(mutate.mutation.operation)) return {};
+  if (mutate.dots.size() == 1 && !mutate.mutation.causal_context && !task.load.stored_result)
+    return encode_token(vnode.id, hlc, mutate.dots[0]);
+  CausalToken seen;
+  const CausalToken* given = mutate.mutation.causal_context.get();
+  if (given && given->placement == vnode.id) seen = *given;
+  seen.placement = vnode.id;
+  seen.hlc = std::max(seen.hlc, hlc);
+  for (const Dot& dot : mutate.dots) seen.past.add(dot);
+  if (task.load.stored_result && task.load.stored_result->dot.counter != 0)
+    seen.past.add(task.load.stored_result->dot);
+  return encode_token(seen);
+}
+
+// The idempotency key has a stored result. A retry of the same request gets that result once it is
+// durable. The other owners may still lack the original mutation, so the reply includes its dot.
+TaskStatus Writer::repeat_result(KeyTask& task) {
+  const MutateTask& mutate = std::get<MutateTask>(task.action);
+  const StoredResult& stored = *task.load.stored_result;
+  if (stored.fingerprint != request_fingerprint(mutate.mutation)) {
+    return reject(mutate, rejected(ErrorCode::kIdempotencyKeyReused,
+                                   "the idempotency key was already used for a different request",
+                                   "use a new idempotency key for each request"));
+  }
+  acknowledge(task, stored.effective_dot(), stored.hlc);
+  return TaskStatus::kFinished;
+}
+
+// Rejects the mutation, and asks its coordinator to read the key from all owners first (D19).
+// Another owner may execute the next attempt, so the required writes include those that the
+// coordinator's own replica has shown. A remote coordinator has added these already.
+TaskStatus Writer::request_read(KeyMutation&& mutation) {
+  const bool is_local = mutation.from == 0;
+  crdt::VnodeClock required = is_local ? vnode.durable.exposed_dots() : crdt::VnodeClock();
+  if (mutation.node_context) required.join(mutation.node_context->past.clock());
+  KeyMutationReply reply;
+  reply.op = mutation.op;
+  reply.error = rejected(ErrorCode::kUnavailable,
+                         "the replica may not have received all writes of the key yet", "retry");
+  reply.needs_read = true;
+  reply.context = encode_token(covering_token(vnode.id, std::move(required)));
+  Envelope envelope = to_coordinator(vnode.self.node, mutation, std::move(reply));
+  if (is_local)
+    std::get<KeyMutationReply>(envelope.message).mutation = Box<KeyMutation>(std::move(mutation));
+  turn.outbox.push_back(std::move(envelope));
+  return TaskStatus::kFinished;
+}
+
+// The earlier steps of a deletion are not rolled back. Those of a purge have no visible effect.
+TaskStatus Writer::reject(const MutateTask& mutate, ClientError error) {
+  if (!mutate.dots.empty() && !mutate.is_purging && !mutate.is_purged)
+    error.outcome = Outcome::kUnknown;
+  reply_to(mutate.mutation, KeyMutationReply{mutate.mutation.op, std::move(error)});
+  return TaskStatus::kFinished;
+}
+
+void Writer::send_reply(Waiter&& waiter) {
+  VORDB_ASSERT(waiter.dot.replica != vnode.self || vnode.durable.clock.contains(waiter.dot),
+               "a mutation must be durable before its reply is sent");
+  KeyMutationReply reply;
+  reply.op = waiter.op;
+  reply.timestamp_ms = waiter.timestamp_ms;
+  reply.context = std::move(waiter.causal_token);
+  reply.result = std::move(waiter.result);
+  reply.dot = waiter.dot;
+  reply.has_version_changed =
+      waiter.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving();
+  if (turn.env.buggify(VnodeFaultPoint::kDuplicateMutationReply))
+    reply_to(waiter, KeyMutationReply(reply));
+  reply_to(waiter, std::move(reply));
 }
 
 }  // namespace vordb::vnode

@@ -1,32 +1,70 @@
-// Handles a client's mutation of one key: checks admission, plans the reads, and deduplicates
-// retries by idempotency key. MutationApplier then changes the key.
+// Executes clients' mutations. write() has all steps of a mutation. The bucket's data type
+// (core/types/data_type.h) decides which entries to load and how they change.
+// Rules such as D17 are in docs/internals/replication.md, and those such as C12 in membership.md.
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "core/vnode/common/component.h"
-#include "core/vnode/state/key_task.h"
+#include "core/vnode/write/request_tracker.h"
 
 namespace vordb::vnode {
 
-class MutationHandler : Component {
+// The state that is private to the Writer.
+class WriteState {
  public:
-  explicit MutationHandler(const Component& component) : Component(component) {}
-
-  // Starts the mutation's task, or rejects the mutation.
-  void begin(KeyMutation&& mutation);
-  // Lists the reads that the mutation needs in `task.load`.
-  void plan(KeyTask& task);
-  // Applies one step of the loaded mutation. Returns false if more must be loaded first.
-  bool apply(KeyTask& task);
+  void check_invariants() const { requests_.check_invariants(); }
 
  private:
+  friend class Writer;
+  RequestTracker requests_;
+  VORDB_FIELDS(WriteState, requests_)
+};
+
+class Writer : Component {
+ public:
+  // `is_stale` means that this owner may lack many writes (D18).
+  Writer(const Component& component, WriteState& state, bool is_stale)
+      : Component(component), state_(state), is_stale_(is_stale) {}
+
+  static KeyTask make_task(KeyMutation&& mutation);
+  // Runs a task from make_task() until it ends or has to wait. A waiting task is passed in again.
+  TaskStatus write(KeyTask& task, TaskInput input);
+  // Sends the reply to a mutation that has become durable.
+  void send_reply(Waiter&& waiter);
+
+ private:
+  // ---- admission
+  // Returns whether the mutation proceeds. Otherwise it has been rejected or was a duplicate.
+  bool try_admit(KeyTask& task);
   std::optional<ClientError> admission_error(const KeyMutation& mutation) const;
+
+  // ---- loading and checking
   bool has_timed_out(const MutateTask& mutate) const;
+  bool must_wait_for_budget(const KeyMutation& mutation, const types::DataType& type) const;
+  void plan(KeyTask& task, const Bucket* bucket);
+  // Returns the reason, if any, for which the loaded mutation cannot be applied. `bucket` is null
+  // if it does not exist.
+  std::optional<ClientError> execution_error(const KeyTask& task, const Bucket* bucket) const;
   bool may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
                        const crdt::Entry* expired_meta) const;
-  bool handle_retry(KeyTask& task);
-  bool clear_expired_key_step(KeyTask& task, Hlc hlc);
+
+  // ---- large and expired keys
+  TaskStatus purge_expired_key(KeyTask& task, const types::DataType& type, Hlc hlc);
+  bool follows_purge(const KeyTask& task, const types::Edit& edit) const;
+  TaskStatus wait_for_commit(KeyTask& task);
+
+  // ---- replies
+  // Queues the reply until the open commit group is durable. `dot` is empty for a no-op.
+  void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
+  std::string make_reply_token(const KeyTask& task, Hlc hlc) const;
+  TaskStatus repeat_result(KeyTask& task);
+  TaskStatus request_read(KeyMutation&& mutation);
+  TaskStatus reject(const MutateTask& mutate, ClientError error);
+
+  WriteState& state_;
+  bool is_stale_;
 };
 
 }  // namespace vordb::vnode

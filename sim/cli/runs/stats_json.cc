@@ -17,8 +17,8 @@ nlohmann::json to_json(const ClientStats& clients) {
                          {"pipelined", clients.pipelined},
                          {"ordered", clients.pipeline_waits},
                          {"contexts_given", clients.contexts_sent}};
-  for (int operation = 0; operation < int(kNativeOperations.size()); ++operation)
-    json["by_operation"][to_string(Operation(operation))] = clients.by_operation[size_t(operation)];
+  for (const OperationRow& row : kNativeOperations)
+    json["by_operation"][row.name] = clients.by_operation[size_t(row.operation)];
   return json;
 }
 

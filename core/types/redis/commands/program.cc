@@ -111,6 +111,14 @@ ClientError too_large_error() {
           "specify fewer members, or use SSCAN or HSCAN"};
 }
 
+ClientReply to_client_reply(std::optional<std::string> result) {
+  if (!result) return ClientReply::from_error(too_large_error());
+  ClientReply reply;
+  reply.kind = ClientReply::Kind::kValue;
+  reply.value = *std::move(result);
+  return reply;
+}
+
 bool returns_data(const Command& command, Arguments arguments) {
   return command.has(Command::kReads) || has_set_option(command, arguments, {"get"});
 }

@@ -11,10 +11,10 @@
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
+#include "core/api/selection.h"
 #include "core/env/random.h"
 #include "core/types/redis/commands/command_table.h"
 #include "core/types/redis/commands/key_call.h"
-#include "core/api/selection.h"
 
 namespace vordb::redis {
 
@@ -42,6 +42,8 @@ bool has_one_key(const Command& command, Arguments arguments);
 
 // The error for a request that would load or return too much data.
 ClientError too_large_error();
+// Converts the result of Program::run() to the response of a read.
+ClientReply to_client_reply(std::optional<std::string> result);
 
 class Program {
  public:

@@ -1,0 +1,76 @@
+#include "core/coordinator/bucket_requests.h"
+
+#include <utility>
+
+#include "core/api/redis_database.h"
+#include "core/cluster/access/authorization.h"
+
+namespace vordb::coordinator {
+
+void BucketRequests::serve_bucket_query(const AdmittedRequest& request) {
+  ClientReply reply;
+  reply.kind = ClientReply::Kind::kBuckets;
+  if (request.operation == Operation::kListBuckets) {
+    reply.member_count = uint32_t(remaining_members(turn.configuration).size());
+    reply.is_disk_full = turn.env.disk.free_space() != FreeSpace::kEnough;
+    if (request.user == kAdminUser) {
+      reply.items.emplace_back(to_string(Permission::kAdmin));
+    } else if (const User* user = turn.configuration.user(request.user)) {
+      for (const Grant& grant : user->grants) reply.items.push_back(to_string(grant));
+    }
+    for (const auto& [name, id] : turn.configuration.bucket_names) {
+      if (!can_see_bucket(turn.configuration, request.user, name)) continue;
+      reply.buckets.push_back(turn.configuration.bucket(id)->config);
+    }
+  } else {
+    const Bucket* bucket = turn.configuration.bucket(target_bucket_name(request));
+    if (!bucket) {
+      return reject(request, bucket_not_found());
+    }
+    reply.buckets.push_back(bucket->config);
+  }
+  respond(request, std::move(reply));
+}
+
+void BucketRequests::change_bucket(AdmittedRequest&& request) {
+  BucketChange change;
+  change.kind = request.operation == Operation::kDeleteBucket ? BucketChange::Kind::kDelete
+                : request.operation == Operation::kRedisFlush ? BucketChange::Kind::kFlush
+                                                              : BucketChange::Kind::kCreate;
+  const bool is_create = change.kind == BucketChange::Kind::kCreate;
+  if (is_redis(request.operation))
+    request.config = {request.bucket, BucketType::kRedis, 0, 0, 1, 1};
+  if (request.operation == Operation::kRedisOpen && redis::database_number(request.bucket) < 0) {
+    return reject(request, bucket_not_found());
+  }
+  if (!is_create && request.config.name.empty()) request.config.name = request.bucket;
+  if (is_create) {
+    BucketConfig& config = request.config;
+    if (config.ttl_seconds == kDefaultTtl)
+      config.ttl_seconds = config.type == BucketType::kRedis ? 0 : turn.options.default_ttl_seconds;
+    if (config.replication_n == 0) config.replication_n = turn.options.replication_n;
+    if (config.write_quorum == 0) config.write_quorum = turn.options.default_write_quorum;
+    if (config.read_quorum == 0) config.read_quorum = turn.options.default_read_quorum;
+    const absl::Status valid = check_bucket_config(config);
+    if (!valid.ok()) {
+      return reject(request, rejected(ErrorCode::kBadRequest, std::string(valid.message()), ""));
+    }
+  }
+  if (is_create && turn.env.disk.free_space() != FreeSpace::kEnough) {
+    return reject(request,
+                  rejected(ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",
+                           "free some disk space; reads are still served"));
+  }
+  change.op = shared.requests.insert(make_pending(request));
+  if (request.replaces_bucket) change.kind = BucketChange::Kind::kFlush;
+  change.shard = shared.shard;
+  change.config = std::move(request.config);
+  turn.outbox.push_back(Envelope{ActorId{ActorKind::kMembership, 0, {}}, std::move(change)});
+}
+
+void BucketRequests::handle_change_reply(BucketChangeReply reply) {
+  if (!shared.requests.find(reply.op)) return;
+  finish(reply.op, reply.error ? ClientReply::from_error(*std::move(reply.error)) : ClientReply{});
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,20 @@
+// Requests on buckets. Queries are served from the configuration. Changes are sent to the
+// membership actor, which needs a majority of the members for them.
+#pragma once
+
+#include "core/coordinator/component.h"
+
+namespace vordb::coordinator {
+
+class BucketRequests : Component {
+ public:
+  explicit BucketRequests(const Component& parent) : Component(parent) {}
+
+  // Lists the buckets or describes one.
+  void serve_bucket_query(const AdmittedRequest& request);
+  // Creates, deletes or flushes a bucket.
+  void change_bucket(AdmittedRequest&& request);
+  void handle_change_reply(BucketChangeReply reply);
+};
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,54 @@
+#include "core/coordinator/component.h"
+
+#include <utility>
+
+namespace vordb::coordinator {
+
+RequestState Component::make_pending(const AdmittedRequest& request) const {
+  RequestState pending;
+  pending.client = request.client;
+  pending.locks = request.locks;
+  pending.operation = request.operation;
+  pending.deadline_us = turn.env.clock.monotonic_us() + timeout_us(request.operation, turn);
+  return pending;
+}
+
+void Component::respond(const AdmittedRequest& request, ClientReply&& reply) {
+  reply.operation = request.operation;
+  shared.responder.respond(request.client, request.locks, std::move(reply), turn);
+}
+
+void Component::reject(const AdmittedRequest& request, ClientError error) {
+  respond(request, ClientReply::from_error(std::move(error)));
+}
+
+OpId Component::renew_id(OpId op) { return shared.requests.insert(shared.requests.take(op)); }
+
+// The request is shed after a third of its timeout, so that the transfer is not spent on a request
+// that will time out.
+void Component::wait_for_bytes(OpId op, uint64_t bytes) {
+  op = renew_id(op);
+  RequestState& pending = state_of(op);
+  shared.transfers.enqueue(op, pending, bytes, turn);
+  shared.concurrency.exempt_transfer(pending, turn);
+  pending.quorum->stage = Stage::kWaiting;
+  pending.quorum->retry_us = pending.deadline_us - timeout_us(pending.operation, turn) * 2 / 3;
+}
+
+void Component::finish(OpId op, ClientReply&& reply) {
+  const RequestState pending = shared.requests.take(op);
+  if (pending.transfer_bytes != 0) shared.transfers.record_completion(op, pending, turn);
+  shared.concurrency.record_completion(pending, reply.kind == ClientReply::Kind::kError,
+                                       shared.requests.size(), turn);
+  reply.operation = pending.operation;
+  shared.responder.complete(op, pending, std::move(reply), turn);
+}
+
+void Component::fail(OpId op, ClientError error) {
+  const RequestState& pending = state_of(op);
+  if (pending.quorum && (pending.quorum->was_resent || pending.quorum->is_applied()))
+    error.outcome = Outcome::kUnknown;
+  finish(op, ClientReply::from_error(std::move(error)));
+}
+
+}  // namespace vordb::coordinator

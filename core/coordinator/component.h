@@ -1,0 +1,59 @@
+// The base class of the coordinator's components (listed in coordinator.h). A component is created
+// on the stack for one call, and advances one request. The request's progress is in its
+// RequestState, which the component finds by the request's operation ID.
+#pragma once
+
+#include <cstdint>
+
+#include "core/base/op_table.h"
+#include "core/coordinator/load/concurrency_control.h"
+#include "core/coordinator/load/transfer_control.h"
+#include "core/coordinator/responder.h"
+#include "core/coordinator/state/request_state.h"
+#include "core/coordinator/state/routing.h"
+#include "core/coordinator/validation.h"
+#include "core/crdt/hlc.h"
+
+namespace vordb::coordinator {
+
+// The state that all requests of a shard share.
+struct SharedState {
+  uint16_t shard = 0;
+  HlcClock hlc;
+  OpTable<RequestState> requests;  // the requests in flight
+  ConcurrencyControl concurrency;
+  TransferControl transfers;
+  Responder responder;
+  LocalReplicas local_replicas;
+  uint64_t read_repairs = 0;
+  VORDB_FIELDS(SharedState, shard, hlc, requests, concurrency, transfers, responder, local_replicas,
+               read_repairs)
+};
+
+struct Component {
+  SharedState& shared;
+  Turn& turn;
+
+  // ---- for a request that has no operation ID yet
+  RequestState make_pending(const AdmittedRequest& request) const;
+  void respond(const AdmittedRequest& request, ClientReply&& reply);
+  void reject(const AdmittedRequest& request, ClientError error);
+
+  // ---- for a request in flight. Its ID and references to its state become invalid when it ends
+  // or gets a new ID.
+  RequestState& state_of(OpId op) const { return *shared.requests.find(op); }
+  QuorumState& quorum_of(OpId op) const { return *state_of(op).quorum; }
+  // Gives the request a new ID and returns it, so that responses to the old ID are ignored.
+  OpId renew_id(OpId op);
+  // Suspends the request until `bytes` are reserved for it. Its read or mutation then restarts.
+  void wait_for_bytes(OpId op, uint64_t bytes);
+  void finish(OpId op, ClientReply&& reply);
+  // The outcome becomes kUnknown if the request's mutation was applied or resent.
+  void fail(OpId op, ClientError error);
+
+  bool should_avoid_local(PlacementId placement) const {
+    return shared.local_replicas.should_avoid(placement, turn);
+  }
+};
+
+}  // namespace vordb::coordinator

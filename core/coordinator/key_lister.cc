@@ -1,0 +1,261 @@
+#include "core/coordinator/key_lister.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "core/api/key_cursor.h"
+#include "core/coordinator/redis_reader.h"
+#include "core/env/vnode_knobs.h"
+
+namespace vordb::coordinator {
+
+namespace {
+
+constexpr uint32_t kDefaultPage = 1000;
+constexpr uint32_t kMaxPage = 10000;
+// With `all_replicas`, an owner that ignores this many requests counts as unreachable.
+constexpr uint8_t kMaxAttempts = 2;
+
+bool has_node(const std::vector<NodeNumber>& nodes, NodeNumber node) {
+  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+}
+
+// The order of the keys within a partition (core/storage/record_keys.h).
+bool precedes_in_storage(const std::string& a, const std::string& b) {
+  return a.size() != b.size() ? a.size() < b.size() : a < b;
+}
+
+// Each owner returns its first `limit` keys, or stops early. The first `limit` keys of their union
+// therefore have no gaps before the earliest stop.
+void add_keys(ListingPart& part, KeyListReply&& reply) {
+  std::move(reply.keys.begin(), reply.keys.end(), std::back_inserter(part.keys));
+  std::stable_sort(part.keys.begin(), part.keys.end(), precedes_in_storage);
+  part.keys.erase(std::unique(part.keys.begin(), part.keys.end()), part.keys.end());
+  if (part.keys.size() > part.limit) part.keys.resize(part.limit);
+  part.skipped_keys = std::max(part.skipped_keys, reply.skipped_keys);
+  if (!reply.stopped_after.empty() &&
+      (part.stopped_after.empty() || precedes_in_storage(reply.stopped_after, part.stopped_after)))
+    part.stopped_after = std::move(reply.stopped_after);
+  while (!part.stopped_after.empty() && !part.keys.empty() &&
+         precedes_in_storage(part.stopped_after, part.keys.back()))
+    part.keys.pop_back();
+}
+
+}  // namespace
+
+void KeyLister::list_keys(AdmittedRequest&& request) {
+  const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
+  if (!bucket) return RedisReader(*this).handle_missing_bucket(request);
+  if (std::optional<ClientError> error = check_type(request, *bucket))
+    return reject(request, *std::move(error));
+  if (request.r > bucket->config.replication_n) {
+    return reject(request,
+                  rejected(ErrorCode::kBadRequest, "r is too large: " + std::to_string(request.r),
+                           "use a value from 1 to the bucket's replication_n"));
+  }
+  ListingState listing;
+  std::string after;
+  const std::string cursor = request.after.value_or("");  // a valid cursor is never empty
+  if (!cursor.empty() && (!parse_key_cursor(cursor, &listing.next_partition, &after) ||
+                          listing.next_partition >= turn.configuration.ring_size)) {
+    return reject(request, rejected(ErrorCode::kBadRequest, "`after` is not a valid page cursor",
+                                    "pass the `next` value of the previous page unchanged"));
+  }
+  if (request.limit > kMaxPage) {
+    return reject(request, rejected(ErrorCode::kBadRequest, "`limit` is too large",
+                                    "use a value from 1 to 10000"));
+  }
+  listing.bucket = bucket->id;
+  listing.replication_n = bucket->config.replication_n;
+  // SCAN has no option for this, so it follows the database's consistency level.
+  listing.wants_all_replicas =
+      request.all_replicas || (bucket->is_redis() && bucket->config.read_quorum > 1);
+  listing.min_responses = request.r == 0 ? bucket->config.read_quorum : uint8_t(request.r);
+  listing.limit = request.limit == 0 ? kDefaultPage : request.limit;
+  RequestState pending = make_pending(request);
+  pending.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
+  pending.listing = Box<ListingState>(std::move(listing));
+  request_next_parts(shared.requests.insert(std::move(pending)), std::move(after));
+}
+
+// Queries further partitions, up to the concurrency limit. `after` applies to the first of them.
+void KeyLister::request_next_parts(OpId op, std::string after) {
+  const bool one_by_one = turn.configuration.members.size() == 1 ||
+                          turn.env.buggify(CoordinatorFaultPoint::kListSequentially);
+  const size_t parallelism = one_by_one ? 1 : turn.env.knobs.coordinator.list_parallelism;
+  for (;;) {
+    RequestState& pending = state_of(op);
+    ListingState& listing = *pending.listing;
+    // Each part may return a whole page from every owner, so these listings start with one part.
+    if (listing.wants_all_replicas && listing.parts.size() >= listing.max_parts) return;
+    if (listing.parts.size() >= parallelism ||
+        listing.next_partition >= turn.configuration.ring_size)
+      return;
+    ListingPart part;
+    part.listing = op;
+    part.after = std::exchange(after, {});
+    part.limit = listing.limit - uint32_t(listing.keys.size());
+    RequestState child;
+    child.operation = Operation::kListKeys;
+    child.placement = {listing.replication_n, uint16_t(listing.next_partition++)};
+    child.now_ms = pending.now_ms;
+    child.part = Box<ListingPart>(std::move(part));
+    const OpId child_op = shared.requests.insert(std::move(child));
+    state_of(op).listing->parts.push_back(child_op);
+    request_part(child_op);
+  }
+}
+
+void KeyLister::request_part(OpId op) {
+  const RequestState& pending = state_of(op);
+  ListingPart& part = *state_of(op).part;
+  const ListingState& listing = *state_of(part.listing).listing;
+  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
+  part.retry_us = turn.env.clock.monotonic_us();
+  if (!turn.env.buggify(CoordinatorFaultPoint::kFailOverListEarly))
+    part.retry_us += turn.env.knobs.coordinator.list_failover_us;
+  KeyList list;
+  list.op = op;
+  list.shard = shared.shard;
+  list.placement = pending.placement;
+  list.bucket = listing.bucket;
+  list.after = part.after;
+  list.limit = part.limit;
+  list.now_ms = pending.now_ms;
+  if (listing.wants_all_replicas) {
+    // An early retry would only add work for an owner that is slow.
+    part.retry_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn) / 4;
+    part.attempts += part.attempts <= kMaxAttempts;
+    if (try_complete_part(op)) return;
+    for (const NodeNumber node : sets.nodes) {
+      if ((sets.bit(node) & sets.owners & sets.members) != 0 && !has_node(part.responders, node))
+        turn.outbox.push_back(to_owner(node, list, turn));
+    }
+    return;
+  }
+  const bool self_last = should_avoid_local(pending.placement);
+  NodeNumber to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
+  if (to == 0) to = choose_replica(sets, sets.owners, part.tried_owners = 0, self_last, turn);
+  if (to == 0) return;  // no owner is left: the listing will time out
+  part.tried_owners |= sets.bit(to);
+  turn.outbox.push_back(to_owner(to, std::move(list), turn));
+}
+
+void KeyLister::merge_part(KeyListReply&& reply) {
+  const RequestState& pending = state_of(reply.op);
+  ListingPart& part = *state_of(reply.op).part;
+  const NodeNumber node = reply.node == 0 ? turn.node : reply.node;
+  if (OwnerSets::of(turn.configuration, pending.placement).bit(node) == 0 ||
+      has_node(part.responders, node))
+    return;
+  const OpId op = reply.op;
+  if (!reply.error) {
+    part.responders.push_back(node);
+    add_keys(part, std::move(reply));
+  } else if (reply.error->code == ErrorCode::kBucketNotFound && node == turn.node) {
+    return end_listing(part.listing, ClientReply::from_error(*std::move(reply.error)));
+  } else if (!has_node(part.failed_nodes, node)) {
+    part.failed_nodes.push_back(node);
+  }
+  try_complete_part(op);
+}
+
+// Completes a part of a listing on all replicas, unless it has to wait for a reachable owner.
+bool KeyLister::try_complete_part(OpId op) {
+  const RequestState& pending = state_of(op);
+  ListingPart& part = *state_of(op).part;
+  ListingState& listing = *state_of(part.listing).listing;
+  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
+  // A cluster with fewer members than R can still list the bucket.
+  const size_t needed = std::clamp<size_t>(sets.max_quorum(), 1, listing.min_responses);
+  if (part.responders.size() < needed) return false;
+  std::vector<NodeNumber> missing;
+  for (const NodeNumber node : sets.nodes) {
+    if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node) ||
+        has_node(listing.missing_nodes, node))
+      continue;
+    if (part.attempts <= kMaxAttempts && !turn.peers.is_suspected(node) &&
+        !has_node(part.failed_nodes, node))
+      return false;
+    missing.push_back(node);
+  }
+  listing.missing_nodes.insert(listing.missing_nodes.end(), missing.begin(), missing.end());
+  ++listing.max_parts;
+  part.is_done = true;
+  collect_parts(part.listing);
+  return true;
+}
+
+void KeyLister::handle_list_reply(KeyListReply reply) {
+  RequestState* pending = shared.requests.find(reply.op);
+  if (!pending || !pending->part || pending->part->is_done) return;
+  ListingPart& part = *pending->part;
+  const OpId listing = part.listing;
+  if (state_of(listing).listing->wants_all_replicas) return merge_part(std::move(reply));
+  if (reply.error) {
+    const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
+    const bool all_tried = choose_replica(sets, sets.owners, part.tried_owners, false, turn) == 0;
+    if (!all_tried) return request_part(reply.op);
+    // An owner that is receiving a snapshot will be ready soon: tick() retries until the deadline.
+    if (reply.error->code == ErrorCode::kNotReady) return;
+    return end_listing(listing, ClientReply::from_error(*std::move(reply.error)));
+  }
+  part.is_done = true;
+  part.keys = std::move(reply.keys);
+  part.stopped_after = std::move(reply.stopped_after);
+  part.skipped_keys = reply.skipped_keys;
+  collect_parts(listing);
+}
+
+// Consumes the completed parts, in partition order.
+void KeyLister::collect_parts(OpId op) {
+  ListingState& listing = *state_of(op).listing;
+  while (!listing.parts.empty() && shared.requests.find(listing.parts.front())->part->is_done) {
+    RequestState child = shared.requests.take(listing.parts.front());
+    listing.parts.erase(listing.parts.begin());
+    for (std::string& key : child.part->keys) {
+      if (listing.keys.size() == listing.limit) break;
+      listing.key_bytes += key.size();
+      listing.keys.push_back(std::move(key));
+    }
+    listing.skipped_keys += child.part->skipped_keys;
+    const VnodeKnobs& limits = turn.env.knobs.vnode;
+    const uint32_t partition = child.placement.partition;
+    ClientReply page;
+    if (listing.keys.size() == listing.limit) {
+      page.next = make_key_cursor(partition, listing.keys.back());
+    } else if (!child.part->stopped_after.empty()) {
+      page.next = make_key_cursor(partition, child.part->stopped_after);
+    } else if (partition + 1 < turn.configuration.ring_size &&
+               (listing.skipped_keys >= limits.max_skipped_keys() ||
+                listing.key_bytes >= limits.max_listed_bytes())) {
+      page.next = make_key_cursor(partition + 1, {});
+    } else {
+      continue;
+    }
+    page.progress = uint16_t(1000U * partition / turn.configuration.ring_size);
+    return end_listing(op, std::move(page));
+  }
+  if (listing.parts.empty() && listing.next_partition >= turn.configuration.ring_size) {
+    return end_listing(op, ClientReply{});
+  }
+  request_next_parts(op, {});
+}
+
+void KeyLister::end_listing(OpId op, ClientReply reply) {
+  ListingState& listing = *state_of(op).listing;
+  for (const OpId part : listing.parts) shared.requests.take(part);
+  if (reply.kind != ClientReply::Kind::kError) {
+    reply.kind = ClientReply::Kind::kKeys;
+    reply.items = std::move(listing.keys);
+    reply.bucket_id = listing.bucket;
+    for (const NodeNumber node : listing.missing_nodes) {
+      if (const Member* member = turn.configuration.member(node))
+        reply.missing_replicas.push_back(member->node_id);
+    }
+  }
+  finish(op, std::move(reply));
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,32 @@
+// Lists the keys of a bucket in partition order, one page at a time (core/api/key_cursor.h).
+//
+// Each partition is read from one owner, with failover to the next, or with `all_replicas` from
+// all reachable owners. In a multi-node cluster, several partitions are queried concurrently. The
+// work per page is bounded, so a page that is not the last one may be short or even empty.
+#pragma once
+
+#include <string>
+
+#include "core/coordinator/component.h"
+
+namespace vordb::coordinator {
+
+class KeyLister : Component {
+ public:
+  explicit KeyLister(const Component& parent) : Component(parent) {}
+
+  void list_keys(AdmittedRequest&& request);
+  // Sends or retries the query for one partition. `op` holds a ListingPart.
+  void request_part(OpId op);
+  void handle_list_reply(KeyListReply reply);
+  // Cancels the remaining parts and sends `reply`, with the collected keys unless it is an error.
+  void end_listing(OpId op, ClientReply reply);
+
+ private:
+  void request_next_parts(OpId op, std::string after);
+  void merge_part(KeyListReply&& reply);
+  bool try_complete_part(OpId op);
+  void collect_parts(OpId op);
+};
+
+}  // namespace vordb::coordinator

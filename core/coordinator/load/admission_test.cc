@@ -1,0 +1,311 @@
+// Admission control and the retry budget.
+#include "core/coordinator/load/admission.h"
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "core/coordinator/testing/coordinator_harness.h"
+
+namespace vordb::coordinator::admission_test {
+namespace {
+
+struct Harness : CoordinatorHarness {
+  explicit Harness(uint32_t limit) : CoordinatorHarness({1, 2, 3}) {
+    options().max_requests_in_flight = limit;
+  }
+  // Each put uses a different key.
+  ClientId put(uint64_t connection, const std::string& bucket = "lww 1,1") {
+    ClientRequest put = request(Operation::kPut, bucket);
+    put.connection = connection;
+    put.key = std::to_string(++puts);
+    return submit(std::move(put));
+  }
+  KeyMutation complete_next() {
+    KeyMutation mutation = take<KeyMutation>(1);
+    deliver(mutation_reply(mutation, 1));
+    return mutation;
+  }
+  int puts = 0;
+};
+
+}  // namespace
+
+TEST_CASE("admission: requests above the limit wait, and run in order as others complete") {
+  Harness harness(2);
+  for (int i = 0; i < 5; ++i) harness.put(1);
+  for (int i = 1; i <= 5; ++i) {
+    CHECK(harness.count<KeyMutation>() == size_t(std::min(2, 6 - i)));
+    CHECK(harness.complete_next().key == std::to_string(i));
+  }
+  CHECK(harness.unfinished_requests() == 0);
+}
+
+TEST_CASE("admission: a request that waits too long is rejected and never runs") {
+  Harness harness(1);
+  harness.put(1);
+  const ClientId queued = harness.put(2);
+  harness.advance_ms(950);
+  CHECK_FALSE(harness.has_reply(queued));
+  harness.advance_ms(50);
+  CHECK(harness.has_failed(queued, Outcome::kRejected));
+  CHECK(harness.reply(queued).error.code == ErrorCode::kUnavailable);
+  harness.complete_next();
+  CHECK(harness.count<KeyMutation>() == 0);
+}
+
+TEST_CASE(
+    "admission: under overload, a mutation that expires at its owner is reported as rejected") {
+  Harness harness(1);
+  harness.change_owners({2, 3, 4});
+  ClientRequest put = harness.request(Operation::kPut, "lww 1,1");
+  SUBCASE("with an idempotency key") { put.request_token = "token"; }
+  SUBCASE("without an idempotency key") {}
+  const ClientId client = harness.submit(put);
+  const KeyMutation mutation = harness.take<KeyMutation>(2);
+  harness.put(2);  // waits for admission
+  harness.advance_ms(mutation.timeout_ms);
+  const auto sent_again = [&] {
+    while (harness.count<KeyMutation>(2) > 0) {
+      if (harness.take<KeyMutation>(2).key == mutation.key) return true;
+    }
+    return false;
+  };
+  CHECK_FALSE(sent_again());
+  harness.deliver(harness.rejection(mutation, 2, ErrorCode::kUnavailable));
+  harness.advance_ms(5000);
+  CHECK(harness.has_failed(client, Outcome::kRejected));
+}
+
+TEST_CASE("admission: a flood is rejected at once, and starves neither other clients nor pings") {
+  Harness harness(4);
+  ClientId last = 0;
+  for (int i = 0; i < 1000; ++i) last = harness.put(1);
+  CHECK(harness.has_failed(last, Outcome::kRejected));
+  CHECK(harness.unfinished_requests() < 100);
+  CHECK(harness.has_succeeded(harness.submit(Operation::kPing, "")));
+  CHECK(harness.has_succeeded(harness.submit(Operation::kListBuckets, "")));
+  const ClientId other = harness.put(2);
+  for (uint32_t i = 0; i < 4 + AdmissionQueue::kQuantum + 1; ++i) harness.complete_next();
+  CHECK(harness.has_succeeded(other));
+}
+
+TEST_CASE("admission: requests that wait for an unreachable replica do not block others (I10)") {
+  Harness harness(2);
+  for (int i = 0; i < 2; ++i) {
+    harness.submit(Operation::kSetAdd, "orswot 3,1");
+    harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
+  }
+  harness.put(2);
+  bool responds = false;
+  SUBCASE("the replica is silent") {}
+  SUBCASE("the replica is overloaded, but responds") { responds = true; }
+  for (int tick = 0; tick < 10; ++tick) {
+    if (responds) harness.deliver(harness.ack(0, 3, 1));
+    harness.advance_ms(50);
+  }
+  CHECK(harness.count<KeyMutation>() == (responds ? 0 : 1));
+}
+
+TEST_CASE("admission: slow requests lower the limit even if it has not been reached") {
+  const auto admitted_after = [](int in_flight) {
+    Harness harness(512);
+    for (int i = 0; i < in_flight; ++i) harness.put(uint64_t(i) + 1);
+    harness.advance_ms(1000);
+    // The first requests were uncontended, so their latency would count as the baseline.
+    std::vector<KeyMutation> mutations;
+    while (harness.count<KeyMutation>() > 0) mutations.push_back(harness.take<KeyMutation>(1));
+    for (size_t i = 0; i < 4; ++i)
+      harness.deliver(harness.mutation_reply(mutations[mutations.size() - 1 - i], 1));
+    harness.advance_ms(50);
+    for (int i = 0; i < 100; ++i) harness.put(uint64_t(i) + 1000);
+    return harness.count<KeyMutation>();
+  };
+  CHECK(admitted_after(300) == 0);
+  CHECK(admitted_after(8) == 100);  // too few to be the cause of the latency
+}
+
+TEST_CASE("admission: timeouts at responsive replicas lower the limit, and reads are not resent") {
+  Harness harness(512);
+  const auto read_page = [&] {
+    ClientRequest request = harness.request(Operation::kSetMembers, "orswot 2,2");
+    request.connection = uint64_t(++harness.puts);
+    request.limit = 1000;
+    harness.submit(std::move(request));
+  };
+  const auto advance_while_replicas_respond = [&](int ticks) {
+    for (int tick = 0; tick < ticks; ++tick) {
+      for (const NodeNumber node : {2u, 3u}) harness.deliver(harness.ack(0, node, 1));
+      harness.advance_ms(50);
+    }
+  };
+  for (int i = 0; i < 400; ++i) read_page();
+  advance_while_replicas_respond(62);
+  REQUIRE(harness.unfinished_requests() == 0);
+  harness.drop_all();
+  for (int i = 0; i < 400; ++i) read_page();
+  CHECK(harness.count<KeyRead>(1) == ConcurrencyLimit::kMin);
+  advance_while_replicas_respond(18);
+  CHECK(harness.count<KeyRead>(1) == ConcurrencyLimit::kMin);
+}
+
+TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") {
+  Harness harness(512);
+  constexpr uint64_t kBytes = 20 << 20;
+  for (int i = 0; i < 3; ++i) harness.submit(Operation::kGet, "lww 2,2");
+  REQUIRE(harness.count<KeyRead>(1) == 2);  // slow start
+  for (int i = 0; i < 2; ++i) {
+    KeyReadReply size_only = harness.read_reply(harness.take<KeyRead>(2), 2);
+    size_only.required_bytes = kBytes;
+    harness.deliver(size_only);
+    harness.take<KeyRead>(1);
+  }
+  const ClientId late = harness.submit(Operation::kGet, "lww 2,2");
+  REQUIRE(harness.count<KeyRead>() == 2);  // one request, to R replicas only
+  const KeyRead reserved = harness.take<KeyRead>(2);
+  CHECK(reserved.max_bytes >= kBytes);
+  harness.submit(Operation::kSetAdd, "orswot 2,1");
+  CHECK(harness.count<KeyMutation>() == 1);  // a small request does not wait
+  harness.respond_to_read(1);
+  harness.deliver(harness.read_reply(reserved, 2));
+  CHECK(harness.has_succeeded(1));
+  CHECK(harness.count<KeyRead>() == 2);
+  harness.advance_ms(1000);
+  CHECK(harness.has_failed(late, Outcome::kRejected));
+  CHECK(harness.unfinished_requests() == 2);  // the small write and the next large read
+}
+
+TEST_CASE("byte budget: large pages of a set need a reservation, unlike its small pages") {
+  Harness harness(512);
+  harness.options().max_bytes_in_flight = 1 << 20;
+  const auto read_page = [&](uint32_t limit) {
+    ClientRequest request = harness.request(Operation::kSetMembers, "orswot 1,1");
+    request.limit = limit;
+    harness.submit(std::move(request));
+  };
+  read_page(1000);
+  harness.respond_to_read(1, Harness::set_state({{std::string(100'000, 'x'), Harness::dot(1, 1)}}));
+  read_page(1);
+  harness.respond_to_read(1, Harness::set_state({{"x", Harness::dot(1, 1)}}));
+  for (int i = 0; i < 100; ++i) read_page(1000);
+  CHECK(harness.count<KeyRead>() == 9);
+  for (int i = 0; i < 100; ++i) read_page(1);
+  CHECK(harness.count<KeyRead>() == 109);
+}
+
+TEST_CASE("byte budget: a large write that waits for a failed replica does not block others") {
+  Harness harness(512);
+  harness.options().max_bytes_in_flight = 1000;
+  ClientRequest request = harness.request(Operation::kSetAdd, "orswot 3,1");
+  request.elements = {std::string(400, 'x')};
+  for (int i = 0; i < 3; ++i) harness.submit(request);
+  for (int i = 0; i < 2; ++i) harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
+  harness.advance_ms(100);
+  CHECK(harness.count<KeyMutation>() == 0);
+  SUBCASE("it is suspected") { harness.suspect({3}); }
+  SUBCASE("it is silent") { harness.advance_ms(1300); }
+  harness.advance_ms(100);
+  CHECK(harness.count<KeyMutation>() == 1);
+}
+
+TEST_CASE("byte budget: large W=1 writes follow the replicas, and leave their slots to others") {
+  Harness harness(2);
+  harness.options().max_bytes_in_flight = 4;
+  for (uint64_t connection : {1, 2, 3}) harness.put(connection);
+  const KeyMutation first = harness.complete_next();
+  CHECK(harness.has_succeeded(1));
+  ClientRequest small = harness.request(Operation::kCounterIncrement, "pn_counter 1,1");
+  small.value.clear();
+  harness.submit(small);
+  CHECK(harness.complete_next().operation == Operation::kCounterIncrement);
+  harness.deliver(harness.ack(first.op, 2, 1));
+  CHECK(harness.count<KeyMutation>() == 0);
+  harness.deliver(harness.ack(first.op, 3, 1));
+  CHECK(harness.count<KeyMutation>() == 1);
+}
+
+TEST_CASE("byte budget: after a timeout, transfers of a similar size are rejected for a while") {
+  Harness harness(512);
+  harness.options().max_bytes_in_flight = 1000;
+  const auto put = [&](size_t bytes) {
+    harness.drop_all();
+    ClientRequest request = harness.request(Operation::kPut, "lww 2,1");
+    request.value.assign(bytes, 'x');
+    return harness.submit(request);
+  };
+  bool has_failed_replicas = false;
+  SUBCASE("the replicas are overloaded") {}
+  SUBCASE("the replicas have failed") { has_failed_replicas = true; }
+  const ClientId slow = put(900);
+  const OpId op = harness.complete_next().op;
+  if (has_failed_replicas) harness.suspect({2, 3});
+  harness.advance_ms(5100);
+  REQUIRE(harness.has_failed(slow, Outcome::kUnknown));
+  for (const NodeNumber node : {2, 3}) harness.deliver(harness.ack(op, node, 1));
+  put(50);
+  harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
+  harness.advance_ms(500);
+  const ClientId next = put(900);
+  CHECK(harness.count<KeyMutation>() == (has_failed_replicas ? 1 : 0));
+  if (has_failed_replicas) return;
+  CHECK(harness.has_failed(next, Outcome::kRejected));
+  harness.advance_ms(TransferBackoff::kMaxDelayUs / 1000);
+  put(900);
+  CHECK(harness.count<KeyMutation>() == 1);
+}
+
+TEST_CASE("response sizes: a key has its last size, and an unknown key that of its bucket") {
+  const auto read = [](BucketId bucket, uint64_t key_hash) {
+    return KeyRead{.bucket = bucket, .key_hash = key_hash};
+  };
+  ResponseSizes sizes;
+  sizes.record(read(1, 1), 8000, 100);
+  sizes.record(read(1, 2), 10, 100);
+  CHECK(sizes.estimate(read(1, 2), 500) == 0);
+  CHECK(sizes.estimate(read(1, 3), 500) == 4000);
+  CHECK(sizes.estimate(read(2, 4), 500) == 500);
+  for (uint64_t key = 10; key < 20; ++key) sizes.record(read(1, key), 10, 100);
+  CHECK(sizes.estimate(read(1, 3), 500) == 0);
+  CHECK(sizes.estimate(read(1, 1), 500) == 8000);
+}
+
+TEST_CASE("concurrency limit: it follows the capacity, not the distance to the replicas") {
+  // Runs a saturated server for 20 s, and returns the final limit.
+  const auto run = [](uint64_t round_trip_us, uint64_t service_us) {
+    constexpr size_t kMax = 512;
+    ConcurrencyLimit limit;
+    for (uint64_t now_us = 1'000'000; now_us < 21'000'000; now_us += 50'000) {
+      const size_t in_flight = limit.value(kMax);
+      for (int i = 0; i < 4; ++i) {
+        limit.record_latency(std::max(round_trip_us, in_flight * service_us),
+                             in_flight <= ConcurrencyLimit::kMin, now_us);
+      }
+      limit.adjust(kMax, 2 * kMax, 1'000'000, now_us);
+    }
+    return limit.value(kMax);
+  };
+  CHECK(run(1'000, 50) == 512);
+  CHECK(run(1'000, 1'000) < 130);
+  CHECK(run(1'000, 1'000) > 70);
+  CHECK(run(400'000, 50) == 512);
+  CHECK(run(1'000, 32'000) == ConcurrencyLimit::kMin);  // too slow even at the minimum
+}
+
+TEST_CASE("retry budget: late acknowledgements cause a bounded number of pushes") {
+  constexpr size_t kWrites = 2000;
+  Harness harness(kWrites);
+  for (size_t i = 0; i < kWrites; ++i) {
+    harness.put(i + 1, "lww 2,1");
+    harness.complete_next();
+  }
+  harness.advance_ms(250);
+  CHECK(harness.count<KeyPush>(1) == RetryBudget::kBurst);
+  harness.drop_all();
+  harness.advance_ms(1000);
+  CHECK(harness.count<KeyPush>(1) > 0);
+  CHECK(harness.count<KeyPush>(1) < kWrites / 2);
+}
+
+}  // namespace vordb::coordinator::admission_test

@@ -1,0 +1,109 @@
+// Limits the number of requests and retries in flight (I8), and tells an overloaded replica from a
+// failed one (I10). It combines the queue, the limit and the retry budget of admission.h.
+//
+// `in_flight` is always the number of requests that have started and not finished.
+// Rules such as C11 are in docs/internals/membership.md, and those such as D19 and I8 in
+// replication.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "core/base/fingerprint.h"
+#include "core/base/op_table.h"
+#include "core/coordinator/load/admission.h"
+#include "core/coordinator/state/request_state.h"
+
+namespace vordb::coordinator {
+
+// A request that takes longer may be stuck.
+inline constexpr uint64_t kSlowRequestUs = 250'000;
+
+class ConcurrencyControl {
+ public:
+  // ---- admission
+  void update_limit(const Turn& turn) {
+    limit_ = stats_.limit.value(turn.options.max_requests_in_flight);
+  }
+  bool has_capacity(size_t in_flight) const { return in_flight < limit_ + exempt_count_; }
+  // Whether so few requests are in flight that their latency does not depend on each other.
+  bool is_uncontended(size_t in_flight) const {
+    return in_flight <= ConcurrencyLimit::kMin + exempt_count_;
+  }
+  const AdmissionQueue& queue() const { return queue_; }
+  // A full queue still takes one request of each connection, so that a flood cannot lock others
+  // out.
+  bool is_queue_full(uint64_t connection) const {
+    return queue_.size() >= kMaxQueueFactor * limit_ && queue_.has_requests(connection);
+  }
+  void enqueue(ClientRequest&& request, const Turn& turn);
+  ClientRequest dequeue() { return queue_.pop(); }
+  // Whether the caller should apply backpressure, given the number of requests that wait elsewhere.
+  bool is_saturated(size_t other_waiters) const {
+    return queue_.size() + other_waiters >= kSaturatedQueueFactor * limit_;
+  }
+  // Counts a request that is rejected because of overload, and returns its error.
+  ClientError shed();
+  // Adjusts the limit, and returns the queued requests that have waited too long.
+  std::vector<ClientRequest> tick(size_t in_flight, const Turn& turn);
+
+  // ---- requests in flight
+  void record_start() { retry_budget_.record_request(); }
+  void record_completion(const RequestState& pending, bool has_failed, size_t in_flight,
+                         const Turn& turn);
+  // Gives the slot of a request that waits for the ByteBudget to a small request.
+  void exempt_transfer(RequestState& pending, const Turn& turn);
+  // Frees the slots of the requests that wait only for unresponsive replicas (I10).
+  void exempt_stuck_requests(OpTable<RequestState>& requests, const Turn& turn);
+  size_t exempt_count() const { return exempt_count_; }
+  // Returns false if the retry budget is exhausted, so that the retry must wait.
+  bool try_acquire_retry();
+
+  // ---- replicas
+  void record_response(NodeNumber from, const Turn& turn) {
+    if (from != 0) stats_.last_response_us[from] = turn.env.clock.monotonic_us();
+  }
+  // Whether requests have had to queue within the last write timeout.
+  bool is_overloaded(const Turn& turn) const {
+    return turn.env.clock.monotonic_us() < stats_.overloaded_until_us;
+  }
+  bool awaits_responsive_replica(const QuorumState& quorum, const Turn& turn) const;
+  // Whether the missing responses are probably late rather than lost, so that a retry would only
+  // add load.
+  bool is_delayed_by_overload(const QuorumState& quorum, const Turn& turn) const;
+
+  uint64_t shed_requests() const { return stats_.shed_requests; }
+  uint64_t deferred_retries() const { return stats_.deferred_retries; }
+
+ private:
+  // The queue lengths at which backpressure and load shedding begin, as multiples of the
+  // concurrency limit.
+  static constexpr size_t kSaturatedQueueFactor = 8;
+  static constexpr size_t kMaxQueueFactor = 16;
+
+  // The measurements for overload control. They are excluded from Shard::fingerprint(), because
+  // they contain times and affect behavior only under overload.
+  struct LoadStats {
+    std::map<NodeNumber, uint64_t> last_response_us;
+    ConcurrencyLimit limit;
+    uint64_t overloaded_until_us = 0;
+    uint64_t shed_requests = 0;
+    uint64_t deferred_retries = 0;
+    void add_to(Fingerprint&) const {}
+    VORDB_FIELDS(LoadStats, last_response_us, limit, overloaded_until_us, shed_requests,
+                 deferred_retries)
+  };
+
+  bool is_responsive(NodeNumber node, const Turn& turn) const;
+
+  AdmissionQueue queue_;
+  size_t limit_ = NodeOptions().max_requests_in_flight;
+  size_t exempt_count_ = 0;  // requests in flight that do not count against the limit
+  RetryBudget retry_budget_;
+  LoadStats stats_;
+  VORDB_FIELDS(ConcurrencyControl, queue_, limit_, exempt_count_, retry_budget_, stats_)
+};
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,75 @@
+// Limits the total size of the large values in flight (I8). A transfer is a request that has
+// reserved the size of its value. The class combines the budget, the backoff and the size estimates
+// of admission.h. Rules such as C11 are in docs/internals/membership.md, and those such as D19 and
+// I8 in replication.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "core/coordinator/load/admission.h"
+#include "core/coordinator/load/concurrency_control.h"
+#include "core/coordinator/state/request_state.h"
+
+namespace vordb::coordinator {
+
+class TransferControl {
+ public:
+  // Queues a reservation of about `bytes` for the request, in place of the one that it holds.
+  void enqueue(OpId op, RequestState& pending, uint64_t bytes, const Turn& turn);
+  bool can_grant() const { return budget_.can_grant(); }
+  // Grants the oldest reservation. The caller passes it to begin_transfer() or cancel().
+  ByteBudget::Reservation grant() { return budget_.grant(); }
+  static void begin_transfer(RequestState& pending, uint64_t bytes, const Turn& turn);
+  void cancel(uint64_t bytes) { budget_.release(bytes); }
+  // Whether transfers of this size are shed, because a recent one was too slow.
+  bool is_backing_off(uint64_t bytes, const Turn& turn) const {
+    return backoff_.should_reject(bytes, turn.env.clock.monotonic_us());
+  }
+  // Ends the reservation of a request that continues.
+  void release(RequestState& pending) { budget_.release(std::exchange(pending.reserved_bytes, 0)); }
+
+  // Ends a transfer. A read keeps its reservation until release_completed_reads(), and a write
+  // until the remaining replicas have acknowledged it or tick() finds it overdue.
+  void record_completion(OpId op, const RequestState& pending, const Turn& turn);
+  void record_ack(OpId op, NodeNumber from, const Turn& turn);
+  void tick(const Turn& turn);
+  bool has_completed_reads() const { return completed_read_bytes_ != 0; }
+  void release_completed_reads() { budget_.release(std::exchange(completed_read_bytes_, 0)); }
+
+  // The bytes that unfinished requests have reserved.
+  uint64_t bytes_of_requests() const;
+  ResponseSizes& response_sizes() { return response_sizes_; }
+
+ private:
+  // A large write that has been acknowledged to the client, but not yet by all replicas.
+  struct Replication {
+    uint64_t bytes = 0;  // still reserved
+    uint64_t deadline_us = 0;
+    std::vector<NodeNumber> nodes;  // the replicas that have not acknowledged
+    VORDB_FIELDS(Replication, bytes, deadline_us, nodes)
+  };
+
+  void record_duration(const RequestState& pending, const Turn& turn);
+  void release_when_replicated(OpId op, const RequestState& pending, const Turn& turn);
+
+  ByteBudget budget_;
+  uint64_t completed_read_bytes_ = 0;
+  TransferBackoff backoff_;
+  ResponseSizes response_sizes_;
+  std::map<OpId, Replication> replications_;
+  VORDB_FIELDS(TransferControl, budget_, completed_read_bytes_, backoff_, response_sizes_,
+               replications_)
+};
+
+// Returns the time by which a transfer's retries are delayed, because an early one would duplicate
+// it: half of the timeout for a transfer of the node's whole byte budget.
+uint64_t transfer_delay_us(const RequestState& pending, const Turn& turn);
+
+// Whether a transfer waits only for unresponsive replicas, and must not hold up the others (I10).
+bool is_transfer_blocked(const RequestState& pending, const ConcurrencyControl& concurrency,
+                         const Turn& turn);
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,37 @@
+// The coordinator's part of D19: a mutation through this node supersedes whatever earlier requests
+// through this node have read or written, even if W + R <= N and it has no causal context.
+//
+// A reply that shows writes of another node's replica is held until the key's shard has added them
+// to the node context (core/shard/node_context.h). That shard attaches the node context to later
+// mutations. An owner that may be behind it rejects the mutation, which is then repeated with a
+// read first, like a mutation with W + R > N (C16).
+// Rules such as C11 are in docs/internals/membership.md, and those such as D19 and I8 in
+// replication.md.
+#pragma once
+
+#include "core/coordinator/component.h"
+
+namespace vordb::coordinator {
+
+class NodeContextTracker : Component {
+ public:
+  explicit NodeContextTracker(const Component& parent) : Component(parent) {}
+
+  // The observe_ functions record that the reply shows a write that the local replica may lack.
+  void observe_entry(RequestState& pending, const crdt::Entry& entry);
+  void observe_mutation(RequestState& pending);
+  // Sends the mutation without the read, because the key is too large. Only an owner that already
+  // has the writes can then execute it.
+  void abandon_read_first(OpId op);
+  // Continues the mutation, or fails it, if no further response can help. Returns false otherwise.
+  bool try_complete_read_first(OpId op);
+};
+
+// Whether requests on the bucket update and use the node context (D19).
+bool uses_node_context(const Bucket& bucket, const Turn& turn);
+
+// If an owner has rejected the mutation because it may be behind the node context, prepares a read
+// for the next attempt and returns true.
+bool try_plan_read_first(QuorumState& quorum, const KeyMutationReply& rejection);
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,125 @@
+#include "core/coordinator/redis_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/api/redis_database.h"
+#include "core/coordinator/key_requests.h"
+#include "core/coordinator/reader.h"
+#include "core/storage/causal_token.h"
+#include "core/types/redis/commands/program.h"
+
+namespace vordb::coordinator {
+
+namespace {
+
+constexpr uint64_t kMaxRecountedMembers = 1000;
+
+redis::Summary summary_of(const OwnerResponse& response) {
+  return response.state ? redis::Summary::stored_in(*response.state) : redis::Summary{};
+}
+
+const OwnerResponse& largest_response(const QuorumState& quorum) {
+  return *std::max_element(quorum.responses.begin(), quorum.responses.end(),
+                           [](const OwnerResponse& a, const OwnerResponse& b) {
+                             return summary_of(a).total_members() < summary_of(b).total_members();
+                           });
+}
+
+redis::Summary merged_summary(const QuorumState& quorum, const KeyState& merged) {
+  return is_recount(quorum.read) ? redis::Summary::recount(merged)
+                                 : summary_of(largest_response(quorum));
+}
+
+}  // namespace
+
+bool RedisReader::try_cached_redis_read(const ClientRequest& request) {
+  const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
+  const redis::Program program(request.value);
+  if (!bucket || !bucket->is_redis() || !program.is_valid() ||
+      program.has(redis::Command::kWrites) || !program.reads_only_header() || request.all_replicas)
+    return false;
+  const std::optional<CachedKey> found = KeyRequests(*this).find_cached(request, *bucket);
+  if (!found) return false;
+  ClientReply reply = redis::to_client_reply(
+      program.run(*found->state, nullptr, {found->now_ms, request.is_resp3}));
+  reply.operation = request.operation;
+  shared.responder.respond(request.client, {}, std::move(reply), turn);
+  return true;
+}
+
+void RedisReader::handle_missing_bucket(const AdmittedRequest& request) {
+  const redis::Program program(request.value);
+  const bool is_read = request.operation == Operation::kRedisScan ||
+                       (request.operation == Operation::kRedisRead && program.is_valid() &&
+                        !program.has(redis::Command::kWrites));
+  if (!is_read || redis::database_number(request.bucket) < 0) {
+    return reject(request, bucket_not_found());
+  }
+  // A node that cannot reach a majority may have missed the creation.
+  if (2 * turn.peers.suspected_nodes.size() >= remaining_members(turn.configuration).size()) {
+    return reject(request,
+                  rejected(ErrorCode::kUnavailable,
+                           "the database is unknown to this node, which cannot reach a majority",
+                           "retry on another node"));
+  }
+  ClientReply reply;
+  if (request.operation == Operation::kRedisRead)
+    reply = redis::to_client_reply(program.run({}, nullptr, {0, request.is_resp3}));
+  respond(request, std::move(reply));
+}
+
+bool RedisReader::widen_redis_read(OpId op) {
+  QuorumState& quorum = quorum_of(op);
+  if (quorum.responses.size() < 2 || !quorum.may_read_whole_key || is_recount(quorum.read))
+    return false;
+  const redis::Summary largest = summary_of(largest_response(quorum));
+  if (largest.rows.empty() || largest.total_members() > kMaxRecountedMembers) return false;
+  const redis::Program program(quorum.mutation ? quorum.mutation->value
+                                               : quorum.redis_read->commands);
+  const redis::Type type = largest.rows.front().type;
+  if (type == largest.rows.back().type && program.reads_only_members_of(type) &&
+      std::all_of(quorum.responses.begin(), quorum.responses.end(), [&](const auto& response) {
+        return summary_of(response).has_same_instances(largest);
+      }))
+    return false;
+  Selection{{}, MemberScan::kAllTypes, std::string(redis::kMembersBegin), UINT32_MAX}.apply_to(
+      quorum.read);
+  Reader(*this).restart_read(renew_id(op));
+  return true;
+}
+
+void RedisReader::abandon_recount(OpId op) {
+  QuorumState& quorum = quorum_of(op);
+  quorum.may_read_whole_key = false;
+  if (quorum.mutation) {
+    Selection{redis::Program(quorum.mutation->value).select({}, 0).members}.apply_to(quorum.read);
+  } else {
+    const RedisRead& read = *quorum.redis_read;
+    redis::Program(read.commands).select(read.page_begin, read.seed).apply_to(quorum.read);
+  }
+  Reader(*this).restart_read(renew_id(op));
+}
+
+void add_redis_summary(const QuorumState& quorum, MergedResponses& merged) {
+  const OwnerResponse& largest = largest_response(quorum);
+  // The samples of different owners cover different members, so they cannot be merged.
+  if (quorum.read.scan == MemberScan::kSample && !summary_of(largest).rows.empty()) {
+    merged = {largest.state, false, {}, {}};
+    return;
+  }
+  auto state = std::make_shared<KeyState>(*merged.state);
+  merged_summary(quorum, *state).store_in(*state);
+  merged.state = std::move(state);
+}
+
+void attach_read_result(QuorumState& quorum, const KeyState& merged) {
+  KeyMutation& mutation = *quorum.mutation;
+  mutation.causal_context = std::make_shared<const CausalToken>(quorum.merged_token);
+  mutation.digest_covers_all_members = is_recount(quorum.read);
+  mutation.member_digest =
+      redis::member_digest(merged_summary(quorum, merged), merged, quorum.read.subkeys,
+                           mutation.digest_covers_all_members);
+}
+
+}  // namespace vordb::coordinator

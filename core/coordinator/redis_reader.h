@@ -1,0 +1,40 @@
+// Reads of Redis keys. The owners return entries, as for the other types, and the coordinator runs
+// the commands on them.
+//
+// Entries from several owners are merged, but summaries cannot be. If the result may depend on
+// members that were not read, the read is therefore repeated for the whole key, and the summary is
+// recounted. For a key above kMaxRecountedMembers or kMaxRecountedBytes, the largest of the
+// summaries is used instead.
+//
+// A key's summary (core/types/redis/data/summary.h) counts its members: set elements or hash
+// fields. Rules such as C11 are in docs/internals/membership.md.
+#pragma once
+
+#include "core/coordinator/component.h"
+
+namespace vordb::coordinator {
+
+class RedisReader : Component {
+ public:
+  explicit RedisReader(const Component& parent) : Component(parent) {}
+
+  // Like KeyRequests::try_cached_read(), for commands that need no members.
+  bool try_cached_redis_read(const ClientRequest& request);
+  // Rejects a request whose bucket does not exist, unless it reads a numbered database. Only a
+  // write creates one, and until then it reads as empty.
+  void handle_missing_bucket(const AdmittedRequest& request);
+  // Restarts the read so that it loads the whole key, if the result may depend on members that were
+  // not read. Returns true if it restarted the read.
+  bool widen_redis_read(OpId op);
+  // Falls back to the original read after widen_redis_read(), because the key is too large.
+  void abandon_recount(OpId op);
+};
+
+// Stores the key's summary in `merged`.
+void add_redis_summary(const QuorumState& quorum, MergedResponses& merged);
+
+// Adds a hash of the quorum read's result to the mutation. The executing owner uses it to detect
+// that it still has members that the quorum has removed (C16).
+void attach_read_result(QuorumState& quorum, const KeyState& merged);
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,154 @@
+#include "core/coordinator/repairer.h"
+
+#include "core/base/assert.h"
+#include "core/coordinator/reader.h"
+#include "core/coordinator/writer.h"
+
+namespace vordb::coordinator {
+
+namespace {
+
+OwnerMask up_to_date_owners(const QuorumState& quorum) {
+  OwnerMask holders = quorum.entry_holders;
+  for (size_t i = 0; i < quorum.acked_senders.size(); ++i) {
+    if (quorum.senders != 0 && (quorum.senders & ~quorum.acked_senders[i]) == 0)
+      holders |= OwnerMask{1} << i;
+  }
+  return holders;
+}
+
+}  // namespace
+
+OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn) {
+  const OwnerMask self = sets.bit(turn.node) & mask;
+  return self != 0 ? self : mask & (~mask + 1);
+}
+
+void Repairer::read_repair(const RequestState& pending, const MergedResponses& merged) {
+  if (turn.env.buggify(CoordinatorFaultPoint::kSkipReadRepair)) return;
+  const QuorumState& quorum = *pending.quorum;
+  OwnerMask holders = quorum.responders;
+  KeyPush push;
+  for (const MergedResponses::EntryHolders& entry : merged.entries) {
+    if (entry.holders == quorum.responders) continue;
+    holders &= entry.holders;
+    push.subkeys.push_back(entry.subkey);
+  }
+  if (push.subkeys.empty()) return;
+  ++shared.read_repairs;
+  const OwnerMask senders =
+      holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
+  push.shard = shared.shard;
+  push.partition_version = quorum.sets.partition_version;
+  push.placement = pending.placement;
+  push.bucket = quorum.read.bucket;
+  push.key = quorum.read.key;
+  for (const NodeNumber sender : quorum.sets.nodes) {
+    if ((quorum.sets.bit(sender) & senders) == 0) continue;
+    push.targets.clear();
+    for (const NodeNumber node : quorum.sets.nodes) {
+      const OwnerMask bit = quorum.sets.bit(node) & quorum.responders & ~holders;
+      if (bit != 0 && node != sender) push.targets.push_back(node);
+    }
+    if (!push.targets.empty()) turn.outbox.push_back(to_owner(sender, push, turn));
+  }
+}
+
+void Repairer::push_entries(OpId op) {
+  const RequestState& pending = state_of(op);
+  QuorumState& quorum = quorum_of(op);
+  const OwnerSets& sets = quorum.sets;
+  VORDB_ASSERT(quorum.senders != 0 && !quorum.subkeys.empty(),
+               "a write-back must have a sender and entries (C15)");
+  if (quorum.acked_senders.size() != sets.nodes.size())
+    quorum.acked_senders.assign(sets.nodes.size(), 0);
+  KeyPush push;
+  push.op = op;
+  push.shard = shared.shard;
+  push.partition_version = sets.partition_version;
+  push.placement = pending.placement;
+  push.bucket = quorum.read.bucket;
+  push.key = quorum.read.key;
+  push.subkeys = quorum.subkeys;
+  const OwnerMask targets =
+      quorum.stage == Stage::kRepairingOwner ? sets.bit(quorum.mutator) : sets.members;
+  for (const NodeNumber sender : sets.nodes) {
+    const OwnerMask from = sets.bit(sender) & quorum.senders;
+    if (from == 0) continue;
+    push.targets.clear();
+    for (size_t i = 0; i < sets.nodes.size(); ++i) {
+      const OwnerMask to = (OwnerMask{1} << i) & targets & ~quorum.entry_holders;
+      if (to != 0 && (quorum.acked_senders[i] & from) == 0) push.targets.push_back(sets.nodes[i]);
+    }
+    if (!push.targets.empty()) turn.outbox.push_back(to_owner(sender, push, turn));
+  }
+  quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
+}
+
+void Repairer::check_push_acks(OpId op) {
+  QuorumState& quorum = quorum_of(op);
+  const OwnerMask holders = up_to_date_owners(quorum);
+  if (quorum.stage == Stage::kRepairingOwner && (holders & quorum.sets.bit(quorum.mutator)) != 0) {
+    // The mutation gets a new ID, so that a late acknowledgement of the push does not count for it.
+    return Writer(*this).send_mutation(renew_id(op));
+  }
+  if (quorum.stage == Stage::kWritingBack && quorum.sets.has_quorum(holders, quorum.w)) {
+    Reader(*this).reply_to_read(op, quorum.reply);
+  }
+}
+
+void Repairer::push_mutation(OpId op) {
+  const RequestState& pending = state_of(op);
+  QuorumState& quorum = quorum_of(op);
+  KeyPush push;
+  push.op = op;
+  push.shard = shared.shard;
+  push.partition_version = quorum.sets.partition_version;
+  push.placement = pending.placement;
+  push.dot = quorum.dot;
+  std::vector<NodeNumber> missing;
+  for (const NodeNumber node : quorum.sets.nodes) {
+    if ((quorum.sets.bit(node) & quorum.sets.members & ~quorum.mutation_holders) == 0) continue;
+    push.targets = {node};
+    turn.outbox.push_back(to_owner(node, push, turn));
+    if (node != quorum.mutator) missing.push_back(node);
+  }
+  if (!missing.empty() && turn.configuration.is_member(quorum.mutator)) {
+    push.targets = std::move(missing);
+    turn.outbox.push_back(to_owner(quorum.mutator, push, turn));
+  }
+  quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
+}
+
+void Repairer::handle_ack(KeyAck ack) {
+  shared.concurrency.record_response(ack.node, turn);
+  shared.transfers.record_ack(ack.op, ack.node == 0 ? turn.node : ack.node, turn);
+  RequestState* pending = shared.requests.find(ack.op);
+  if (!pending || !pending->quorum || ack.is_rejected ||
+      turn.env.buggify(CoordinatorFaultPoint::kIgnoreAck))
+    return;
+  QuorumState& quorum = *pending->quorum;
+  const OwnerSets& sets = quorum.sets;
+  const OwnerMask bit = sets.bit(ack.node == 0 ? turn.node : ack.node) & sets.members;
+  if (bit == 0) return;
+  switch (quorum.stage) {
+    case Stage::kMutating:
+      if (!quorum.ignore_acks) quorum.mutation_holders |= bit;
+      return;
+    case Stage::kCollecting:
+      quorum.mutation_holders |= bit;
+      return Writer(*this).check_write_quorum(ack.op);
+    case Stage::kRepairingOwner:
+    case Stage::kWritingBack: {
+      const OwnerMask source = sets.bit(ack.source == 0 ? turn.node : ack.source);
+      for (size_t i = 0; i < quorum.acked_senders.size(); ++i) {
+        if (bit == OwnerMask{1} << i) quorum.acked_senders[i] |= source;
+      }
+      return check_push_acks(ack.op);
+    }
+    default:
+      return;
+  }
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,70 @@
+// Sends replies, and orders the requests of each connection: a request holds its locks
+// (state/lock_table.h) from its start until its reply.
+// Rules such as C11 are in docs/internals/membership.md, and those such as D19 and I8 in
+// replication.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "core/coordinator/state/lock_table.h"
+#include "core/coordinator/state/request_state.h"
+
+namespace vordb::coordinator {
+
+class Responder {
+ public:
+  Responder() = default;
+  explicit Responder(uint16_t shard) : shard_(shard) {}
+
+  // Returns false if the request must wait for a lock. It is then moved into a queue, and
+  // pop_unblocked() returns it later.
+  bool acquire_locks(AdmittedRequest& request) {
+    return request.connection == 0 || locks_.acquire(request);
+  }
+  const LockTable& locks() const { return locks_; }
+  bool has_unblocked() const { return next_unblocked_ < unblocked_.size(); }
+  AdmittedRequest pop_unblocked();
+
+  // Releases the locks, signs the reply's causal context, and sends the reply.
+  void respond(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
+  // Like respond(), but a reply that shows writes of another node's replica is held until the key's
+  // shard has added them to its node context (D19) and release_held_reply() is called.
+  void complete(OpId op, const RequestState& pending, ClientReply&& reply, Turn& turn) {
+    if (pending.quorum && pending.quorum->observation && try_hold_reply(op, pending, reply, turn))
+      return;
+    respond(pending.client, pending.locks, std::move(reply), turn);
+  }
+  void release_held_reply(const Observation& recorded, Turn& turn);
+  // For a node that has joined another cluster.
+  void forget_recorded_timestamps() { recorded_hlcs_.clear(); }
+
+  // The number of requests that are blocked, unblocked but not started, or have a held reply.
+  size_t waiting_requests() const {
+    return locks_.waiter_count() + (unblocked_.size() - next_unblocked_) + held_replies_.size();
+  }
+  uint64_t omitted_contexts() const { return omitted_contexts_; }
+
+ private:
+  struct HeldReply {
+    ClientId client = 0;
+    LockRequest locks;
+    ClientReply reply;
+    VORDB_FIELDS(HeldReply, client, locks, reply)
+  };
+
+  bool try_hold_reply(OpId op, const RequestState& pending, ClientReply& reply, Turn& turn);
+
+  uint16_t shard_ = 0;
+  LockTable locks_;
+  std::vector<AdmittedRequest> unblocked_;  // a queue of requests that have received their locks
+  size_t next_unblocked_ = 0;               // the index of that queue's head
+  std::map<OpId, HeldReply> held_replies_;
+  std::map<uint16_t, Hlc> recorded_hlcs_;  // by shard: a timestamp that its node context covers
+  uint64_t omitted_contexts_ = 0;
+  VORDB_FIELDS(Responder, shard_, locks_, unblocked_, next_unblocked_, held_replies_,
+               recorded_hlcs_, omitted_contexts_)
+};
+
+}  // namespace vordb::coordinator

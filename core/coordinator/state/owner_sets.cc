@@ -1,0 +1,45 @@
+#include "core/coordinator/state/owner_sets.h"
+
+#include <algorithm>
+#include <bit>
+
+namespace vordb::coordinator {
+
+static_assert(2 * kMaxReplication <= 32, "OwnerMask is too narrow for both owner sets");
+
+OwnerSets OwnerSets::of(const Configuration& configuration, PlacementId placement) {
+  OwnerSets sets;
+  if (placement.partition >= configuration.partitions.size()) return sets;
+  sets.partition_version = configuration.partition(placement).partition_version;
+  const auto add = [&](NodeNumber node) {
+    if (const OwnerMask known = sets.bit(node); known != 0) return known;
+    const OwnerMask fresh = OwnerMask{1} << sets.nodes.size();
+    sets.nodes.push_back(node);
+    if (configuration.is_member(node)) sets.members |= fresh;
+    return fresh;
+  };
+  for (const NodeNumber node : configuration.owners(placement)) sets.owners |= add(node);
+  for (const NodeNumber node : configuration.next_owners(placement)) sets.next_owners |= add(node);
+  return sets;
+}
+
+OwnerMask OwnerSets::bit(NodeNumber node) const {
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (nodes[i] == node) return OwnerMask{1} << i;
+  }
+  return 0;
+}
+
+bool OwnerSets::has_quorum(OwnerMask mask, unsigned needed) const {
+  const OwnerMask counted = mask & members;
+  return unsigned(std::popcount(counted & owners)) >= needed &&
+         (next_owners == 0 || unsigned(std::popcount(counted & next_owners)) >= needed);
+}
+
+unsigned OwnerSets::max_quorum() const {
+  const unsigned current = unsigned(std::popcount(owners & members));
+  return next_owners == 0 ? current
+                          : std::min(current, unsigned(std::popcount(next_owners & members)));
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,224 @@
+// The coordinator's per-request state. Most requests take one round trip to a replica on this node
+// and need only a RequestState. Requests that involve other replicas also have a QuorumState.
+//
+// An owner is a node that stores a replica of the key. A key is stored as entries, such as one per
+// set element, each identified by a subkey. To push entries is to send them from one owner to
+// another on the coordinator's request. merge_responses.h defines when an owner is "up to date".
+// Labels such as C16 refer to rules in docs/internals/membership.md.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/api/client_api.h"
+#include "core/api/messages.h"
+#include "core/base/box.h"
+#include "core/base/fields.h"
+#include "core/coordinator/state/lock_table.h"
+#include "core/coordinator/state/merge_responses.h"
+#include "core/coordinator/state/owner_sets.h"
+#include "core/coordinator/state/turn.h"
+#include "core/crdt/dot.h"
+#include "core/storage/causal_token.h"
+#include "core/types/data_type.h"
+
+namespace vordb::coordinator {
+
+// The stages of a request. Nothing is applied before kMutating.
+enum class Stage : uint8_t {
+  kReadingOne,      // trying one owner at a time until one responds
+  kReadingQuorum,   // waiting for the responses of a read quorum
+  kRepairingOwner,  // bringing the executing owner up to date before it gets the mutation
+  kWaiting,         // waiting to retry, for the ByteBudget, or for a partition move to end
+  kMutating,        // the mutation was sent to one owner; waiting for its reply
+  kCollecting,      // the mutation was applied; waiting until W owners have stored it
+  kWritingBack,     // waiting until W owners have stored the state that the reply reports
+};
+
+// The commands of a Redis read, which the coordinator runs on the entries that the owners return.
+struct RedisRead {
+  std::string commands;
+  bool is_resp3 = false;
+  uint64_t seed = 0;       // for commands that return random elements
+  std::string page_begin;  // the subkey at which a paginated read continues; empty: first page
+  VORDB_FIELDS(RedisRead, commands, is_resp3, seed, page_begin)
+};
+
+// The progress of a request that may involve several owners.
+struct QuorumState {
+  Stage stage = Stage::kReadingOne;
+  OwnerSets sets;                       // the owners for the current attempt
+  uint8_t responses_needed = 1;         // read responses required per owner set
+  uint8_t w = 1;                        // the write quorum W, required in each owner set
+  bool is_strict = false;               // whether this is a read with W + R > N
+  bool is_checking_set_exists = false;  // whether it is checking that a set exists (probe_set())
+  bool needs_read = false;              // whether a quorum read precedes the mutation (C16, D19)
+  bool wants_all_replicas = false;      // whether the read waits for every reachable owner
+  bool may_read_whole_key = true;       // false once a Redis key proved too large to read in full
+
+  KeyRead read;  // the read that is sent to owners
+  // The writes that the client has already seen, which the result must include. May be null.
+  std::shared_ptr<const CausalToken> causal_context;
+  Box<KeyMutation> mutation;
+  Box<RedisRead> redis_read;
+
+  // The largest quorum that any stage of the request needs.
+  unsigned largest_quorum() const {
+    return mutation && !needs_read ? w : std::max(w, responses_needed);
+  }
+  // Whether the partition has too few owners for the quorum until its move to other nodes ends.
+  bool awaits_handoff() const { return sets.max_quorum() < largest_quorum(); }
+
+  // ---- reads
+  OwnerMask tried_owners = 0;  // owners to skip, because they were already tried or failed
+  OwnerMask responders = 0;    // the owners that have an item in `responses`
+  std::vector<OwnerResponse> responses;
+  CausalToken merged_token;          // union of the responses' causal contexts
+  std::optional<ClientError> error;  // the last error from an owner
+  void clear_responses() {
+    responders = 0;
+    responses.clear();
+    merged_token = CausalToken{read.placement, {}, {}};
+  }
+
+  // ---- pushes, in the stages kRepairingOwner and kWritingBack
+  std::vector<std::string> subkeys;  // the entries to push
+  OwnerMask senders = 0;             // the owners that push their copies of these entries
+  OwnerMask entry_holders = 0;       // the owners that need no push, because they are up to date
+  // For each owner in `sets.nodes`, the senders whose pushes it has acknowledged. An owner is up to
+  // date once it has acknowledged all senders.
+  std::vector<OwnerMask> acked_senders;
+
+  // ---- the mutation
+  NodeNumber mutator = 0;          // the owner that executes the mutation
+  OwnerMask mutation_holders = 0;  // the owners that have stored it
+  bool was_resent = false;         // if true, a rejection does not prove that nothing was applied
+  bool ignore_acks = false;        // true if the owners changed after the mutation was sent
+  // The entries to write back if the mutation turns out to be a no-op. For the deletion of a
+  // set or counter, these are all entries that the quorum read returned. For a Redis write, they
+  // are the returned entries for which fewer than W owners were up to date.
+  std::vector<std::string> write_back_if_no_op;
+  // The subset of `write_back_if_no_op` to write back even if the mutation has an effect,
+  // because replicating the mutation might not remove these entries from the other owners. Either
+  // - the entry exists, but `mutator` was not up to date for it, or
+  // - the entry was already removed, but fewer than W owners had seen the removal.
+  std::vector<std::string> write_back_always;
+  crdt::Dot dot;  // the unique ID that `mutator` gave to the mutation
+  bool is_applied() const { return dot.counter != 0; }  // false for a no-op
+  bool may_be_applied() const { return stage == Stage::kMutating || is_applied(); }
+
+  ClientReply reply;             // sent when the request completes
+  Box<Observation> observation;  // the writes in the reply that the local replica may lack (D19)
+
+  // The owners from which the current stage expects a response.
+  OwnerMask awaited_replicas() const {
+    switch (stage) {
+      case Stage::kWaiting:
+        return 0;
+      case Stage::kMutating:
+      case Stage::kRepairingOwner:
+        return sets.bit(mutator);
+      case Stage::kReadingOne:
+      case Stage::kReadingQuorum:
+        return sets.members & ~responders;
+      case Stage::kCollecting:
+        return sets.members & ~mutation_holders;
+      case Stage::kWritingBack:
+        return sets.members & ~entry_holders;
+    }
+    return 0;
+  }
+
+  uint64_t retry_us = UINT64_MAX;  // the monotonic time at which the current stage is retried
+  uint8_t retry_round = 0;         // the number of retries so far, for exponential backoff
+  VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_checking_set_exists,
+               needs_read, wants_all_replicas, may_read_whole_key, read, causal_context, mutation,
+               redis_read, tried_owners, responders, responses, merged_token, error, subkeys,
+               senders, entry_holders, acked_senders, mutator, mutation_holders, was_resent,
+               ignore_acks, write_back_if_no_op, write_back_always, dot, reply, observation,
+               retry_us, retry_round)
+};
+
+// The state of a key listing (key_lister.h). Each partition is a separate operation (ListingPart).
+struct ListingState {
+  BucketId bucket = 0;
+  uint8_t replication_n = 0;
+  uint32_t limit = 0;             // the page size
+  std::vector<OpId> parts;        // the operations in flight, in partition order
+  uint32_t next_partition = 0;    // the first partition that has not been queried
+  std::vector<std::string> keys;  // the keys collected for the reply
+  uint64_t key_bytes = 0;         // their total size
+  uint64_t skipped_keys = 0;      // the deleted and expired keys that the owners have scanned
+  // Whether each partition is listed on all reachable owners instead of one. The three fields that
+  // follow apply only in this case.
+  bool wants_all_replicas = false;
+  uint8_t min_responses = 1;  // the number of owners that must respond for each partition
+  std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
+  uint32_t max_parts = 1;  // the number of partitions that may be queried concurrently
+  VORDB_FIELDS(ListingState, bucket, replication_n, limit, parts, next_partition, keys, key_bytes,
+               skipped_keys, wants_all_replicas, min_responses, missing_nodes, max_parts)
+};
+
+// The state of the query for one partition of a key listing.
+struct ListingPart {
+  OpId listing = 0;   // the operation that holds the ListingState
+  std::string after;  // the listing resumes after this key; empty: at the first key
+  uint32_t limit = 0;
+  OwnerMask tried_owners = 0;
+  uint64_t retry_us = 0;
+  bool is_done = false;
+  std::vector<std::string> keys;
+  std::string stopped_after;  // as in KeyListReply
+  uint32_t skipped_keys = 0;
+  // The remaining fields are used only with ListingState::wants_all_replicas.
+  std::vector<NodeNumber> responders;
+  std::vector<NodeNumber> failed_nodes;
+  uint8_t attempts = 0;
+  VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, retry_us, is_done, keys,
+               stopped_after, skipped_keys, responders, failed_nodes, attempts)
+};
+
+struct RequestState {
+  ClientId client = 0;
+  LockRequest locks;  // held until the reply is sent
+  Operation operation = Operation::kPing;
+  BucketType type = BucketType::kLww;
+  PlacementId placement;        // the key's partition and replication factor
+  bool is_uncontended = false;  // whether few requests were in flight when this one began
+  // Whether the request is left out of the concurrency limit, because it waits for the ByteBudget
+  // or for unresponsive replicas.
+  bool is_exempt = false;
+  bool awaits_bytes = false;       // whether it is queued in the ByteBudget
+  uint64_t reserved_bytes = 0;     // currently reserved in the ByteBudget
+  uint64_t transfer_bytes = 0;     // the size of the reservation, even after its early release
+  uint64_t transfer_start_us = 0;  // when the reservation was granted
+  uint64_t deadline_us = 0;
+  uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated
+  uint64_t partition_version = 0;  // the version of the owner sets that the request was sent with
+  Box<QuorumState> quorum;
+  Box<ListingState> listing;
+  Box<ListingPart> part;
+
+  bool has_single_entry() const {
+    return types::data_type(type).layout() == types::Layout::kSingleEntry;
+  }
+  // The time since the timeout began.
+  uint64_t elapsed_us(const Turn& turn) const {
+    return turn.env.clock.monotonic_us() + timeout_us(operation, turn) - deadline_us;
+  }
+  // The time that a replica has to apply a mutation. The rest of the request's timeout is left for
+  // the response, so that the client of an overdue mutation learns that it was rejected.
+  uint32_t apply_timeout_ms(const Turn& turn) const {
+    const uint64_t now_us = turn.env.clock.monotonic_us();
+    const uint64_t left_ms = (std::max(deadline_us, now_us) - now_us) / 1000;
+    return uint32_t(left_ms - left_ms / 4 + 1);
+  }
+  VORDB_FIELDS(RequestState, client, locks, operation, type, placement, is_uncontended, is_exempt,
+               awaits_bytes, reserved_bytes, transfer_bytes, transfer_start_us, deadline_us, now_ms,
+               partition_version, quorum, listing, part)
+};
+
+}  // namespace vordb::coordinator

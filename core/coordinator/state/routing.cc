@@ -1,0 +1,98 @@
+#include "core/coordinator/state/routing.h"
+
+#include <climits>
+
+namespace vordb::coordinator {
+
+namespace {
+
+// Routing penalties. A replica that only mutates can do without one of its links. Within a read
+// quorum, a broken link prevents the write-back, which is worse than a slow member.
+constexpr int kBrokenLinkPenalty = 1;
+constexpr int kBrokenQuorumLinkPenalty = 101;
+constexpr int kSlowPenalty = 100;
+constexpr int kSuspectedPenalty = 1000;
+
+// Returns 0 for a healthy node that is connected to all replicas in `candidates`.
+int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask candidates, int link_penalty,
+                    const Turn& turn) {
+  if (turn.peers.is_suspected(node)) return kSuspectedPenalty;
+  int penalty = turn.peers.is_slow(node) ? kSlowPenalty : 0;
+  for (const NodeNumber other : sets.nodes) {
+    if (turn.peers.is_link_broken(node, other) && (sets.bit(other) & candidates) != 0)
+      penalty += link_penalty;
+  }
+  return penalty;
+}
+
+}  // namespace
+
+PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
+                         const Configuration& configuration) {
+  return {bucket.config.replication_n,
+          types::data_type(bucket).partition_of(key, key_hash, configuration.ring_size)};
+}
+
+OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn) {
+  OwnerMask suspected = 0;
+  for (const NodeNumber node : turn.peers.suspected_nodes) suspected |= sets.bit(node);
+  return suspected;
+}
+
+NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
+                          bool self_last, const Turn& turn) {
+  const OwnerMask remaining = candidates & sets.members & ~excluded;
+  NodeNumber best = 0;
+  int best_rank = INT_MAX;
+  for (const NodeNumber node : sets.nodes) {
+    if ((sets.bit(node) & remaining) == 0) continue;
+    const int own_rank = self_last ? kSuspectedPenalty : -1;
+    const int rank = node == turn.node
+                         ? own_rank
+                         : routing_penalty(node, sets, sets.members, kBrokenLinkPenalty, turn);
+    if (rank < best_rank) {
+      best = node;
+      best_rank = rank;
+    }
+  }
+  return best;
+}
+
+OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
+  const OwnerSets& sets = quorum.sets;
+  const OwnerMask suspected = suspected_replicas(sets, turn);
+  OwnerMask preferred = sets.members & ~suspected;
+  for (;;) {
+    OwnerMask worst = 0;
+    int worst_penalty = 0;
+    for (const NodeNumber node : sets.nodes) {
+      if (node == quorum.mutator) continue;  // the others must be able to repair it
+      const int penalty = routing_penalty(node, sets, preferred, kBrokenQuorumLinkPenalty, turn);
+      if (penalty <= worst_penalty || (sets.bit(node) & preferred) == 0) continue;
+      worst = sets.bit(node);
+      worst_penalty = penalty;
+    }
+    // Querying suspected members is harmless: one that responds has recovered.
+    if (worst == 0 || !sets.has_quorum(preferred & ~worst, quorum.responses_needed))
+      return preferred | suspected;
+    preferred &= ~worst;
+  }
+}
+
+void LocalReplicas::avoid(PlacementId placement, const Turn& turn) {
+  avoid_until_us_[placement] =
+      turn.env.clock.monotonic_us() + turn.env.knobs.coordinator.avoid_local_us;
+}
+
+bool LocalReplicas::should_avoid(PlacementId placement, const Turn& turn) const {
+  if (turn.disk_stalled || turn.env.buggify(CoordinatorFaultPoint::kAvoidLocalReplica)) return true;
+  if (avoid_until_us_.empty()) return false;
+  const auto at = avoid_until_us_.find(placement);
+  return at != avoid_until_us_.end() && turn.env.clock.monotonic_us() < at->second;
+}
+
+void LocalReplicas::remove_expired(uint64_t now_us) {
+  std::erase_if(avoid_until_us_, [&](const auto& row) { return row.second <= now_us; });
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,65 @@
+// Finds the owners of a key, and chooses among them by their health.
+// Rules such as C11 are in docs/internals/membership.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+
+#include "core/cluster/config/quorum.h"
+#include "core/coordinator/state/request_state.h"
+#include "core/coordinator/state/turn.h"
+
+namespace vordb::coordinator {
+
+// Returns the placement of a key, where `key_hash` is its ring_hash().
+PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
+                         const Configuration& configuration);
+
+// Whether this node is the only owner of the placement.
+inline bool is_sole_owner(PlacementId placement, const Turn& turn) {
+  const auto owners = turn.configuration.owners(placement);
+  return owners.size() == 1 && owners[0] == turn.node &&
+         turn.configuration.next_owners(placement).empty();
+}
+
+// Whether the local vnode alone forms a quorum of 1.
+inline bool is_owned_here(PlacementId placement, const Turn& turn) {
+  return turn.configuration.next_owners(placement).empty() &&
+         contains(turn.configuration.owners(placement), turn.node);
+}
+
+// Whether every read quorum of the bucket overlaps every write quorum (W+R > N).
+inline bool is_strict(const Bucket& bucket) {
+  return quorums_overlap(bucket.config.write_quorum, bucket.config.read_quorum,
+                         bucket.config.replication_n);
+}
+
+// Returns the owners that the failure detector considers unreachable.
+OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn);
+
+// Returns the best replica that is in `candidates` and not in `excluded`, or 0 if there is none.
+// The order of preference is this node (unless `self_last`), healthy nodes, slow or partly
+// connected nodes, and suspected nodes (C34).
+NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
+                          bool self_last, const Turn& turn);
+
+// Returns the replicas to query first for a read quorum. Slow and partly connected ones are omitted
+// if the others suffice, because a replica that responds may have to repair other replicas.
+OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn);
+
+// Tracks the placements whose local vnode has recently rejected a request. Other replicas are
+// preferred for them.
+class LocalReplicas {
+ public:
+  void avoid(PlacementId placement, const Turn& turn);
+  bool should_avoid(PlacementId placement, const Turn& turn) const;
+  bool are_all_usable() const { return avoid_until_us_.empty(); }
+  void remove_expired(uint64_t now_us);
+
+ private:
+  std::map<PlacementId, uint64_t> avoid_until_us_;
+  VORDB_FIELDS(LocalReplicas, avoid_until_us_)
+};
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,67 @@
+// The context of one call into the coordinator, and the limits that follow from its options.
+// Rules such as C11 are in docs/internals/membership.md.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "core/api/cached_read.h"
+#include "core/api/messages.h"
+#include "core/api/node_options.h"
+#include "core/api/service_level.h"
+#include "core/cluster/config/configuration.h"
+#include "core/env/coordinator_fault_points.h"
+#include "core/env/coordinator_knobs.h"
+#include "core/env/env.h"
+
+namespace vordb {
+class KeyCache;
+}  // namespace vordb
+
+namespace vordb::coordinator {
+
+// The state and interfaces available to the coordinator in one iteration of its shard's event loop.
+struct Turn {
+  Env& env;
+  const Configuration& configuration;
+  const NodeOptions& options;
+  const KeyCache& cache;          // the shard's key cache, used only for prefetching
+  std::vector<Envelope>& outbox;  // messages that the shard delivers after the call
+  NodeNumber node = 0;            // this node
+  const PeerHealth& peers;
+  ServiceLevel service = ServiceLevel::kNormal;
+  bool clock_ahead = false;  // the wall clock is too far ahead to accept mutations (C33)
+  LocalVnodes& vnodes;
+  bool disk_stalled = false;  // the disk is stalled, so this node's vnodes reject requests
+};
+
+// Addresses `message` to the vnode of its placement on `node`.
+template <typename M>
+Envelope to_owner(NodeNumber node, M message, const Turn& turn) {
+  const ActorId to{ActorKind::kVnode, 0, message.placement};
+  return Envelope{to, std::move(message), node == turn.node ? 0 : node};
+}
+
+inline uint64_t shard_byte_budget(const Turn& turn) {
+  return turn.options.max_bytes_in_flight / turn.options.shards;
+}
+// Values up to this size need no reservation, because the concurrency limit bounds their total.
+inline uint64_t max_unreserved_bytes(const Turn& turn) {
+  return shard_byte_budget(turn) / turn.options.max_requests_in_flight;
+}
+
+inline uint64_t timeout_us(Operation operation, const Turn& turn) {
+  return 1000 * (mutates(operation) ? turn.options.write_quorum_timeout_ms
+                                    : turn.options.read_quorum_timeout_ms);
+}
+
+// The delay before retry number `round`, with exponential backoff.
+inline uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
+  if (turn.env.buggify(CoordinatorFaultPoint::kRetryWithoutDelay)) return 0;
+  return std::min(turn.env.knobs.coordinator.retry_us << std::min<uint8_t>(round, 8),
+                  turn.env.knobs.coordinator.max_retry_us);
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,188 @@
+#include "core/coordinator/validation.h"
+
+#include "absl/strings/str_cat.h"
+#include "core/cluster/access/authorization.h"
+#include "core/coordinator/state/routing.h"
+#include "core/types/data_type.h"
+
+namespace vordb::coordinator {
+
+namespace {
+
+// Returns the name of the bucket that the request will act on. It must come from the same field
+// that the request's handler reads.
+std::string_view bucket_acted_on(const ClientRequest& request) {
+  const OperationRow& row = row_of(request.operation);
+  if (row.is_key_op && request.bucket.empty()) return row_of(row.type).default_bucket;
+  if (row.is_key_op || is_redis(request.operation) || request.operation == Operation::kListKeys)
+    return request.bucket;
+  return target_bucket_name(request);
+}
+
+}  // namespace
+
+ClientError bucket_not_found() {
+  return rejected(ErrorCode::kBucketNotFound, "bucket not found",
+                  "create the bucket first, or check its name");
+}
+
+std::string_view target_bucket_name(const ClientRequest& request) {
+  return request.config.name.empty() ? request.bucket : request.config.name;
+}
+
+bool is_granted(const ClientRequest& request, const Configuration& configuration) {
+  const std::string_view bucket = bucket_acted_on(request);
+  if (request.returns_data &&
+      !has_permission(configuration, request.user, Permission::kRead, bucket))
+    return false;
+  if (has_permission(configuration, request.user, row_of(request.operation).permission, bucket))
+    return true;
+  if (request.operation == Operation::kGetBucket)
+    return can_see_bucket(configuration, request.user, bucket);
+  // The list is filtered to the buckets that the user may see.
+  return request.operation == Operation::kListBuckets && configuration.user(request.user);
+}
+
+ClientError permission_error(const ClientRequest& request, const Configuration& configuration) {
+  const std::string_view bucket = bucket_acted_on(request);
+  Permission missing = row_of(request.operation).permission;
+  if (request.returns_data && has_permission(configuration, request.user, missing, bucket))
+    missing = Permission::kRead;
+  return forbidden_error(missing, bucket);
+}
+
+// A node outside a cluster serves nothing. A node that is about to join another cluster rejects
+// mutations, because it would lose them.
+std::optional<ClientError> check_ready(Operation operation, const Turn& turn) {
+  if (turn.configuration.epoch == 0) {
+    const bool bootstrapping = !turn.options.initial_members.empty();
+    return rejected(ErrorCode::kNotReady,
+                    bootstrapping ? "the cluster is still bootstrapping"
+                                  : "the node is still joining its cluster",
+                    bootstrapping ? "retry once the initial members have bootstrapped the cluster"
+                                  : "retry once the node has joined its cluster");
+  }
+  if (!turn.configuration.is_member(turn.node)) {
+    return rejected(ErrorCode::kLeftCluster, "this node has left its cluster",
+                    "send the request to a member of the cluster");
+  }
+  if (turn.service == ServiceLevel::kUnconfirmed) {
+    return rejected(ErrorCode::kNotReady,
+                    "the node has just started and is waiting for other members",
+                    "retry on another node");
+  }
+  if (turn.service == ServiceLevel::kQuarantined) {
+    return rejected(ErrorCode::kNotReady,
+                    "the node is quarantined: its timestamps are too far ahead",
+                    "retry on another node; see this node's log for the remedy");
+  }
+  if (turn.service == ServiceLevel::kDisplaced) {
+    return rejected(
+        ErrorCode::kNotReady,
+        "this node is displaced: it belongs to another cluster than the members that contact it",
+        "retry on another node; see /readyz on this node for the remedy");
+  }
+  if (has_no_vnodes(turn.service)) {
+    return rejected(ErrorCode::kNotReady, "this node's disk is a stale clone and is not served",
+                    "retry on another node");
+  }
+  if (turn.service != ServiceLevel::kNormal && mutates(operation)) {
+    return rejected(ErrorCode::kNotReady, "the node is joining another cluster",
+                    "retry on another node");
+  }
+  if (turn.clock_ahead && mutates(operation)) {
+    return rejected(
+        ErrorCode::kUnavailable,
+        "this node's clock is ahead of the other members by more than max_clock_drift_ms=" +
+            std::to_string(turn.options.max_clock_drift_ms),
+        "retry on another node, and correct this node's clock");
+  }
+  return std::nullopt;
+}
+
+std::optional<ClientError> check_type(const ClientRequest& request, const Bucket& bucket) {
+  const BucketType type = bucket.config.type;
+  const bool accepts_any_native_type =
+      request.operation == Operation::kDelete || request.operation == Operation::kListKeys;
+  if (accepts_any_native_type ? !bucket.is_redis() : row_of(request.operation).type == type)
+    return std::nullopt;
+  const char* const hint = bucket.is_redis() ? "access its keys through the Redis protocol"
+                           : is_redis(request.operation) ? "select another database"
+                                                         : "";
+  ClientError error = rejected(ErrorCode::kTypeMismatch,
+                               absl::StrCat("the bucket has type ", to_string(type),
+                                            " and does not support ", to_string(request.operation)),
+                               hint);
+  error.expected_type = to_string(type);
+  return error;
+}
+
+std::optional<ClientError> check_key_request(const ClientRequest& request, const Bucket& bucket) {
+  if (request.key.empty())
+    return rejected(ErrorCode::kBadRequest, "the key is empty", "a key must have at least 1 byte");
+  if (std::optional<ClientError> error = check_type(request, bucket)) return error;
+  return types::data_type(bucket).validate(request);
+}
+
+std::optional<ClientError> check_quorum(const ClientRequest& request, const Bucket& bucket,
+                                        PlacementId placement, const Turn& turn) {
+  const bool is_write = mutates(request.operation);
+  const uint32_t requested = is_write ? request.w : request.r;
+  const uint8_t n = bucket.config.replication_n;
+  if (requested > n) {
+    return rejected(
+        ErrorCode::kBadRequest, absl::StrCat(is_write ? "w" : "r", " is too large: ", requested),
+        absl::StrCat("use a value from 1 to the bucket's replication_n, which is ", int(n)));
+  }
+  const uint32_t bucket_quorum = is_write ? bucket.config.write_quorum : bucket.config.read_quorum;
+  const uint32_t needed = requested == 0 ? bucket_quorum : requested;
+  if (needed == 1 && is_owned_here(placement, turn)) return std::nullopt;
+  return check_replica_count(needed, OwnerSets::of(turn.configuration, placement), turn);
+}
+
+std::optional<ClientError> check_replica_count(unsigned needed, const OwnerSets& sets,
+                                               const Turn& turn) {
+  if (needed <= sets.max_quorum()) return std::nullopt;
+  const size_t members = remaining_members(turn.configuration).size();
+  if (needed <= members) return std::nullopt;
+  return rejected(
+      ErrorCode::kUnavailable,
+      absl::StrCat("the request needs ", needed, " replicas, but the cluster has ", members),
+      "add nodes");
+}
+
+std::optional<ClientError> check_mutation(const ClientRequest& request, const Bucket& bucket,
+                                          const KeyMutation& mutation, const Turn& turn) {
+  size_t bytes = 0;
+  for (const std::string& element : request.elements) bytes += element.size();
+  if (bytes > types::kMaxDotBytes) {
+    return rejected(ErrorCode::kTooLarge,
+                    "the elements of a request must not exceed 4 MiB in total",
+                    "send them in several requests");
+  }
+  if (request.expires_at_ms != 0 && bucket.config.ttl_seconds == 0) {
+    return rejected(ErrorCode::kBadRequest, "expires_at was given, but the bucket has no TTL",
+                    "omit expires_at, or use a bucket with ttl_seconds");
+  }
+  if (types::is_removal(request.operation) && mutation.causal_context &&
+      mutation.causal_context->placement != mutation.placement) {
+    return rejected(ErrorCode::kBadRequest, "the context belongs to a key in another partition",
+                    "use the context from a response for the same key");
+  }
+  return check_quorum(request, bucket, mutation.placement, turn);
+}
+
+std::optional<ClientError> parse_context(const ClientRequest& request, const Turn& turn,
+                                         std::shared_ptr<const CausalToken>* causal_context) {
+  if (request.context.empty()) return std::nullopt;
+  absl::StatusOr<CausalToken> token = verify_token(turn.configuration.cluster_id, request.context);
+  if (!token.ok()) {
+    return rejected(
+        ErrorCode::kBadRequest, std::string(token.status().message()),
+        "send the context exactly as it was returned, or read the key again without one");
+  }
+  *causal_context = std::make_shared<const CausalToken>(*std::move(token));
+  return std::nullopt;
+}
+
+}  // namespace vordb::coordinator

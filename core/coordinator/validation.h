@@ -1,0 +1,57 @@
+// The checks that a request must pass before it is sent to any replica. Each check_ function
+// returns the error for the client, or nullopt if the request may proceed. Rules such as C11 are in
+// docs/internals/membership.md.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "core/api/client_api.h"
+#include "core/coordinator/state/owner_sets.h"
+#include "core/coordinator/state/turn.h"
+#include "core/storage/causal_token.h"
+
+namespace vordb::coordinator {
+
+// Returns an error that promises that the request had no effect.
+inline ClientError rejected(ErrorCode code, std::string message, std::string hint) {
+  return {code, Outcome::kRejected, std::move(message), std::move(hint)};
+}
+ClientError bucket_not_found();
+
+// Returns the bucket name in the request's `config`, or else its `bucket`.
+std::string_view target_bucket_name(const ClientRequest& request);
+
+// Whether the user's grants allow the request (C31).
+bool is_granted(const ClientRequest& request, const Configuration& configuration);
+// Like is_granted(), but costs only one comparison when authentication is disabled.
+inline bool is_allowed(const ClientRequest& request, const Turn& turn) {
+  return request.user == kAdminUser || is_granted(request, turn.configuration);
+}
+// Returns the error for a request that is not allowed.
+ClientError permission_error(const ClientRequest& request, const Configuration& configuration);
+
+// Checks that the node's state and clock allow the operation.
+std::optional<ClientError> check_ready(Operation operation, const Turn& turn);
+// Checks that the bucket's type supports the operation.
+std::optional<ClientError> check_type(const ClientRequest& request, const Bucket& bucket);
+// Checks the key, the bucket's type and the operation's arguments.
+std::optional<ClientError> check_key_request(const ClientRequest& request, const Bucket& bucket);
+// Checks the request's `w` or `r`, or the bucket's quorum if it has none.
+std::optional<ClientError> check_quorum(const ClientRequest& request, const Bucket& bucket,
+                                        PlacementId placement, const Turn& turn);
+// Checks that the cluster can have `needed` replicas, because quorums are never lowered. If there
+// are enough members but too few owners, a handoff will add them, and the request waits for it.
+std::optional<ClientError> check_replica_count(unsigned needed, const OwnerSets& sets,
+                                               const Turn& turn);
+// Checks the size, expiration time, causal context and quorum of a mutation.
+std::optional<ClientError> check_mutation(const ClientRequest& request, const Bucket& bucket,
+                                          const KeyMutation& mutation, const Turn& turn);
+// Verifies the request's causal context, if it has one, and stores it in `causal_context`.
+std::optional<ClientError> parse_context(const ClientRequest& request, const Turn& turn,
+                                         std::shared_ptr<const CausalToken>* causal_context);
+
+}  // namespace vordb::coordinator

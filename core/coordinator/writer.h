@@ -1,0 +1,44 @@
+// Mutations. One owner executes a mutation exactly once and replicates the resulting state. W
+// owners of each owner set must store it durably before the client gets its reply (C13).
+//
+// A mutation that an owner rejects was not applied there and never will be, so the next owner is
+// tried. A mutation without a reply may have been applied, so no other owner is tried. It is resent
+// only if it has an idempotency key, and only to the same owner, which detects the duplicate.
+// Rules such as C11 are in docs/internals/membership.md.
+#pragma once
+
+#include "core/coordinator/component.h"
+
+namespace vordb::coordinator {
+
+class Writer : Component {
+ public:
+  explicit Writer(const Component& parent) : Component(parent) {}
+
+  // Chooses the executing owner, and sends it the mutation or starts the read that precedes it.
+  void begin_mutation(OpId op);
+  // Continues after that read. It first repairs the executing owner if that lacks merged entries.
+  void prepare_mutation(OpId op, const MergedResponses& merged);
+  void send_mutation(OpId op);
+  void handle_mutation_reply(KeyMutationReply&& reply);
+  // Continues with write_back_unmodified() if W owners have stored the mutation.
+  void check_write_quorum(OpId op);
+  // Copies to W owners the entries that the reply depends on but the mutation did not change, and
+  // completes the request.
+  void write_back_unmodified(OpId op);
+
+ private:
+  NodeNumber choose_mutator(const RequestState& pending) const;
+  void wait_for_owner(OpId op);
+  void handle_rejection(KeyMutationReply&& reply);
+  void handle_local_reply(KeyMutationReply&& reply);
+};
+
+// Returns the initial state for a mutation that involves other replicas. The state owns `planned`.
+Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint8_t w,
+                               bool read_first, const Turn& turn);
+
+// The total size of the value and the elements.
+uint64_t payload_bytes(const KeyMutation& mutation);
+
+}  // namespace vordb::coordinator

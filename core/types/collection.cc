@@ -1,0 +1,134 @@
+#include "core/types/collection.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/crdt/set.h"
+
+namespace vordb::types {
+
+namespace {
+
+void attach_if_unchanged(Edit& edit, const KeyState& state, std::string_view subkey) {
+  const bool is_changed = std::any_of(edit.changes.begin(), edit.changes.end(),
+                                      [&](const EntryChange& c) { return c.subkey == subkey; });
+  if (!is_changed) edit.attach(state, std::string(subkey));
+}
+
+// A removal keeps the expiration time but replicates it, so that no owner receives part of the key
+// without its expiry, or the removal of expired data after the expiry's renewal (D12).
+void attach_expiry(Edit& edit, const KeyState& state, Hlc hlc) {
+  if (!state.find(crdt::meta_subkey())) return;
+  edit.is_purge = expired_meta(state, hlc.ms()) != nullptr;
+  attach_if_unchanged(edit, state, crdt::meta_subkey());
+}
+
+}  // namespace
+
+ClientReply Collection::read(const ReadQuery& query, const KeyState& state) const {
+  const crdt::Entry* meta = state.find(crdt::meta_subkey());
+  if (!meta) return read_entries(query, state.entries);
+  if (crdt::is_expired_at(*meta, query.now_ms)) return read_entries({query.operation}, {});
+  // The meta entry sorts first.
+  ClientReply reply = read_entries(query, std::span<const KeyEntry>(state.entries).subspan(1));
+  if (reply.kind != ClientReply::Kind::kNotFound && reply.kind != ClientReply::Kind::kContains)
+    reply.expires_at_ms = crdt::meta_expiry_ms(*meta);
+  return reply;
+}
+
+// A causal context names the writes that the removal of elements cancels.
+bool Collection::depends_on_state(const KeyMutation& mutation, const Bucket& bucket) const {
+  return bucket.has_expiry_entries() || mutation.operation == Operation::kDelete ||
+         (is_removal(mutation.operation) && !mutation.causal_context);
+}
+
+LoadPlan Collection::plan_write(const KeyMutation& mutation, const PlanContext& context) const {
+  LoadPlan plan;
+  if (context.bucket.has_expiry_entries()) plan.subkeys.push_back(crdt::meta_subkey());
+  if (mutation.operation == Operation::kDelete) {
+    plan.range = deletion_range_;
+    plan.range_after = context.resume_after;
+    if (context.resume_after) plan.subkeys.push_back(*context.resume_after);
+  } else {
+    plan_update(mutation, context, plan);
+  }
+  return plan;
+}
+
+Edit Collection::apply(KeyMutation& mutation, const LoadedKey& key,
+                       const WriteContext& context) const {
+  if (mutation.operation == Operation::kDelete) return delete_page(mutation, key, context);
+  const auto& [dot, hlc, clock] = context.stamp;
+  Edit edit = update(mutation, key.state, context.stamp);
+  if (edit.changes.empty() || !context.bucket.has_expiry_entries()) return edit;
+  if (is_removal(mutation.operation) && expired_meta(key.state, hlc.ms())) {
+    // A renewal that is in flight may revive an expired key, so a removal must take effect there
+    // too. It counts as a partial purge, and does not renew the expiry (D12).
+    attach_expiry(edit, key.state, hlc);
+    return edit;
+  }
+  edit.merge(key.state, crdt::meta_subkey(),
+             crdt::meta_extend_expiry(entry_or_empty(key.state, crdt::meta_subkey()), dot,
+                                      expiration_ms(mutation, context.bucket, hlc)),
+             clock);
+  return edit;
+}
+
+// The coordinator counts only the owners that have the last step of a deletion. Consecutive steps
+// therefore share an entry, which makes each step a dependency of the next (D3).
+Edit Collection::delete_page(const KeyMutation& mutation, const LoadedKey& key,
+                             const WriteContext& context) const {
+  Edit edit = remove_entries(key, mutation.causal_context.get(), context.stamp);
+  if (context.has_earlier_edits) attach_if_unchanged(edit, key.state, *context.resume_after);
+  if (edit.changes.empty()) return edit;
+  if (key.has_more) attach_if_unchanged(edit, key.state, key.last_subkey);
+  attach_expiry(edit, key.state, context.stamp.hlc);
+  return edit;
+}
+
+Edit Collection::remove_entries(const LoadedKey& key, const CausalToken* seen,
+                                const Stamp& stamp) const {
+  std::vector<std::pair<std::string, crdt::Entry>> deltas;
+  for (const KeyEntry& e : key.state.entries) {
+    if (e.subkey == crdt::meta_subkey()) continue;
+    if (std::optional<crdt::Entry> delta = removal(*e.entry, seen, stamp.hlc))
+      deltas.emplace_back(e.subkey, *std::move(delta));
+  }
+  Edit edit;
+  for (auto& [subkey, delta] : deltas)
+    edit.merge(key.state, std::move(subkey), std::move(delta), stamp.clock);
+  if (key.has_more) edit.resume_after = key.last_subkey;
+  return edit;
+}
+
+std::optional<Hlc> Collection::due_time(std::string_view subkey, const crdt::Entry& entry) const {
+  if (entry.live.empty()) return std::nullopt;
+  if (subkey == crdt::meta_subkey()) return Hlc::from_ms(crdt::meta_expiry_ms(entry));
+  return entry_due_time(entry);
+}
+
+std::optional<Hlc> Collection::entry_due_time(const crdt::Entry&) const { return std::nullopt; }
+
+LoadPlan Collection::plan_purge(const std::optional<std::string>& resume_after) const {
+  return {{crdt::meta_subkey()}, LoadPlan::Range::kPage, resume_after};
+}
+
+Edit Collection::purge(const LoadedKey& key, const Stamp& stamp, Hlc) const {
+  Edit edit = remove_entries(key, nullptr, stamp);
+  if (!edit.changes.empty()) attach_expiry(edit, key.state, stamp.hlc);
+  return edit;
+}
+
+const crdt::Entry* expired_meta(const KeyState& state, uint64_t now_ms) {
+  const crdt::Entry* meta = state.find(crdt::meta_subkey());
+  return meta && crdt::is_expired_at(*meta, now_ms) ? meta : nullptr;
+}
+
+Edit remove_expiry(KeyState& state, const crdt::VnodeClock& clock) {
+  Edit edit;
+  edit.merge(state, crdt::meta_subkey(), crdt::element_remove(*state.find(crdt::meta_subkey())),
+             clock);
+  return edit;
+}
+
+}  // namespace vordb::types

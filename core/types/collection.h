@@ -1,0 +1,61 @@
+// The base class of the types whose keys consist of any number of entries, such as sets and
+// counters. It implements deletion and expiry. In a bucket with a TTL, a key has an additional
+// entry with its expiration time (the "meta" entry), which every update extends.
+// Labels such as D12 refer to rules in docs/internals/replication.md.
+#pragma once
+
+#include <span>
+
+#include "core/storage/causal_token.h"
+#include "core/types/data_type.h"
+
+namespace vordb::types {
+
+class Collection : public DataType {
+ public:
+  ClientReply read(const ReadQuery& query, const KeyState& state) const final;
+  bool depends_on_state(const KeyMutation& mutation, const Bucket& bucket) const final;
+  LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const final;
+  Edit apply(KeyMutation& mutation, const LoadedKey& key, const WriteContext& context) const final;
+  std::optional<Hlc> due_time(std::string_view subkey, const crdt::Entry& entry) const final;
+  LoadPlan plan_purge(const std::optional<std::string>& resume_after) const final;
+  Edit purge(const LoadedKey& key, const Stamp& stamp, Hlc stable_time) const final;
+
+ protected:
+  // `deletion_range` is kAll if a partly deleted key would show a value that it never had, so that
+  // it must be deleted in one step. Otherwise it is kPage.
+  constexpr explicit Collection(LoadPlan::Range deletion_range)
+      : DataType(Layout::kCollection), deletion_range_(deletion_range) {}
+  ~Collection() = default;
+
+  // Builds the response to a read. `entries` excludes the meta entry, and is empty if the key has
+  // expired.
+  virtual ClientReply read_entries(const ReadQuery& query,
+                                   std::span<const KeyEntry> entries) const = 0;
+  // An update is any mutation except a deletion. plan_update() adds the entries that it needs to
+  // `plan`, and update() applies it.
+  virtual void plan_update(const KeyMutation& mutation, const PlanContext& context,
+                           LoadPlan& plan) const = 0;
+  virtual Edit update(const KeyMutation& mutation, KeyState& state, const Stamp& stamp) const = 0;
+  // Returns the delta that removes the entry's data, or nullopt if there is none. If `seen` is not
+  // null, it removes only writes in `seen`.
+  virtual std::optional<crdt::Entry> removal(const crdt::Entry& entry, const CausalToken* seen,
+                                             Hlc hlc) const = 0;
+  // Like due_time(), for any entry but the meta entry.
+  virtual std::optional<Hlc> entry_due_time(const crdt::Entry& entry) const;
+
+ private:
+  Edit delete_page(const KeyMutation& mutation, const LoadedKey& key,
+                   const WriteContext& context) const;
+  Edit remove_entries(const LoadedKey& key, const CausalToken* seen, const Stamp& stamp) const;
+
+  LoadPlan::Range deletion_range_;
+};
+
+// Returns the key's meta entry if the key has expired at `now_ms`, otherwise null.
+const crdt::Entry* expired_meta(const KeyState& state, uint64_t now_ms);
+
+// Removes the meta entry of a key that was purged.
+Edit remove_expiry(KeyState& state, const crdt::VnodeClock& clock);
+
+}  // namespace vordb::types

@@ -1,0 +1,91 @@
+// The bucket type `pn_counter`: a counter with one entry per replica ID (core/crdt/counter.h).
+#include <utility>
+
+#include "core/crdt/counter.h"
+#include "core/types/collection.h"
+
+namespace vordb::types {
+
+namespace {
+
+Edit overflow(const char* message, const char* hint) {
+  return Edit::rejection({ErrorCode::kOverflow, Outcome::kRejected, message, hint});
+}
+
+class CounterType final : public Collection {
+ public:
+  constexpr CounterType() : Collection(LoadPlan::Range::kAll) {}
+
+  bool is_visible(std::string_view, const crdt::Entry& entry, uint64_t) const override {
+    return crdt::is_counter_present(entry);
+  }
+
+  bool can_drop(const crdt::Entry& entry, const Stability& stability) const override {
+    return crdt::can_drop_counter(entry, stability.global);
+  }
+
+ private:
+  ClientReply read_entries(const ReadQuery&, std::span<const KeyEntry> entries) const override {
+    ClientReply reply;
+    reply.kind = ClientReply::Kind::kNotFound;
+    crdt::CounterSum sum;
+    for (const KeyEntry& e : entries) {
+      sum.add(*e.entry);
+      if (crdt::is_counter_present(*e.entry)) reply.kind = ClientReply::Kind::kCounter;
+    }
+    reply.counter = sum.saturated_value();
+    reply.saturated = !sum.fits_int64();
+    return reply;
+  }
+
+  // The overflow check needs the entries of all replicas.
+  void plan_update(const KeyMutation&, const PlanContext&, LoadPlan& plan) const override {
+    plan.range = LoadPlan::Range::kAll;
+  }
+
+  Edit update(const KeyMutation& mutation, KeyState& state, const Stamp& stamp) const override {
+    const bool increments = mutation.operation == Operation::kCounterIncrement;
+    const uint64_t p = increments ? mutation.amount : 0;
+    const uint64_t n = increments ? 0 : mutation.amount;
+    crdt::CounterSum sum;
+    for (const KeyEntry& e : state.entries) {
+      if (e.subkey != crdt::meta_subkey()) sum.add(*e.entry);
+    }
+    sum.add(p, n);
+    if (!sum.fits_int64())
+      return overflow("counter value would overflow a signed 64-bit integer", "");
+    std::string subkey = crdt::counter_subkey(stamp.dot.replica);
+    const crdt::Entry& current = entry_or_empty(state, subkey);
+    const crdt::Payload* totals = current.live.empty() ? nullptr : &current.live.back().payload;
+    if (totals &&
+        (p > crdt::kMaxCounterTotal - totals->p || n > crdt::kMaxCounterTotal - totals->n)) {
+      return overflow("the counter's total increments or decrements would exceed 2^96",
+                      "delete the counter or use another key");
+    }
+    Edit edit;
+    edit.merge(state, std::move(subkey), crdt::counter_add(current, stamp.dot, p, n), stamp.clock);
+    return edit;
+  }
+
+  // Totals are cumulative, so the part that the client saw cannot be separated from a newer total.
+  std::optional<crdt::Entry> removal(const crdt::Entry& entry, const CausalToken* seen,
+                                     Hlc hlc) const override {
+    if (!crdt::is_counter_present(entry)) return std::nullopt;
+    if (seen && !seen->past.contains(entry.live.back().dot)) return std::nullopt;
+    return crdt::counter_reset(entry, hlc);
+  }
+
+  std::optional<Hlc> entry_due_time(const crdt::Entry& entry) const override {
+    if (crdt::is_counter_present(entry)) return std::nullopt;
+    return entry.baseline.reset_hlc;
+  }
+};
+
+}  // namespace
+
+const DataType& counter_type() {
+  static constexpr CounterType kType;
+  return kType;
+}
+
+}  // namespace vordb::types

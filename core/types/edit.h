@@ -1,0 +1,67 @@
+// An Edit is the effect of one step of a task on one key. A data type (data_type.h) builds it while
+// it changes the in-memory copy of the key, and the vnode commits it.
+// Labels such as D12 refer to rules in docs/internals/replication.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "core/api/client_api.h"
+#include "core/crdt/key_state.h"
+#include "core/crdt/vnode_clock.h"
+
+namespace vordb::types {
+
+// The limit on the total size of the subkeys that one mutation affects. A larger mutation is split
+// into several steps, each with its own dot.
+inline constexpr size_t kMaxDotBytes = 4 << 20;
+
+// The change of one entry. `before` and `after` are null if the entry is absent.
+struct EntryChange {
+  std::string subkey;
+  SharedEntry before;
+  SharedEntry after;
+  bool is_local = false;      // each owner derives the entry itself, so it is not replicated
+  bool is_whole_key = false;  // the key has no other entry, so this one may be cached as the key
+
+  // Whether the entry is unchanged, and is listed only to be replicated with the changed ones.
+  bool is_attached() const { return before == after; }
+};
+
+struct Edit {
+  static Edit rejection(ClientError error);
+
+  // These three functions append to `changes`. `state` must have loaded the entry.
+  //
+  // Overwrites the entry in `state`. An empty `entry` removes it.
+  void replace(KeyState& state, std::string subkey, crdt::Entry entry);
+  // Merges a CRDT delta into the entry in `state`. Unlike replace(), this cannot undo a write that
+  // the delta has not seen. `clock` is the set of mutations that the vnode has merged.
+  void merge(KeyState& state, std::string subkey, crdt::Entry delta, const crdt::VnodeClock& clock);
+  // Replicates the entry with this mutation without changing it.
+  void attach(const KeyState& state, std::string subkey);
+
+  absl::InlinedVector<EntryChange, 2> changes;  // at most one per entry; empty for a no-op
+  // The time at which the key as a whole is due for garbage collection (DataType::key_due_time()),
+  // before and after the changes.
+  std::optional<Hlc> old_due_time;
+  std::optional<Hlc> new_due_time;
+  // The edit removes expired data, so a later write must not be replicated without it (D12).
+  bool is_purge = false;
+  // If set, the key was too large for one step. The next step resumes at this subkey.
+  std::optional<std::string> resume_after;
+
+  // ---- for a client's mutation
+  std::optional<ClientError> error;  // if set, the mutation is rejected, and nothing is stored
+  std::string result;                // the data for the response, set by the first step
+  Hlc highest_hlc;                   // the highest timestamp used, if the step needed several
+  uint64_t expanded_bytes = 0;       // the size of key and result, if DataType::may_expand()
+};
+
+// Returns the entry at `subkey`, or an empty entry if it is absent.
+const crdt::Entry& entry_or_empty(const KeyState& state, std::string_view subkey);
+
+}  // namespace vordb::types

@@ -1,0 +1,316 @@
+// The bucket type `redis`. It connects the commands (redis/commands) and the representation of keys
+// (redis/data) to the DataType interface. A member is a set element or hash field, and the header
+// is the rest of the key. The summary is the header entry that counts the members.
+// Labels such as R5 refer to rules in docs/internals/redis.md, and C16 to one in membership.md.
+#include "core/types/redis_type.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/sort_unique.h"
+#include "core/crdt/counter.h"
+#include "core/crdt/register.h"
+#include "core/storage/causal_token.h"
+#include "core/types/data_type.h"
+#include "core/types/redis/commands/program.h"
+#include "core/types/redis/data/key_editor.h"
+
+namespace vordb::types {
+
+namespace {
+
+using redis::KeyEditor;
+using redis::KeyView;
+using redis::KeyWriter;
+using redis::Program;
+
+void select_entry(std::string_view subkey, Selection& selection) {
+  if (!redis::is_header(subkey)) selection.members.emplace_back(redis::member_of(subkey));
+}
+
+void add_changes(KeyEditor& editor, Edit& edit) {
+  if (!editor.has_changes()) return;
+  const KeyState& state = editor.state();
+  for (const KeyEditor::Change& change : editor.finish()) {
+    EntryChange& added = edit.changes.emplace_back();
+    added.subkey = change.subkey;
+    added.before = change.before;
+    added.after = state.share(change.subkey);
+    added.is_local = change.subkey == crdt::kSummarySubkey;
+    added.is_whole_key = change.subkey == crdt::kStringSubkey && !state.find(crdt::kSummarySubkey);
+  }
+  edit.old_due_time = editor.previous_due_time();
+  edit.new_due_time = KeyView(state, 0).due_time();
+}
+
+Edit to_edit(KeyEditor& editor) {
+  Edit edit;
+  add_changes(editor, edit);
+  return edit;
+}
+
+// Whether this owner may have a member that the read quorum has removed (C16). A removal leaves no
+// entry, so the coordinator cannot push it for a member that it did not see. If the owner has all
+// dots of the quorum, a difference is due to concurrent commands. The digest of a key that is too
+// large for a recount omits its members, so a command that needs them all requires those dots.
+bool is_behind_quorum(const KeyMutation& mutation, const LoadedKey& key,
+                      const CheckContext& context) {
+  if (!mutation.causal_context) return false;
+  const Selection& selection = *key.selection;
+  const redis::Summary summary = redis::Summary::stored_in(key.state);
+  const bool has_unchecked_members =
+      (selection.scan == MemberScan::kDeletion || selection.scan == MemberScan::kAllTypes) &&
+      !mutation.digest_covers_all_members && !summary.rows.empty();
+  return (has_unchecked_members ||
+          redis::member_digest(summary, key.state, selection.members,
+                               mutation.digest_covers_all_members) != mutation.member_digest) &&
+         !context.has_applied(mutation.causal_context->past);
+}
+
+// Whether a large key is deleted in one step, by a tombstone. Without other owners, no concurrent
+// write needs to survive. Garbage collection removes the members later.
+bool uses_tombstone(const Program& program, const LoadedKey& key, bool is_sole_owner) {
+  return key.has_more && is_sole_owner && !program.lists_members();
+}
+
+// Whether the names of the changed members are too long for the log record of one dot.
+bool exceeds_dot_size(KeyEditor& editor) {
+  size_t bytes = 0;
+  for (const KeyEditor::Change& change : editor.finish()) bytes += change.subkey.size();
+  return bytes > kMaxDotBytes;
+}
+
+class RedisType final : public DataType {
+ public:
+  constexpr RedisType() : DataType(Layout::kHeaderAndMembers) {}
+
+  // ---- requests
+
+  uint16_t partition_of(std::string_view key, uint64_t, uint32_t ring_size) const override {
+    return redis::partition_of(key, ring_size);
+  }
+
+  std::optional<ClientError> validate(const ClientRequest& request) const override {
+    const Program program(request.value);
+    if (program.is_valid() && program.has(redis::Command::kWrites) == mutates(request.operation))
+      return std::nullopt;
+    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
+                       "the command is malformed or too large",
+                       "send at most 10,000,000 bytes per key"};
+  }
+
+  uint64_t plan_read(const ClientRequest& request, Random& random, KeyRead& read) const override {
+    const Program program(request.value);
+    const uint64_t seed = program.draw_seed(random);
+    program.select(request.after.value_or(std::string()), seed).apply_to(read);
+    return seed;
+  }
+
+  ClientReply read(const ReadQuery& query, const KeyState& state) const override {
+    const Program program(query.commands);
+    if (query.has_more && program.is_transaction())
+      return ClientReply::from_error(redis::too_large_error());
+    // A merged page has already been extended to the end of its last position.
+    const std::string_view last = query.last_subkey;
+    std::string page_end;
+    if (query.has_more)
+      page_end = last.size() < crdt::kMemberPrefixBytes ? last : redis::position_end(last);
+    if (redis::position_of(page_end) == 0) page_end.clear();
+    ClientReply reply = redis::to_client_reply(program.run(
+        state, nullptr, {query.now_ms, query.is_resp3, query.seed, query.page_begin, page_end}));
+    if (!page_end.empty() && exists(state, query.now_ms)) reply.next = std::move(page_end);
+    return reply;
+  }
+
+  std::vector<std::string> dependencies(const KeyMutation& mutation, const Bucket&) const override {
+    return Program(mutation.value).select({}, 0).members;
+  }
+
+  // ---- mutations
+
+  bool adds_data(const KeyMutation& mutation) const override {
+    const Program program(mutation.value);
+    return program.is_valid() && program.has(redis::Command::kAddsData);
+  }
+
+  bool may_expand(const KeyMutation& mutation) const override {
+    const Program program(mutation.value);
+    return program.is_valid() && program.may_expand();
+  }
+
+  LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
+    LoadPlan plan;
+    Selection& selection = plan.selection.emplace();
+    const Program program(mutation.value);
+    if (!program.is_valid()) return plan;
+    plan.seed = program.draw_seed(context.random);
+    selection = program.select({}, plan.seed);
+    selection.is_blind_write &= context.allows_blind_writes;
+    if (context.resume_after) {
+      selection.begin = redis::position_end(*context.resume_after);
+      select_entry(*context.resume_after, selection);
+    }
+    return plan;
+  }
+
+  std::optional<ClientError> check(const KeyMutation& mutation, const LoadedKey& key,
+                                   const CheckContext& context) const override {
+    if (key.is_too_large) return redis::too_large_error();
+    if (context.is_first_step && is_behind_quorum(mutation, key, context)) return replica_behind();
+    if (!key.has_more) return std::nullopt;
+    const Program program(mutation.value);
+    if (program.is_transaction() && !uses_tombstone(program, key, context.is_sole_owner))
+      return redis::too_large_error();
+    return std::nullopt;
+  }
+
+  // The first step runs the commands. Further steps only continue the deletion of a large key, and
+  // are chained like those of Collection::delete_page().
+  Edit apply(KeyMutation& mutation, const LoadedKey& key,
+             const WriteContext& context) const override {
+    const Program program(mutation.value);
+    if (!program.is_valid()) {
+      return Edit::rejection(
+          {ErrorCode::kBadRequest, Outcome::kRejected, "the command is malformed", ""});
+    }
+    const auto& [dot, hlc, clock] = context.stamp;
+    KeyEditor editor(key.state);
+    KeyWriter writer(editor, clock, dot, hlc);
+    const bool has_tombstone = uses_tombstone(program, key, context.is_sole_owner);
+    if (has_tombstone) writer.delete_with_tombstones();
+    Edit edit;
+    if (context.resume_after) {
+      writer.remove_key();
+      editor.attach(*context.resume_after);
+    } else {
+      std::optional<std::string> result =
+          program.run(key.state, &writer, {hlc.ms(), mutation.is_resp3, context.seed});
+      const bool may_exceed_dot =
+          (program.is_transaction() || key.selection->scan == MemberScan::kSample) &&
+          key.member_bytes + mutation.value.size() > kMaxDotBytes;
+      if (!result || (may_exceed_dot && exceeds_dot_size(editor)))
+        return Edit::rejection(redis::too_large_error());
+      edit.result = *std::move(result);
+      if (program.may_expand()) edit.expanded_bytes = key.state.bytes() + edit.result.size();
+    }
+    edit.highest_hlc = writer.hlc();
+    if (key.has_more && writer.has_removed_key() && !has_tombstone) {
+      edit.resume_after = key.last_subkey;
+      editor.attach(key.last_subkey);
+    }
+    add_changes(editor, edit);
+    return edit;
+  }
+
+  // ---- merges and listings
+
+  LoadPlan plan_replace(std::vector<std::string> subkeys) const override {
+    LoadPlan plan;
+    Selection& selection = plan.selection.emplace();
+    for (const std::string& subkey : subkeys) select_entry(subkey, selection);
+    sort_unique(selection.members);
+    return plan;
+  }
+
+  Edit replace(KeyState& state, Replacements&& entries) const override {
+    KeyEditor editor(state);
+    for (auto& [subkey, entry] : entries) editor.put(subkey, std::move(entry));
+    return to_edit(editor);
+  }
+
+  bool is_visible(std::string_view, const crdt::Entry&, uint64_t) const override { return false; }
+
+  bool exists(const KeyState& header, uint64_t now_ms) const override {
+    return KeyView(header, now_ms).exists();
+  }
+
+  // ---- garbage collection
+
+  // Only reset subtotals are collected one by one, like the entries of a counter.
+  std::optional<Hlc> due_time(std::string_view subkey, const crdt::Entry& entry) const override {
+    crdt::EntryKind kind;
+    if (!crdt::parse_kind(subkey, &kind) || kind != crdt::EntryKind::kRedisCounter)
+      return std::nullopt;
+    return counter_type().due_time(subkey, entry);
+  }
+
+  bool can_drop(const crdt::Entry& entry, const Stability& stability) const override {
+    return counter_type().can_drop(entry, stability);
+  }
+
+  // For the expiry entry, this depends on the rest of the key, which the caller may lack.
+  bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, Hlc time) const override {
+    if (kind == crdt::EntryKind::kRedisString) return crdt::can_drop_register(entry, time);
+    if (kind == crdt::EntryKind::kRedisCounter) return crdt::can_drop_counter(entry, time);
+    return kind == crdt::EntryKind::kRedisExpiry;
+  }
+
+  std::optional<Hlc> key_due_time(const KeyState& header) const override {
+    return KeyView(header, 0).due_time();
+  }
+
+  LoadPlan plan_purge(const std::optional<std::string>& resume_after) const override {
+    return {.selection = Selection{
+                {}, MemberScan::kPurge, resume_after.value_or(std::string(redis::kMembersBegin))}};
+  }
+
+  // R5
+  Edit purge(const LoadedKey& key, const Stamp& stamp, Hlc stable_time) const override {
+    const std::string_view end = key.has_more ? key.page_end : redis::kMembersEnd;
+    KeyEditor editor(key.state);
+    KeyWriter(editor, stamp.clock, stamp.dot, stamp.hlc)
+        .purge(KeyView(key.state, stamp.hlc.ms()), KeyView::at_stable_time(key.state, stable_time),
+               key.selection->begin, end);
+    Edit edit = to_edit(editor);
+    if (end != redis::kMembersEnd) edit.resume_after = end;
+    return edit;
+  }
+
+  // R6
+  Edit drop_header(KeyState& header, const crdt::VnodeClock& clock,
+                   Hlc stable_time) const override {
+    KeyEditor editor(header);
+    const auto is_under_base = [&](std::string_view subkey) {
+      const crdt::Dot& dot = header.find(subkey)->live.back().dot;
+      return dot.counter <= clock.base_of(dot.replica);
+    };
+    const auto drop = [&](std::string_view subkey) {
+      crdt::Entry rest;
+      rest.context = header.find(subkey)->context;
+      editor.put(subkey, std::move(rest));
+    };
+    const KeyView key = KeyView::at_stable_time(header, stable_time);
+    // Each of the two entries limits the other's horizon, so neither may go ahead of the other.
+    if ((key.can_drop_string() && !is_under_base(crdt::kStringSubkey)) ||
+        (key.can_drop_expiry() && !is_under_base(crdt::kExpirySubkey)))
+      return {};
+    if (key.can_drop_string()) drop(crdt::kStringSubkey);
+    if (key.can_drop_expiry()) {
+      drop(crdt::kExpirySubkey);
+    } else if (key.can_clear_cutoff()) {
+      crdt::Entry expiry = *header.find(crdt::kExpirySubkey);
+      expiry.live.back().payload.instance = {};
+      editor.put(crdt::kExpirySubkey, std::move(expiry));
+    }
+    return to_edit(editor);
+  }
+};
+
+}  // namespace
+
+const DataType& redis_type() {
+  static constexpr RedisType kType;
+  return kType;
+}
+
+bool redis_commands_write(std::string_view commands) {
+  return Program(commands).has(redis::Command::kWrites);
+}
+
+bool redis_commands_return_data(std::string_view commands) {
+  return Program(commands).returns_data();
+}
+
+ClientError redis_too_large_error() { return redis::too_large_error(); }
+
+}  // namespace vordb::types

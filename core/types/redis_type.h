@@ -1,0 +1,18 @@
+// The facts about Redis requests that code outside core/types needs besides DataType.
+#pragma once
+
+#include <string_view>
+
+#include "core/api/client_api.h"
+
+namespace vordb::types {
+
+// `commands` is the RESP encoding of one command, or of a transaction on one key.
+bool redis_commands_write(std::string_view commands);
+// Whether the replies contain stored data, so that the request needs the permission `read`.
+bool redis_commands_return_data(std::string_view commands);
+
+// The error for a request that would load or return too much data.
+ClientError redis_too_large_error();
+
+}  // namespace vordb::types

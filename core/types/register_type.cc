@@ -1,0 +1,89 @@
+// The bucket type `lww`: a last-writer-wins register (core/crdt/register.h).
+#include <algorithm>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/crdt/register.h"
+#include "core/storage/causal_token.h"
+#include "core/types/data_type.h"
+
+namespace vordb::types {
+
+namespace {
+
+class RegisterType final : public DataType {
+ public:
+  constexpr RegisterType() : DataType(Layout::kSingleEntry) {}
+
+  ClientReply read(const ReadQuery& query, const KeyState& state) const override {
+    ClientReply reply;
+    reply.kind = ClientReply::Kind::kNotFound;
+    const crdt::Entry* entry = state.find(crdt::kRegisterSubkey);
+    const crdt::Payload* payload = entry ? crdt::register_read(*entry, query.now_ms) : nullptr;
+    if (!payload) return reply;
+    reply.kind = ClientReply::Kind::kValue;
+    reply.value = payload->value;
+    reply.expires_at_ms = payload->expires_at_ms;
+    reply.timestamp_ms = payload->hlc.ms();
+    return reply;
+  }
+
+  // A blind write leaves the old value's row in the garbage collection queue. The garbage collector
+  // deletes that row when it is due.
+  LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
+    LoadPlan plan;
+    const bool is_blind = context.allows_blind_writes && context.bucket.config.ttl_seconds == 0 &&
+                          !mutation.causal_context;
+    if (!is_blind) plan.subkeys.emplace_back(crdt::kRegisterSubkey);
+    return plan;
+  }
+
+  Edit apply(KeyMutation& mutation, const LoadedKey& key,
+             const WriteContext& context) const override {
+    const auto& [dot, hlc, clock] = context.stamp;
+    const crdt::Entry& current = entry_or_empty(key.state, crdt::kRegisterSubkey);
+    VORDB_ASSERT(hlc > current.highest_hlc() || hlc.word == Hlc::kMaxWord,
+                 "a write must win against the value that it replaces (D4)");
+    const bool deletes = mutation.operation == Operation::kDelete;
+    Edit edit;
+    if (deletes && mutation.causal_context) {
+      // A client cannot delete a value that it has not seen.
+      for (const crdt::LiveDot& live : current.live) {
+        if (!mutation.causal_context->past.contains(live.dot)) return edit;
+      }
+    }
+    edit.merge(key.state, std::string(crdt::kRegisterSubkey),
+               deletes ? crdt::register_delete(current, dot, hlc)
+                       : crdt::register_put(current, dot, hlc, std::move(mutation.value),
+                                            expiration_ms(mutation, context.bucket, hlc)),
+               clock);
+    return edit;
+  }
+
+  bool is_visible(std::string_view, const crdt::Entry& entry, uint64_t now_ms) const override {
+    return crdt::register_read(entry, now_ms) != nullptr;
+  }
+
+  std::optional<Hlc> due_time(std::string_view, const crdt::Entry& entry) const override {
+    if (entry.live.empty()) return std::nullopt;
+    const crdt::Payload& payload = entry.live.back().payload;
+    if (payload.is_tombstone) return payload.hlc;
+    if (payload.expires_at_ms == 0) return std::nullopt;
+    return std::max(payload.hlc, Hlc::from_ms(payload.expires_at_ms));
+  }
+
+  // Once the entry is deleted, only the gap-free prefix of the vnode clock keeps older values from
+  // returning. The stable time implies that it covers them, unless they follow an unsealed gap.
+  bool can_drop(const crdt::Entry& entry, const Stability& stability) const override {
+    return crdt::can_drop_register(entry, stability.local) && !stability.has_unsealed_gaps;
+  }
+};
+
+}  // namespace
+
+const DataType& register_type() {
+  static constexpr RegisterType kType;
+  return kType;
+}
+
+}  // namespace vordb::types

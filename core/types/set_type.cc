@@ -1,0 +1,145 @@
+// The bucket type `orswot`: an observed-remove set with one entry per element (core/crdt/set.h).
+#include <algorithm>
+#include <utility>
+
+#include "core/base/sort_unique.h"
+#include "core/crdt/set.h"
+#include "core/types/collection.h"
+
+namespace vordb::types {
+
+namespace {
+
+bool is_element(std::string_view subkey) {
+  crdt::EntryKind kind;
+  return crdt::parse_kind(subkey, &kind) && kind == crdt::EntryKind::kElement;
+}
+
+void append_element_subkeys(const KeyMutation& mutation, std::vector<std::string>& subkeys) {
+  for (const std::string& element : mutation.elements)
+    subkeys.push_back(crdt::element_subkey(element));
+}
+
+// Returns the elements in byte order. If the set continues after this page, `next` is the element
+// at which the limit truncated the response, or else the last element that the owners read.
+ClientReply list_elements(const ReadQuery& query, std::span<const KeyEntry> entries) {
+  ClientReply reply;
+  std::string_view last;
+  bool is_truncated = false;
+  for (const KeyEntry& e : entries) {
+    if (!is_element(e.subkey)) continue;
+    is_truncated = query.limit != 0 && reply.items.size() == query.limit;
+    if (is_truncated) break;
+    last = crdt::element_of(e.subkey);
+    if (crdt::is_element_present(*e.entry)) reply.items.emplace_back(last);
+  }
+  if (!is_truncated && is_element(query.last_subkey)) last = crdt::element_of(query.last_subkey);
+  if (is_truncated || query.has_more) reply.next = last;
+  const bool may_exist = !reply.items.empty() || reply.next;
+  reply.kind = may_exist ? ClientReply::Kind::kMembers : ClientReply::Kind::kNotFound;
+  return reply;
+}
+
+class SetType final : public Collection {
+ public:
+  constexpr SetType() : Collection(LoadPlan::Range::kPage) {}
+
+  uint64_t plan_read(const ClientRequest& request, Random&, KeyRead& read) const override {
+    if (request.operation == Operation::kSetContains) {
+      read.subkeys.push_back(crdt::element_subkey(request.elements[0]));
+    } else {
+      read.after = request.after;
+      read.limit = request.limit;
+    }
+    return 0;
+  }
+
+  std::optional<ClientError> validate(const ClientRequest& request) const override {
+    const auto missing_element = [](const char* hint) {
+      return ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "no element was given", hint};
+    };
+    if (request.operation == Operation::kSetContains && request.elements.size() != 1)
+      return missing_element("send exactly 1 element");
+    const bool is_update =
+        request.operation == Operation::kSetAdd || request.operation == Operation::kSetRemove;
+    if (is_update && request.elements.empty()) return missing_element("send 1 to 1,000 elements");
+    return std::nullopt;
+  }
+
+  std::vector<std::string> dependencies(const KeyMutation& mutation,
+                                        const Bucket& bucket) const override {
+    std::vector<std::string> subkeys;
+    if (mutation.operation == Operation::kDelete) return subkeys;
+    append_element_subkeys(mutation, subkeys);
+    if (bucket.has_expiry_entries()) subkeys.push_back(crdt::meta_subkey());
+    sort_unique(subkeys);
+    return subkeys;
+  }
+
+  bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t) const override {
+    return is_element(subkey) && crdt::is_element_present(entry);
+  }
+
+ private:
+  ClientReply read_entries(const ReadQuery& query,
+                           std::span<const KeyEntry> entries) const override {
+    if (query.operation != Operation::kSetContains) return list_elements(query, entries);
+    ClientReply reply;
+    reply.kind = ClientReply::Kind::kContains;
+    // plan_read() has selected only the requested element.
+    reply.contains = std::any_of(entries.begin(), entries.end(), [&](const KeyEntry& e) {
+      return is_visible(e.subkey, *e.entry, query.now_ms);
+    });
+    return reply;
+  }
+
+  void plan_update(const KeyMutation& mutation, const PlanContext& context,
+                   LoadPlan& plan) const override {
+    const bool is_blind = mutation.operation == Operation::kSetAdd && context.allows_blind_writes &&
+                          !context.bucket.has_expiry_entries();
+    if (!is_blind) append_element_subkeys(mutation, plan.subkeys);
+  }
+
+  Edit update(const KeyMutation& mutation, KeyState& state, const Stamp& stamp) const override {
+    std::vector<std::string> subkeys, absent;
+    append_element_subkeys(mutation, subkeys);
+    sort_unique(subkeys);
+    Edit edit;
+    for (std::string& subkey : subkeys) {
+      const crdt::Entry& current = entry_or_empty(state, subkey);
+      if (mutation.operation == Operation::kSetAdd) {
+        edit.merge(state, std::move(subkey), crdt::element_add(current, stamp.dot), stamp.clock);
+      } else if (crdt::is_element_present(current)) {
+        edit.merge(state, std::move(subkey), remove(current, mutation.causal_context.get()),
+                   stamp.clock);
+      } else {
+        absent.push_back(std::move(subkey));
+      }
+    }
+    if (edit.changes.empty()) return edit;
+    // The response implies that these elements are absent, but only this owner may have removed
+    // them.
+    for (std::string& subkey : absent) edit.attach(state, std::move(subkey));
+    return edit;
+  }
+
+  std::optional<crdt::Entry> removal(const crdt::Entry& entry, const CausalToken* seen,
+                                     Hlc) const override {
+    crdt::Entry delta = remove(entry, seen);
+    if (delta.context.empty()) return std::nullopt;
+    return delta;
+  }
+
+  static crdt::Entry remove(const crdt::Entry& entry, const CausalToken* seen) {
+    return seen ? crdt::element_remove_observed(entry, seen->past) : crdt::element_remove(entry);
+  }
+};
+
+}  // namespace
+
+const DataType& set_type() {
+  static constexpr SetType kType;
+  return kType;
+}
+
+}  // namespace vordb::types

@@ -1,0 +1,239 @@
+#include "core/vnode/dispatcher.h"
+
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "core/env/vnode_fault_points.h"
+#include "core/storage/codec.h"
+#include "core/vnode/common/group_committer.h"
+#include "core/vnode/gc/sweeper.h"
+#include "core/vnode/peers/unissued_dots.h"
+#include "core/vnode/replication/stability_tracker.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::vnode {
+
+// ---- tasks
+
+void Dispatcher::finish_event() {
+  run_queued_tasks();
+  vnode.check_invariants();
+  features_.write.check_invariants();
+  features_.snapshot.check_invariants();
+  features_.scrub.check_invariants();
+}
+
+// Components only queue the tasks that they start, which keeps the calls between them acyclic.
+void Dispatcher::run_queued_tasks() {
+  while (vnode.tasks.has_runnable_tasks() || features_.replication.has_queued_tasks()) {
+    while (Box<KeyTask> task = vnode.tasks.next_key_task()) run_key_tasks(*task, nullptr);
+    delta_sender().run_queued_tasks();
+  }
+}
+
+void Dispatcher::on_mutation(KeyMutation&& mutation) {
+  KeyTask task = Writer::make_task(std::move(mutation));
+  run_key_tasks(task, nullptr);
+}
+
+void Dispatcher::run_key_tasks(KeyTask& task, ReadResult* read_result) {
+  TaskStatus status = run_key_task(task, {read_result});
+  while (status == TaskStatus::kFinished) {
+    std::optional<KeyTask> next = vnode.tasks.end(task);
+    if (!next) return;
+    // Sweeps and strips do not keep their loaded entries up to date.
+    const bool is_current = std::holds_alternative<MutateTask>(task.action) ||
+                            std::holds_alternative<MergeTask>(task.action);
+    KeyLoadState previous = std::move(task.load);
+    task = *std::move(next);
+    status = run_key_task(task, {.previous_load = is_current ? &previous : nullptr});
+  }
+}
+
+TaskStatus Dispatcher::run_key_task(KeyTask& task, TaskInput input) {
+  if (std::holds_alternative<MutateTask>(task.action)) return writer().write(task, input);
+  if (std::holds_alternative<MergeTask>(task.action)) return merger().merge(task, input);
+  if (std::holds_alternative<SweepTask>(task.action))
+    return Sweeper(*this).sweep(task, input.read_result);
+  return collector().strip(task, input.read_result);
+}
+
+// ---- disk events
+
+void Dispatcher::on_disk_event(DiskEvent&& event) {
+  if (event.kind == DiskEvent::Kind::kRead) return on_read_complete(event.op, event.result);
+  on_durable(*vnode.uncommitted.take_durable(event.op));
+}
+
+void Dispatcher::on_read_complete(OpId op, ReadResult& result) {
+  switch (vnode.tasks.end_wait(op)) {
+    case TaskKind::kKey: {
+      KeyTask task = vnode.tasks.unpark(op);
+      return run_key_tasks(task, &result);
+    }
+    case TaskKind::kRead:
+      return reader().resume(op, result);
+    case TaskKind::kListing:
+      return lister().resume(op, result);
+    case TaskKind::kCausalDelta:
+      return delta_sender().resume(op, result);
+    case TaskKind::kSnapshotSend:
+      return snapshot_sender().resume(op, result);
+    case TaskKind::kSnapshotScan:
+      return snapshot_receiver().resume(op, result);
+    case TaskKind::kGarbageScan:
+      return collector().resume(op, result);
+    case TaskKind::kScrub:
+      return scrubber().resume(op, result);
+  }
+}
+
+// Nothing that depends on a commit group leaves the vnode before this call (D1).
+void Dispatcher::on_durable(CommitGroup& group) {
+  GroupCommitter(*this).record_durable(group);
+  for (Waiter& waiter : group.waiters) writer().send_reply(std::move(waiter));
+  for (const AckWaiter& waiter : group.acks) ack_sender().acknowledge_durable(waiter);
+  for (DelayedReply& reply : group.delayed_replies) reader().send_delayed_reply(std::move(reply));
+  for (KeyRead& read : group.deferred_reads) reader().begin_deferred(std::move(read));
+  if (group.erases_vnode) return GroupCommitter(*this).finish_erase();
+  if (!vnode.is_sole_owner()) {
+    announcer().announce_if_urgent();
+    delta_sender().send_group(group);
+    if (vnode.stable_time.is_limited_locally) StabilityTracker(*this).update_stable_time();
+    catch_up().advance();
+    announcer().acknowledge_gossip();
+    snapshot_receiver().advance();
+    handoff().advance();
+  }
+  if (group.resumes_scans) collector().continue_fast_scans();
+  for (KeyTask& task : group.next_tasks) vnode.tasks.start(std::move(task));
+  for (KeyTask& task : group.suspended_tasks) run_key_tasks(task, nullptr);
+}
+
+// ---- messages from other owners
+
+void Dispatcher::on_peer_message(const pb::PeerMessage& message) {
+  if (vnode.is_corrupt()) {
+    if (message.has_snapshot_pull())
+      snapshot_sender().reject(message.snapshot_pull(), message.from_node());
+    return;
+  }
+  const crdt::ReplicaId from = from_pb(message.from_replica());
+  if (from.node != message.from_node()) return;
+  if (has_unissued_dots(vnode.self, vnode.clock.highest_of(vnode.self), message)) {
+    turn.env.telemetry.record_violation("PeerMessage: dots that the receiver has not issued");
+    turn.env.telemetry.log(
+        LogLevel::kWarning,
+        "rejected a peer message with mutation IDs that this vnode has not issued; "
+        "the sender's state is corrupt");
+    return;
+  }
+  if (!StabilityTracker(*this).admit_sender(from)) return;
+  if (message.has_announcement()) {
+    on_announcement(message, from);
+  } else if (message.has_snapshot_pull()) {
+    snapshot_sender().handle_request(message.snapshot_pull(), from.node);
+  } else if (message.has_scrub_request()) {
+    scrubber().receive(message.scrub_request(), from.node, message.epoch());
+  } else if (message.has_scrub_response()) {
+    scrubber().receive(message.scrub_response(), from.node);
+  } else {
+    on_updates(message, from);
+  }
+}
+
+void Dispatcher::on_updates(const pb::PeerMessage& message, const crdt::ReplicaId& from) {
+  // An empty vnode accepts no data before it has the fence (D8), and a draining one accepts only
+  // the snapshot that it needs for its handoff. Gossip resends dropped data where needed.
+  // Unless free space is critical, a replica accepts everything: otherwise the stable time would
+  // stall, and no owner could delete data to free space.
+  const bool is_awaited_part = features_.snapshot.is_fetching() && message.has_snapshot_part();
+  if (!vnode.status.is_activated || !(vnode.roles.is_serving() || is_awaited_part) ||
+      turn.env.disk.free_space() == FreeSpace::kCritical)
+    return;
+  if (message.has_delta()) {
+    merger().receive(message.delta(), from, message.partition_version());
+  } else if (message.has_push()) {
+    merger().receive(message.push(), from, message.partition_version());
+  } else if (message.has_gossip()) {
+    const pb::Updates& updates = message.gossip();
+    catch_up().record_batch(from.node, updates);
+    merger().receive(updates, from, message.partition_version(), true);
+    if (!updates.unlogged()) return;
+    run_queued_tasks();  // merge first, so that these dots do not trigger a snapshot
+    snapshot_receiver().maybe_fetch(from.node);
+  } else if (message.has_snapshot_part()) {
+    snapshot_receiver().receive(message.snapshot_part(), from);
+  }
+}
+
+void Dispatcher::on_announcement(const pb::PeerMessage& message, const crdt::ReplicaId& from) {
+  const std::optional<Announcer::PeerUpdate> update = announcer().receive(message, from);
+  if (!update) return;
+  StabilityTracker(*this).merge_fence(update->view.fence);
+  if (!vnode.status.is_activated) handoff().try_activate(update->view);
+  if (message.announcement().catch_up() && vnode.status.is_activated)
+    gossip().begin_requested_round(from.node);
+  on_peer_update(from.node, update->is_first, update->active_replicas);
+}
+
+void Dispatcher::on_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch) {
+  if (announcer().try_apply_heartbeat(from, digest, epoch)) on_peer_update(from, false, {});
+}
+
+void Dispatcher::on_peer_update(NodeNumber from, bool is_first,
+                                const std::vector<crdt::ReplicaId>& active_replicas) {
+  if (!vnode.status.is_activated) return;
+  delta_sender().record_convergence();
+  gossip().maybe_begin_round(from, active_replicas);
+  if (StabilityTracker(*this).try_seal_retired_replicas()) collector().begin_strips();
+  catch_up().maybe_queue(from, is_first);
+  catch_up().advance();
+  StabilityTracker(*this).update_stable_time();
+  handoff().advance();
+}
+
+// ---- configuration changes and timers
+
+void Dispatcher::on_configuration_change() {
+  const uint64_t old_partition_version = vnode.roles.partition_version;
+  vnode.update_roles(turn.configuration);
+  features_.replication.update_roles(vnode.roles, old_partition_version);
+  if (vnode.is_erased()) return;
+  ack_sender().send_delayed_acks();
+  GroupCommitter(*this).end_sole_ownership();
+  GroupCommitter(*this).erase_dropped_buckets();
+}
+
+void Dispatcher::tick() {
+  if (vnode.is_erased() || turn.env.buggify(VnodeFaultPoint::kSkipTick)) return;
+  collector().continue_scans();
+  if (vnode.is_sole_owner()) return;
+  GroupCommitter(*this).renew_upper_bound();
+  announcer().tick();
+  handoff().advance();
+  collector().begin_log_trim();
+  scrubber().tick();
+}
+
+void Dispatcher::sweep() {
+  if (vnode.is_erased() || turn.env.buggify(VnodeFaultPoint::kDelaySweep)) return;
+  StabilityTracker(*this).update_stable_time();
+  collector().begin_scan(ScanTask::Kind::kDue);
+  collector().begin_scan(ScanTask::Kind::kResults);
+}
+
+void Dispatcher::poll() {
+  snapshot_sender().end_idle_sessions();
+  announcer().announce_if_urgent();
+  collector().begin_strips();
+  snapshot_receiver().poll();
+}
+
+void Dispatcher::resume_backlog() {
+  catch_up().advance();
+  collector().continue_fast_scans();
+}
+
+}  // namespace vordb::vnode

@@ -1,0 +1,101 @@
+// Passes each event of a vnode to the features that it concerns, and runs the tasks that they
+// start. This is the only code that connects all features: it gives each component the state of its
+// own feature, and the few facts that it needs about the others.
+#pragma once
+
+#include "core/vnode/gc/garbage_collector.h"
+#include "core/vnode/handoff.h"
+#include "core/vnode/read/key_lister.h"
+#include "core/vnode/read/reader.h"
+#include "core/vnode/replication/ack_sender.h"
+#include "core/vnode/replication/announcer.h"
+#include "core/vnode/replication/catch_up.h"
+#include "core/vnode/replication/delta_sender.h"
+#include "core/vnode/replication/gossip.h"
+#include "core/vnode/replication/merger.h"
+#include "core/vnode/scrub/scrubber.h"
+#include "core/vnode/snapshot/snapshot_receiver.h"
+#include "core/vnode/snapshot/snapshot_sender.h"
+#include "core/vnode/write/writer.h"
+
+namespace vordb::vnode {
+
+struct FeatureStates {
+  WriteState write;
+  ReadState read;
+  ReplicationState replication;
+  SnapshotState snapshot;
+  GarbageState gc;
+  ScrubState scrub;
+  VORDB_FIELDS(FeatureStates, write, read, replication, snapshot, gc, scrub)
+};
+
+class Dispatcher : Component {
+ public:
+  Dispatcher(SharedState& shared, FeatureStates& features, Turn& current_turn)
+      : Component(shared, current_turn), features_(features) {}
+
+  // These functions implement those of Vnode (vnode.h). Call finish_event() afterwards.
+  void on_mutation(KeyMutation&& mutation);
+  void on_peer_message(const pb::PeerMessage& message);
+  void on_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch);
+  void on_disk_event(DiskEvent&& event);
+  void on_configuration_change();
+  void tick();
+  void sweep();
+  void poll();
+  void resume_backlog();
+  // Runs the tasks that the event has started, and checks the invariants.
+  void finish_event();
+
+  // A component must not be kept, because the facts that it was given may change.
+  Reader reader() { return {*this, features_.read, is_stale()}; }
+  KeyLister lister() { return {*this, features_.read}; }
+  Announcer announcer() { return {*this, features_.replication}; }
+  DeltaSender delta_sender() { return {*this, features_.replication}; }
+  Scrubber scrubber() { return {*this, features_.scrub, features_.snapshot.is_fetching()}; }
+
+ private:
+  Writer writer() { return {*this, features_.write, is_stale()}; }
+  AckSender ack_sender() { return {*this, features_.replication}; }
+  Gossip gossip() { return {*this, features_.replication}; }
+  CatchUp catch_up() {
+    return {*this, features_.replication,
+            features_.snapshot.is_fetching() || features_.snapshot.is_fetch_queued()};
+  }
+  Merger merger() {
+    return {*this, features_.replication, features_.snapshot.merges(), collector()};
+  }
+  SnapshotSender snapshot_sender() { return {*this, features_.snapshot}; }
+  SnapshotReceiver snapshot_receiver() {
+    return {*this, features_.snapshot, merger(), collector()};
+  }
+  GarbageCollector collector() { return {*this, features_.gc}; }
+  Handoff handoff() {
+    return {*this, features_.snapshot, snapshot_receiver(), features_.replication.is_sending()};
+  }
+
+  // Whether this owner may lack many writes, because it is still fetching missed mutations or has
+  // received no announcement since it started (D18 in docs/internals/replication.md).
+  bool is_stale() const {
+    return features_.replication.is_catching_up() ||
+           (vnode.peers.empty() && !vnode.roles.peers.empty());
+  }
+
+  void run_queued_tasks();
+  // Runs a key task, and then those that have waited for its key, until one has to wait.
+  void run_key_tasks(KeyTask& task, ReadResult* read_result);
+  TaskStatus run_key_task(KeyTask& task, TaskInput input);
+  void on_read_complete(OpId op, ReadResult& result);
+  void on_durable(CommitGroup& group);
+
+  void on_announcement(const pb::PeerMessage& message, const crdt::ReplicaId& from);
+  void on_updates(const pb::PeerMessage& message, const crdt::ReplicaId& from);
+  // Runs the work that depends on a peer's state. See Announcer::PeerUpdate for the arguments.
+  void on_peer_update(NodeNumber from, bool is_first,
+                      const std::vector<crdt::ReplicaId>& active_replicas);
+
+  FeatureStates& features_;
+};
+
+}  // namespace vordb::vnode

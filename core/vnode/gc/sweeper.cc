@@ -1,0 +1,185 @@
+#include "core/vnode/gc/sweeper.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
+#include "core/types/collection.h"
+#include "core/vnode/common/change_writer.h"
+#include "core/vnode/common/key_loader.h"
+
+namespace vordb::vnode {
+
+namespace {
+
+// The row of a key with a header is named after the header's summary entry.
+bool names_header(const SweepTask& sweep) { return sweep.subkey == crdt::kSummarySubkey; }
+
+}  // namespace
+
+TaskStatus Sweeper::sweep(KeyTask& task, ReadResult* read_result) {
+  const SweepTask& sweep = std::get<SweepTask>(task.action);
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  if (!read_result) plan(task, bucket);
+  if (KeyLoader(*this).load(task, {read_result}) == LoadProgress::kWaiting)
+    return TaskStatus::kWaiting;
+  if (!is_loaded(task) || !bucket) return TaskStatus::kFinished;
+  const types::DataType& type = types::data_type(*bucket);
+  const crdt::Entry& entry = types::entry_or_empty(task.load.state, sweep.subkey);
+  if (names_header(sweep)) {
+    sweep_header(task, type);
+  } else if (type.due_time(sweep.subkey, entry) != sweep.due_time) {
+    // The row is stale. If the entry still has a due time, it has another row.
+    erase_queue_row(task);
+  } else if (sweep.subkey == crdt::meta_subkey()) {
+    return purge_collection(task, *bucket);
+  } else {
+    drop_entry(task, type);
+  }
+  return TaskStatus::kFinished;
+}
+
+void Sweeper::plan(KeyTask& task, const Bucket* bucket) {
+  const SweepTask& sweep = std::get<SweepTask>(task.action);
+  const types::DataType& type = type_of(bucket);
+  if (bucket && names_header(sweep)) return plan_header(task, type);
+  if (sweep.subkey != crdt::meta_subkey())
+    return KeyLoader(*this).plan(task, type.plan_replace({sweep.subkey}));
+  KeyLoader(*this).plan(task, type.plan_purge(sweep.resume_after_subkey));
+  if (!vnode.is_sole_owner()) task.load.probes = vnode.log.data_ranges(task.bucket, task.key);
+}
+
+// Loads members only if this owner may purge them.
+void Sweeper::plan_header(KeyTask& task, const types::DataType& type) {
+  const SweepTask& sweep = std::get<SweepTask>(task.action);
+  const bool purges = may_purge(sweep.due_time, vnode.time.tick(turn.env.clock.now()));
+  KeyLoader(*this).plan(
+      task, purges ? type.plan_purge(sweep.resume_after_subkey) : type.plan_replace({}));
+  if (vnode.is_sole_owner()) {
+    task.load.is_log_checked = true;
+  } else if (!sweep.resume_after_subkey && sweep.due_time < vnode.stable_time.local) {
+    // A batch that is in flight now may become durable after the probe has read the disk.
+    task.load.is_log_checked = true;
+    task.load.has_log_record =
+        ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::affects_data);
+    task.load.probes.push_back(vnode.log.key_range(task.bucket, task.key));
+  }
+}
+
+// The causal context stays until it is stripped (D6).
+void Sweeper::drop_entry(KeyTask& task, const types::DataType& type) {
+  const SweepTask& sweep = std::get<SweepTask>(task.action);
+  const crdt::Entry& entry = *task.load.state.find(sweep.subkey);
+  const types::Stability stability{vnode.stable_time.local, vnode.stable_time.global,
+                                   has_unsealed_gaps()};
+  if (!type.can_drop(entry, stability) || turn.env.buggify(VnodeFaultPoint::kKeepObsoleteEntry))
+    return vnode.stable_time.request(sweep.due_time);
+  crdt::Entry rest;
+  rest.context = entry.context;
+  ChangeWriter(*this).store(task, type,
+                            type.replace(task.load.state, {{sweep.subkey, std::move(rest)}}));
+  ++turn.metrics.keys_purged;
+}
+
+// The expiration time is removed only once it is stable and every owner has the removals, because
+// an older element that is still in flight must expire with it (D12).
+TaskStatus Sweeper::purge_collection(KeyTask& task, const Bucket& bucket) {
+  SweepTask& sweep = std::get<SweepTask>(task.action);
+  const types::DataType& type = types::data_type(bucket);
+  const Hlc now = vnode.time.tick(turn.env.clock.now());
+  if (!may_purge(sweep.due_time, now)) return TaskStatus::kFinished;
+  if (!vnode.has_all_renewals(bucket, sweep.due_time, turn.configuration)) {
+    vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
+    return TaskStatus::kFinished;
+  }
+  sweep.resume_after_subkey = purge_page(task, type, now);
+  if (sweep.resume_after_subkey) return continue_after_commit(task);
+
+  ChangeWriter changes(*this);
+  const bool has_pending_removals =
+      !vnode.is_sole_owner() &&
+      (task.load.has_log_record || changes.has_uncommitted_log(task, &LoggedKey::affects_data));
+  const bool is_stable = sweep.due_time < vnode.stable_time.local;
+  if (!is_stable) vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
+  if (has_pending_removals || !is_stable) return TaskStatus::kFinished;
+  const types::Edit edit = types::remove_expiry(task.load.state, vnode.clock);
+  changes.replicate(task, changes.commit(task, type, edit, changes.next_stamp(now)));
+  ++turn.metrics.keys_purged;
+  return TaskStatus::kFinished;
+}
+
+// Purges one page of members. If there are none to purge, deletes the obsolete entries of the
+// header on this owner only.
+void Sweeper::sweep_header(KeyTask& task, const types::DataType& type) {
+  const SweepTask& sweep = std::get<SweepTask>(task.action);
+  if (vnode.is_erased()) return;
+  if (!sweep.resume_after_subkey && type.key_due_time(task.load.state) != sweep.due_time)
+    return erase_queue_row(task);
+  vnode.stable_time.request(Hlc::from_ms(sweep.due_time.ms() + 1));
+  if (task.load.redis->selection.scan == MemberScan::kPurge && vnode.roles.is_owner) {
+    const uint64_t last_counter = vnode.clock.highest_of(vnode.self);
+    if (auto resume_after = purge_page(task, type, vnode.time.tick(turn.env.clock.now()))) {
+      // Each page is a task of its own, so that clients can use the key in between.
+      KeyTask next = KeyTask::of(task.bucket, task.key);
+      next.action = SweepTask{sweep.subkey, sweep.due_time, std::move(resume_after)};
+      open_group().next_tasks.push_back(std::move(next));
+    }
+    const bool has_purged = vnode.clock.highest_of(vnode.self) != last_counter;
+    if (has_purged) return;
+  }
+  if (!may_drop_header(task)) return;
+  const types::Edit edit = type.drop_header(task.load.state, vnode.clock, vnode.stable_time.local);
+  ChangeWriter(*this).store(task, type, edit);
+  turn.metrics.keys_purged += !edit.changes.empty() && task.load.state.entries.empty();
+}
+
+std::optional<std::string> Sweeper::purge_page(KeyTask& task, const types::DataType& type,
+                                               Hlc now) {
+  ChangeWriter changes(*this);
+  const types::Stamp stamp = changes.next_stamp(now);
+  types::Edit edit = type.purge(KeyLoader::loaded_key(task), stamp, vnode.stable_time.local);
+  if (!edit.changes.empty()) changes.replicate(task, changes.commit(task, type, edit, stamp));
+  return std::move(edit.resume_after);
+}
+
+void Sweeper::erase_queue_row(const KeyTask& task) {
+  const SweepTask& sweep = std::get<SweepTask>(task.action);
+  const std::string name = entry_name(task.bucket, task.key, sweep.subkey);
+  open_group().batch.erase(
+      column_family(), record_key(vnode.id, Table::kGcQueue, gc_queue_name(sweep.due_time, name)));
+}
+
+// Owners are staggered by their position in the owner list, and the first one purges immediately.
+bool Sweeper::may_purge(Hlc due_time, Hlc now) const {
+  const auto& owners = vnode.roles.owners;
+  const auto position = std::find(owners.begin(), owners.end(), vnode.self.node) - owners.begin();
+  uint64_t delay_ms = uint64_t(position) * turn.env.knobs.vnode.purge_stagger_ms;
+  if (turn.env.buggify(VnodeFaultPoint::kPurgeWithoutStagger)) delay_ms = 0;
+  return vnode.roles.is_owner && due_time.ms() + delay_ms <= now.ms() &&
+         turn.env.disk.free_space() != FreeSpace::kCritical &&
+         !turn.env.buggify(VnodeFaultPoint::kDelayPurge);
+}
+
+// R6. No logged dot names the key, so every owner has announced its header. This owner also has all
+// that they had written before, so no older entry that the header hides can still arrive.
+bool Sweeper::may_drop_header(const KeyTask& task) const {
+  if (!task.load.is_log_checked || task.load.has_log_record ||
+      turn.env.buggify(VnodeFaultPoint::kKeepObsoleteEntry))
+    return false;
+  if (vnode.is_sole_owner()) return true;
+  const auto views = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));
+  return views && !has_unsealed_gaps() &&
+         std::all_of(views->begin(), views->end(),
+                     [&](const PeerView* view) { return vnode.clock.covers(view->clock); });
+}
+
+bool Sweeper::has_unsealed_gaps() const {
+  const auto& replicas = vnode.clock.replicas();
+  return std::any_of(replicas.begin(), replicas.end(), [&](const auto& replica) {
+    return !replica.ranges.empty() &&
+           is_retired(replica.id, vnode.status.fence, turn.configuration);
+  });
+}
+
+}  // namespace vordb::vnode

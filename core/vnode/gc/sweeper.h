@@ -1,0 +1,43 @@
+// Runs a SweepTask, which collects the garbage for one row of Table::kGcQueue. The row names one of
+// three things:
+// - An entry, such as a tombstone. Each owner deletes it on its own, once no older write can
+// arrive.
+// - The expiration time of a set or counter. One owner removes the key's entries with a replicated
+//   mutation, called a purge (D12).
+// - The header of a Redis key. Obsolete members are purged, and then the header is deleted (R5,
+// R6). Rules such as D12 are in docs/internals/replication.md, and those such as R5 in redis.md.
+#pragma once
+
+#include "core/vnode/common/component.h"
+
+namespace vordb::vnode {
+
+class Sweeper : Component {
+ public:
+  explicit Sweeper(const Component& component) : Component(component) {}
+
+  // Runs the task until it ends or has to wait. Garbage that cannot be collected yet keeps its row,
+  // so the next scan finds it again.
+  TaskStatus sweep(KeyTask& task, ReadResult* read_result);
+
+ private:
+  void plan(KeyTask& task, const Bucket* bucket);
+  void plan_header(KeyTask& task, const types::DataType& type);
+  void drop_entry(KeyTask& task, const types::DataType& type);
+  TaskStatus purge_collection(KeyTask& task, const Bucket& bucket);
+  void sweep_header(KeyTask& task, const types::DataType& type);
+  // Commits and replicates one step of a purge, and returns Edit::resume_after.
+  std::optional<std::string> purge_page(KeyTask& task, const types::DataType& type, Hlc now);
+  void erase_queue_row(const KeyTask& task);
+
+  // Whether this owner may purge data that became collectable at `due_time`. Each owner waits for a
+  // different delay, so that usually only the first one purges a key.
+  bool may_purge(Hlc due_time, Hlc now) const;
+  // Whether no write that the header of the task's key supersedes can still arrive.
+  bool may_drop_header(const KeyTask& task) const;
+  // Whether the vnode lacks a mutation from a replica ID that is no longer in use, and the owners
+  // have not yet agreed that this mutation is lost (D9).
+  bool has_unsealed_gaps() const;
+};
+
+}  // namespace vordb::vnode

@@ -1,0 +1,128 @@
+#include "core/vnode/read/key_lister.h"
+
+#include <string_view>
+#include <utility>
+
+#include "core/crdt/set.h"
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
+#include "core/types/redis/data/key_layout.h"
+
+namespace vordb::vnode {
+
+namespace {
+
+bool has_reached_work_limit(const ListTask& task, const VnodeKnobs& knobs) {
+  return task.scanned_keys - task.keys.size() >= knobs.max_skipped_keys() ||
+         task.scanned_key_bytes >= knobs.max_listed_bytes();
+}
+
+}  // namespace
+
+void KeyLister::begin(KeyList list) {
+  // A listing queries only one owner. An owner that is not synced, or has dropped its data, would
+  // omit keys that all others have.
+  if (vnode.is_erased() || !vnode.status.is_activated || !vnode.status.can_serve_reads ||
+      turn.is_disk_stalled) {
+    KeyListReply reply;
+    reply.op = list.op;
+    reply.error = vnode.is_erased()      ? not_owner()
+                  : turn.is_disk_stalled ? disk_stalled()
+                                         : not_synced();
+    return reply_to(list, std::move(reply));
+  }
+  vnode.time.observe_read(list.now_ms, turn.env.clock.now());
+  list.now_ms = vnode.time.last().ms();
+  ListTask task;
+  task.from = list.after.empty() ? bucket_begin(list.bucket) : key_end(list.bucket, list.after);
+  task.list = std::move(list);
+  scan(std::move(task), nullptr);
+}
+
+void KeyLister::scan(ListTask task, ReadResult* read_result) {
+  KeyListReply reply;
+  reply.op = task.list.op;
+  const Bucket* bucket = turn.configuration.bucket(task.list.bucket);
+  const types::DataType& type = type_of(bucket);
+  for (;;) {
+    if (vnode.is_corrupt() || !bucket) {
+      reply.error = bucket ? corrupt_partition() : bucket_deleted();
+      break;
+    }
+    const auto request = [&] {
+      ReadRequest page = range_read(Table::kEntries, task.from, bucket_end(task.list.bucket));
+      page.limit_records = uint32_t(turn.env.knobs.vnode.list_page_records);
+      page.limit_bytes = turn.options.max_reply_bytes;
+      if (turn.env.buggify(VnodeFaultPoint::kSingleRecordListPage)) page.limit_records = 1;
+      return page;
+    };
+    const std::optional<ReadResult> result =
+        next_result(state_.listings_, task, read_result, request);
+    if (!result) return;
+    absl::Status status = result->status;
+    check_corruption(status);
+    for (const Record& record : result->records) {
+      EntryName name;
+      const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
+      if (raw < task.from) continue;
+      SharedEntry entry = decode(record, &status);
+      if (!entry || !parse_entry_name(raw, &name)) break;
+      if (name.key != task.last_key) {
+        end_key(task, type);
+        if (task.keys.size() >= task.list.limit) break;
+        if (has_reached_work_limit(task, turn.env.knobs.vnode)) {
+          reply.stopped_after = task.last_key;
+          break;
+        }
+        task.last_key = name.key;
+        ++task.scanned_keys;
+        task.scanned_key_bytes += name.key.size();
+      }
+      task.from = std::string(raw) + '\0';
+      list_entry(task, type, name, std::move(entry));
+      if (task.keys.size() >= task.list.limit) break;
+    }
+    if (!status.ok()) {
+      reply.error = read_error();
+      break;
+    }
+    if (!result->more && task.keys.size() < task.list.limit) end_key(task, type);
+    reply.more = task.keys.size() >= task.list.limit || !reply.stopped_after.empty();
+    if (reply.more || !result->more) break;
+  }
+  // The scan may have seen batches that the cache lacks, and the next read must not go back.
+  vnode.uncommitted.for_each_change([&](const Change& change) {
+    if (change.bucket == task.list.bucket) turn.cache.erase(change.hash);
+  });
+  reply.skipped_keys = task.scanned_keys - uint32_t(task.keys.size());
+  reply.keys = std::move(task.keys);
+  if (!task.needs_durable_hlc) return reply_to(task.list, std::move(reply));
+  open_group().delayed_replies.push_back(
+      {to_coordinator(vnode.self.node, task.list, std::move(reply))});
+}
+
+void KeyLister::list_entry(ListTask& task, const types::DataType& type, const EntryName& name,
+                           SharedEntry entry) const {
+  if (type.layout() == types::Layout::kHeaderAndMembers) {
+    if (redis::is_header(name.subkey)) return task.header.set(name.subkey, std::move(entry));
+    task.from = key_end(task.list.bucket, name.key);
+    return;
+  }
+  // A key's expiration time is its first entry.
+  const bool is_meta = name.subkey == crdt::meta_subkey();
+  const bool is_expired = is_meta && crdt::is_expired_at(*entry, task.list.now_ms);
+  const bool is_visible = !is_meta && type.is_visible(name.subkey, *entry, task.list.now_ms);
+  task.needs_durable_hlc |= expires_between(
+      name.subkey, *entry, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
+  if (is_visible) task.keys.emplace_back(name.key);
+  if (is_visible || is_expired) task.from = key_end(task.list.bucket, name.key);
+}
+
+void KeyLister::end_key(ListTask& task, const types::DataType& type) const {
+  const KeyState header = std::exchange(task.header, {});
+  task.needs_durable_hlc |=
+      expires_between(header, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
+  if (type.exists(header, task.list.now_ms)) task.keys.push_back(task.last_key);
+}
+
+}  // namespace vordb::vnode

@@ -1,0 +1,29 @@
+// Lists the keys of a bucket in one partition, in storage order. Like a read (reader.h), a listing
+// sees only durable data, and waits for a commit if it omits a key that has only just expired.
+#pragma once
+
+#include "core/vnode/common/component.h"
+#include "core/vnode/read/read_state.h"
+
+namespace vordb::vnode {
+
+class KeyLister : Component {
+ public:
+  KeyLister(const Component& component, ReadState& state) : Component(component), state_(state) {}
+
+  void begin(KeyList list);
+  // Continues the listing that has waited for the disk operation `op`.
+  void resume(OpId op, ReadResult& result) { scan(state_.listings_.unpark(op), &result); }
+
+ private:
+  void scan(ListTask task, ReadResult* read_result);
+  // Processes one entry, and moves the scan to the next key once the result for this one is known.
+  void list_entry(ListTask& task, const types::DataType& type, const EntryName& name,
+                  SharedEntry entry) const;
+  // Ends the scan of `task.last_key`. Lists it if it has a header that shows that it exists.
+  void end_key(ListTask& task, const types::DataType& type) const;
+
+  ReadState& state_;
+};
+
+}  // namespace vordb::vnode

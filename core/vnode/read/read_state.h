@@ -1,0 +1,96 @@
+// The reads and key listings of a vnode that wait for the disk. This state is private to Reader and
+// KeyLister.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "core/api/messages.h"
+#include "core/base/box.h"
+#include "core/storage/causal_token.h"
+#include "core/vnode/state/parked_tasks.h"
+#include "core/vnode/state/redis_load.h"
+
+namespace vordb::vnode {
+
+// A client's read, which sees only durable data.
+struct ReadTask {
+  static constexpr TaskKind kKind = TaskKind::kRead;
+  static bool is_background() { return false; }
+
+  KeyRead read;
+  std::shared_ptr<const ReadToken> token;  // causal token, taken before the first disk read
+  // DurableState::durable_commit_count() when the read began. If that count has changed by the end
+  // of the read, the result may be older or newer than the durable state and must not be cached.
+  uint64_t commit_count_at_start = 0;
+  crdt::VersionVector base;        // the gap-free prefix of the durable vnode clock
+  bool is_reading_expiry = false;  // the current read fetches the key's expiration time
+  size_t next_subkey = 0;          // index in `read.subkeys`
+  KeyState state;
+  // Concurrent reads of the whole key that wait for this result.
+  std::vector<KeyRead> coalesced_reads;
+  Box<RedisLoad> redis;  // for types::Layout::kHeaderAndMembers
+  VORDB_FIELDS(ReadTask, read, token, commit_count_at_start, base, is_reading_expiry, next_subkey,
+               state, coalesced_reads, redis)
+};
+
+// A client's request to list keys.
+struct ListTask {
+  static constexpr TaskKind kKind = TaskKind::kListing;
+  static bool is_background() { return false; }
+
+  KeyList list;
+  std::string from;  // entry name at which to continue
+  std::vector<std::string> keys;
+  // Whether a key was omitted as expired although a restart could move the HLC back before its
+  // expiration time. The reply must then wait for a commit (see DelayedReply).
+  bool needs_durable_hlc = false;
+  std::string last_key;       // the key of the latest record
+  uint32_t scanned_keys = 0;  // including deleted and expired ones
+  uint64_t scanned_key_bytes = 0;
+  KeyState header;  // the header entries of `last_key` read so far, if its type has a header
+  VORDB_FIELDS(ListTask, list, from, keys, needs_durable_hlc, last_key, scanned_keys,
+               scanned_key_bytes, header)
+};
+
+// Like ParkedTasks, but also finds a read of a whole key, so that further reads can share it.
+class ParkedReads {
+ public:
+  void park(OpId op, ReadTask&& task) {
+    if (task.read.is_whole_key()) whole_key_reads_[task.read.key_hash] = op;
+    tasks_.park(op, std::move(task));
+  }
+  ReadTask unpark(OpId op) {
+    ReadTask task = tasks_.unpark(op);
+    whole_key_reads_.erase(task.read.key_hash);
+    return task;
+  }
+  // Returns a parked task that reads all entries of the key of `read`, or null.
+  ReadTask* find_whole_key_read(const KeyRead& read) {
+    const auto it = whole_key_reads_.find(read.key_hash);
+    if (it == whole_key_reads_.end()) return nullptr;
+    ReadTask& task = tasks_.at(it->second);
+    return task.read.bucket == read.bucket && task.read.key == read.key ? &task : nullptr;
+  }
+
+  void add_to(Fingerprint& fingerprint) const { tasks_.add_to(fingerprint); }
+
+ private:
+  ParkedTasks<ReadTask> tasks_;
+  absl::btree_map<uint64_t, OpId> whole_key_reads_;  // by key hash
+  VORDB_FIELDS(ParkedReads, tasks_, whole_key_reads_)
+};
+
+class ReadState {
+  friend class KeyLister;
+  friend class Reader;
+  ParkedReads reads_;
+  ParkedTasks<ListTask> listings_;
+  VORDB_FIELDS(ReadState, reads_, listings_)
+};
+
+}  // namespace vordb::vnode

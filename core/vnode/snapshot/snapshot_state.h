@@ -1,0 +1,69 @@
+// The state that is private to SnapshotSender and SnapshotReceiver. A snapshot is a full copy of a
+// vnode.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/vnode/snapshot/incoming_snapshot.h"
+#include "core/vnode/snapshot/snapshot_page.h"
+#include "core/vnode/snapshot/snapshot_session_table.h"
+#include "core/vnode/state/parked_tasks.h"
+
+namespace vordb::vnode {
+
+// Reads the next part of an outgoing snapshot.
+struct SnapshotSendTask {
+  static constexpr TaskKind kKind = TaskKind::kSnapshotSend;
+  static bool is_background() { return true; }
+
+  NodeNumber to = 0;
+  std::optional<SnapshotPage> page;  // set if the part consists of entries
+  VORDB_FIELDS(SnapshotSendTask, to, page)
+};
+
+// Scans the local entries at the end of an incoming snapshot, to find those that the snapshot
+// lacks.
+struct SnapshotScanTask {
+  static constexpr TaskKind kKind = TaskKind::kSnapshotScan;
+  static bool is_background() { return true; }
+
+  std::string from;  // record key at which to continue
+  // The header records of the Redis key being scanned. Changing any entry of the key requires them.
+  std::vector<Record> redis_header = {};
+  // The records of the member being scanned. Changing one of them requires the others too.
+  std::vector<Record> redis_member_records = {};
+  // Whether the snapshot lacks an entry of the member, or of the header, that is being scanned.
+  bool has_local_only_entry = false;
+  VORDB_FIELDS(SnapshotScanTask, from, redis_header, redis_member_records, has_local_only_entry)
+};
+
+class SnapshotState {
+ public:
+  bool is_sending() const { return !sessions_.empty(); }
+  bool is_fetching() const { return incoming_.in_progress(); }
+  // Whether a fetch waits for the shard's limit on concurrent transfers.
+  bool is_fetch_queued() const { return incoming_.queued_source() != 0; }
+  // The number of keys whose log records are kept in memory until the fetch ends.
+  size_t buffered_log_keys() const { return is_fetching() ? incoming_.tail().log.size() : 0; }
+  // The part of the state that the Merger maintains.
+  SnapshotMerges& merges() { return incoming_.merges(); }
+
+  void check_invariants() const {
+    incoming_.check_invariants();
+    sessions_.check_invariants();
+  }
+
+ private:
+  friend class SnapshotReceiver;
+  friend class SnapshotSender;
+
+  IncomingSnapshot incoming_;
+  ParkedTasks<SnapshotScanTask> scans_;
+  SnapshotSessionTable sessions_;  // outgoing
+  ParkedTasks<SnapshotSendTask> sends_;
+  VORDB_FIELDS(SnapshotState, incoming_, scans_, sessions_, sends_)
+};
+
+}  // namespace vordb::vnode
