@@ -192,7 +192,7 @@ class Soak {
     for (const Step& step : steps) {
       writes.push_back(step.writes ? model_.begin_write(step.key) : std::nullopt);
       requests.push_back(writes.back() ? writes.back()->request
-                                       : SoakModel::read_request(step.key));
+                                       : read_request(step.key.ledger_key()));
     }
     lock.unlock();
     const uint64_t start_ns = now_ns();
@@ -262,20 +262,21 @@ class Soak {
     std::vector<SoakConnection> replicas(cluster_.nodes().begin(), cluster_.nodes().end());
     for (const BucketTypeRow& row : kNativeBucketTypes) {
       for (uint64_t first = 0; first < key_count(row.type); first += 64) {
+        std::vector<LedgerKey> keys;
         std::vector<pb::Request> reads;
         for (uint64_t number = first; number < std::min(first + 64, key_count(row.type)); ++number)
-          reads.push_back(SoakModel::read_request({row.type, number}));
+          reads.push_back(read_request(keys.emplace_back(SoakKey{row.type, number}.ledger_key())));
         std::vector<pb::Response> node1_responses;
         for (size_t node = 0; node < kSoakNodes; ++node) {
           const std::vector<pb::Response> responses = replicas[node].call(reads);
           if (node == 0) node1_responses = responses;
           for (size_t i = 0; i < reads.size(); ++i) {
-            std::string violation = model_.check({row.type, first + i}, responses[i]);
+            std::string violation = model_.ledger().check(keys[i], responses[i]);
             if (violation.empty() && !same_value(responses[i], node1_responses[i]))
               violation = "differs from node1";
             if (!violation.empty())
-              return absl::DataLossError(fmt::format("{} {} on node{} {}", row.name,
-                                                     bench_key(first + i), node + 1, violation));
+              return absl::DataLossError(
+                  fmt::format("{} {} on node{} {}", row.name, keys[i].name, node + 1, violation));
           }
         }
       }

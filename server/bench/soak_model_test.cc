@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+
 namespace vordb::server::soak_model_test {
 namespace {
 
@@ -28,6 +30,7 @@ struct ModelKey {
   // Whether the model accepts the result of applying exactly these writes, in this order.
   bool accepts(const std::vector<pb::Request>& writes) {
     pb::Response read;
+    read.mutable_not_found();
     for (const pb::Request& write : writes) {
       if (write.has_put()) read.mutable_value()->set_value(write.put().value());
       if (write.has_set_add()) read.mutable_set_members()->add_members(write.set_add().element());
@@ -35,7 +38,11 @@ struct ModelKey {
         read.mutable_counter_value()->set_value(read.counter_value().value() +
                                                 write.counter_increment().amount());
     }
-    return model.check(key, read).empty();
+    if (read.has_set_members()) {
+      auto& members = *read.mutable_set_members()->mutable_members();
+      std::sort(members.begin(), members.end());
+    }
+    return model.ledger().check(key.ledger_key(), read).empty();
   }
 
   SoakKey key;

@@ -6,11 +6,11 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "server/bench/ledger.h"
 #include "server/process_tests/process_harness.h"
 
 namespace vordb::server {
@@ -45,20 +45,10 @@ class Cluster {
   std::vector<std::unique_ptr<NodeProcess>> nodes_;
 };
 
-// The expected state of the keys that a test wrote. The `unknown_` fields hold writes with an
-// unknown outcome.
-struct Ledger {
-  std::map<std::string, std::string> registers;  // acknowledged, each key written once
-  std::map<std::string, std::set<std::string>> additions, unknown_additions;  // keyed by set name
-  std::map<std::string, uint64_t> increments, unknown_increments;             // keyed by counter
-  uint64_t acknowledged_writes = 0;
-  uint64_t unknown_writes = 0;
-  uint64_t rejected_writes = 0;
-
-  // Reads the recorded keys through `node` and describes the first result that contradicts the
-  // ledger. Returns an empty string if there is none.
-  std::string find_violation(NodeProcess& node) const;
-};
+// Writes to the default buckets. A `w` of 0 selects the bucket's write quorum.
+pb::Request put_request(const std::string& key, const std::string& value, uint32_t w = 0);
+pb::Request add_request(const std::string& key, const std::string& element, uint32_t w = 0);
+pb::Request increment_request(const std::string& key, uint32_t w = 0);
 
 // A background thread that sends writes to the given nodes round-robin, alternating between write
 // quorums of 1 and 2, until it is stopped.
@@ -71,8 +61,9 @@ class LoadGenerator {
 
   void stop();
   uint64_t acknowledged_writes() const { return acknowledged_writes_; }
-  // Valid only after stop().
+  // These two are valid only after stop().
   const Ledger& ledger() const { return ledger_; }
+  uint64_t unknown_writes() const { return unknown_writes_; }
 
  private:
   void run();
@@ -84,10 +75,15 @@ class LoadGenerator {
   const io::ClientOptions options_;
   std::map<size_t, std::optional<io::FrameClient>> clients_;
   Ledger ledger_;
+  uint64_t unknown_writes_ = 0;
   std::atomic<bool> stopping_{false};
   std::atomic<uint64_t> acknowledged_writes_{0};
   std::thread thread_;
 };
+
+// Reads the ledger's keys through `node` and describes the first result that contradicts it.
+// Returns an empty string if there is none.
+std::string find_violation(const Ledger& ledger, NodeProcess& node);
 
 // Fails the test unless each of these nodes serves data that matches the ledger within 30 s. Also
 // checks that none has logged malformed peer traffic, since no test corrupts data in transit.

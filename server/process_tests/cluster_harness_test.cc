@@ -18,14 +18,6 @@ constexpr int kStableTimeoutMs = 60000;
 constexpr int kConvergenceTimeoutMs = 30000;
 constexpr int kResponseTimeoutMs = 15000;
 
-std::optional<pb::Response> send_request(NodeProcess& node, const pb::Request& request) {
-  absl::StatusOr<io::FrameClient> client = io::FrameClient::connect(
-      node.host(), node.tcp_port(), kResponseTimeoutMs, node.client_options());
-  pb::Response response;
-  if (!client.ok() || !client->call(request, &response).ok()) return std::nullopt;
-  return response;
-}
-
 Json get_json(NodeProcess& node, const std::string& target) {
   const absl::StatusOr<io::HttpClientResponse> response =
       io::http_call(node.host(), node.http_port(), "GET", target, "", 5000, node.client_options());
@@ -100,44 +92,27 @@ void Cluster::wait_until_stable(const std::vector<size_t>& numbers) {
   REQUIRE_MESSAGE(done, diagnostics);
 }
 
-std::string Ledger::find_violation(NodeProcess& node) const {
-  for (const auto& [key, value] : registers) {
-    pb::Request request;
-    request.mutable_get()->set_key(key);
-    const auto response = send_request(node, request);
-    if (!response) return "no response";
-    if (!response->has_value() || response->value().value() != value)
-      return fmt::format("register {}: {}", key, response->ShortDebugString());
-  }
-  for (const auto& [key, elements] : additions) {
-    pb::Request request;
-    request.mutable_set_members()->set_key(key);
-    const auto response = send_request(node, request);
-    if (!response) return "no response";
-    const auto& members = response->set_members().members();
-    const std::set<std::string> found(members.begin(), members.end());
-    for (const std::string& element : elements) {
-      if (!found.contains(element)) return fmt::format("set {} is missing {}", key, element);
-    }
-    const auto maybe = unknown_additions.find(key);
-    for (const std::string& element : found) {
-      if (elements.contains(element)) continue;
-      if (maybe == unknown_additions.end() || !maybe->second.contains(element))
-        return fmt::format("set {} contains {}, which was never added", key, element);
-    }
-  }
-  for (const auto& [key, sum] : increments) {
-    pb::Request request;
-    request.mutable_counter_value()->set_key(key);
-    const auto response = send_request(node, request);
-    if (!response) return "no response";
-    const uint64_t value = uint64_t(response->counter_value().value());
-    const auto maybe = unknown_increments.find(key);
-    const uint64_t max_value = sum + (maybe == unknown_increments.end() ? 0 : maybe->second);
-    if (value < sum || value > max_value)
-      return fmt::format("counter {} is {}, expected {} to {}", key, value, sum, max_value);
-  }
-  return "";
+pb::Request put_request(const std::string& key, const std::string& value, uint32_t w) {
+  pb::Request request;
+  request.mutable_put()->set_key(key);
+  request.mutable_put()->set_value(value);
+  request.mutable_put()->set_w(w);
+  return request;
+}
+
+pb::Request add_request(const std::string& key, const std::string& element, uint32_t w) {
+  pb::Request request;
+  request.mutable_set_add()->set_key(key);
+  request.mutable_set_add()->set_element(element);
+  request.mutable_set_add()->set_w(w);
+  return request;
+}
+
+pb::Request increment_request(const std::string& key, uint32_t w) {
+  pb::Request request;
+  request.mutable_counter_increment()->set_key(key);
+  request.mutable_counter_increment()->set_w(w);
+  return request;
 }
 
 LoadGenerator::LoadGenerator(Cluster& cluster, std::vector<size_t> targets, std::string name,
@@ -173,44 +148,40 @@ void LoadGenerator::send_write(size_t number, uint64_t op) {
   const uint32_t w = 1 + uint32_t(op / 3 % 2);
   const std::string key = fmt::format("{}-{}", name_, op % 7);
   const std::string item = fmt::format("{}-e{}", name_, op);
-  pb::Request request;
-  if (op % 3 == 0) {
-    request.mutable_put()->set_key(item);
-    request.mutable_put()->set_value(key);
-    request.mutable_put()->set_w(w);
-  } else if (op % 3 == 1) {
-    request.mutable_set_add()->set_key(key);
-    request.mutable_set_add()->set_element(item);
-    request.mutable_set_add()->set_w(w);
-  } else {
-    request.mutable_counter_increment()->set_key(key);
-    request.mutable_counter_increment()->set_w(w);
-  }
+  const pb::Request request = op % 3 == 0   ? put_request(item, key, w)
+                              : op % 3 == 1 ? add_request(key, item, w)
+                                            : increment_request(key, w);
   pb::Response response;
-  const bool responded = client->call(request, &response).ok();
-  if (!responded) client.reset();
-  const bool done = responded && response.has_ok();
-  const bool rejected =
-      responded && response.has_error() && response.error().outcome() == pb::REJECTED;
-  ++(done       ? ledger_.acknowledged_writes
-     : rejected ? ledger_.rejected_writes
-                : ledger_.unknown_writes);
-  if (done) ++acknowledged_writes_;
-  if (rejected) return;
-  if (op % 3 == 0) {
-    if (done) ledger_.registers[item] = key;
-  } else if (op % 3 == 1) {
-    (done ? ledger_.additions : ledger_.unknown_additions)[key].insert(item);
-  } else {
-    ++(done ? ledger_.increments : ledger_.unknown_increments)[key];
+  if (!client->call(request, &response).ok()) {
+    client.reset();
+    response.Clear();
   }
+  ledger_.record(request, response);
+  if (response.has_ok()) {
+    ++acknowledged_writes_;
+  } else if (response.error().outcome() != pb::REJECTED) {
+    ++unknown_writes_;
+  }
+}
+
+std::string find_violation(const Ledger& ledger, NodeProcess& node) {
+  absl::StatusOr<io::FrameClient> client = io::FrameClient::connect(
+      node.host(), node.tcp_port(), kResponseTimeoutMs, node.client_options());
+  if (!client.ok()) return "no connection";
+  for (const LedgerKey& key : ledger.keys()) {
+    pb::Response response;
+    if (!client->call(read_request(key), &response).ok()) return "no response";
+    const std::string violation = ledger.check(key, response);
+    if (!violation.empty()) return key.name + " " + violation;
+  }
+  return "";
 }
 
 void check_ledger(Cluster& cluster, const std::vector<size_t>& numbers, const Ledger& ledger) {
   for (const size_t number : numbers) {
     std::string problem;
     poll_until(kConvergenceTimeoutMs, [&] {
-      problem = ledger.find_violation(cluster.node(number));
+      problem = find_violation(ledger, cluster.node(number));
       return problem.empty();
     });
     CHECK_MESSAGE(problem.empty(), "node" << number << ": " << problem);
@@ -227,25 +198,33 @@ TEST_CASE("a ledger detects missing and unexpected data") {
   REQUIRE(node.http("POST", "/set/s/add", R"({"element":"a"})").status == 200);
   REQUIRE(node.http("POST", "/counter/c/increment", "").status == 200);
   REQUIRE(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
-  Ledger ledger;
-  ledger.additions["s"] = {"a"};
-  ledger.increments["c"] = 1;
-  ledger.registers["k"] = "v";
-  CHECK(ledger.find_violation(node) == "");
-  ledger.additions["s"] = {"a", "b"};
-  CHECK(ledger.find_violation(node) == "set s is missing b");
-  ledger.additions["s"] = {};
-  CHECK(ledger.find_violation(node) == "set s contains a, which was never added");
-  ledger.unknown_additions["s"] = {"a"};
-  CHECK(ledger.find_violation(node) == "");
-  ledger.increments["c"] = 2;
-  CHECK(ledger.find_violation(node) == "counter c is 1, expected 2 to 2");
-  ledger.increments["c"] = 0;
-  CHECK(ledger.find_violation(node) == "counter c is 1, expected 0 to 0");
-  ledger.unknown_increments["c"] = 1;
-  CHECK(ledger.find_violation(node) == "");
-  ledger.registers["k"] = "w";
-  CHECK(has_substring(ledger.find_violation(node), "register k: "));
+  const pb::Request add = add_request("s", "a"), increment = increment_request("c");
+  const auto violation = [&](const std::vector<pb::Request>& acknowledged,
+                             const std::vector<pb::Request>& unknown = {}) {
+    Ledger ledger;
+    for (const pb::Request& write : acknowledged) ledger.record_acknowledged(write);
+    for (const pb::Request& write : unknown) ledger.record_unknown(write);
+    return find_violation(ledger, node);
+  };
+  CHECK(violation({add, increment, put_request("k", "v")}) == "");
+  CHECK(violation({}, {add, increment, put_request("k", "v")}) == "");
+  CHECK(violation({add, add_request("s", "b")}) == "s lacks the acknowledged element b");
+  CHECK(violation({}, {add_request("s", "b")}) == "s has the unexpected element a");
+  CHECK(violation({increment, increment}) ==
+        "c is 1, expected 2 plus some of 0 unknown increments");
+  CHECK(violation({put_request("k", "w")}) == "k is v, expected w or one of 0 unknown writes");
+
+  pb::Response rejected;
+  rejected.mutable_error()->set_outcome(pb::REJECTED);
+  for (const pb::Request& write : {add, increment, put_request("k", "v")}) {
+    Ledger ledger;
+    ledger.record(write, rejected);
+    CHECK(find_violation(ledger, node) != "");
+  }
+  Ledger superseded;
+  superseded.record_unknown(put_request("k", "v"));
+  superseded.record_acknowledged(put_request("k", "w"));
+  CHECK(find_violation(superseded, node) != "");
 }
 
 }  // namespace vordb::server

@@ -1,4 +1,4 @@
-// A test client that sends random requests and checks every response against the expected state.
+// A test client that sends random requests and checks every response against a Ledger.
 //
 // It is the only writer of its registers, sets and counters, so each key has one possible state. A
 // write with an unknown outcome adds a second possible state, and that key is not written again
@@ -8,11 +8,11 @@
 #include <cstdint>
 #include <optional>
 #include <random>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "proto/client.pb.h"
+#include "server/bench/ledger.h"
 #include "server/process_tests/process_harness.h"
 
 namespace vordb::server {
@@ -33,19 +33,13 @@ class ModelClient {
   const std::string& violation() const { return violation_; }
 
  private:
-  enum class Type { kRegister, kSet, kCounter };
-  // The value of a register, the elements of a set, or the decimal value of a nonzero counter.
-  using State = std::set<std::string>;
-  struct Key {
-    Type type;
-    std::string name;
-    State state;
-    std::optional<State> alternative;  // the state if the unknown write was applied
-    std::string context;
+  struct Key : LedgerKey {
+    bool is_undecided = false;  // it has an unknown write
+    std::string context = "";
   };
 
   pb::Response call(const pb::Request& request);
-  pb::Request make_write(const Key& key, State& result);
+  pb::Request make_write(const Key& key);
   bool write(Key& key);
   bool read(Key& key, bool from_all_replicas);
   bool list_registers();
@@ -57,6 +51,7 @@ class ModelClient {
   std::vector<std::optional<io::FrameClient>> connections_;
   std::mt19937_64 random_;
   std::vector<Key> keys_;
+  Ledger ledger_;
   std::string last_error_;
   std::string violation_;
 };

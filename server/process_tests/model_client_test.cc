@@ -3,25 +3,18 @@
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
+#include <set>
 #include <utility>
 
 namespace vordb::server {
-namespace {
-
-std::string abbreviate_state(const std::set<std::string>& state) {
-  std::string text;
-  for (const std::string& item : state) text += " " + item.substr(0, 20);
-  return "{" + text + " }";
-}
-
-}  // namespace
 
 ModelClient::ModelClient(std::string name, std::vector<NodeProcess*> nodes, uint64_t seed)
     : name_(std::move(name)), nodes_(std::move(nodes)), connections_(nodes_.size()), random_(seed) {
   for (const auto& [type, count] :
-       {std::pair(Type::kRegister, 80), {Type::kSet, 20}, {Type::kCounter, 20}}) {
+       {std::pair(BucketType::kLww, 80), {BucketType::kOrswot, 20}, {BucketType::kPnCounter, 20}}) {
+    const std::string bucket = type == BucketType::kLww ? name_ : "";
     for (int i = 0; i < count; ++i)
-      keys_.push_back({type, fmt::format("{}-{}", name_, keys_.size())});
+      keys_.push_back({{type, fmt::format("{}-{}", name_, keys_.size()), bucket}});
   }
   pb::Request request;
   request.mutable_create_bucket()->mutable_config()->set_name(name_);
@@ -33,7 +26,7 @@ bool ModelClient::step() {
   // A listing reads one replica, so it is exact only on a single node.
   if (nodes_.size() == 1 && random_() % 100 == 0) return list_registers();
   Key& key = keys_[random_() % keys_.size()];
-  return key.alternative || random_() % 3 == 0 ? read(key, false) : write(key);
+  return key.is_undecided || random_() % 3 == 0 ? read(key, false) : write(key);
 }
 
 void ModelClient::verify_all() {
@@ -67,9 +60,9 @@ pb::Response ModelClient::call(const pb::Request& request) {
   return response;
 }
 
-pb::Request ModelClient::make_write(const Key& key, State& result) {
+pb::Request ModelClient::make_write(const Key& key) {
   const auto address = [&](auto* body) {
-    if (key.type == Type::kRegister) body->set_bucket(name_);
+    body->set_bucket(key.bucket);
     body->set_key(key.name);
     body->set_context(key.context);
     body->set_w(majority());
@@ -77,81 +70,50 @@ pb::Request ModelClient::make_write(const Key& key, State& result) {
   };
   pb::Request request;
   const bool removes = random_() % 4 == 0;
-  if (key.type == Type::kCounter) {
-    const auto amount = int64_t(1 + random_() % 1000);
-    address(request.mutable_counter_increment())->set_amount(amount);
-    result = {std::to_string(amount + (key.state.empty() ? 0 : std::stoll(*key.state.begin())))};
-  } else if (key.type == Type::kSet) {
+  if (key.type == BucketType::kPnCounter) {
+    address(request.mutable_counter_increment())->set_amount(int64_t(1 + random_() % 1000));
+  } else if (key.type == BucketType::kOrswot) {
     const std::string element = fmt::format("{:.<500}", random_() % 30);
-    result = key.state;
     if (removes) {
       address(request.mutable_set_remove())->set_element(element);
-      result.erase(element);
     } else {
       address(request.mutable_set_add())->set_element(element);
-      result.insert(element);
     }
   } else if (removes) {
     address(request.mutable_delete_());
-    result = {};
   } else {
     // Large values cause frequent flushes and compactions, and span several WAL blocks.
     std::string value = std::to_string(random_());
     value.append(random_() % 50'000, '.');
     address(request.mutable_put())->set_value(value);
-    result = {value};
   }
   return request;
 }
 
 bool ModelClient::write(Key& key) {
-  State result;
-  const pb::Response response = call(make_write(key, result));
-  if (response.has_ok()) {
-    key.state = std::move(result);
-    key.context = response.ok().context();
-  } else if (response.error().outcome() != pb::REJECTED) {
-    key.alternative = std::move(result);
-  }
+  const pb::Request request = make_write(key);
+  const pb::Response response = call(request);
+  ledger_.record(request, response);
+  if (response.has_ok()) key.context = response.ok().context();
+  key.is_undecided = !response.has_ok() && response.error().outcome() != pb::REJECTED;
   return response.has_ok();
 }
 
 bool ModelClient::read(Key& key, bool from_all_replicas) {
-  const auto address = [&](auto* body) {
-    if (key.type == Type::kRegister) body->set_bucket(name_);
-    body->set_key(key.name);
-    // The context covers a resolved write that may not have reached a majority yet.
-    if (!from_all_replicas) body->set_context(key.context);
-    body->set_r(from_all_replicas ? uint32_t(nodes_.size()) : majority());
-  };
-  pb::Request request;
-  if (key.type == Type::kRegister) address(request.mutable_get());
-  if (key.type == Type::kSet) address(request.mutable_set_members());
-  if (key.type == Type::kCounter) address(request.mutable_counter_value());
-  const pb::Response response = call(request);
+  // The context covers a resolved write that may not have reached a majority yet.
+  const pb::Response response =
+      call(from_all_replicas ? read_request(key, uint32_t(nodes_.size()))
+                             : read_request(key, majority(), key.context));
   if (response.has_error()) return false;
-
-  State found;
-  std::string context = response.not_found().context();
-  if (response.has_value()) {
-    found = {response.value().value()};
-    context = response.value().context();
-  } else if (response.has_set_members()) {
-    found.insert(response.set_members().members().begin(), response.set_members().members().end());
-    context = response.set_members().context();
-  } else if (response.has_counter_value()) {
-    found = {std::to_string(response.counter_value().value())};
-    context = response.counter_value().context();
-  }
-  if (found != key.state && found != key.alternative) {
-    record_violation(fmt::format(
-        "{} is {}, expected {}{}", key.name, abbreviate_state(found), abbreviate_state(key.state),
-        key.alternative ? " or " + abbreviate_state(*key.alternative) : ""));
-  }
+  if (const std::string violation = ledger_.check(key, response); !violation.empty())
+    record_violation(key.name + " " + violation);
   if (from_all_replicas) {
-    key.state = std::move(found);
-    key.alternative.reset();
-    key.context = std::move(context);
+    ledger_.resolve(key, response);
+    key.is_undecided = false;
+    key.context = response.has_value()           ? response.value().context()
+                  : response.has_set_members()   ? response.set_members().context()
+                  : response.has_counter_value() ? response.counter_value().context()
+                                                 : response.not_found().context();
   }
   return true;
 }
@@ -159,7 +121,7 @@ bool ModelClient::read(Key& key, bool from_all_replicas) {
 bool ModelClient::list_registers() {
   pb::Request request;
   request.mutable_list_keys()->set_bucket(name_);
-  State listed;
+  std::set<std::string> listed;
   for (bool more = true; more;) {
     const pb::Response response = call(request);
     if (response.has_error()) return false;
@@ -168,14 +130,13 @@ bool ModelClient::list_registers() {
     more = response.keys().has_next();
   }
   for (const Key& key : keys_) {
-    if (key.type != Type::kRegister) continue;
+    if (key.type != BucketType::kLww) continue;
     const bool absent = listed.erase(key.name) == 0;
-    if (absent != key.state.empty() && !(key.alternative && absent == key.alternative->empty()))
+    if (!ledger_.allows_existence(key, !absent))
       record_violation(
           fmt::format("the listing {} {}", absent ? "omits" : "includes deleted", key.name));
   }
-  if (!listed.empty())
-    record_violation("the listing includes unknown keys " + abbreviate_state(listed));
+  if (!listed.empty()) record_violation("the listing includes the unknown key " + *listed.begin());
   return true;
 }
 

@@ -70,7 +70,7 @@ TEST_CASE("check: after --wait, a restarted node has every write that it missed"
   REQUIRE_MESSAGE(result.exit_status == kCliOk, result.out << result.err);
   cluster.node(1).kill_hard();
   cluster.node(2).kill_hard();
-  CHECK(missed.ledger().find_violation(cluster.node(3)) == "");
+  CHECK(find_violation(missed.ledger(), cluster.node(3)) == "");
 }
 
 }  // namespace vordb::server::process_check_test

@@ -143,15 +143,15 @@ TEST_CASE("three nodes: a paused node does not block the others and catches up w
                  fmt::format(R"({{"element":"{}"}})", key));
     });
     CHECK(ms < 4000);
-    ledger.registers[key] = "v";
-    ledger.additions["s"].insert(key);
+    ledger.record_acknowledged(put_request(key, "v"));
+    ledger.record_acknowledged(add_request("s", key));
   }
   // Longer than any timeout between nodes.
   poll_until(11000, [] { return false; });
   const int64_t ms =
       measure_ms([&] { require_ok(cluster.node(1), "PUT", "/kv/k0?w=2", R"({"value":"w"})"); });
   CHECK(ms < 4000);
-  ledger.registers["k0"] = "w";
+  ledger.record_acknowledged(put_request("k0", "w"));
   cluster.node(3).signal(SIGCONT);
   check_ledger(cluster, {1, 2, 3}, ledger);
 }
@@ -165,9 +165,9 @@ TEST_CASE("three nodes: a node with a wiped disk rejoins and its new writes take
     require_ok(cluster.node(2), "POST", "/counter/c/increment?w=2");
     require_ok(cluster.node(2), "POST", "/set/s/add?w=2",
                fmt::format(R"({{"element":"{}"}})", key));
-    ledger.registers[key] = "v";
-    ledger.additions["s"].insert(key);
-    ++ledger.increments["c"];
+    ledger.record_acknowledged(put_request(key, "v"));
+    ledger.record_acknowledged(add_request("s", key));
+    ledger.record_acknowledged(increment_request("c"));
   }
   cluster.node(2).kill_hard();
   const std::string directory = cluster.node(2).data_dir(), lost = cluster.directory() + "/lost";
@@ -180,8 +180,8 @@ TEST_CASE("three nodes: a node with a wiped disk rejoins and its new writes take
     require_ok(cluster.node(2), "POST", "/counter/c/increment" + w);
     require_ok(cluster.node(2), "POST", "/set/s/add" + w,
                fmt::format(R"({{"element":"new{}"}})", i));
-    ++ledger.increments["c"];
-    ledger.additions["s"].insert(fmt::format("new{}", i));
+    ledger.record_acknowledged(increment_request("c"));
+    ledger.record_acknowledged(add_request("s", fmt::format("new{}", i)));
   }
   check_ledger(cluster, {1, 2, 3}, ledger);
   cluster.wait_until_stable({1, 2, 3});
@@ -210,8 +210,8 @@ TEST_CASE("three nodes: a node restored from an old backup rejoins as a new memb
       const std::string key = fmt::format("{}{}", keys, i);
       require_ok(cluster.node(3), "PUT", "/kv/" + key + "?w=2", R"({"value":"v"})");
       require_ok(cluster.node(3), "POST", "/counter/c/increment?w=2");
-      ledger.registers[key] = "v";
-      ++ledger.increments["c"];
+      ledger.record_acknowledged(put_request(key, "v"));
+      ledger.record_acknowledged(increment_request("c"));
     }
   };
   write("before");
@@ -259,7 +259,7 @@ TEST_CASE(
   for (size_t number = 2; number <= 4; ++number) cluster.node(number).kill_hard();
   for (size_t number = 2; number <= 4; ++number) {
     cluster.start(number);
-    const std::string problem = load.ledger().find_violation(cluster.node(number));
+    const std::string problem = find_violation(load.ledger(), cluster.node(number));
     CHECK_MESSAGE(problem.empty(), "node" << number << " alone: " << problem);
     cluster.node(number).kill_hard();
   }

@@ -97,9 +97,9 @@ TEST_CASE(
     require_ok(cluster.node(n), "POST", fmt::format("/set/s/add?w={}", w),
                fmt::format(R"({{"element":"{}"}})", item));
     require_ok(cluster.node(n), "POST", fmt::format("/counter/c/increment?w={}", w));
-    ledger.registers[item] = "v";
-    ledger.additions["s"].insert(item);
-    ++ledger.increments["c"];
+    ledger.record_acknowledged(put_request(item, "v"));
+    ledger.record_acknowledged(add_request("s", item));
+    ledger.record_acknowledged(increment_request("c"));
   };
   require_ok(cluster.node(1), "POST", "/buckets",
              R"({"name":"strict","consistency":"consistent"})");

@@ -96,7 +96,7 @@ TEST_CASE(
   const uint64_t before = load.acknowledged_writes();
   CHECK(poll_until(30000, [&] { return load.acknowledged_writes() > before + 10; }));
   load.stop();
-  CHECK_MESSAGE(load.ledger().unknown_writes == 0, "the reload interrupted a client connection");
+  CHECK_MESSAGE(load.unknown_writes() == 0, "the reload interrupted a client connection");
 }
 
 TEST_CASE("tls: a node starts with an expired certificate and reports the expiry") {
