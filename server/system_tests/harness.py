@@ -109,8 +109,11 @@ class SystemTest(unittest.TestCase):
         self.addCleanup(end_process, process)
         return process
 
-    def start_cluster(self, size, *flags):
-        nodes = [Node(self, f"node{number + 1}", *flags) for number in range(size)]
+    def make_node(self, name, *flags):
+        return Node(self, name, *flags)
+
+    def start_cluster(self, size, *flags, prefix="node"):
+        nodes = [self.make_node(f"{prefix}{number + 1}", *flags) for number in range(size)]
         self.start_nodes(nodes)
         return nodes
 

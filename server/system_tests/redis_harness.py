@@ -84,11 +84,6 @@ class RedisTest(SystemTest):
         node.redis_port = port
         return node
 
-    def start_cluster(self, size, *flags, prefix="node"):
-        nodes = [self.make_node(f"{prefix}{number + 1}", *flags) for number in range(size)]
-        self.start_nodes(nodes)
-        return nodes
-
     def start_redis(self, *flags):
         """Returns the port of a new Redis server.
 
