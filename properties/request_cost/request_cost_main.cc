@@ -15,6 +15,7 @@
 #include "core/base/message_arena.h"
 #include "core/base/tick.h"
 #include "core/cluster/config/configuration.h"
+#include "core/env/testing/null_env.h"
 #include "core/shard/shard.h"
 #include "core/vnode/testing/memory_disk.h"
 #include "core/wire/client_codec.h"
@@ -42,7 +43,7 @@ constexpr uint64_t kWarmUpMs = 60'000;
 
 class Cluster;
 
-class Node : Clock, Network, Random, Telemetry {
+class Node : Clock, NullNetwork, Random, NullTelemetry {
  public:
   Node(Cluster& cluster, NodeOptions options)
       : cluster_(cluster),
@@ -104,7 +105,6 @@ class Node : Clock, Network, Random, Telemetry {
     codec_.encode(uint32_t(client), "key-0000", std::move(reply), &out_);
     ++responses_;
   }
-  void reply_to_operator(ClusterChangeReply&&) override {}
   void send(NodeNumber to, const pb::PeerMessage& message) override { send_all({&to, 1}, message); }
   void send_all(std::span<const NodeNumber> to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
@@ -112,12 +112,6 @@ class Node : Clock, Network, Random, Telemetry {
   void send_local(Envelope&&) override {
     VORDB_ASSERT(false, "a node with one shard must not send local messages");
   }
-
-  void record_received(ActorKind, uint8_t) override {}
-  void record_sent(ActorKind, uint8_t) override {}
-  void record_transition(ActorKind, uint8_t) override {}
-  void record_violation(std::string_view) override {}
-  void log(LogLevel, std::string_view) override {}
 
   Cluster& cluster_;
   sim::MemoryDisk disk_;

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "absl/strings/str_split.h"
+#include "core/env/testing/null_env.h"
 #include "core/recorder/recorded_call.h"
 #include "core/shard/testing/shard_harness.h"
 #include "io/access/secret_file.h"
@@ -28,7 +29,7 @@ using Json = nlohmann::json;
 using recorder::RecordKind;
 
 // A single-shard node on a MemoryDisk, with a FlightRecorder.
-class RecordedShard final : Clock, Network, Random, Telemetry {
+class RecordedShard final : Clock, NullNetwork, Random, NullTelemetry {
  public:
   RecordedShard(const std::string& path, uint64_t max_bytes, uint64_t cache_bytes = 0,
                 uint64_t min_free_bytes = 0)
@@ -86,17 +87,7 @@ class RecordedShard final : Clock, Network, Random, Telemetry {
   uint64_t wall_ms() override { return 1'800'000'000'000 + now_us_ / 1000; }
   uint64_t monotonic_us() override { return now_us_; }
   uint64_t next() override { return random_(); }
-  void send(NodeNumber, const pb::PeerMessage&) override {}
-  void send_to(std::string_view, const pb::PeerMessage&) override {}
-  void set_peers(const PeerDirectory&) override {}
-  void send_local(Envelope&&) override {}
   void reply(ClientId, ClientReply&& reply) override { last_reply_ = std::move(reply); }
-  void reply_to_operator(ClusterChangeReply&&) override {}
-  void record_received(ActorKind, uint8_t) override {}
-  void record_sent(ActorKind, uint8_t) override {}
-  void record_transition(ActorKind, uint8_t) override {}
-  void record_violation(std::string_view) override {}
-  void log(LogLevel, std::string_view) override {}
 
   uint64_t now_us_ = 1'000'000;
   std::mt19937_64 random_;

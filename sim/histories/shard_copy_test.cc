@@ -9,6 +9,7 @@
 
 #include "core/base/tick.h"
 #include "core/cluster/config/configuration.h"
+#include "core/env/testing/null_env.h"
 #include "core/shard/shard.h"
 #include "core/vnode/testing/memory_disk.h"
 #include "proto/peer.pb.h"
@@ -44,7 +45,7 @@ class RecordingDisk : public MemoryDisk {
 };
 
 // A single-shard node with its entire environment, so that both can be copied together.
-class Machine : public Clock, public Network, public Random, public Telemetry {
+class Machine : public Clock, public NullNetwork, public Random, public NullTelemetry {
  public:
   Machine() : shard(0, options()) {
     Env env = interfaces();
@@ -105,14 +106,9 @@ class Machine : public Clock, public Network, public Random, public Telemetry {
     for (const std::string& item : reply.items) text += '/' + item;
     disk.effects.emplace_back('a', digest_of(text) + uint64_t(reply.kind) + client);
   }
-  void reply_to_operator(ClusterChangeReply&&) override {}
   void record_received(ActorKind kind, uint8_t tag) override {
     disk.effects.emplace_back('e', uint64_t(kind) << 8 | tag);
   }
-  void record_sent(ActorKind, uint8_t) override {}
-  void record_transition(ActorKind, uint8_t) override {}
-  void record_violation(std::string_view) override {}
-  void log(LogLevel, std::string_view) override {}
 
   Shard shard;
   RecordingDisk disk;

@@ -20,6 +20,7 @@
 #include "core/cluster/membership.h"
 #include "core/cluster/node_startup.h"
 #include "core/cluster/testing/disk_image_test.h"
+#include "core/env/testing/null_env.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::cluster::harness {
@@ -39,7 +40,7 @@ class MembershipHarness {
   struct Node;
 
   // Implements all five environment interfaces for one node.
-  struct NodeEnv final : Clock, Random, Disk, Network, Telemetry {
+  struct NodeEnv final : Clock, Random, Disk, NullNetwork, NullTelemetry {
     NodeEnv(MembershipHarness& owner, size_t at) : harness(owner), index(at) {}
     MembershipHarness& harness;
     size_t index;
@@ -83,17 +84,10 @@ class MembershipHarness {
       harness.last_message_to_address = message;
       harness.post(index, address, 0, message);
     }
-    void set_peers(const PeerDirectory&) override {}
-    void send_local(Envelope&&) override {}
-    void reply(ClientId, ClientReply&&) override {}
     void reply_to_operator(ClusterChangeReply&& reply) override {
       REQUIRE_FALSE(harness.responses.contains(reply.request));
       harness.responses[reply.request] = reply.error;
     }
-    void record_received(ActorKind, uint8_t) override {}
-    void record_sent(ActorKind, uint8_t) override {}
-    void record_transition(ActorKind, uint8_t) override {}
-    void record_violation(std::string_view) override {}
     void log(LogLevel level, std::string_view text) override {
       if (level >= LogLevel::kWarning) harness.nodes[index]->warnings.emplace_back(text);
     }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/coordinator/coordinator.h"
+#include "core/env/testing/null_env.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/state/key_cache.h"
 
@@ -243,17 +244,12 @@ class CoordinatorHarness {
     uint64_t wall_ms() override { return wall; }
     uint64_t monotonic_us() override { return monotonic; }
   };
-  struct FakeNetwork : Network {
+  struct FakeNetwork : NullNetwork {
     std::map<ClientId, ClientReply> replies;
-    void send(NodeNumber, const pb::PeerMessage&) override {}
-    void send_to(std::string_view, const pb::PeerMessage&) override {}
-    void set_peers(const PeerDirectory&) override {}
-    void send_local(Envelope&&) override {}
     void reply(ClientId client, ClientReply&& reply) override {
       REQUIRE_MESSAGE(!replies.contains(client), "a request got a second reply");
       replies.emplace(client, std::move(reply));
     }
-    void reply_to_operator(ClusterChangeReply&&) override {}
   };
   struct FakeDisk : Disk {
     void commit(ActorId, OpId, Batch) override {}
@@ -269,13 +265,6 @@ class CoordinatorHarness {
   };
   struct FakeRandom : Random {
     uint64_t next() override { return 4; }
-  };
-  struct FakeTelemetry : Telemetry {
-    void record_received(ActorKind, uint8_t) override {}
-    void record_sent(ActorKind, uint8_t) override {}
-    void record_transition(ActorKind, uint8_t) override {}
-    void record_violation(std::string_view) override {}
-    void log(LogLevel, std::string_view) override {}
   };
 
   // Always misses, so that tests see every read as a message.
@@ -316,7 +305,7 @@ class CoordinatorHarness {
   FakeNetwork network_;
   FakeDisk disk_;
   FakeRandom random_;
-  FakeTelemetry telemetry_;
+  NullTelemetry telemetry_;
   Env env_{clock_, network_, disk_, random_, telemetry_};
   Configuration configuration_;
   NodeOptions options_;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/base/assert.h"
+#include "core/env/testing/null_env.h"
 #include "core/vnode/testing/vnode_harness.h"
 #include "core/wire/testing/full_form.h"
 #include "proto/peer.pb.h"
@@ -32,17 +33,13 @@ class SequentialRandom : public Random {
   uint64_t last_ = 0;
 };
 
-class CountingTelemetry : public Telemetry {
+class CountingTelemetry : public NullTelemetry {
  public:
   uint64_t violations = 0;
-  void record_received(ActorKind, uint8_t) override {}
-  void record_sent(ActorKind, uint8_t) override {}
-  void record_transition(ActorKind, uint8_t) override {}
   void record_violation(std::string_view) override { ++violations; }
-  void log(LogLevel, std::string_view) override {}
 };
 
-class PacketNetwork : public Network {
+class PacketNetwork : public NullNetwork {
  public:
   PacketNetwork(NodeNumber from, std::vector<VnodeHarness::Packet>& packets)
       : from_(from), packets_(packets) {}
@@ -52,8 +49,6 @@ class PacketNetwork : public Network {
   void send_to(std::string_view, const pb::PeerMessage&) override {
     VORDB_ASSERT(false, "vnodes must not send to raw addresses");
   }
-  void set_peers(const PeerDirectory&) override {}
-  void reply_to_operator(ClusterChangeReply&&) override {}
   void send_local(Envelope&&) override { VORDB_ASSERT(false, "a harness node has only one shard"); }
   void reply(ClientId, ClientReply&&) override {
     VORDB_ASSERT(false, "the harness has no coordinator");
