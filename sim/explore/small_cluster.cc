@@ -6,7 +6,6 @@
 #include "core/base/assert.h"
 #include "core/env/knobs.h"
 #include "core/storage/record_keys.h"
-#include "core/wire/testing/full_form.h"
 
 namespace vordb::sim::explore {
 
@@ -33,73 +32,13 @@ const Knobs kKnobs = eager_knobs();
 
 }  // namespace
 
-// A node's environment, except for its disk, for the duration of one call.
-class SmallCluster::NodeEnvironment final : public Clock,
-                                            public Network,
-                                            public Random,
-                                            public Telemetry {
- public:
-  NodeEnvironment(SmallCluster& cluster, size_t node) : cluster_(cluster), node_(node) {}
-
-  Env env() { return {*this, *this, cluster_.nodes_[node_].edit().disk, *this, *this, kKnobs}; }
-
-  uint64_t wall_ms() override { return cluster_.now_ms_; }
-  uint64_t monotonic_us() override { return cluster_.now_ms_ * 1000; }
-  uint64_t next() override { return cluster_.nodes_[node_].edit().random += 0x9e3779b97f4a7c15; }
-
-  void send(NodeNumber to, const pb::PeerMessage& message) override {
-    const auto& addresses = cluster_.nodes_[node_]->addresses;
-    const auto at = addresses.find(to);
-    if (at != addresses.end()) cluster_.enqueue(node_, at->second, to, in_full_form(message));
-  }
-  void send_to(std::string_view address, const pb::PeerMessage& message) override {
-    cluster_.enqueue(node_, address, 0, message);
-  }
-  void set_peers(const PeerDirectory& peers) override {
-    cluster_.nodes_[node_].edit().addresses = peers.addresses;
-  }
-  void send_local(Envelope&&) override {
-    VORDB_ASSERT(false, "a single-shard node sent a cross-shard message");
-  }
-  void reply(ClientId client, ClientReply&& reply) override {
-    VORDB_ASSERT(std::erase(cluster_.pending_clients_, client) == 1,
-                 "reply to a request that is not pending");
-    cluster_.replies_.emplace(client, std::move(reply));
-  }
-  void reply_to_operator(ClusterChangeReply&& reply) override {
-    const bool first =
-        cluster_.change_results_.emplace(reply.request, std::move(reply.error)).second;
-    VORDB_ASSERT(first, "duplicate reply to an admin request");
-  }
-
-  void record_received(ActorKind, uint8_t) override {}
-  void record_sent(ActorKind, uint8_t) override {}
-  void record_transition(ActorKind, uint8_t) override {}
-  void record_violation(std::string_view) override {
-    VORDB_ASSERT(false, "a node received a malformed peer message");
-  }
-  void log(LogLevel, std::string_view) override {}
-
- private:
-  SmallCluster& cluster_;
-  size_t node_;
-};
-
-template <typename Callback>
-void SmallCluster::with_shard(size_t node, Callback callback) {
-  if (!is_up(node)) return;
-  NodeEnvironment interfaces(*this, node);
-  Env env = interfaces.env();
-  callback(*nodes_[node].edit().shard, env);
-  nodes_[node].edit().shard->end_turn(env);
-}
-
-SmallCluster::SmallCluster(size_t nodes, uint64_t timeout_ms) : timeout_ms_(timeout_ms) {
+SmallCluster::SmallCluster(size_t nodes, uint64_t timeout_ms)
+    : TestCluster(kKnobs), timeout_ms_(timeout_ms) {
   std::vector<std::string> members;
   for (size_t i = 0; i < nodes; ++i) {
     members.push_back(name(i) + "=" + address_of(i));
   }
-  for (size_t i = 0; i < nodes; ++i) create_node(members, {});
+  for (size_t i = 0; i < nodes; ++i) start_node(members, {});
   run(kBootstrapTicks);
   for (size_t i = 0; i < nodes; ++i) {
     VORDB_ASSERT(config_of(i).members.size() == nodes,
@@ -107,51 +46,39 @@ SmallCluster::SmallCluster(size_t nodes, uint64_t timeout_ms) : timeout_ms_(time
   }
 }
 
-void SmallCluster::add_node(size_t seed) { create_node({}, {address_of(seed)}); }
+void SmallCluster::add_node(size_t seed) { start_node({}, {address_of(seed)}); }
 
-void SmallCluster::create_node(std::vector<std::string> members, std::vector<std::string> seeds) {
-  const size_t index = nodes_.size();
-  Node& node = nodes_.emplace_back().edit();
-  NodeOptions& options = node.options.edit();
-  options.node_id = name(index);
-  options.address = address_of(index);
+void SmallCluster::start_node(std::vector<std::string> members, std::vector<std::string> seeds) {
+  NodeOptions options = small_node_options();
+  options.node_id = name(nodes());
+  options.address = address_of(nodes());
   options.initial_members = std::move(members);
   options.seed_nodes = std::move(seeds);
   options.ring_size = 1;
   options.column_families = 1;
   options.cache_bytes = 0;  // cache contents would multiply the states
-  options.sync_interval_ms = 100;
-  options.ttl_sweep_interval_ms = 200;
   options.ring_gossip_interval_ms = 2500;
   options.write_quorum_timeout_ms = options.read_quorum_timeout_ms = timeout_ms_;
-  node.random = uint64_t(index) << 32;
-  start(index);
-}
-
-void SmallCluster::start(size_t node) {
-  nodes_[node].edit().shard.emplace(0, *nodes_[node]->options);
-  NodeEnvironment interfaces(*this, node);
-  Env env = interfaces.env();
-  const absl::Status started = nodes_[node].edit().shard->start(env);
-  VORDB_ASSERT(started.ok(), "a node failed to start from its own disk");
+  const absl::Status started = TestCluster::restart(create_node(std::move(options)));
+  VORDB_ASSERT(started.ok(), "a node failed to start on an empty disk");
 }
 
 void SmallCluster::restart(size_t node, size_t surviving_batches, bool loses_packets) {
   if (!is_up(node)) return;
-  for (; surviving_batches > 0; --surviving_batches) nodes_[node].edit().disk.make_durable();
+  for (; surviving_batches > 0; --surviving_batches) disk(node).make_durable();
   if (loses_packets)
     std::erase_if(packets_, [&](const Packet& l) { return l.from == node || l.to == node; });
-  nodes_[node].edit().disk.crash();
-  start(node);
+  const absl::Status started = TestCluster::restart(node);
+  VORDB_ASSERT(started.ok(), "a node failed to start from its own disk");
 }
 
 void SmallCluster::destroy(size_t node) {
-  nodes_[node].edit().shard.reset();
-  nodes_[node].edit().disk.wipe();
+  stop(node);
+  disk(node).wipe();
 }
 
 uint64_t SmallCluster::draining_vnodes(size_t node) const {
-  return is_up(node) ? nodes_[node]->shard->stats(now_ms_).draining_vnodes : 0;
+  return is_up(node) ? shard(node)->stats(now_ms()).draining_vnodes : 0;
 }
 
 std::string SmallCluster::owner_difference(const Configuration& configuration) const {
@@ -170,7 +97,7 @@ bool SmallCluster::are_owners_identical(const Configuration& configuration,
   const MemoryDisk::Records* first = nullptr;
   for (const NodeNumber owner : configuration.owners(placement)) {
     if (!is_up(owner - 1)) continue;
-    const MemoryDisk::Records& records = nodes_[owner - 1]->disk.records();
+    const MemoryDisk::Records& records = at(owner - 1).disk.records();
     if (!first) first = &records;
     constexpr Family kData = kMetaFamily + 1;
     if (!std::equal(first->lower_bound({kData, begin}), first->lower_bound({kData, end}),
@@ -180,11 +107,9 @@ bool SmallCluster::are_owners_identical(const Configuration& configuration,
   return true;
 }
 
-void SmallCluster::enqueue(size_t from, std::string_view address, NodeNumber member,
+void SmallCluster::on_send(size_t from, std::optional<size_t> to, const Addressing& addressing,
                            const pb::PeerMessage& message) {
-  size_t to = 0;
-  while (to < nodes_.size() && address_of(to) != address) ++to;
-  if (to == nodes_.size()) return;
+  if (!to) return;
   if (external_config_log_ && message.has_cluster_message()) {
     const pb::ClusterMessage& body = message.cluster_message();
     if (body.has_moves()) move_reports_.edit()[from] = body.moves();
@@ -192,27 +117,39 @@ void SmallCluster::enqueue(size_t from, std::string_view address, NodeNumber mem
   }
   Fingerprint digest;
   digest.add(message.SerializeAsString());
-  packets_.push_back(
-      {from, to, member, std::make_shared<const pb::PeerMessage>(message), digest.digest()});
+  packets_.push_back({from, *to, addressing.to, std::make_shared<const pb::PeerMessage>(message),
+                      digest.digest()});
+}
+
+void SmallCluster::on_change_reply(ClusterChangeReply&& reply) {
+  const bool first = change_results_.emplace(reply.request, std::move(reply.error)).second;
+  VORDB_ASSERT(first, "duplicate reply to an admin request");
+}
+
+void SmallCluster::on_violation(size_t, std::string_view) {
+  VORDB_ASSERT(false, "a node received a malformed peer message");
+}
+
+void SmallCluster::receive(size_t node, NodeNumber member, const pb::PeerMessage& message) {
+  if (TestCluster::deliver(node, {member}, message)) end_turn(node);
 }
 
 void SmallCluster::deliver(size_t packet) {
   const Packet taken = std::move(packets_[packet]);
   drop(packet);
-  with_shard(taken.to, [&](Shard& shard, Env& env) {
-    shard.on_peer_message({taken.member}, *taken.message, env);
-  });
+  receive(taken.to, taken.member, *taken.message);
 }
 
 void SmallCluster::make_durable(size_t node) {
-  const DiskEvent event = nodes_[node].edit().disk.make_durable();
-  with_shard(node, [&](Shard& shard, Env& env) { shard.on_disk(event, env); });
+  TestCluster::deliver(node, disk(node).make_durable());
+  end_turn(node);
 }
 
 void SmallCluster::tick() {
-  now_ms_ += kTickMs;
-  for (size_t node = 0; node < nodes_.size(); ++node) {
-    with_shard(node, [](Shard& shard, Env& env) { shard.tick(env); });
+  advance(kTickMs);
+  for (size_t node = 0; node < nodes(); ++node) {
+    TestCluster::tick(node);
+    end_turn(node);
   }
   for (size_t i = 0; i < packets_.size();) {
     if (packets_[i].message->cluster_message().has_heartbeat()) {
@@ -230,8 +167,7 @@ void SmallCluster::send_config(size_t node, const Configuration& configuration) 
   message.set_epoch(configuration.epoch);
   to_pb(configuration,
         message.mutable_cluster_message()->mutable_config_update()->mutable_configuration());
-  with_shard(node,
-             [&](Shard& shard, Env& env) { shard.on_peer_message({number(node)}, message, env); });
+  receive(node, number(node), message);
 }
 
 std::pair<uint64_t, uint64_t> SmallCluster::fingerprint(PacketOrder order) const {
@@ -240,8 +176,8 @@ std::pair<uint64_t, uint64_t> SmallCluster::fingerprint(PacketOrder order) const
     all.add(digest.first);
     all.add(digest.second);
   };
-  all.add(now_ms_);
-  for (const Cow<Node>& node : nodes_) add(node.digest(digest_of));
+  all.add(now_ms());
+  for (const Cow<Node>& node : shared_nodes()) add(node.digest(digest_of));
   add(move_reports_.digest([](const auto& reports) { return digest_of_fields(reports); }));
   std::vector<const Packet*> sorted;
   for (const Packet& packet : packets_) sorted.push_back(&packet);
@@ -261,14 +197,14 @@ std::pair<uint64_t, uint64_t> SmallCluster::fingerprint(PacketOrder order) const
 
 std::pair<uint64_t, uint64_t> SmallCluster::digest_of(const Node& node) {
   Fingerprint all;
-  if (node.shard) {
-    const auto [high, low] = node.shard->fingerprint();
+  for (const Shard& shard : node.shards) {
+    const auto [high, low] = shard.fingerprint();
     all.add(high);
     all.add(low);
   }
   node.disk.add_to(all);
   all.add(node.random);
-  add_fields(node.addresses, all);
+  add_fields(node.peers.addresses, all);
   return all.digest();
 }
 
@@ -276,7 +212,7 @@ void SmallCluster::settle() {
   for (size_t rounds = 0;; ++rounds) {
     VORDB_ASSERT(rounds < kMaxSettleRounds, "livelock: the cluster does not quiesce");
     bool progressed = false;
-    for (size_t node = 0; node < nodes_.size(); ++node) {
+    for (size_t node = 0; node < nodes(); ++node) {
       for (; pending_batches(node) > 0; progressed = true) make_durable(node);
     }
     for (; !packets_.empty(); progressed = true) deliver(0);
@@ -292,27 +228,21 @@ void SmallCluster::run(int ticks) {
 }
 
 ClientId SmallCluster::submit(size_t node, ClientRequest request) {
-  request.client = next_client_++;
-  const ClientId client = request.client;
-  pending_clients_.push_back(client);
-  with_shard(node, [&](Shard& shard, Env& env) { shard.submit(std::move(request), env); });
+  const ClientId client = TestCluster::submit(node, std::move(request));
+  end_turn(node);
   return client;
 }
 
 uint64_t SmallCluster::submit_change(size_t node, ClusterChange change) {
   change.request = ++last_request_;
-  with_shard(node, [&](Shard& shard, Env& env) { shard.change_cluster(change, env); });
+  if (is_up(node)) TestCluster::shard(node).change_cluster(change, env(node));
+  end_turn(node);
   return last_request_;
 }
 
 const std::optional<ClientError>* SmallCluster::change_result(uint64_t request) const {
-  const auto at = change_results_.find(request);
-  return at == change_results_.end() ? nullptr : &at->second;
-}
-
-const ClientReply* SmallCluster::reply(ClientId client) const {
-  const auto at = replies_.find(client);
-  return at == replies_.end() ? nullptr : &at->second;
+  const auto found = change_results_.find(request);
+  return found == change_results_.end() ? nullptr : &found->second;
 }
 
 const ClientReply* SmallCluster::await(ClientId client, int ticks) {

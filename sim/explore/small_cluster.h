@@ -18,13 +18,12 @@
 
 #include "core/base/cow.h"
 #include "core/cluster/config/configuration.h"
-#include "core/shard/shard.h"
-#include "core/vnode/testing/memory_disk.h"
+#include "core/shard/testing/test_cluster.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::sim::explore {
 
-class SmallCluster {
+class SmallCluster final : private TestCluster {
  public:
   // Bootstraps a cluster of nodes 0 to `nodes` - 1. Requests time out after `timeout_ms`.
   explicit SmallCluster(size_t nodes, uint64_t timeout_ms = 1000);
@@ -34,16 +33,14 @@ class SmallCluster {
   // Starts one more node, which joins through `seed`.
   void add_node(size_t seed);
 
-  size_t nodes() const { return nodes_.size(); }
+  using TestCluster::is_up;
+  using TestCluster::nodes;
   static NodeNumber number(size_t node) { return NodeNumber(node + 1); }
   static std::string name(size_t node) { return "n" + std::to_string(node); }
-  bool is_up(size_t node) const { return nodes_[node]->shard.has_value(); }
   // Returns null if the node was destroyed.
-  const Shard* shard(size_t node) const { return is_up(node) ? &*nodes_[node]->shard : nullptr; }
+  const Shard* shard(size_t node) const { return is_up(node) ? &at(node).shards[0] : nullptr; }
   // The configuration that the node currently uses.
-  const Configuration& config_of(size_t node) const {
-    return *nodes_[node]->shard->configuration();
-  }
+  const Configuration& config_of(size_t node) const { return *shard(node)->configuration(); }
   // The number of partition replicas that the node is handing off to new owners.
   uint64_t draining_vnodes(size_t node) const;
   // Describes how the owners' data differs, or returns an empty string if it is byte-identical.
@@ -65,7 +62,7 @@ class SmallCluster {
     std::rotate(packets_.begin() + ptrdiff_t(packet), packets_.begin() + ptrdiff_t(packet) + 1,
                 packets_.end());
   }
-  size_t pending_batches(size_t node) const { return nodes_[node]->disk.pending_batches(); }
+  size_t pending_batches(size_t node) const { return at(node).disk.pending_batches(); }
   // Makes the node's oldest pending batch durable.
   void make_durable(size_t node);
   // Advances all nodes by one timer tick and delivers heartbeats immediately, so that no node is
@@ -90,11 +87,10 @@ class SmallCluster {
 
   // ---- clients
   ClientId submit(size_t node, ClientRequest request);
-  // Returns null while the request is pending.
-  const ClientReply* reply(ClientId client) const;
+  using TestCluster::forget_reply;
+  using TestCluster::reply;
   // Like reply(), but first runs for up to `ticks` ticks.
   const ClientReply* await(ClientId client, int ticks);
-  void forget_reply(ClientId client) { replies_.erase(client); }
   // Submits an admin request and returns its ID.
   uint64_t submit_change(size_t node, ClusterChange change);
   // Returns null while the request is pending, and then its error (nullopt on success).
@@ -104,33 +100,20 @@ class SmallCluster {
   const std::map<size_t, pb::MoveReport>& move_reports() const { return *move_reports_; }
 
  private:
-  struct Node {
-    Cow<NodeOptions> options;
-    std::optional<Shard> shard;
-    MemoryDisk disk;
-    uint64_t random = 0;
-    std::map<NodeNumber, std::string> addresses;  // this node's view of the members' addresses
-  };
-  class NodeEnvironment;
+  void on_send(size_t from, std::optional<size_t> to, const Addressing& addressing,
+               const pb::PeerMessage& message) override;
+  void on_change_reply(ClusterChangeReply&& reply) override;
+  void on_violation(size_t node, std::string_view constraint) override;
 
   bool are_owners_identical(const Configuration& configuration, PlacementId placement) const;
   static std::pair<uint64_t, uint64_t> digest_of(const Node& node);
-  template <typename Callback>
-  void with_shard(size_t node, Callback callback);
-  void create_node(std::vector<std::string> members, std::vector<std::string> seeds);
-  void start(size_t node);
-  void enqueue(size_t from, std::string_view address, NodeNumber member,
-               const pb::PeerMessage& message);
+  void start_node(std::vector<std::string> members, std::vector<std::string> seeds);
+  void receive(size_t node, NodeNumber member, const pb::PeerMessage& message);
 
-  std::vector<Cow<Node>> nodes_;
   std::vector<Packet> packets_;
   Cow<std::map<size_t, pb::MoveReport>> move_reports_;
-  std::vector<ClientId> pending_clients_;
-  std::map<ClientId, ClientReply> replies_;
-  ClientId next_client_ = 1;
   std::map<uint64_t, std::optional<ClientError>> change_results_;
   uint64_t last_request_ = 0;
-  uint64_t now_ms_ = 1'700'000'000'000;
   uint64_t timeout_ms_;
   bool external_config_log_ = false;
 };

@@ -6,42 +6,28 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
-#include "core/shard/shard.h"
-#include "core/vnode/testing/memory_disk.h"
+#include "core/shard/testing/test_cluster.h"
 
 namespace vordb::sim {
 
-class ClusterHarness {
+class ClusterHarness final : public TestCluster {
  public:
   static constexpr uint16_t kShards = 2;
 
   ClusterHarness();
-  ~ClusterHarness();
-  ClusterHarness(const ClusterHarness&) = delete;
-  ClusterHarness& operator=(const ClusterHarness&) = delete;
 
   // Options for nodes added from now on; the name, address and seed nodes are set per node. The
   // background intervals default to short values.
-  NodeOptions options;
+  NodeOptions options = small_node_options(kShards);
 
   // Adds a node. The first node bootstraps the cluster; later nodes join via the previous node.
   void add_node();
-  size_t nodes() const { return nodes_.size(); }
   NodeNumber number(size_t node) const { return NodeNumber(node + 1); }
-  Shard& shard(size_t node, uint16_t index = 0);
-  MemoryDisk& disk(size_t node);
-  // Crashes the process and restarts it from its durable state.
-  absl::Status restart(size_t node);
 
   // ---- clients
-  ClientId submit(size_t node, ClientRequest request, uint16_t shard = 0);
-  // Returns null while the request is pending.
-  const ClientReply* reply(ClientId client) const;
   // Submits the request, calls settle(), and returns reply().
   const ClientReply* execute(size_t node, ClientRequest request);
 
@@ -59,19 +45,18 @@ class ClusterHarness {
   std::vector<SentMessage> sent_messages;  // all peer messages since a test last cleared it
   // If set, messages for which it returns true are dropped.
   std::function<bool(const pb::PeerMessage&)> drop_filter;
-  uint64_t now_ms() const { return now_ms_; }
 
   // From now on, drops all data-carrying messages from this node.
   void drop_data_from(size_t node);
   // Injects a message as if it had arrived from the network. Returns false if it addresses a shard
   // that the node does not have.
   bool inject(size_t node, const pb::PeerMessage& message) {
-    return inject(node, number(node), message);
+    return deliver(node, {number(node)}, message);
   }
   // Returns the number of messages that the node's shards rejected as malformed.
-  uint64_t rejected_messages(size_t node) const;
+  uint64_t rejected_messages(size_t node) const { return rejections_.at(node).count; }
   // Returns the error text of the latest rejection.
-  const std::string& last_rejection(size_t node) const;
+  const std::string& last_rejection(size_t node) const { return rejections_.at(node).last; }
 
   // ---- time
   // Delivers all messages and makes all batches durable, until the cluster is quiescent.
@@ -80,20 +65,18 @@ class ClusterHarness {
   void run_for(uint64_t ms);
 
  private:
-  struct Node;
-  class NodeEnvironment;
+  struct Rejections {
+    uint64_t count = 0;
+    std::string last;
+  };
 
-  absl::Status start(Node& node);
-  bool settle(Node& node);
-  void send(size_t from, const std::string& address, NodeNumber member,
-            const pb::PeerMessage& message);
-  bool inject(size_t node, NodeNumber to, const pb::PeerMessage& message);
+  void on_send(size_t from, std::optional<size_t> to, const Addressing& addressing,
+               const pb::PeerMessage& message) override;
+  void on_violation(size_t node, std::string_view constraint) override;
+  bool settle(size_t node);
 
-  uint64_t now_ms_ = 1'700'000'000'000;
-  std::vector<std::unique_ptr<Node>> nodes_;
   std::deque<SentMessage> in_flight_;
-  std::map<ClientId, ClientReply> replies_;
-  ClientId next_client_ = 1;
+  std::vector<Rejections> rejections_;  // per node
 };
 
 }  // namespace vordb::sim

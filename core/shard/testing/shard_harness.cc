@@ -4,137 +4,50 @@
 
 namespace vordb::sim {
 
-// Implements the parts of the Env other than the clock and the disk.
-class ShardHarness::FakeEnv : public Network, public Random, public Telemetry {
- public:
-  explicit FakeEnv(ShardHarness& harness) : harness_(harness) {}
-
-  void send(NodeNumber, const pb::PeerMessage&) override {
-    VORDB_ASSERT(false, "a single node must not send peer messages");
-  }
-  void send_to(std::string_view, const pb::PeerMessage&) override {
-    VORDB_ASSERT(false, "a single node must not send peer messages");
-  }
-  void set_peers(const PeerDirectory&) override {}
-  void reply_to_operator(ClusterChangeReply&& reply) override {
-    VORDB_ASSERT(!reply.error, "cluster change failed");
-  }
-  void send_local(Envelope&& envelope) override {
-    harness_.messages_.emplace_back(envelope.to, std::move(envelope.message));
-  }
-  void reply(ClientId client, ClientReply&& reply) override {
-    const bool first = harness_.replies_.emplace(client, std::move(reply)).second;
-    VORDB_ASSERT(first && client < harness_.next_client_,
-                 "duplicate reply, or reply to an unknown request");
-  }
-
-  uint64_t next() override { return last_ += 0x9e3779b97f4a7c15; }
-
-  void record_received(ActorKind, uint8_t) override {}
-  void record_sent(ActorKind, uint8_t) override {}
-  void record_transition(ActorKind, uint8_t) override {}
-  void record_violation(std::string_view) override {}
-  void log(LogLevel, std::string_view) override {}
-
- private:
-  ShardHarness& harness_;
-  uint64_t last_ = 0;
-};
-
-NodeOptions ShardHarness::small_node_options(uint16_t shards) {
-  NodeOptions options;
-  options.ring_size = 8;
-  options.column_families = 4;
-  options.shards = shards;
-  options.sync_interval_ms = 100;
-  options.ttl_sweep_interval_ms = 200;
-  return options;
+ShardHarness::ShardHarness(NodeOptions options) {
+  create_node(std::move(options));
+  restart();
 }
 
-ShardHarness::ShardHarness(NodeOptions options)
-    : options_(std::move(options)),
-      fake_env_(std::make_unique<FakeEnv>(*this)),
-      env_{clock_, *fake_env_, disk_, *fake_env_, *fake_env_} {
-  const absl::Status started = start();
-  VORDB_ASSERT(started.ok(), "node failed to start on an empty disk");
+void ShardHarness::on_send(size_t, std::optional<size_t>, const Addressing&,
+                           const pb::PeerMessage&) {
+  VORDB_ASSERT(false, "a single node must not send peer messages");
 }
 
-ShardHarness::~ShardHarness() = default;
-
-absl::Status ShardHarness::start() {
-  shards_.clear();
-  for (uint16_t index = 0; index < options_.shards; ++index) {
-    Shard& shard = shards_.emplace_back(index, options_);
-    if (absl::Status status = shard.start(env_); !status.ok()) return status;
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ShardHarness::try_restart() {
-  disk_.crash();
-  messages_.clear();
-  return start();
+void ShardHarness::on_change_reply(ClusterChangeReply&& reply) {
+  VORDB_ASSERT(!reply.error, "cluster change failed");
 }
 
 void ShardHarness::restart() {
   const absl::Status started = try_restart();
-  VORDB_ASSERT(started.ok(), "node failed to restart");
+  VORDB_ASSERT(started.ok(), "node failed to start");
 }
 
-// The shards share one disk, so each completion is routed to the shard of its actor.
-uint16_t ShardHarness::shard_of(const ActorId& actor) const {
-  switch (actor.kind) {
-    case ActorKind::kMembership:
-      return 0;
-    case ActorKind::kCoordinator:
-      return actor.shard;
-    case ActorKind::kVnode:
-      return uint16_t(actor.placement.partition % options_.shards);
-  }
-  return 0;
-}
-
-ClientId ShardHarness::submit(ClientRequest request, uint16_t shard) {
-  request.client = next_client_++;
-  const ClientId client = request.client;
-  shards_[shard].submit(std::move(request), env_);
-  return client;
+const ClientReply& ShardHarness::reply(ClientId client) const {
+  VORDB_ASSERT(has_reply(client), "request has no reply");
+  return *TestCluster::reply(client);
 }
 
 ClientReply ShardHarness::execute(ClientRequest request, uint16_t shard) {
   const ClientId client = submit(std::move(request), shard);
   run_until_idle();
-  VORDB_ASSERT(has_reply(client), "request has no reply after run_until_idle()");
-  return replies_.at(client);
+  return reply(client);
 }
 
 void ShardHarness::change_user(UserChange change) {
-  shards_[0].change_cluster({ClusterChange::Kind::kUser, 0, "", false, std::move(change)}, env_);
-}
-
-void ShardHarness::flush() {
-  for (Shard& shard : shards_) shard.end_turn(env_);
+  shard().change_cluster({ClusterChange::Kind::kUser, 0, "", false, std::move(change)}, env());
 }
 
 bool ShardHarness::step() {
   flush();
-  if (!messages_.empty()) {
-    auto [to, message] = std::move(messages_.front());
-    messages_.pop_front();
-    const uint16_t target = shard_of(to);
-    shards_[target].on_message({to, std::move(message)}, env_);
-    return true;
-  }
+  if (deliver_local(0)) return true;
   std::vector<DiskEvent> events;
-  if (disk_.pending_batches() > 0) {
-    events.push_back(disk_.make_durable());
+  if (disk().pending_batches() > 0) {
+    events.push_back(disk().make_durable());
   } else {
-    events = disk_.take_reads();
+    events = disk().take_reads();
   }
-  for (DiskEvent& event : events) {
-    const uint16_t target = shard_of(event.actor);
-    shards_[target].on_disk(std::move(event), env_);
-  }
+  for (DiskEvent& event : events) deliver(0, std::move(event));
   return !events.empty();
 }
 
@@ -146,7 +59,7 @@ void ShardHarness::run_until_idle() {
 void ShardHarness::run_for(uint64_t ms) {
   for (uint64_t elapsed_ms = 0; elapsed_ms < ms; elapsed_ms += kTickMs) {
     advance(kTickMs);
-    for (Shard& shard : shards_) shard.tick(env_);
+    tick(0);
     run_until_idle();
   }
 }

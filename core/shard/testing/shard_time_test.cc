@@ -214,7 +214,7 @@ TEST_CASE("shard: expires_at shortens the TTL of a write, and reads report the e
     NodeOptions options = ShardHarness::small_node_options();
     ShardHarness harness(options);
     harness.create_bucket("b", row.type, 60);
-    const uint64_t now_ms = harness.env().clock.wall_ms();
+    const uint64_t now_ms = harness.now_ms();
     const auto write = [&](const std::string& key, uint64_t expires_at_ms,
                            const char* bucket = "b") {
       ClientRequest request = key_request(row.write, key, bucket);
