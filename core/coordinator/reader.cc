@@ -18,8 +18,6 @@ namespace vordb::coordinator {
 namespace {
 
 constexpr uint32_t kProbeElements = 100;  // page size for probe_set()
-// The reads of a bucket start slowly, because its values may be large.
-constexpr uint64_t kInitialReads = 3;
 // A read of more than this fraction of the byte budget first queries only the replicas it needs.
 constexpr uint64_t kLargeReadDivisor = 16;
 
@@ -137,7 +135,7 @@ void Reader::begin_quorum_read(OpId op) {
 void Reader::send_reads(OpId op, OwnerMask to) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  const uint64_t initial = shard_byte_budget(turn) / kInitialReads;
+  const uint64_t initial = shard_byte_budget(turn) / turn.env.knobs.coordinator.initial_reads;
   const uint64_t expected = shared.transfers.response_sizes().estimate(quorum.read, initial);
   if (expected > pending.reserved_bytes) return wait_for_bytes(op, expected);
   // An equal share of the budget spares most reads of unknown size a second attempt.

@@ -692,6 +692,7 @@ void Shard::describe(size_t max_bytes, const VisitField& visit) const {
   describe_actor({ActorKind::kCoordinator, s.index, {}}, *s.coordinator);
   s.vnodes.for_each([&](const vnode::Vnode& vnode) {
     describe_actor({ActorKind::kVnode, s.index, vnode.id()}, vnode.state());
+    describe_actor({ActorKind::kVnode, s.index, vnode.id()}, vnode.features());
   });
 }
 

@@ -57,7 +57,9 @@ struct StrictCluster {
     harness.drop_filter = [&](const pb::PeerMessage& message) {
       return message.from_node() == harness.number(0);
     };
-    return harness.execute(1, std::move(request));
+    const ClientId client = harness.submit(1, std::move(request));
+    harness.run_for(1'000);  // the first attempt may omit a reachable node
+    return harness.reply(client);
   }
 
   ClusterHarness harness;

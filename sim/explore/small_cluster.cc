@@ -25,6 +25,7 @@ Knobs eager_knobs() {
   knobs.move_report_us = 0;
   knobs.start_wait_intervals = 0;
   knobs.move_failover_us = UINT64_MAX;
+  knobs.initial_reads = UINT64_MAX;  // otherwise a first read queries only a minimal quorum
   return knobs;
 }
 

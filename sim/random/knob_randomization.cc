@@ -23,6 +23,7 @@ const std::vector<KnobSpec>& knob_specs() {
       {"max_retry_us", &Knobs::max_retry_us, {250'000, 2'000'000}},
       {"retries_per_tick", &Knobs::retries_per_tick, {4, 1000}},
       {"queue_timeout_us", &Knobs::queue_timeout_us, {500'000, 2'000'000}},
+      {"initial_reads", &Knobs::initial_reads, {1, UINT32_MAX}},
       {"digest_resend_intervals", &Knobs::digest_resend_intervals, {1, 20}},
       {"report_ticks", &Knobs::report_ticks, {1, 30}},
       {"report_check_ticks", &Knobs::report_check_ticks, {1, 7}},

@@ -153,6 +153,7 @@ TEST_CASE("admission: timeouts at responsive replicas lower the limit, and reads
 
 TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") {
   Harness harness(512);
+  harness.knobs = kDefaultKnobs;
   constexpr uint64_t kBytes = 20 << 20;
   for (int i = 0; i < 3; ++i) harness.submit(Operation::kGet, "lww 2,2");
   REQUIRE(harness.count<KeyRead>(1) == 2);  // slow start
@@ -179,6 +180,7 @@ TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") 
 
 TEST_CASE("byte budget: large pages of a set need a reservation, unlike its small pages") {
   Harness harness(512);
+  harness.knobs = kDefaultKnobs;
   harness.options().max_bytes_in_flight = 1 << 20;
   const auto read_page = [&](uint32_t limit) {
     ClientRequest request = harness.request(Operation::kSetMembers, "orswot 1,1");

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/coordinator/coordinator.h"
+#include "core/env/knobs.h"
 #include "core/env/testing/null_env.h"
 #include "core/storage/causal_token.h"
 #include "core/vnode/state/key_cache.h"
@@ -25,6 +26,9 @@ class CoordinatorHarness {
   // The harness creates buckets with N=3, named "<type> <w>,<r>[ ttl]", such as "lww 2,2" and
   // "orswot 1,1 ttl". This is the TTL of the "ttl" buckets.
   static constexpr uint64_t kTtlSeconds = 60;
+
+  // By default, reads start without a slow start.
+  Knobs knobs{CoordinatorKnobs{.initial_reads = UINT64_MAX}};
 
   explicit CoordinatorHarness(std::vector<NodeNumber> owners, NodeNumber self = 1) : node_(self) {
     configuration_.epoch = 20;
@@ -306,7 +310,7 @@ class CoordinatorHarness {
   FakeDisk disk_;
   FakeRandom random_;
   NullTelemetry telemetry_;
-  Env env_{clock_, network_, disk_, random_, telemetry_};
+  Env env_{clock_, network_, disk_, random_, telemetry_, knobs};
   Configuration configuration_;
   NodeOptions options_;
   KeyCache cache_{0};

@@ -51,7 +51,7 @@ TEST_CASE("debug: steps forward and backward and shows events and state") {
   CHECK(result.exit_status == 0);
   CHECK(result.out.find("three-node-crashes: ") == 0);
   CHECK(result.out.find("phase ") != std::string::npos);
-  CHECK(result.out.find("n0 membership current: ") != std::string::npos);
+  CHECK(result.out.find("n0 membership node") != std::string::npos);
   CHECK(result.out.ends_with("the run has ended\n"));
 }
 
