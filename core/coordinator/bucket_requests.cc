@@ -13,6 +13,7 @@ void BucketRequests::serve_bucket_query(const AdmittedRequest& request) {
   if (request.operation == Operation::kListBuckets) {
     reply.member_count = uint32_t(remaining_members(turn.configuration).size());
     reply.is_disk_full = turn.env.disk.free_space() != FreeSpace::kEnough;
+    // `items` reports the grants of the requesting user.
     if (request.user == kAdminUser) {
       reply.items.emplace_back(to_string(Permission::kAdmin));
     } else if (const User* user = turn.configuration.user(request.user)) {
@@ -38,8 +39,13 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
                 : request.operation == Operation::kRedisFlush ? BucketChange::Kind::kFlush
                                                               : BucketChange::Kind::kCreate;
   const bool is_create = change.kind == BucketChange::Kind::kCreate;
-  if (is_redis(request.operation))
-    request.config = {request.bucket, BucketType::kRedis, 0, 0, 1, 1};
+  if (is_redis(request.operation)) {
+    request.config = {.name = request.bucket,
+                      .type = BucketType::kRedis,
+                      .replication_n = 0,  // the node's default
+                      .write_quorum = 1,
+                      .read_quorum = 1};
+  }
   if (request.operation == Operation::kRedisOpen && redis::database_number(request.bucket) < 0) {
     return reject(request, bucket_not_found());
   }

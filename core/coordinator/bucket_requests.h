@@ -12,8 +12,10 @@ class BucketRequests : Component {
 
   // Lists the buckets or describes one.
   void serve_bucket_query(const AdmittedRequest& request);
-  // Creates, deletes or flushes a bucket.
+  // Creates, deletes or flushes (empties) a bucket. A Redis database is a bucket too: kRedisOpen
+  // creates a numbered one, and kRedisFlush empties one.
   void change_bucket(AdmittedRequest&& request);
+  // Completes the request with the membership actor's result.
   void handle_change_reply(BucketChangeReply reply);
 };
 

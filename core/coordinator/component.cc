@@ -24,8 +24,8 @@ void Component::reject(const AdmittedRequest& request, ClientError error) {
 
 OpId Component::renew_id(OpId op) { return shared.requests.insert(shared.requests.take(op)); }
 
-// The request is shed after a third of its timeout, so that the transfer is not spent on a request
-// that will time out.
+// The request is shed (rejected as overload) at `retry_us`, after a third of its timeout, so that
+// the transfer is not spent on a request that will time out.
 void Component::wait_for_bytes(OpId op, uint64_t bytes) {
   op = renew_id(op);
   RequestState& pending = state_of(op);

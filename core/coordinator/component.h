@@ -1,6 +1,7 @@
 // The base class of the coordinator's components (listed in coordinator.h). A component is created
 // on the stack for one call, and advances one request. The request's progress is in its
-// RequestState, which the component finds by the request's operation ID.
+// RequestState, which the component finds by the request's operation ID. Outcome kUnknown tells the
+// client that its mutation may have been applied.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +20,7 @@ namespace vordb::coordinator {
 // The state that all requests of a shard share.
 struct SharedState {
   uint16_t shard = 0;
-  HlcClock hlc;
+  HlcClock hlc;  // the hybrid logical clock, for the time at which expiry is evaluated
   OpTable<RequestState> requests;  // the requests in flight
   ConcurrencyControl concurrency;
   TransferControl transfers;
@@ -35,6 +36,7 @@ struct Component {
   Turn& turn;
 
   // ---- for a request that has no operation ID yet
+  // Returns the initial state of the request, whose timeout begins now.
   RequestState make_pending(const AdmittedRequest& request) const;
   void respond(const AdmittedRequest& request, ClientReply&& reply);
   void reject(const AdmittedRequest& request, ClientError error);
@@ -47,10 +49,12 @@ struct Component {
   OpId renew_id(OpId op);
   // Suspends the request until `bytes` are reserved for it. Its read or mutation then restarts.
   void wait_for_bytes(OpId op, uint64_t bytes);
+  // Removes the request, updates the load statistics, and sends the reply.
   void finish(OpId op, ClientReply&& reply);
-  // The outcome becomes kUnknown if the request's mutation was applied or resent.
+  // Finishes with an error. It becomes kUnknown if the request's mutation was applied or resent.
   void fail(OpId op, ClientError error);
 
+  // Whether other owners are preferred to the local vnode, which would probably reject the request.
   bool should_avoid_local(PlacementId placement) const {
     return shared.local_replicas.should_avoid(placement, turn);
   }

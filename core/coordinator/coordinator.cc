@@ -36,6 +36,7 @@ Coordinator::Coordinator(uint16_t shard, uint64_t first_op) {
 
 void Coordinator::submit(ClientRequest&& request, Turn& turn) {
   shared_.concurrency.update_limit(turn);
+  // A request must not overtake the queued requests of its connection.
   if (admission().has_requests(request.connection)) return enqueue(std::move(request), turn);
   if (KeyRequests({shared_, turn}).try_cached_read(request)) return;
   const bool has_slot =
@@ -143,6 +144,7 @@ void Coordinator::tick(Turn& turn) {
   const bool has_queue = !admission().empty();
   for (const ClientRequest& request : shared_.concurrency.tick(shared_.requests.size(), turn))
     shed(request, turn);
+  // Requests that wait for a failed replica give up their slots only if others are waiting for one.
   if (has_queue) shared_.concurrency.exempt_stuck_requests(shared_.requests, turn);
   shared_.transfers.tick(turn);
   if (!shared_.requests.empty()) Retrier({shared_, turn}).check_deadlines();

@@ -4,6 +4,8 @@
 //
 // A placement is a partition at one replication factor, and a vnode is one owner's replica of it.
 // Most methods take a Turn, which gives them the configuration and the means to send messages.
+// A request for a large value first reserves its size in the shard's ByteBudget, which limits the
+// bytes in flight.
 //
 //   validation.h       the checks before a request starts
 //   key_requests.h     starts a read or mutation of one key
@@ -29,7 +31,7 @@
 // - Each request gets exactly one reply. kRejected means that nothing was or will be applied. Once
 //   a mutation has been sent to an owner, a failure is reported as kUnknown unless that owner
 //   rejects it.
-// Labels such as C11 refer to rules in docs/internals/membership.md.
+// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include <cstdint>
@@ -66,8 +68,12 @@ class Coordinator {
   void step(KeyListReply reply, Turn& turn);
   void step(KeyAck ack, Turn& turn);
   void step(BucketChangeReply reply, Turn& turn);
+  // A reply that shows writes of another node's replica is held until the key's shard has recorded
+  // them, so that later mutations through this node supersede them (node_context.h). The shard
+  // confirms this by returning the Observation, which releases the reply.
   void step(const Observation& recorded, Turn& turn);
-  // Returns the state of the operation that a response from another node refers to.
+  // Returns the state of the operation that a response from another node refers to. The simulator
+  // uses it to classify messages.
   ReceiverState state_for(const pb::PeerMessage& response) const;
   // Applies a new configuration to pending operations. An operation starts a new attempt if its
   // partition version has changed, and stops counting members that were removed.
@@ -95,6 +101,7 @@ class Coordinator {
     return shared_.concurrency.is_saturated(shared_.responder.locks().waiter_count());
   }
   const AdmissionQueue& admission() const { return shared_.concurrency.queue(); }
+  // The numbers of requests that were rejected, and of retries that were postponed, under overload.
   uint64_t shed_requests() const { return shared_.concurrency.shed_requests(); }
   uint64_t deferred_retries() const { return shared_.concurrency.deferred_retries(); }
   // The number of replies whose causal context was omitted because it was too large.

@@ -46,6 +46,7 @@ void add_keys(ListingPart& part, KeyListReply&& reply) {
 
 void KeyLister::list_keys(AdmittedRequest&& request) {
   const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
+  // Not always an error: a Redis database that was never written has no bucket, and is empty.
   if (!bucket) return RedisReader(*this).handle_missing_bucket(request);
   if (std::optional<ClientError> error = check_type(request, *bucket))
     return reject(request, *std::move(error));
@@ -64,7 +65,7 @@ void KeyLister::list_keys(AdmittedRequest&& request) {
   }
   if (request.limit > kMaxPage) {
     return reject(request, rejected(ErrorCode::kBadRequest, "`limit` is too large",
-                                    "use a value from 1 to 10000"));
+                                    "use a value from 1 to " + std::to_string(kMaxPage)));
   }
   listing.bucket = bucket->id;
   listing.replication_n = bucket->config.replication_n;
@@ -126,7 +127,7 @@ void KeyLister::request_part(OpId op) {
   if (listing.wants_all_replicas) {
     // An early retry would only add work for an owner that is slow.
     part.retry_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn) / 4;
-    part.attempts += part.attempts <= kMaxAttempts;
+    if (part.attempts <= kMaxAttempts) ++part.attempts;  // saturates, to avoid an overflow
     if (try_complete_part(op)) return;
     for (const NodeNumber node : sets.nodes) {
       if ((sets.bit(node) & sets.owners & sets.members) != 0 && !has_node(part.responders, node))
@@ -136,16 +137,20 @@ void KeyLister::request_part(OpId op) {
   }
   const bool self_last = should_avoid_local(pending.placement);
   NodeNumber to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
-  if (to == 0) to = choose_replica(sets, sets.owners, part.tried_owners = 0, self_last, turn);
+  if (to == 0) {  // every owner has been tried: start over
+    part.tried_owners = 0;
+    to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
+  }
   if (to == 0) return;  // no owner is left: the listing will time out
   part.tried_owners |= sets.bit(to);
   turn.outbox.push_back(to_owner(to, std::move(list), turn));
 }
 
-void KeyLister::merge_part(KeyListReply&& reply) {
+// Adds one owner's response to a part of a listing on all replicas.
+void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   const RequestState& pending = state_of(reply.op);
   ListingPart& part = *state_of(reply.op).part;
-  const NodeNumber node = reply.node == 0 ? turn.node : reply.node;
+  const NodeNumber node = node_or_self(reply.node, turn);
   if (OwnerSets::of(turn.configuration, pending.placement).bit(node) == 0 ||
       has_node(part.responders, node))
     return;
@@ -154,6 +159,7 @@ void KeyLister::merge_part(KeyListReply&& reply) {
     part.responders.push_back(node);
     add_keys(part, std::move(reply));
   } else if (reply.error->code == ErrorCode::kBucketNotFound && node == turn.node) {
+    // Only the local error proves a deletion. Another node may not know the bucket yet.
     return end_listing(part.listing, ClientReply::from_error(*std::move(reply.error)));
   } else if (!has_node(part.failed_nodes, node)) {
     part.failed_nodes.push_back(node);
@@ -181,6 +187,8 @@ bool KeyLister::try_complete_part(OpId op) {
     missing.push_back(node);
   }
   listing.missing_nodes.insert(listing.missing_nodes.end(), missing.begin(), missing.end());
+  // Each completed part allows one more concurrent part. The first parts fill the page of a large
+  // bucket, while a sparse bucket soon reaches full parallelism.
   ++listing.max_parts;
   part.is_done = true;
   collect_parts(part.listing);
@@ -192,10 +200,11 @@ void KeyLister::handle_list_reply(KeyListReply reply) {
   if (!pending || !pending->part || pending->part->is_done) return;
   ListingPart& part = *pending->part;
   const OpId listing = part.listing;
-  if (state_of(listing).listing->wants_all_replicas) return merge_part(std::move(reply));
+  if (state_of(listing).listing->wants_all_replicas) return merge_replica_reply(std::move(reply));
   if (reply.error) {
     const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
-    const bool all_tried = choose_replica(sets, sets.owners, part.tried_owners, false, turn) == 0;
+    const bool all_tried =
+        choose_replica(sets, sets.owners, part.tried_owners, /*self_last=*/false, turn) == 0;
     if (!all_tried) return request_part(reply.op);
     // An owner that is receiving a snapshot will be ready soon: tick() retries until the deadline.
     if (reply.error->code == ErrorCode::kNotReady) return;
@@ -208,7 +217,8 @@ void KeyLister::handle_list_reply(KeyListReply reply) {
   collect_parts(listing);
 }
 
-// Consumes the completed parts, in partition order.
+// Consumes the completed parts, in partition order. The page ends when it is full, when an owner
+// has stopped early, or when the listing has reached its own work limits.
 void KeyLister::collect_parts(OpId op) {
   ListingState& listing = *state_of(op).listing;
   while (!listing.parts.empty() && shared.requests.find(listing.parts.front())->part->is_done) {
@@ -234,7 +244,7 @@ void KeyLister::collect_parts(OpId op) {
     } else {
       continue;
     }
-    page.progress = uint16_t(1000U * partition / turn.configuration.ring_size);
+    page.progress = uint16_t(1000U * partition / turn.configuration.ring_size);  // per mille
     return end_listing(op, std::move(page));
   }
   if (listing.parts.empty() && listing.next_partition >= turn.configuration.ring_size) {

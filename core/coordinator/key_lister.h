@@ -1,8 +1,11 @@
-// Lists the keys of a bucket in partition order, one page at a time (core/api/key_cursor.h).
+// Lists the keys of a bucket in partition order, one page at a time (core/api/key_cursor.h). The
+// query for one partition is a part (ListingPart), and has an operation ID of its own. In a
+// multi-node cluster, several parts run concurrently.
 //
-// Each partition is read from one owner, with failover to the next, or with `all_replicas` from
-// all reachable owners. In a multi-node cluster, several partitions are queried concurrently. The
-// work per page is bounded, so a page that is not the last one may be short or even empty.
+// Each part reads from one owner, with failover to the next, or with `all_replicas` from all
+// reachable owners. The work per page is bounded, so a page that is not the last one may be short
+// or even empty. Owners report how many deleted and expired keys they scanned (`skipped_keys`) and,
+// if they reached their work limit, the last key that they scanned (`stopped_after`).
 #pragma once
 
 #include <string>
@@ -15,16 +18,18 @@ class KeyLister : Component {
  public:
   explicit KeyLister(const Component& parent) : Component(parent) {}
 
+  // Validates a request for one page, and starts its first parts.
   void list_keys(AdmittedRequest&& request);
   // Sends or retries the query for one partition. `op` holds a ListingPart.
   void request_part(OpId op);
+  // Handles one owner's response to a part.
   void handle_list_reply(KeyListReply reply);
   // Cancels the remaining parts and sends `reply`, with the collected keys unless it is an error.
   void end_listing(OpId op, ClientReply reply);
 
  private:
   void request_next_parts(OpId op, std::string after);
-  void merge_part(KeyListReply&& reply);
+  void merge_replica_reply(KeyListReply&& reply);
   bool try_complete_part(OpId op);
   void collect_parts(OpId op);
 };

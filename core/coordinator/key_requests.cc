@@ -76,7 +76,7 @@ std::optional<CachedKey> KeyRequests::find_cached(const ClientRequest& request,
   read.placement = placement_of(bucket, read.key, read.key_hash, turn.configuration);
   read.wants_context = !bucket.is_redis();
   const bool local_suffices = is_sole_owner(read.placement, turn) ||
-                              (!is_strict(bucket) && is_owned_here(read.placement, turn));
+                              (!is_strict(bucket) && is_local_quorum(read.placement, turn));
   if (request.all_replicas && !is_sole_owner(read.placement, turn)) return std::nullopt;
   if (r != 1 || !local_suffices || should_avoid_local(read.placement)) return std::nullopt;
   read.partition_version = turn.configuration.partition(read.placement).partition_version;
@@ -105,6 +105,7 @@ LockRequest KeyRequests::locks_for(const ClientRequest& request) const {
 void KeyRequests::access_key(AdmittedRequest&& request) {
   const Bucket* bucket = bucket_of(request, turn);
   if (!bucket) return RedisReader(*this).handle_missing_bucket(request);
+  // kGet reads a key of any type.
   if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;
   if (std::optional<ClientError> error = check_key_request(request, *bucket))
     return reject(request, *std::move(error));
@@ -152,6 +153,7 @@ void KeyRequests::mutate(AdmittedRequest&& request, const Bucket& bucket) {
   const uint8_t w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);
   const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
   const bool is_dependent = type.depends_on_state(mutation, bucket);
+  // The executing owner must act on the state of a read quorum (C16), unless it is the only owner.
   const bool read_first = !sole && is_dependent && is_strict(bucket);
   mutation.uses_node_context = is_dependent && uses_node_context(bucket, turn);
   mutation.checks_node_context = mutation.uses_node_context && !pending.has_single_entry();
@@ -160,8 +162,9 @@ void KeyRequests::mutate(AdmittedRequest&& request, const Bucket& bucket) {
   const bool any_owner = sole || (!mutation.causal_context && mutation.request_token.empty());
   // A large value needs a reservation, because it will be replicated.
   const bool is_large = !sole && payload_bytes(mutation) > max_unreserved_bytes(turn);
-  if (w == 1 && !read_first && !is_large && any_owner && is_owned_here(mutation.placement, turn) &&
-      !should_avoid_local(mutation.placement)) {
+  // The direct path: the local vnode's reply completes the request.
+  if (w == 1 && !read_first && !is_large && any_owner &&
+      is_local_quorum(mutation.placement, turn) && !should_avoid_local(mutation.placement)) {
     mutation.timeout_ms = pending.apply_timeout_ms(turn);
     mutation.op = shared.requests.insert(std::move(pending));
     const ActorId to{ActorKind::kVnode, 0, mutation.placement};
@@ -209,6 +212,7 @@ void KeyRequests::read(AdmittedRequest&& request, const Bucket& bucket) {
   // A backup of the last replica must be possible, even if R is 1 and W is higher.
   if (request.all_replicas && request.r == 1) quorum.is_strict = false;
   quorum.w = quorum.is_strict ? bucket.config.write_quorum : 0;
+  // A strict read completes once W owners hold its result, which W equal responses prove (C14).
   quorum.responses_needed = std::max(r, quorum.w);
   quorum.read = std::move(read);
   if (bucket.is_redis()) {

@@ -1,5 +1,11 @@
-// Validates and dispatches single-key requests. A request that a local vnode can serve alone is
-// sent to it directly. Any other request gets a QuorumState and involves other replicas.
+// Validates and dispatches single-key requests. A cached read and a mutation that the local vnode
+// can serve alone take a direct path. Any other request gets a QuorumState, which tracks its
+// progress among the owners, and continues in Reader or Writer.
+//
+// A bucket or read is strict if W + R > N. A placement is a partition at one replication factor. A
+// request's `w` or `r` of 0 selects the bucket's quorum. The node context records the writes that
+// this node has shown to clients, which later mutations must supersede (D19).
+// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include <optional>

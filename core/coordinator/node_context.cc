@@ -42,6 +42,7 @@ bool try_plan_read_first(QuorumState& quorum, const KeyMutationReply& rejection)
 void NodeContextTracker::observe_entry(RequestState& pending, const crdt::Entry& entry) {
   Observation* observation = observation_of(pending, turn);
   if (!observation) return;
+  // A later write supersedes a register by its timestamp, but other entries only by their dots.
   if (pending.has_single_entry()) {
     observation->hlc = std::max(observation->hlc, entry.highest_hlc());
   } else {
@@ -69,9 +70,12 @@ void NodeContextTracker::abandon_read_first(OpId op) {
 bool NodeContextTracker::try_complete_read_first(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
+  // `causal_context` holds the writes that the mutation must observe, and `merged_token` those that
+  // the responders have seen.
   const OwnerMask missing = quorum.sets.members & ~quorum.responders;
   const OwnerMask awaited = missing & ~suspected_replicas(quorum.sets, turn);
-  // A write that no replica has was lost with its disk, and needs no cancellation.
+  // A write that no replica has was lost with its disk, and needs no cancellation. Former owners
+  // that are still handing off their data (draining) may have it too.
   const bool has_all_replicas =
       missing == 0 && turn.configuration.partition(pending.placement).draining_owners.empty();
   const bool is_covered =
@@ -79,12 +83,14 @@ bool NodeContextTracker::try_complete_read_first(OpId op) {
   KeyMutation& mutation = *quorum.mutation;
   const bool is_removal = !mutation.causal_context && types::is_removal(mutation.operation);
   if (is_covered || !is_removal) {
+    // Wait for the remaining healthy owners, but only until the first retry.
     if ((awaited & ~quorum.tried_owners) != 0 && quorum.retry_round == 0) return false;
     // Other mutations need the missing writes only if their owner finds the key expired.
     mutation.node_context = is_covered ? nullptr : quorum.causal_context;
     Reader(*this).merge_reads(op);
     return true;
   }
+  // A removal would leave the missing writes in effect, so it waits for them and finally fails.
   quorum.error =
       ClientError{ErrorCode::kUnavailable, Outcome::kRejected, kUnreachableWritesMessage, "retry"};
   if (awaited != 0 || quorum.retry_round < turn.env.knobs.coordinator.max_retry_rounds)

@@ -1,12 +1,13 @@
 // The coordinator's part of D19: a mutation through this node supersedes whatever earlier requests
 // through this node have read or written, even if W + R <= N and it has no causal context.
 //
-// A reply that shows writes of another node's replica is held until the key's shard has added them
-// to the node context (core/shard/node_context.h). That shard attaches the node context to later
-// mutations. An owner that may be behind it rejects the mutation, which is then repeated with a
-// read first, like a mutation with W + R > N (C16).
-// Rules such as C11 are in docs/internals/membership.md, and those such as D19 and I8 in
-// replication.md.
+// The node context (core/shard/node_context.h) records the writes that this node has shown to
+// clients on behalf of other nodes' replicas. A reply that shows such writes is held until the
+// key's shard has recorded them. That shard attaches the node context to later mutations. An owner
+// that may be behind it rejects the mutation. The coordinator then reads the key from all owners
+// (the "read first"), has the result sent to the executing owner, and repeats the mutation, as for
+// a mutation with W + R > N (C16).
+// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include "core/coordinator/component.h"

@@ -1,5 +1,9 @@
 // Tests of per-connection ordering in the coordinator: a request that has to wait runs exactly
-// once, with its own timeout.
+// once, with its own timeout. Requests without a connection are not ordered.
+//
+// The coordinator runs on node 1, and the test acts as the owners. A bucket named "lww 2,1" holds
+// registers with N = 3, W = 2 and R = 1. Writes time out after 5 s, and reads after 3 s.
+// Harness({...}) takes the owners. All requests use the same key.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_harness.h"
@@ -24,12 +28,12 @@ ClientId submit(Harness& harness, uint64_t connection, Operation operation,
 
 TEST_CASE("order: a read is sent once the preceding mutation has completed") {
   Harness harness({1, 2, 3});
-  harness.warm_up("lww 1,1");
+  harness.warm_up("lww 1,1");  // so that the reads need not wait for a size estimate
   const ClientId put = submit(harness, 7, Operation::kPut, "lww 1,1");
   const ClientId get = submit(harness, 7, Operation::kGet, "lww 1,1");
   const ClientId other = submit(harness, 8, Operation::kGet, "lww 1,1");
   const ClientId none = harness.submit(Operation::kGet, "lww 1,1");
-  CHECK(harness.count<KeyRead>() == 2);
+  CHECK(harness.count<KeyRead>() == 2);  // `other` and `none`
   CHECK(harness.unfinished_requests() == 4);
   const KeyMutation mutation = harness.take<KeyMutation>(1);
   SUBCASE("the mutation succeeds") {
@@ -56,7 +60,7 @@ TEST_CASE("order: a read is sent once the preceding mutation has completed") {
 
 TEST_CASE("order: a request that is rejected before being sent does not block others") {
   Harness harness({1, 2, 3});
-  ClientRequest bad = harness.request(Operation::kSetAdd, "lww 1,1");
+  ClientRequest bad = harness.request(Operation::kSetAdd, "lww 1,1");  // the wrong type
   bad.connection = 7;
   const ClientId rejected = harness.submit(std::move(bad));
   CHECK(harness.has_failed(rejected, Outcome::kRejected));
@@ -96,7 +100,7 @@ TEST_CASE("order: mutations of a key run concurrently only in a single-node clus
     Harness harness({1});
     harness.configuration().members.resize(1);
     CHECK(two_puts(harness) == 2);
-    // After a rejection by the vnode, the next mutation may be sent twice.
+    // After a rejection by the vnode, mutations may be retried, which could reorder them.
     harness.deliver(harness.rejection(harness.take<KeyMutation>(1), 1, ErrorCode::kNotReady));
     harness.deliver(harness.mutation_reply(harness.take<KeyMutation>(1), 1));
     CHECK(two_puts(harness) == 1);

@@ -2,6 +2,10 @@
 // messages are lost, duplicated and reordered, and owners learn of new partition versions late.
 // Each operation must take effect after all operations that completed before it began. The check
 // uses the timestamps that the owners assign to values, which only increase.
+//
+// The coordinator is real, and the test models the three owners. A partition version identifies a
+// set of owners, and a response counts only if the owner has the coordinator's version. A KeyPush
+// asks one owner to send its value to others. The bucket "lww 3,1" has W = 3 and R = 1.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -28,7 +32,7 @@ class RandomRegister {
 
   void run(int steps) {
     for (int i = 0; i < steps; ++i) step();
-    // Stop losing messages: every client must now get a reply.
+    // Stop losing messages: every client must now get a reply. The 150 ticks exceed the timeouts.
     quiescent_ = true;
     for (int i = 0; i < 150; ++i) {
       for (NodeNumber node = 1; node <= kNodes; ++node) owner(node).partition_version = version();
@@ -50,7 +54,7 @@ class RandomRegister {
     uint64_t ms = 0;
   };
   struct Owner {
-    uint64_t partition_version = 20;
+    uint64_t partition_version = 20;  // the harness's initial version
     uint64_t clock = 0;
     Value value;
     std::vector<crdt::Dot> dots;
@@ -67,7 +71,7 @@ class RandomRegister {
     uint64_t floor = 0;  // the highest timestamp of all operations completed before this one began
   };
 
-  uint64_t random(uint64_t below) {
+  uint64_t random(uint64_t below) {  // xorshift64, whose state must not be 0
     state_ ^= state_ << 13;
     state_ ^= state_ >> 7;
     state_ ^= state_ << 17;
@@ -85,7 +89,7 @@ class RandomRegister {
     } else if (action == 3) {
       harness_.advance_ms(50);
     } else if (action == 4 && random(10) == 0) {
-      harness_.change_owners({1, 2, 3});
+      harness_.change_owners({1, 2, 3});  // only the version changes
     } else if (action == 5) {
       owner(NodeNumber(1 + random(kNodes))).partition_version = version();
     } else {
@@ -108,7 +112,7 @@ class RandomRegister {
     } else if (channel == 1 && !replies_.empty()) {
       const size_t at = random(replies_.size());
       Message message = replies_[at];
-      // Else duplicate.
+      // One reply in ten stays in the queue, and is delivered again.
       if (quiescent_ || random(10) != 0) replies_.erase(replies_.begin() + ptrdiff_t(at));
       if (should_drop()) return;
       if (auto* m = std::get_if<KeyMutationReply>(&message)) harness_.deliver(*m);
@@ -226,6 +230,7 @@ TEST_CASE("coordinator: registers with W+R > N are linearizable under network fa
       read += run.read;
       unknown += run.unknown;
     }
+    // Loose bounds, which only show that the runs exercise successes and timeouts.
     CHECK(acknowledged > 500);
     CHECK(read > 500);
     CHECK(unknown > 0);

@@ -92,6 +92,7 @@ void Reader::read_next_replica(OpId op) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const NodeNumber to = choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
                                        should_avoid_local(pending.placement), turn);
+  // A stale response is used alone if no healthy owner is left.
   if (!quorum.responses.empty() && (to == 0 || turn.peers.is_suspected(to))) return merge_reads(op);
   if (to == 0) {
     if (quorum.error && quorum.retry_round >= turn.env.knobs.coordinator.max_retry_rounds)
@@ -135,6 +136,7 @@ void Reader::begin_quorum_read(OpId op) {
 void Reader::send_reads(OpId op, OwnerMask to) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
+  // Slow start: until a bucket's first response, each read is assumed to be large.
   const uint64_t initial = shard_byte_budget(turn) / turn.env.knobs.coordinator.initial_reads;
   const uint64_t expected = shared.transfers.response_sizes().estimate(quorum.read, initial);
   if (expected > pending.reserved_bytes) return wait_for_bytes(op, expected);
@@ -154,6 +156,7 @@ void Reader::send_reads(OpId op, OwnerMask to) {
 }
 
 void Reader::handle_read_reply(KeyReadReply&& reply) {
+  // Start loading the value into the CPU cache, because the reply will copy it.
   if (reply.state && !reply.state->entries.empty()) {
     const crdt::Entry& first = *reply.state->entries[0].entry;
     if (!first.live.empty()) prefetch(first.live[0].payload.value.data());
@@ -172,6 +175,7 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
       wait_for_bytes(reply.op, reply.required_bytes);
     return;
   }
+  // Expiry is evaluated at the latest time of any responder (D14). 0: the key cannot expire.
   if (!reply.error && pending->now_ms != 0) {
     shared.hlc.observe(Hlc::from_ms(reply.now_ms), turn.env.clock.now());
     pending->now_ms = std::max(pending->now_ms, reply.now_ms);
@@ -203,7 +207,7 @@ void Reader::handle_single_read(OpId op, KeyReadReply&& reply) {
   if (reply.error) return fail(op, *std::move(reply.error));
   if (reply.is_stale || !quorum.responses.empty()) {
     // Keep a stale response: it has the replica's own recent writes, and may be the only one.
-    const OwnerMask from = quorum.sets.bit(reply.node == 0 ? turn.node : reply.node);
+    const OwnerMask from = quorum.sets.bit(node_or_self(reply.node, turn));
     if (from == 0 || (quorum.responders & from) != 0) return;
     const bool stale = reply.is_stale;
     if (quorum.responses.empty()) quorum.clear_responses();
@@ -221,13 +225,13 @@ void Reader::handle_single_read(OpId op, KeyReadReply&& reply) {
   reply_to_read(op, out);
 }
 
-// Handles one response to a quorum read. Responses under another partition version are ignored and
-// requested again.
+// Handles one response to a quorum read. A response from an owner with another partition version,
+// and thus another view of the owners, is ignored and requested again (C11).
 void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
   if (turn.env.buggify(CoordinatorFaultPoint::kIgnoreReadResponse)) return;
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  const NodeNumber node = reply.node == 0 ? turn.node : reply.node;
+  const NodeNumber node = node_or_self(reply.node, turn);
   const OwnerMask bit = quorum.sets.bit(node) & quorum.sets.members;
   if (bit == 0 || reply.has_version_changed || (quorum.responders & bit) != 0) return;
   if (reply.error) {
@@ -270,8 +274,9 @@ void Reader::merge_reads(OpId op) {
   if (pending.type == BucketType::kRedis && RedisReader(*this).widen_redis_read(op)) return;
   std::vector<std::string> requested = quorum.read.subkeys;
   if (pending.has_single_entry()) requested = {std::string(crdt::kRegisterSubkey)};
-  const bool exact = quorum.is_strict && pending.operation == Operation::kSetContains;
-  MergedResponses merged = merge_responses(quorum.responses, requested, exact);
+  const bool compare_clocks_if_absent =
+      quorum.is_strict && pending.operation == Operation::kSetContains;
+  MergedResponses merged = merge_responses(quorum.responses, requested, compare_clocks_if_absent);
   if (quorum.redis_read) add_redis_summary(quorum, merged);
   if (quorum.mutation) {
     Writer(*this).prepare_mutation(op, merged);
@@ -301,6 +306,8 @@ void Reader::complete_read(OpId op, const MergedResponses& merged) {
         quorum.reply.missing_replicas.push_back(turn.configuration.member(node)->node_id);
     }
   }
+  // A strict read collects the entries that need a write-back. Any other read records the entries
+  // that the local replica lacks, so that later mutations through this node supersede them (D19).
   OwnerMask holders = quorum.responders;
   const OwnerMask local = quorum.sets.bit(turn.node);
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
@@ -347,9 +354,11 @@ bool Reader::probe_set(OpId op, ClientReply& reply) {
     return false;
   }
   // The next read must be at least as recent as this page.
-  if (absl::StatusOr<CausalToken> page_token = decode_token(reply.context); page_token.ok())
-    (quorum.read.single_replica ? quorum.read.causal_context : quorum.causal_context) =
-        std::make_shared<const CausalToken>(*std::move(page_token));
+  if (absl::StatusOr<CausalToken> page_token = decode_token(reply.context); page_token.ok()) {
+    auto& required =
+        quorum.read.single_replica ? quorum.read.causal_context : quorum.causal_context;
+    required = std::make_shared<const CausalToken>(*std::move(page_token));
+  }
   quorum.tried_owners = 0;
   restart_read(renew_id(op));
   return true;

@@ -1,21 +1,20 @@
-// Reads. If W+R <= N and R is 1, one response is enough, and the owners are tried one at a time. If
-// the responding owner is catching up, another one is read and both responses are merged (D18).
-// Otherwise the owners are read in parallel, and the first R responses of each owner set are
-// merged.
+// Reads one key from its owners. If W+R <= N and R is 1, one response is enough, and the owners are
+// tried one at a time. If the responding owner is still fetching writes that it missed, another one
+// is read and both responses are merged (D18). Otherwise the owners are read in parallel, and the
+// first R responses of each owner set are merged. A partition has two owner sets while it moves.
 //
-// If W+R > N, the client gets its reply once W owners hold every merged entry (C15): immediately if
-// W of the responses show that, and otherwise after a write-back (repairer.h). At least W owners
-// are therefore read even if R is lower, since reading them takes one round trip and writing back
-// to them takes two.
+// If W+R > N (a strict read), the client gets its reply once W owners hold every merged entry
+// (C15): immediately if W of the responses show that, and otherwise after a write-back, which
+// copies the entries to them (repairer.h). At least W owners are therefore read even if R is lower,
+// since reading them takes one round trip and writing back to them takes two.
 //
 // The size of a response is unknown in advance. An owner whose response would exceed the request's
-// byte allowance returns only its size, and the read is repeated with a reservation (I8). Later
-// reads make their reservation first (ResponseSizes).
+// byte allowance returns only its size, and the read is repeated once that size is reserved in
+// the shard's byte budget (I8). Later reads make their reservation first (ResponseSizes).
 //
 // A mutation that depends on the key's state begins with the same read (C16, D19). The result is
-// sent to the owner that will execute the mutation.
-// Rules such as C11 are in docs/internals/membership.md, and those such as D19 and I8 in
-// replication.md.
+// sent to the owner that will execute the mutation, the mutator.
+// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include <string_view>
@@ -32,8 +31,11 @@ class Reader : Component {
   void read_next_replica(OpId op);
   // Discards the responses and reads again, for example after QuorumState::read has changed.
   void restart_read(OpId op);
+  // Discards any responses, and reads from several owners in parallel.
   void begin_quorum_read(OpId op);
+  // Sends the read to the owners in `to`, unless it must first wait for a byte reservation.
   void send_reads(OpId op, OwnerMask to);
+  // Handles one owner's entries, error or response size.
   void handle_read_reply(KeyReadReply&& reply);
   // Calls merge_reads() if the responses are sufficient. Returns false if more are needed.
   bool try_merge_reads(OpId op);

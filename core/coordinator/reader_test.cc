@@ -1,4 +1,16 @@
-// Tests of single-replica reads, quorum reads, write-back and key listing.
+// Tests of single-replica reads, quorum reads, write-back and key listing. If W + R > N, a read
+// replies only when W owners hold its result, and a write-back copies the result to them if
+// necessary. Responses count only under the current partition version, which changes with the
+// owners. C34 is in docs/internals/membership.md, and D18 in replication.md.
+//
+// The coordinator runs on node 1, and the test acts as the owners. A bucket named "lww 2,1" holds
+// registers with N = 3, W = 2 and R = 1; "orswot" holds sets. Writes time out after 5 s, and reads
+// after 3 s. A read tries another owner after 300 ms, and other retries begin after 250 ms.
+//
+// Harness({...}) takes the owners. A KeyPush asks its receiver to send data to the owners in
+// `targets`. ack(op, node, source) reports that `node` has stored data from `source`.
+// respond_to_read() takes the node, its entries and the dots that it has seen, and register_state()
+// takes a value, its dot and its timestamp.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_harness.h"
@@ -62,7 +74,8 @@ TEST_CASE("coordinator: a replica that is catching up does not serve an R=1 read
   std::string expected = "local";
   SUBCASE("a current replica has a newer value") {
     harness.deliver(stale);
-    harness.respond_to_read(2, Harness::register_state(expected = "newer", kDot2, 6), {kDot2});
+    expected = "newer";
+    harness.respond_to_read(2, Harness::register_state(expected, kDot2, 6), {kDot2});
   }
   SUBCASE("the stale replica's own write has not arrived there yet") {
     harness.deliver(stale);
@@ -109,7 +122,7 @@ TEST_CASE("coordinator: differing responses are written back before the reply") 
   CHECK_FALSE(harness.has_reply(client));
   const KeyPush push = harness.take<KeyPush>(2);  // the one that holds the merged value
   CHECK(harness.count<KeyPush>() == 0);
-  CHECK(push.subkeys == std::vector<std::string>{""});
+  CHECK(push.subkeys == std::vector<std::string>{""});  // the subkey of a register
   CHECK(push.targets == std::vector<NodeNumber>{1, 3});
   harness.deliver(harness.ack(push.op, 2, 1));  // node 1 is not a sender, so this does not count
   CHECK_FALSE(harness.has_reply(client));
@@ -244,7 +257,7 @@ TEST_CASE("coordinator: an R>1 read with W+R <= N replies at once and repairs in
   CHECK(harness.reply(client).value == "new");
   const KeyPush push = harness.take<KeyPush>(2);
   CHECK(push.targets == std::vector<NodeNumber>{1});
-  CHECK(push.op == 0);
+  CHECK(push.op == 0);  // no request waits for the acknowledgement
   CHECK(harness.count<KeyPush>() == 0);
 }
 
@@ -293,7 +306,7 @@ TEST_CASE("coordinator: a merged page ends where the shortest response ends") {
   first.more = second.more = true;
   harness.deliver(first);
   harness.deliver(second);
-  REQUIRE_FALSE(harness.has_reply(client));  // they differ in c
+  REQUIRE_FALSE(harness.has_reply(client));  // node 2 has seen the addition of c, and removed it
   const KeyPush push = harness.take<KeyPush>(2);
   CHECK(push.subkeys == std::vector<std::string>{crdt::element_subkey("c")});
   harness.deliver(harness.ack(push.op, 1, 2));
@@ -343,7 +356,8 @@ TEST_CASE(
   std::string value = "old";
   std::vector<std::string> missing = {"node3"};
   SUBCASE("the last replica responds") {
-    harness.respond_to_read(3, Harness::register_state(value = "new", kDot2, 6));
+    value = "new";
+    harness.respond_to_read(3, Harness::register_state(value, kDot2, 6));
     missing.clear();
   }
   SUBCASE("it returns an error") {
@@ -363,8 +377,10 @@ TEST_CASE("coordinator: a listing of all replicas returns their union, and needs
   request.limit = 3;
   const ClientId client = harness.submit(request);
   const auto respond = [&](NodeNumber node, std::vector<std::string> keys) {
-    harness.deliver(KeyListReply{harness.take<KeyList>(node).op, {}, std::move(keys), false, node});
+    harness.deliver(
+        KeyListReply{harness.take<KeyList>(node).op, {}, std::move(keys), /*more=*/false, node});
   };
+  // Keys are listed in storage order: by length, and then by their bytes.
   respond(2, {"b", "aa", "cc"});
   SUBCASE("one replica is too few") {
     harness.suspect({3, 4});
@@ -380,7 +396,7 @@ TEST_CASE("coordinator: a listing of all replicas returns their union, and needs
     CHECK(harness.reply(client).missing_replicas.empty());
   }
   SUBCASE("one is silent") {
-    harness.advance_ms(1600);
+    harness.advance_ms(1600);  // two attempts of 750 ms each
     CHECK(harness.reply(client).items == std::vector<std::string>{"b", "z", "aa"});
     CHECK(harness.reply(client).missing_replicas == std::vector<std::string>{"node4"});
   }
@@ -432,8 +448,9 @@ TEST_CASE("coordinator: slow and partly connected replicas are tried last (C34)"
     harness.submit(Operation::kGet, "lww 2,2");
     CHECK(harness.count<KeyRead>() == 2);
     CHECK(harness.count<KeyRead>(2) == 0);
-    harness.submit(Operation::kGet, "lww 1,3");
+    harness.submit(Operation::kGet, "lww 1,3");  // R = 3 needs node 2
     CHECK(harness.count<KeyRead>(2) == 1);
+    // The retries of both reads go to every owner that has not responded.
     harness.advance_ms(300);
     CHECK(harness.count<KeyRead>(2) == 3);
   }

@@ -1,6 +1,13 @@
-// Tests of mutations that depend on the state of a key (C16). The executing owner first receives
-// the state of a read quorum, and if the mutation is a no-op, W owners must hold the observed
-// state.
+// Tests of mutations that depend on the state of a key (C16 in docs/internals/membership.md). The
+// executing owner first receives the state of a read quorum. If the mutation is a no-op, the state
+// that it observed is written back: copied to W owners before the reply.
+//
+// The coordinator runs on node 1, and the test acts as the owners. A bucket named "lww 2,1" holds
+// registers with N = 3, W = 2 and R = 1; "orswot" holds sets. Writes time out after 5 s, and reads
+// after 3 s. Requests on a set name the element "x". Harness({...}) takes the owners. A KeyPush
+// asks its receiver to send data to the owners in `targets`. ack(op, node, source) reports that
+// `node` has stored data from `source`. respond_to_read() takes the node, its entries and the dots
+// that it has seen, and register_state() takes a value, its dot and its timestamp.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_harness.h"
@@ -14,6 +21,7 @@ namespace {
 
 using Harness = CoordinatorHarness;
 const crdt::Dot kDot1 = Harness::dot(1, 1), kDot2 = Harness::dot(2, 1);
+constexpr uint64_t kNoOp = 0;  // the sequence number of a mutation without a dot
 const std::string kX = crdt::element_subkey("x");
 
 void check_reads_quorum_first(Operation operation) {
@@ -40,8 +48,8 @@ void check_reads_quorum_first(Operation operation) {
     CHECK(harness.count<KeyMutation>() == 0);
     harness.deliver(harness.ack(push.op, 1, 2));
     REQUIRE(harness.count<KeyMutation>(1) == 1);
-    harness.deliver(
-        harness.ack(push.op, 1, 2));  // a duplicate, which must not count for the mutation
+    // Duplicates, which must not count for the mutation.
+    harness.deliver(harness.ack(push.op, 1, 2));
     harness.deliver(harness.ack(push.op, 3, 2));
   }
   SUBCASE("the executing owner is not in the read quorum") {
@@ -62,6 +70,7 @@ void respond_from_others(Harness& harness) {
   harness.respond_to_read(3, Harness::register_state("v", kDot1, 5), {kDot1});
 }
 
+// Checks that node 2 executes the mutation instead of node 1.
 void check_second_mutates(Harness& harness, ClientId client) {
   const KeyMutation m = harness.take<KeyMutation>(2);
   harness.deliver(harness.mutation_reply(m, 2));
@@ -81,6 +90,7 @@ TEST_CASE("coordinator: a register deletion reads a quorum first and needs no wr
 
 TEST_CASE("coordinator: only state-dependent mutations with W+R > N read first") {
   Harness harness({1, 2, 3});
+  // A removal with a causal context names the writes to remove, so it needs no read.
   ClientRequest with_context = harness.request(Operation::kSetRemove, "orswot 2,2");
   with_context.context = encode_token({{3, 0}, {}, {}});
   sign_token(harness.cluster_id(), &with_context.context);
@@ -112,6 +122,7 @@ TEST_CASE("coordinator: only state-dependent mutations with W+R > N read first")
 TEST_CASE("coordinator: an addition to an expired key first reads all entries to purge") {
   Harness harness({1, 2, 3});
   harness.submit(Operation::kSetAdd, "orswot 2,2 ttl");
+  // The expiration time is an entry with dot(1, 99). A read without subkeys loads all entries.
   const auto expired = Harness::set_state({{"y", kDot1}}, harness.wall_ms() - 10);
   const auto meta_only = Harness::set_state({}, harness.wall_ms() - 10);
   CHECK_FALSE(harness.take<KeyRead>(3).subkeys.empty());
@@ -133,7 +144,7 @@ TEST_CASE("coordinator: a no-op removal waits until W owners hold the observed s
   harness.respond_to_read(1, nullptr, {kDot1});
   harness.respond_to_read(2, nullptr, {});
   const KeyMutation m = harness.take<KeyMutation>(1);
-  harness.deliver(harness.mutation_reply(m, 1, 0));
+  harness.deliver(harness.mutation_reply(m, 1, kNoOp));
   SUBCASE("it succeeds once they do") {
     CHECK_FALSE(harness.has_reply(client));
     const KeyPush push = harness.ack_push(1, {2});
@@ -150,7 +161,7 @@ TEST_CASE("coordinator: a no-op removal waits until W owners hold the observed s
     const KeyPush before = harness.take<KeyPush>(1);
     harness.deliver(harness.ack(before.op, 2, 1));
     const KeyPush after = harness.take<KeyPush>(1);
-    CHECK(after.partition_version == 21);
+    CHECK(after.partition_version == 21);  // 20 before change_owners()
     harness.deliver(harness.ack(after.op, 3, 1));
     CHECK_FALSE(harness.has_reply(client));  // node 1 has not acknowledged under the new version
     harness.deliver(harness.ack(after.op, 1, 1));
@@ -164,7 +175,7 @@ TEST_CASE("coordinator: deleting a set writes back every entry that an owner rep
   harness.respond_to_read(1, nullptr, {kDot1, kDot2});
   harness.respond_to_read(2, Harness::set_state({{"x", kDot1}}), {kDot1});
   const KeyMutation m = harness.take<KeyMutation>(1);
-  harness.deliver(harness.mutation_reply(m, 1, 0));
+  harness.deliver(harness.mutation_reply(m, 1, kNoOp));
   CHECK_FALSE(harness.has_reply(client));
   CHECK(harness.ack_push(1, {3}).subkeys == std::vector<std::string>{kX});
   CHECK(harness.has_succeeded(client));

@@ -42,7 +42,7 @@ bool RedisReader::try_cached_redis_read(const ClientRequest& request) {
   const std::optional<CachedKey> found = KeyRequests(*this).find_cached(request, *bucket);
   if (!found) return false;
   ClientReply reply = redis::to_client_reply(
-      program.run(*found->state, nullptr, {found->now_ms, request.is_resp3}));
+      program.run(*found->state, /*writer=*/nullptr, {found->now_ms, request.is_resp3}));
   reply.operation = request.operation;
   shared.responder.respond(request.client, {}, std::move(reply), turn);
   return true;
@@ -65,7 +65,8 @@ void RedisReader::handle_missing_bucket(const AdmittedRequest& request) {
   }
   ClientReply reply;
   if (request.operation == Operation::kRedisRead)
-    reply = redis::to_client_reply(program.run({}, nullptr, {0, request.is_resp3}));
+    reply = redis::to_client_reply(
+        program.run(/*state=*/{}, /*writer=*/nullptr, {.is_resp3 = request.is_resp3}));
   respond(request, std::move(reply));
 }
 
@@ -78,11 +79,14 @@ bool RedisReader::widen_redis_read(OpId op) {
   const redis::Program program(quorum.mutation ? quorum.mutation->value
                                                : quorum.redis_read->commands);
   const redis::Type type = largest.rows.front().type;
+  // No recount is needed if the key has one type, the commands depend only on the members that were
+  // read, and all owners have the same instances.
   if (type == largest.rows.back().type && program.reads_only_members_of(type) &&
       std::all_of(quorum.responses.begin(), quorum.responses.end(), [&](const auto& response) {
         return summary_of(response).has_same_instances(largest);
       }))
     return false;
+  // An unlimited scan of all members, which is_recount() recognizes.
   Selection{{}, MemberScan::kAllTypes, std::string(redis::kMembersBegin), UINT32_MAX}.apply_to(
       quorum.read);
   Reader(*this).restart_read(renew_id(op));
@@ -93,7 +97,8 @@ void RedisReader::abandon_recount(OpId op) {
   QuorumState& quorum = quorum_of(op);
   quorum.may_read_whole_key = false;
   if (quorum.mutation) {
-    Selection{redis::Program(quorum.mutation->value).select({}, 0).members}.apply_to(quorum.read);
+    Selection{redis::Program(quorum.mutation->value).select(/*page_begin=*/{}, /*seed=*/0).members}
+        .apply_to(quorum.read);
   } else {
     const RedisRead& read = *quorum.redis_read;
     redis::Program(read.commands).select(read.page_begin, read.seed).apply_to(quorum.read);
@@ -105,7 +110,7 @@ void add_redis_summary(const QuorumState& quorum, MergedResponses& merged) {
   const OwnerResponse& largest = largest_response(quorum);
   // The samples of different owners cover different members, so they cannot be merged.
   if (quorum.read.scan == MemberScan::kSample && !summary_of(largest).rows.empty()) {
-    merged = {largest.state, false, {}, {}};
+    merged = {largest.state, /*more=*/false, /*last_subkey=*/{}, /*entries=*/{}};
     return;
   }
   auto state = std::make_shared<KeyState>(*merged.state);

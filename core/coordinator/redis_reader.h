@@ -1,13 +1,14 @@
 // Reads of Redis keys. The owners return entries, as for the other types, and the coordinator runs
-// the commands on them.
+// the commands (a redis::Program) on them.
+//
+// A key's members are its set elements or hash fields, and a read loads only those that it needs.
+// Each owner also returns its summary of the key (core/types/redis/data/summary.h), which has one
+// row with a member count for each type and instance. An instance is one creation of the key.
 //
 // Entries from several owners are merged, but summaries cannot be. If the result may depend on
 // members that were not read, the read is therefore repeated for the whole key, and the summary is
 // recounted. For a key above kMaxRecountedMembers or kMaxRecountedBytes, the largest of the
-// summaries is used instead.
-//
-// A key's summary (core/types/redis/data/summary.h) counts its members: set elements or hash
-// fields. Rules such as C11 are in docs/internals/membership.md.
+// summaries is used instead. Rules C1 to C38 are in docs/internals/membership.md.
 #pragma once
 
 #include "core/coordinator/component.h"

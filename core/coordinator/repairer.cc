@@ -1,5 +1,7 @@
 #include "core/coordinator/repairer.h"
 
+#include <bit>
+
 #include "core/base/assert.h"
 #include "core/coordinator/reader.h"
 #include "core/coordinator/writer.h"
@@ -8,6 +10,8 @@ namespace vordb::coordinator {
 
 namespace {
 
+// Returns the owners that have the merged entries: from the start, or because they have
+// acknowledged every sender. acked_senders[i] holds the senders that owner i has acknowledged.
 OwnerMask up_to_date_owners(const QuorumState& quorum) {
   OwnerMask holders = quorum.entry_holders;
   for (size_t i = 0; i < quorum.acked_senders.size(); ++i) {
@@ -21,14 +25,14 @@ OwnerMask up_to_date_owners(const QuorumState& quorum) {
 
 OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn) {
   const OwnerMask self = sets.bit(turn.node) & mask;
-  return self != 0 ? self : mask & (~mask + 1);
+  return self != 0 ? self : OwnerMask{1} << std::countr_zero(mask);
 }
 
 void Repairer::read_repair(const RequestState& pending, const MergedResponses& merged) {
   if (turn.env.buggify(CoordinatorFaultPoint::kSkipReadRepair)) return;
   const QuorumState& quorum = *pending.quorum;
-  OwnerMask holders = quorum.responders;
-  KeyPush push;
+  OwnerMask holders = quorum.responders;  // the owners that are up to date for every entry
+  KeyPush push;  // without an operation ID, because no acknowledgement is needed
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (entry.holders == quorum.responders) continue;
     holders &= entry.holders;
@@ -36,6 +40,7 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
   }
   if (push.subkeys.empty()) return;
   ++shared.read_repairs;
+  // If no owner has everything, all responders send their entries to each other.
   const OwnerMask senders =
       holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
   push.shard = shared.shard;
@@ -85,6 +90,7 @@ void Repairer::push_entries(OpId op) {
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
 }
 
+// Continues the request if enough owners are up to date: the mutator, or W owners for a write-back.
 void Repairer::check_push_acks(OpId op) {
   QuorumState& quorum = quorum_of(op);
   const OwnerMask holders = up_to_date_owners(quorum);
@@ -109,6 +115,8 @@ void Repairer::push_mutation(OpId op) {
   std::vector<NodeNumber> missing;
   for (const NodeNumber node : quorum.sets.nodes) {
     if ((quorum.sets.bit(node) & quorum.sets.members & ~quorum.mutation_holders) == 0) continue;
+    // A push whose target is its own receiver sends no data. It only asks for an acknowledgement,
+    // in case the owner has the mutation and its first acknowledgement was lost.
     push.targets = {node};
     turn.outbox.push_back(to_owner(node, push, turn));
     if (node != quorum.mutator) missing.push_back(node);
@@ -122,17 +130,19 @@ void Repairer::push_mutation(OpId op) {
 
 void Repairer::handle_ack(KeyAck ack) {
   shared.concurrency.record_response(ack.node, turn);
-  shared.transfers.record_ack(ack.op, ack.node == 0 ? turn.node : ack.node, turn);
+  shared.transfers.record_ack(ack.op, node_or_self(ack.node, turn), turn);
   RequestState* pending = shared.requests.find(ack.op);
   if (!pending || !pending->quorum || ack.is_rejected ||
       turn.env.buggify(CoordinatorFaultPoint::kIgnoreAck))
     return;
   QuorumState& quorum = *pending->quorum;
   const OwnerSets& sets = quorum.sets;
-  const OwnerMask bit = sets.bit(ack.node == 0 ? turn.node : ack.node) & sets.members;
+  const OwnerMask bit = sets.bit(node_or_self(ack.node, turn)) & sets.members;
   if (bit == 0) return;
   switch (quorum.stage) {
     case Stage::kMutating:
+      // An acknowledgement can overtake the mutator's reply. `ignore_acks` is set if the owners
+      // have changed since the mutation was sent, because it may then be for the old owners.
       if (!quorum.ignore_acks) quorum.mutation_holders |= bit;
       return;
     case Stage::kCollecting:
@@ -140,7 +150,7 @@ void Repairer::handle_ack(KeyAck ack) {
       return Writer(*this).check_write_quorum(ack.op);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {
-      const OwnerMask source = sets.bit(ack.source == 0 ? turn.node : ack.source);
+      const OwnerMask source = sets.bit(node_or_self(ack.source, turn));
       for (size_t i = 0; i < quorum.acked_senders.size(); ++i) {
         if (bit == OwnerMask{1} << i) quorum.acked_senders[i] |= source;
       }

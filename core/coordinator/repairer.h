@@ -1,15 +1,20 @@
-// Read repair and write-back: instructs owners to push entries and dots to each other on behalf of
-// a request, and tracks which owners hold them.
+// Copies data between the owners of a key on behalf of a request. The coordinator sends no data
+// itself. It sends a KeyPush to one owner, the sender, which pushes its entries to the target
+// owners. Each target acknowledges to the coordinator once they are durable. Pushes have four uses:
+// - Read repair updates the owners that returned stale entries to a read. Nothing waits for it.
+// - A write-back (Stage::kWritingBack) stores a result on W owners before the client gets it, so
+//   that no later quorum read returns an older state (C15).
+// - Stage::kRepairingOwner gives the result of a quorum read to the owner that will execute a
+//   mutation, the mutator (C16).
+// - Stage::kCollecting resends an applied mutation to the owners that have not acknowledged it.
 //
-// An owner that acknowledges a push of entries from `source` durably holds, under the attempt's
-// partition version, at least the state that `source` returned for the read, including removals.
-// This is because a push is built from durable state, which only grows, and each entry is sent with
-// its clock base. An owner therefore holds the merged entries once it has acknowledged the push of
-// every sender. One sender is enough if its response already equaled the merged result (see
-// merge_responses.h). A sender holds the entries that it sent.
+// If one owner's response already equals the merged result of the read, it is the only sender.
+// Otherwise every responder sends its own entries, and a target has the merged result once it has
+// acknowledged all senders. This holds because a sender's durable state only grows, and because a
+// push also conveys removals: it includes the range of dots that the sender has seen.
 //
-// An owner that acknowledges a dot has it in its durable clock, so it has merged the mutation's
-// effect on all entries.
+// Acknowledgements count only under the current partition version, which changes with the owners of
+// the partition (C11). Rules C1 to C38 are in docs/internals/membership.md.
 #pragma once
 
 #include "core/coordinator/component.h"
@@ -27,13 +32,14 @@ class Repairer : Component {
   // Queries each owner that has not acknowledged the mutation, and asks the executing owner to send
   // it to them.
   void push_mutation(OpId op);
+  // Counts an owner's acknowledgement of a push or of a mutation's delta.
   void handle_ack(KeyAck ack);
 
  private:
   void check_push_acks(OpId op);
 };
 
-// Picks one owner from `mask` to send entries, preferring this node.
+// Picks one owner from `mask`, which must not be empty, to send entries, preferring this node.
 OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn);
 
 }  // namespace vordb::coordinator

@@ -1,7 +1,10 @@
 // Sends replies, and orders the requests of each connection: a request holds its locks
 // (state/lock_table.h) from its start until its reply.
-// Rules such as C11 are in docs/internals/membership.md, and those such as D19 and I8 in
-// replication.md.
+//
+// A reply that shows writes of another node's replica is held until the key's shard has added them
+// to the node context, the record of the writes that later mutations through this node must
+// supersede (D19 in docs/internals/replication.md). An Observation carries the writes to that
+// shard, which returns it as confirmation.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +22,7 @@ class Responder {
   explicit Responder(uint16_t shard) : shard_(shard) {}
 
   // Returns false if the request must wait for a lock. It is then moved into a queue, and
-  // pop_unblocked() returns it later.
+  // pop_unblocked() returns it later. Requests without a connection (ID 0) are not ordered.
   bool acquire_locks(AdmittedRequest& request) {
     return request.connection == 0 || locks_.acquire(request);
   }
@@ -27,10 +30,10 @@ class Responder {
   bool has_unblocked() const { return next_unblocked_ < unblocked_.size(); }
   AdmittedRequest pop_unblocked();
 
-  // Releases the locks, signs the reply's causal context, and sends the reply.
+  // Releases the locks and sends the reply. Its causal context, which clients send back with later
+  // requests, is signed so that the cluster can verify it.
   void respond(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
-  // Like respond(), but a reply that shows writes of another node's replica is held until the key's
-  // shard has added them to its node context (D19) and release_held_reply() is called.
+  // Like respond(), but holds the reply until release_held_reply() if the node context needs it.
   void complete(OpId op, const RequestState& pending, ClientReply&& reply, Turn& turn) {
     if (pending.quorum && pending.quorum->observation && try_hold_reply(op, pending, reply, turn))
       return;
@@ -44,6 +47,7 @@ class Responder {
   size_t waiting_requests() const {
     return locks_.waiter_count() + (unblocked_.size() - next_unblocked_) + held_replies_.size();
   }
+  // The number of replies whose causal context was omitted because it was too large.
   uint64_t omitted_contexts() const { return omitted_contexts_; }
 
  private:

@@ -14,8 +14,9 @@ namespace vordb::coordinator {
 
 namespace {
 
-// Trying another replica is cheap and bounded by the number of replicas, so it needs no budget.
-// Retries in these stages are neither.
+// Whether a retry counts against the retry budget, which keeps retries from amplifying an overload.
+// Retries in these stages make owners read and resend data. Trying another replica is cheap and
+// bounded by the number of replicas, so it needs no budget.
 bool needs_retry_budget(const RequestState& pending) {
   if (!pending.quorum) return false;
   const Stage stage = pending.quorum->stage;
@@ -42,14 +43,14 @@ void Retrier::check_deadlines() {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   std::vector<OpId> expired;
   std::vector<OpId> due;
-  std::vector<OpId> blocked;
+  std::vector<OpId> blocked;  // wait only for failed replicas, and lose their byte reservation
   shared.requests.for_each([&](OpId op, const RequestState& pending) {
-    uint64_t transfer_us = 0;
+    uint64_t transfer_us = 0;  // postpones the retry of a request for a large value
     if (pending.reserved_bytes != 0) {
       transfer_us = std::min(now_us, transfer_delay_us(pending, turn));
       if (is_transfer_blocked(pending, shared.concurrency, turn)) blocked.push_back(op);
     }
-    if (pending.part) {
+    if (pending.part) {  // one partition of a key listing, which has no deadline of its own
       if (pending.part->retry_us <= now_us && !pending.part->is_done) due.push_back(op);
     } else if (pending.deadline_us <= now_us) {
       expired.push_back(op);
@@ -160,6 +161,8 @@ void Retrier::apply_configuration(OpId op) {
   quorum.tried_owners = quorum.retry_round = 0;
   if (pending.awaits_bytes) return;
   if (quorum.stage == Stage::kReadingOne) quorum.clear_responses();
+  // The mutation may have been applied, so it keeps its ID and waits for the mutator's reply. Its
+  // acknowledgements are then collected again under the new version (C13).
   if (mutating) {
     quorum.ignore_acks = true;
     quorum.mutation_holders = 0;
@@ -188,7 +191,8 @@ void Retrier::apply_configuration(OpId op) {
 void Retrier::fail_bucket_dropped(OpId op) {
   const RequestState& pending = state_of(op);
   // The read overlaps a FLUSHDB, and takes effect right after it.
-  if (pending.quorum->redis_read) return finish(op, build_reply(pending, {}, false, {}));
+  if (pending.quorum->redis_read)
+    return finish(op, build_reply(pending, /*state=*/{}, /*has_more=*/false, /*last_subkey=*/{}));
   if (mutates(pending.operation) && pending.quorum->may_be_applied()) {
     return fail(op, ClientError{ErrorCode::kUnavailable, Outcome::kUnknown,
                                 is_redis(pending.operation)

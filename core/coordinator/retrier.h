@@ -1,6 +1,10 @@
-// Continues the requests that wait for something other than a response: a retry, a timeout, a byte
-// reservation or a new configuration.
-// Rules such as C11 are in docs/internals/membership.md.
+// Continues the requests that wait for something other than a response: a retry, a timeout, a new
+// configuration, or a reservation in the byte budget, which limits the large values in flight.
+//
+// A retry depends on the request's Stage (state/request_state.h). The mutator is the owner that
+// executes a mutation, and a push asks one owner to send entries to others. renew_id() starts a new
+// attempt, which ignores the responses to earlier ones. To shed a request is to reject it because
+// of overload. Rules C1 to C38 are in docs/internals/membership.md.
 #pragma once
 
 #include "core/coordinator/component.h"
@@ -16,7 +20,7 @@ class Retrier : Component {
   // Fails the requests that have timed out, and retries those that are due.
   void check_deadlines();
   // Adapts a request with a QuorumState to the current owners. It starts a new attempt if the
-  // partition version has changed (C11).
+  // partition version, which identifies the set of owners, has changed (C11).
   void apply_configuration(OpId op);
 
  private:

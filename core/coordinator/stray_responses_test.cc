@@ -1,5 +1,6 @@
 // Tests that unexpected responses from other nodes are ignored: responses of the wrong type, and
-// responses to requests that were sent only to the local vnode.
+// responses to requests that were sent only to the local vnode. The coordinator runs on node 1, the
+// harness takes the list of owners, and "lww 1,1" is a bucket of registers with W = R = 1.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_harness.h"

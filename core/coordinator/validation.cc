@@ -32,6 +32,7 @@ std::string_view target_bucket_name(const ClientRequest& request) {
 
 bool is_granted(const ClientRequest& request, const Configuration& configuration) {
   const std::string_view bucket = bucket_acted_on(request);
+  // A Redis write that returns stored data also needs the read permission.
   if (request.returns_data &&
       !has_permission(configuration, request.user, Permission::kRead, bucket))
     return false;
@@ -54,7 +55,7 @@ ClientError permission_error(const ClientRequest& request, const Configuration& 
 // A node outside a cluster serves nothing. A node that is about to join another cluster rejects
 // mutations, because it would lose them.
 std::optional<ClientError> check_ready(Operation operation, const Turn& turn) {
-  if (turn.configuration.epoch == 0) {
+  if (turn.configuration.epoch == 0) {  // no configuration yet
     const bool bootstrapping = !turn.options.initial_members.empty();
     return rejected(ErrorCode::kNotReady,
                     bootstrapping ? "the cluster is still bootstrapping"
@@ -102,6 +103,7 @@ std::optional<ClientError> check_ready(Operation operation, const Turn& turn) {
 
 std::optional<ClientError> check_type(const ClientRequest& request, const Bucket& bucket) {
   const BucketType type = bucket.config.type;
+  // The native types are all types other than Redis.
   const bool accepts_any_native_type =
       request.operation == Operation::kDelete || request.operation == Operation::kListKeys;
   if (accepts_any_native_type ? !bucket.is_redis() : row_of(request.operation).type == type)
@@ -136,7 +138,7 @@ std::optional<ClientError> check_quorum(const ClientRequest& request, const Buck
   }
   const uint32_t bucket_quorum = is_write ? bucket.config.write_quorum : bucket.config.read_quorum;
   const uint32_t needed = requested == 0 ? bucket_quorum : requested;
-  if (needed == 1 && is_owned_here(placement, turn)) return std::nullopt;
+  if (needed == 1 && is_local_quorum(placement, turn)) return std::nullopt;
   return check_replica_count(needed, OwnerSets::of(turn.configuration, placement), turn);
 }
 

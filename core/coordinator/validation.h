@@ -1,6 +1,7 @@
 // The checks that a request must pass before it is sent to any replica. Each check_ function
-// returns the error for the client, or nullopt if the request may proceed. Rules such as C11 are in
-// docs/internals/membership.md.
+// returns the error for the client, or nullopt if the request may proceed. A causal context is the
+// signed record of the writes that a client has seen, which it may send with a request.
+// Rules C1 to C38 are in docs/internals/membership.md.
 #pragma once
 
 #include <memory>
@@ -44,7 +45,7 @@ std::optional<ClientError> check_key_request(const ClientRequest& request, const
 std::optional<ClientError> check_quorum(const ClientRequest& request, const Bucket& bucket,
                                         PlacementId placement, const Turn& turn);
 // Checks that the cluster can have `needed` replicas, because quorums are never lowered. If there
-// are enough members but too few owners, a handoff will add them, and the request waits for it.
+// are enough members but too few owners, the request waits for a move that adds them.
 std::optional<ClientError> check_replica_count(unsigned needed, const OwnerSets& sets,
                                                const Turn& turn);
 // Checks the size, expiration time, causal context and quorum of a mutation.

@@ -37,7 +37,7 @@ bool is_entry_present(BucketType type, const KeyState& state, const std::string&
   const crdt::Entry* entry = state.find(subkey);
   if (!entry) return false;
   if (subkey == crdt::meta_subkey()) return !entry->live.empty();
-  return types::data_type(type).is_visible(subkey, *entry, 0);
+  return types::data_type(type).is_visible(subkey, *entry, /*now_ms=*/0);
 }
 
 // Returns the entries that the reply makes a claim about although the mutation's dot does not touch
@@ -119,6 +119,7 @@ void Writer::begin_mutation(OpId op) {
 void Writer::prepare_mutation(OpId op, const MergedResponses& merged) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
+  // The meta entry holds the expiration time of a set or counter.
   const crdt::Entry* meta = merged.state->find(crdt::meta_subkey());
   if (meta && !quorum.read.subkeys.empty()) {
     const uint64_t now_ms = shared.hlc.at(turn.env.clock.now()).ms();
@@ -132,6 +133,8 @@ void Writer::prepare_mutation(OpId op, const MergedResponses& merged) {
   const OwnerMask mutator = quorum.sets.bit(quorum.mutator);
   if (mutator == 0) return wait_for_owner(op);
   if (pending.type == BucketType::kRedis) attach_read_result(quorum, *merged.state);
+  // Collect the entries that the mutator lacks (`subkeys`), and those that must reach W owners
+  // after the mutation: if it is a no-op, or always, because its delta might not remove them.
   quorum.entry_holders = quorum.responders;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (pending.operation == Operation::kDelete && !pending.has_single_entry()) {
@@ -198,6 +201,7 @@ void Writer::send_mutation(OpId op) {
   pending.partition_version = quorum.mutation->partition_version = quorum.sets.partition_version;
   quorum.mutation->op = op;
   quorum.mutation->timeout_ms = pending.apply_timeout_ms(turn);
+  // A large write keeps its byte reservation until the other owners acknowledge it, even if W is 1.
   quorum.mutation->wants_acks = pending.reserved_bytes > max_unreserved_bytes(turn) ||
                                 !quorum.sets.has_quorum(quorum.sets.bit(quorum.mutator), quorum.w);
   const bool idempotent = !quorum.mutation->request_token.empty();
@@ -212,8 +216,8 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   shared.concurrency.record_response(reply.node, turn);
   RequestState* pending = shared.requests.find(reply.op);
   if (!pending) return;  // the request has already completed or timed out
-  const NodeNumber node = reply.node == 0 ? turn.node : reply.node;
-  if (reply.is_in_progress) {
+  const NodeNumber node = node_or_self(reply.node, turn);
+  if (reply.is_in_progress) {  // a mutation in several steps restarts its timeout
     if (mutates(pending->operation) &&
         node == (pending->quorum ? pending->quorum->mutator : turn.node))
       pending->deadline_us = turn.env.clock.monotonic_us() + timeout_us(pending->operation, turn);
@@ -239,6 +243,7 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   if (!quorum.is_applied()) return write_back_unmodified(op);
   quorum.stage = Stage::kCollecting;
   quorum.retry_round = 0;
+  // If the owners have changed in the meantime, the acknowledgements are collected again (C13).
   if (std::exchange(quorum.ignore_acks, false)) return Repairer(*this).push_mutation(renew_id(op));
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(0, turn);
   check_write_quorum(op);
@@ -257,6 +262,7 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
   }
   quorum.error = std::move(error);
   quorum.stage = Stage::kWaiting;
+  // With `needs_read`, the owner may lack writes that this node has shown to clients (D19).
   if (try_plan_read_first(quorum, reply)) return begin_mutation(renew_id(op));
   if (reply.needs_read) {
     // An attempt on a suspected owner would turn the rejection into an unknown outcome.
@@ -273,10 +279,13 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
   const OpId op = reply.op;
   RequestState& pending = state_of(op);
   if (reply.error) {
+    // The coordinator keeps no copy of such a mutation. It can try again only if the vnode has
+    // returned the mutation, as it does when a read must come first (D19).
     const Bucket* bucket =
         reply.mutation ? turn.configuration.bucket(reply.mutation->bucket) : nullptr;
     if (bucket) {
-      pending.quorum = plan_mutation(std::move(*reply.mutation), *bucket, 1, false, turn);
+      pending.quorum =
+          plan_mutation(std::move(*reply.mutation), *bucket, /*w=*/1, /*read_first=*/false, turn);
       reply.mutation = {};
       return handle_rejection(std::move(reply));
     }
@@ -289,6 +298,7 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
   out.timestamp_ms = reply.timestamp_ms;
   out.context = std::move(reply.context);
   out.value = std::move(reply.result);
+  // The partition version changes with the owners. A no-op has no dot, and nothing to replicate.
   const bool current = pending.placement.partition < turn.configuration.partitions.size() &&
                        turn.configuration.partition(pending.placement).partition_version ==
                            pending.partition_version;

@@ -1,10 +1,13 @@
-// Mutations. One owner executes a mutation exactly once and replicates the resulting state. W
-// owners of each owner set must store it durably before the client gets its reply (C13).
+// Runs mutations. One owner, the mutator, executes a mutation exactly once and replicates the
+// resulting state. W owners of each owner set must store it durably before the client gets its
+// reply (C13). A partition has two owner sets while it moves. A mutation that depends on the key's
+// state may begin with a quorum read, whose result is first pushed (copied) to the mutator (C16).
 //
 // A mutation that an owner rejects was not applied there and never will be, so the next owner is
 // tried. A mutation without a reply may have been applied, so no other owner is tried. It is resent
-// only if it has an idempotency key, and only to the same owner, which detects the duplicate.
-// Rules such as C11 are in docs/internals/membership.md.
+// only if it has an idempotency key (`request_token`), and only to the same owner, which detects
+// the duplicate.
+// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include "core/coordinator/component.h"
@@ -19,7 +22,9 @@ class Writer : Component {
   void begin_mutation(OpId op);
   // Continues after that read. It first repairs the executing owner if that lacks merged entries.
   void prepare_mutation(OpId op, const MergedResponses& merged);
+  // Sends the mutation to the chosen mutator.
   void send_mutation(OpId op);
+  // Handles the mutator's result, rejection or progress report.
   void handle_mutation_reply(KeyMutationReply&& reply);
   // Continues with write_back_unmodified() if W owners have stored the mutation.
   void check_write_quorum(OpId op);

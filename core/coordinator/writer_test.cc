@@ -1,5 +1,12 @@
-// Tests of mutations, which are executed once by one owner and acknowledged by W distinct owners of
-// each set under one partition version.
+// Tests of mutations, which are executed once by one owner and acknowledged by W distinct owners.
+// While a partition moves, this applies to both its current and its next (pending) owners. All
+// acknowledgements must be for one partition version, which starts at 20 and increases with each
+// change_owners(). A failed mutation is either rejected (never applied) or has an unknown outcome.
+//
+// The coordinator runs on node 1, and the test acts as the owners. A bucket named "lww 2,1" holds
+// registers with N = 3, W = 2 and R = 1. Writes time out after 5 s, and reads after 3 s.
+// Harness({...}) takes the owners. A KeyPush asks its receiver to send data to the owners in
+// `targets`. ack(op, node, source) reports that `node` has stored data from `source`.
 #include <doctest/doctest.h>
 
 #include "core/coordinator/testing/coordinator_harness.h"
@@ -36,8 +43,8 @@ TEST_CASE("coordinator: a W=1 write takes one round trip to the local vnode") {
   harness.deliver(harness.mutation_reply(m, 1));
   CHECK(harness.has_succeeded(client));
   CHECK(harness.count<KeyPush>() == 0);
-  harness.deliver(
-      harness.ack(m.op, 2, 1));  // from a receiver of the delta, after the request completed
+  // An acknowledgement of the delta arrives after the request has completed.
+  harness.deliver(harness.ack(m.op, 2, 1));
   CHECK(harness.unfinished_requests() == 0);
 }
 
@@ -139,6 +146,7 @@ TEST_CASE("coordinator: a removed member does not count toward W") {
 TEST_CASE("coordinator: a version change invalidates acknowledgements, and the dot is resent") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kPut, "lww 3,1");
+  // With W + R > N, a put reads first.
   for (const NodeNumber node : {1, 2, 3}) harness.respond_to_read(node);
   const KeyMutation m = harness.take<KeyMutation>(1);
   harness.deliver(harness.mutation_reply(m, 1));
@@ -214,6 +222,7 @@ TEST_CASE("coordinator: an owner with another partition version does not count t
 TEST_CASE("coordinator: missing acknowledgements are requested again with backoff") {
   Harness harness({1, 2, 3});
   const Applied write(harness);
+  // The first retry is due after 250 ms. The delay then doubles up to 1 s.
   harness.advance_ms(200);
   CHECK(harness.count<KeyPush>() == 0);
   harness.advance_ms(100);
@@ -223,7 +232,7 @@ TEST_CASE("coordinator: missing acknowledgements are requested again with backof
   harness.drop_all();
   harness.advance_ms(3000);
   const size_t later = harness.count<KeyPush>(1);
-  CHECK(later >= 2);
+  CHECK(later >= 2);  // nominally 3: at 750, 1750 and 2750 ms
   CHECK(later <= 6);
   CHECK(harness.count<KeyMutation>() == 0);
   harness.deliver(harness.ack(harness.take<KeyPush>(1).op, 3, 1));
@@ -298,11 +307,12 @@ TEST_CASE("coordinator: after a local rejection, other owners are preferred for 
   Harness harness({1, 2, 3});
   const ClientId first = harness.submit(Operation::kPut, "lww 1,1");
   harness.deliver(harness.rejection(harness.take<KeyMutation>(1), 1, ErrorCode::kNotReady));
+  // The coordinator keeps no copy of a local W=1 mutation, so it cannot try another owner.
   CHECK(harness.has_failed(first, Outcome::kRejected));
   const ClientId second = harness.submit(Operation::kPut, "lww 1,1");
   harness.deliver(harness.mutation_reply(harness.take<KeyMutation>(2), 2));
   CHECK(harness.has_succeeded(second));
-  harness.advance_ms(1100);
+  harness.advance_ms(1100);  // the local owner is avoided for 1 s
   harness.submit(Operation::kPut, "lww 1,1");
   CHECK(harness.count<KeyMutation>(1) == 1);
 }
@@ -399,6 +409,7 @@ TEST_CASE("coordinator: a node that is not ready rejects requests") {
     CHECK(harness.reply(client).error.code == ErrorCode::kLeftCluster);
   }
   SUBCASE("a leaving node still serves") {
+    // Node 1 is handing off its data, but is still a member.
     harness.configuration().members[0].status = MemberStatus::kLeaving;
     harness.submit(Operation::kPut, "lww 1,1");
     CHECK(harness.count<KeyMutation>(1) == 1);
@@ -425,6 +436,8 @@ TEST_CASE("coordinator: a node that is not ready rejects requests") {
   }
 }
 
+// The cluster has enough members for W = 2, but the partition has only one owner until it has been
+// handed off (moved) to more.
 TEST_CASE("coordinator: a request waits for the handoff that will provide its quorum") {
   Harness harness({1});
   const ClientId late_write = harness.submit(Operation::kPut, "lww 2,1");

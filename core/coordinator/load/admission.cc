@@ -63,7 +63,7 @@ ResponseSizes::Key ResponseSizes::make_key(uint64_t id, const KeyRead& read) {
 }
 
 uint64_t ResponseSizes::estimate(const KeyRead& read, uint64_t initial) const {
-  if (!read.subkeys.empty()) return 0;
+  if (!read.subkeys.empty()) return 0;  // reads of named entries are not tracked
   if (const auto key = keys_.find(make_key(read.key_hash, read)); key != keys_.end())
     return key->second;
   const auto bucket = buckets_.find(make_key(read.bucket, read));
@@ -82,6 +82,7 @@ void ResponseSizes::record(const KeyRead& read, uint64_t bytes, uint64_t max_sma
   key->second = bytes;
   // Repeated responses for a hot key say nothing about the other keys.
   if (!is_new && !became_large) return;
+  // The bucket's estimate rises at once, and halves with each new key that is smaller.
   expected = std::max(bytes, expected / 2 > max_small_bytes ? expected / 2 : 0);
 }
 
@@ -99,6 +100,7 @@ void ConcurrencyLimit::adjust(size_t max, size_t demand, uint64_t max_target_us,
   const uint64_t latency_us = std::exchange(latency_sum_us_, 0) / std::exchange(samples_, 0);
   const uint64_t target_us = std::max(kMinTargetUs, std::min(2 * base_latency_us_, max_target_us));
   const size_t limit = value(max);
+  // Grow by an eighth per tick, or shrink in proportion to the excess latency.
   if (latency_us <= target_us) {
     limit_ = limit + limit / 8 + 1;
   } else if (demand > kMin) {

@@ -111,6 +111,7 @@ class ByteBudget {
   VORDB_FIELDS(ByteBudget, queue_, reserved_, limit_)
 };
 
+// The messages of two errors that reject a request without any effect.
 inline constexpr char kOverloadedMessage[] = "the node is overloaded";
 inline constexpr char kUnreachableWritesMessage[] =
     "no reachable replica has all writes that were read or written through this node";
@@ -125,7 +126,9 @@ class TransferBackoff {
  public:
   static constexpr uint64_t kMaxDelayUs = 30'000'000;
 
-  void record_fast() { exponent_ -= exponent_ > 0; }
+  void record_fast() {
+    if (exponent_ > 0) --exponent_;
+  }
   // Starts a backoff after a slow transfer of `bytes`. Its upper bound is 2 to 16 times `base_us`,
   // and at most kMaxDelayUs. `random`, which must be uniformly distributed, selects a duration
   // between 25% and 100% of that bound.
@@ -168,15 +171,16 @@ class ResponseSizes {
   VORDB_FIELDS(ResponseSizes, buckets_, keys_)
 };
 
-// Limits retries that make a replica read and send data to a fraction of the requests, so that
-// they cannot amplify an overload. See "Handling Overload" in Site Reliability Engineering
-// (2016).
+// Limits retries that make a replica read and send data to a fraction of the requests, so that they
+// cannot amplify an overload. See "Handling Overload" in Site Reliability Engineering (2016).
 class RetryBudget {
  public:
   static constexpr uint64_t kRequestsPerRetry = 10;
   static constexpr uint64_t kBurst = 256;  // retries
 
-  void record_request() { debt_ -= debt_ > 0; }
+  void record_request() {
+    if (debt_ > 0) --debt_;
+  }
   void refill(uint64_t retries) { debt_ -= std::min(debt_, retries * kRequestsPerRetry); }
   // Spends one retry. Returns false if the budget is exhausted and the retry must wait.
   bool try_acquire() {

@@ -1,4 +1,13 @@
-// Admission control and the retry budget.
+// Tests of overload control. The concurrency limit bounds the requests in flight, and further
+// requests wait in a queue for at most 1 s. The byte budget (16 MiB by default) bounds the large
+// values in flight: a request first reserves 9/8 of its value's size. The retry budget bounds the
+// retries. I10 (availability) is in docs/internals/replication.md.
+//
+// The coordinator runs on node 1, and the test acts as the owners. A bucket named "lww 2,1" holds
+// registers with N = 3, W = 2 and R = 1; "orswot" holds sets. Writes time out after 5 s, and reads
+// after 3 s. Harness(n) sets the maximum concurrency limit, and a tick takes 50 ms. ack(op, node,
+// source) reports that `node` has stored data from `source`. With op 0, it only shows that the node
+// is responsive. Clients are numbered from 1.
 #include "core/coordinator/load/admission.h"
 
 #include <doctest/doctest.h>
@@ -23,6 +32,7 @@ struct Harness : CoordinatorHarness {
     put.key = std::to_string(++puts);
     return submit(std::move(put));
   }
+  // Lets node 1 apply the oldest mutation that was sent to it.
   KeyMutation complete_next() {
     KeyMutation mutation = take<KeyMutation>(1);
     deliver(mutation_reply(mutation, 1));
@@ -84,10 +94,11 @@ TEST_CASE("admission: a flood is rejected at once, and starves neither other cli
   ClientId last = 0;
   for (int i = 0; i < 1000; ++i) last = harness.put(1);
   CHECK(harness.has_failed(last, Outcome::kRejected));
-  CHECK(harness.unfinished_requests() < 100);
+  CHECK(harness.unfinished_requests() < 100);  // 4 in flight, and a queue of 16 times as many
   CHECK(harness.has_succeeded(harness.submit(Operation::kPing, "")));
   CHECK(harness.has_succeeded(harness.submit(Operation::kListBuckets, "")));
   const ClientId other = harness.put(2);
+  // `other` waits only for the requests in flight and for one round-robin quantum of the flood.
   for (uint32_t i = 0; i < 4 + AdmissionQueue::kQuantum + 1; ++i) harness.complete_next();
   CHECK(harness.has_succeeded(other));
 }
@@ -142,12 +153,12 @@ TEST_CASE("admission: timeouts at responsive replicas lower the limit, and reads
     }
   };
   for (int i = 0; i < 400; ++i) read_page();
-  advance_while_replicas_respond(62);
+  advance_while_replicas_respond(62);  // past the read timeout
   REQUIRE(harness.unfinished_requests() == 0);
   harness.drop_all();
   for (int i = 0; i < 400; ++i) read_page();
   CHECK(harness.count<KeyRead>(1) == ConcurrencyLimit::kMin);
-  advance_while_replicas_respond(18);
+  advance_while_replicas_respond(18);  // past the retry delay, but not the queue timeout
   CHECK(harness.count<KeyRead>(1) == ConcurrencyLimit::kMin);
 }
 
@@ -156,7 +167,8 @@ TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") 
   harness.knobs = kDefaultKnobs;
   constexpr uint64_t kBytes = 20 << 20;
   for (int i = 0; i < 3; ++i) harness.submit(Operation::kGet, "lww 2,2");
-  REQUIRE(harness.count<KeyRead>(1) == 2);  // slow start
+  // Before the first response, a read is assumed to need a third of the budget, so only two fit.
+  REQUIRE(harness.count<KeyRead>(1) == 2);
   for (int i = 0; i < 2; ++i) {
     KeyReadReply size_only = harness.read_reply(harness.take<KeyRead>(2), 2);
     size_only.required_bytes = kBytes;
@@ -192,7 +204,7 @@ TEST_CASE("byte budget: large pages of a set need a reservation, unlike its smal
   read_page(1);
   harness.respond_to_read(1, Harness::set_state({{"x", Harness::dot(1, 1)}}));
   for (int i = 0; i < 100; ++i) read_page(1000);
-  CHECK(harness.count<KeyRead>() == 9);
+  CHECK(harness.count<KeyRead>() == 9);  // 1 MiB / (9/8 * 100 kB)
   for (int i = 0; i < 100; ++i) read_page(1);
   CHECK(harness.count<KeyRead>() == 109);
 }
@@ -201,11 +213,12 @@ TEST_CASE("byte budget: a large write that waits for a failed replica does not b
   Harness harness(512);
   harness.options().max_bytes_in_flight = 1000;
   ClientRequest request = harness.request(Operation::kSetAdd, "orswot 3,1");
-  request.elements = {std::string(400, 'x')};
+  request.elements = {std::string(400, 'x')};  // two such writes fit into the budget
   for (int i = 0; i < 3; ++i) harness.submit(request);
   for (int i = 0; i < 2; ++i) harness.deliver(harness.ack(harness.complete_next().op, 2, 1));
   harness.advance_ms(100);
   CHECK(harness.count<KeyMutation>() == 0);
+  // Node 3 never acknowledges. If it is only silent, the writes keep their bytes for about 1.4 s.
   SUBCASE("it is suspected") { harness.suspect({3}); }
   SUBCASE("it is silent") { harness.advance_ms(1300); }
   harness.advance_ms(100);
@@ -214,7 +227,7 @@ TEST_CASE("byte budget: a large write that waits for a failed replica does not b
 
 TEST_CASE("byte budget: large W=1 writes follow the replicas, and leave their slots to others") {
   Harness harness(2);
-  harness.options().max_bytes_in_flight = 4;
+  harness.options().max_bytes_in_flight = 4;  // less than one value
   for (uint64_t connection : {1, 2, 3}) harness.put(connection);
   const KeyMutation first = harness.complete_next();
   CHECK(harness.has_succeeded(1));
@@ -262,6 +275,8 @@ TEST_CASE("response sizes: a key has its last size, and an unknown key that of i
   const auto read = [](BucketId bucket, uint64_t key_hash) {
     return KeyRead{.bucket = bucket, .key_hash = key_hash};
   };
+  // record() takes a size and the largest small size, which is estimated as 0. estimate() takes the
+  // result for an unknown bucket. Each new small key halves a bucket's estimate.
   ResponseSizes sizes;
   sizes.record(read(1, 1), 8000, 100);
   sizes.record(read(1, 2), 10, 100);
@@ -289,6 +304,7 @@ TEST_CASE("concurrency limit: it follows the capacity, not the distance to the r
     return limit.value(kMax);
   };
   CHECK(run(1'000, 50) == 512);
+  // At 1 ms per request, the target latency of 100 ms allows about 100 requests.
   CHECK(run(1'000, 1'000) < 130);
   CHECK(run(1'000, 1'000) > 70);
   CHECK(run(400'000, 50) == 512);
@@ -302,12 +318,12 @@ TEST_CASE("retry budget: late acknowledgements cause a bounded number of pushes"
     harness.put(i + 1, "lww 2,1");
     harness.complete_next();
   }
-  harness.advance_ms(250);
+  harness.advance_ms(250);  // every write is now due for a retry, which sends a KeyPush
   CHECK(harness.count<KeyPush>(1) == RetryBudget::kBurst);
   harness.drop_all();
   harness.advance_ms(1000);
   CHECK(harness.count<KeyPush>(1) > 0);
-  CHECK(harness.count<KeyPush>(1) < kWrites / 2);
+  CHECK(harness.count<KeyPush>(1) < kWrites / 2);  // the budget gains 16 retries per tick
 }
 
 }  // namespace vordb::coordinator::admission_test

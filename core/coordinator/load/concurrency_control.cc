@@ -29,6 +29,7 @@ std::vector<ClientRequest> ConcurrencyControl::tick(size_t in_flight, const Turn
   const NodeOptions& options = turn.options;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);
+  // The target latency stays well below the timeouts, however distant the replicas are.
   const uint64_t max_target_us =
       std::min(options.read_quorum_timeout_ms, options.write_quorum_timeout_ms) * 1000 / 3;
   stats_.limit.adjust(options.max_requests_in_flight, in_flight - exempt_count_ + queue_.size(),
@@ -43,7 +44,7 @@ std::vector<ClientRequest> ConcurrencyControl::tick(size_t in_flight, const Turn
 // too, unless it is due to a failed replica (I10).
 void ConcurrencyControl::record_completion(const RequestState& pending, bool has_failed,
                                            size_t in_flight, const Turn& turn) {
-  exempt_count_ -= pending.is_exempt;
+  if (pending.is_exempt) --exempt_count_;
   if (pending.is_exempt || !row_of(pending.operation).is_key_op) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (has_failed && (now_us < pending.deadline_us || !pending.quorum ||
@@ -54,8 +55,10 @@ void ConcurrencyControl::record_completion(const RequestState& pending, bool has
 }
 
 void ConcurrencyControl::exempt_transfer(RequestState& pending, const Turn& turn) {
-  if (exempt_count_ < turn.options.max_requests_in_flight)
-    exempt_count_ += !std::exchange(pending.is_exempt, true);
+  if (!pending.is_exempt && exempt_count_ < turn.options.max_requests_in_flight) {
+    pending.is_exempt = true;
+    ++exempt_count_;
+  }
   pending.is_uncontended = false;
 }
 
@@ -73,7 +76,7 @@ void ConcurrencyControl::exempt_stuck_requests(OpTable<RequestState>& requests, 
 
 bool ConcurrencyControl::try_acquire_retry() {
   const bool is_acquired = retry_budget_.try_acquire();
-  stats_.deferred_retries += !is_acquired;
+  if (!is_acquired) ++stats_.deferred_retries;
   return is_acquired;
 }
 

@@ -1,9 +1,10 @@
 // Limits the number of requests and retries in flight (I8), and tells an overloaded replica from a
 // failed one (I10). It combines the queue, the limit and the retry budget of admission.h.
 //
-// `in_flight` is always the number of requests that have started and not finished.
-// Rules such as C11 are in docs/internals/membership.md, and those such as D19 and I8 in
-// replication.md.
+// `in_flight` is always the number of requests that have started and not finished. Some of them are
+// exempt from the limit, because they only wait: for a failed replica, or for room in the
+// ByteBudget, which limits the large values in flight.
+// I8 and I10 are invariants in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>
@@ -33,8 +34,7 @@ class ConcurrencyControl {
     return in_flight <= ConcurrencyLimit::kMin + exempt_count_;
   }
   const AdmissionQueue& queue() const { return queue_; }
-  // A full queue still takes one request of each connection, so that a flood cannot lock others
-  // out.
+  // A full queue still takes one request per connection, so that a flood cannot lock others out.
   bool is_queue_full(uint64_t connection) const {
     return queue_.size() >= kMaxQueueFactor * limit_ && queue_.has_requests(connection);
   }
@@ -51,6 +51,7 @@ class ConcurrencyControl {
 
   // ---- requests in flight
   void record_start() { retry_budget_.record_request(); }
+  // Frees the request's slot, and records its latency if that reflects the load.
   void record_completion(const RequestState& pending, bool has_failed, size_t in_flight,
                          const Turn& turn);
   // Gives the slot of a request that waits for the ByteBudget to a small request.
@@ -62,6 +63,7 @@ class ConcurrencyControl {
   bool try_acquire_retry();
 
   // ---- replicas
+  // `from` is 0 for this node, whose health is known directly.
   void record_response(NodeNumber from, const Turn& turn) {
     if (from != 0) stats_.last_response_us[from] = turn.env.clock.monotonic_us();
   }
@@ -69,6 +71,7 @@ class ConcurrencyControl {
   bool is_overloaded(const Turn& turn) const {
     return turn.env.clock.monotonic_us() < stats_.overloaded_until_us;
   }
+  // Whether the request waits for at least one healthy replica that has responded recently.
   bool awaits_responsive_replica(const QuorumState& quorum, const Turn& turn) const;
   // Whether the missing responses are probably late rather than lost, so that a retry would only
   // add load.

@@ -35,8 +35,8 @@ void TransferControl::record_completion(OpId op, const RequestState& pending, co
   if (pending.reserved_bytes != 0) release_when_replicated(op, pending, turn);
 }
 
-// A transfer is slow if it timed out, or would have after the longest wait for a reservation. A
-// delay caused by failed replicas is not a sign of overload (I10).
+// A transfer is slow if it timed out, or would have after the longest wait for a reservation, which
+// is a third of the timeout. A delay caused by failed replicas is not a sign of overload (I10).
 void TransferControl::record_duration(const RequestState& pending, const Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const uint64_t duration_us = now_us - pending.transfer_start_us;
@@ -72,7 +72,7 @@ void TransferControl::release_when_replicated(OpId op, const RequestState& pendi
   for (const NodeNumber node : quorum.sets.nodes) {
     if ((quorum.sets.bit(node) & awaited) != 0) replication.nodes.push_back(node);
   }
-  record_ack(op, 0, turn);
+  record_ack(op, /*from=*/0, turn);
 }
 
 // Releases the bytes of a completed write once no healthy replica lacks it, or at its deadline.
@@ -88,8 +88,11 @@ void TransferControl::record_ack(OpId op, NodeNumber from, const Turn& turn) {
 }
 
 void TransferControl::tick(const Turn& turn) {
-  for (auto at = replications_.begin(); at != replications_.end();)
-    record_ack((at++)->first, 0, turn);
+  for (auto at = replications_.begin(); at != replications_.end();) {
+    const OpId op = at->first;
+    ++at;  // record_ack() may erase the element
+    record_ack(op, /*from=*/0, turn);
+  }
 }
 
 uint64_t TransferControl::bytes_of_requests() const {

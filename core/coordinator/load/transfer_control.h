@@ -1,7 +1,8 @@
 // Limits the total size of the large values in flight (I8). A transfer is a request that has
-// reserved the size of its value. The class combines the budget, the backoff and the size estimates
-// of admission.h. Rules such as C11 are in docs/internals/membership.md, and those such as D19 and
-// I8 in replication.md.
+// reserved the size of its value in the shard's ByteBudget. The class combines that budget with two
+// other parts of admission.h: TransferBackoff, which rejects (sheds) very large transfers for a
+// while after a slow one, and ResponseSizes, which predicts the size of a read.
+// I8 and I10 are invariants in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +35,7 @@ class TransferControl {
   // Ends a transfer. A read keeps its reservation until release_completed_reads(), and a write
   // until the remaining replicas have acknowledged it or tick() finds it overdue.
   void record_completion(OpId op, const RequestState& pending, const Turn& turn);
+  // Records that node `from` has stored a write. With 0, it only checks whether the wait is over.
   void record_ack(OpId op, NodeNumber from, const Turn& turn);
   void tick(const Turn& turn);
   bool has_completed_reads() const { return completed_read_bytes_ != 0; }

@@ -11,6 +11,7 @@ namespace vordb::coordinator {
 
 namespace {
 
+// A lock has at most four modes, so a set of modes is a mask of four bits.
 constexpr uint8_t kAllModes = 0xf;
 
 constexpr unsigned index_of(LockMode mode) { return unsigned(mode) % 4; }
@@ -111,10 +112,12 @@ bool LockTable::acquire(AdmittedRequest& request) {
   const auto& [first, second] = request.locks.items;
   if (!try_acquire(first)) return enqueue(request);
   if (try_acquire(second)) return true;
+  // Undo the first acquisition, because enqueue() acquires or queues for both locks.
   if (first.lock != 0) --locks_[first.lock].holder_counts[index_of(first.mode)];
   return enqueue(request);
 }
 
+// Takes the locks that are free and queues the request for the others. Always returns false.
 bool LockTable::enqueue(AdmittedRequest& request) {
   std::array<LockRequest::Item, 2>& request_items = request.locks.items;
   for (LockRequest::Item& item : request_items) {
@@ -169,10 +172,11 @@ void LockTable::grant(Lock& lock, std::vector<AdmittedRequest>& ready) {
       ready.push_back(blocked_requests_.take(waiter.request).request);
     }
   }
-  // The modes of unvisited waiters stay in `waiting_modes`, so that no later request overtakes
-  // them.
+  // The modes of unvisited waiters stay in `waiting_modes`, so that no request overtakes them.
   lock.waiting_modes =
       at == waiters.size() ? waiting_modes : uint8_t(lock.waiting_modes | waiting_modes);
+  // Close the gap that the granted waiters have left by moving the kept ones towards the tail. The
+  // unused prefix is erased only once it is half of the vector, which amortizes the cost.
   const auto visited_end = waiters.begin() + ptrdiff_t(at);
   const size_t still_waiting = kept - lock.first;
   std::move_backward(waiters.begin() + ptrdiff_t(lock.first), waiters.begin() + ptrdiff_t(kept),

@@ -1,4 +1,7 @@
-// Tests of the lock table: which requests conflict, and that every wait ends.
+// Tests of the lock table, which makes the pipelined requests of one connection take effect in
+// order: which requests conflict, and that every wait ends. A request on a key locks the key and,
+// in a shared mode, its bucket. An in-order mutation goes directly to the key's only replica, which
+// preserves the order, so it can share the key with other such mutations.
 #include "core/coordinator/state/lock_table.h"
 
 #include <doctest/doctest.h>
@@ -17,6 +20,7 @@ namespace {
 // Tracks running and waiting requests by number.
 class Harness {
  public:
+  // Returns true if the request can run at once. Connection 0 means that it has no connection.
   bool submit(int number, Operation operation, const std::string& bucket,
               const std::string& key = "", bool in_order = false, uint64_t connection = 1) {
     ClientRequest request;
@@ -71,7 +75,7 @@ TEST_CASE("locks: reads of a key run concurrently, and wait for an earlier mutat
   CHECK(harness.complete(3) == Numbers{4, 5});
   CHECK(harness.complete(4).empty());
   CHECK(harness.complete(5) == Numbers{6});
-  CHECK(harness.locks().lock_count() == 2);
+  CHECK(harness.locks().lock_count() == 2);  // the bucket and the key
   CHECK(harness.complete(6).empty());
   CHECK(harness.locks().lock_count() == 0);
   CHECK(harness.locks().waiter_count() == 0);
@@ -84,23 +88,23 @@ TEST_CASE("locks: other keys, buckets and connections do not wait") {
   CHECK(harness.submit(3, kPut, "b", "l"));
   CHECK(harness.submit(4, kGet, "b", "m"));
   CHECK(harness.submit(5, kPut, "c", "k"));
-  CHECK(harness.submit(6, kPut, "b", "k", false, 2));
-  CHECK(harness.submit(7, kPut, "b", "k", false, 0));
+  CHECK(harness.submit(6, kPut, "b", "k", /*in_order=*/false, /*connection=*/2));
+  CHECK(harness.submit(7, kPut, "b", "k", /*in_order=*/false, /*connection=*/0));
   CHECK(harness.submit(8, Operation::kPing, "b", "k"));
 }
 
 TEST_CASE("locks: in-order mutations run concurrently only while no request is waiting") {
   Harness harness;
-  CHECK(harness.submit(1, kPut, "b", "k", true));
-  CHECK(harness.submit(2, kPut, "b", "k", true));
+  CHECK(harness.submit(1, kPut, "b", "k", /*in_order=*/true));
+  CHECK(harness.submit(2, kPut, "b", "k", /*in_order=*/true));
   CHECK_FALSE(harness.submit(3, kGet, "b", "k"));
-  CHECK_FALSE(harness.submit(4, kPut, "b", "k", true));
-  CHECK_FALSE(harness.submit(5, kPut, "b", "k", true));
+  CHECK_FALSE(harness.submit(4, kPut, "b", "k", /*in_order=*/true));
+  CHECK_FALSE(harness.submit(5, kPut, "b", "k", /*in_order=*/true));
   CHECK(harness.complete(1).empty());
   CHECK(harness.complete(2) == Numbers{3});
-  // The key may have another vnode by the time these proceed.
+  // Mutations that had to wait run one at a time, because the key may have more replicas by then.
   CHECK(harness.complete(3) == Numbers{4});
-  CHECK_FALSE(harness.submit(6, kPut, "b", "k", true));
+  CHECK_FALSE(harness.submit(6, kPut, "b", "k", /*in_order=*/true));
   CHECK(harness.complete(4) == Numbers{5});
   CHECK(harness.complete(5) == Numbers{6});
 }
@@ -108,8 +112,8 @@ TEST_CASE("locks: in-order mutations run concurrently only while no request is w
 TEST_CASE("locks: a request waiting for its bucket lock keeps its position for the key lock") {
   Harness harness;
   CHECK(harness.submit(1, kCreate, "b"));
-  CHECK_FALSE(harness.submit(2, kPut, "b", "k", true));
-  CHECK_FALSE(harness.submit(3, kPut, "b", "k", true));
+  CHECK_FALSE(harness.submit(2, kPut, "b", "k", /*in_order=*/true));
+  CHECK_FALSE(harness.submit(3, kPut, "b", "k", /*in_order=*/true));
   CHECK_FALSE(harness.submit(4, kGet, "b", "k"));
   CHECK(harness.complete(1) == Numbers{2});
   CHECK(harness.complete(2) == Numbers{3});
@@ -186,7 +190,7 @@ TEST_CASE("locks: random requests proceed exactly when no earlier request confli
   constexpr Operation kChoices[] = {kGet,  kGet,    kPut,       kPut,        kPut,
                                     kList, kCreate, kGetBucket, kListBuckets};
   uint64_t state = 1;
-  const auto below = [&](uint64_t bound) {
+  const auto below = [&](uint64_t bound) {  // a linear congruential generator
     state = state * 6364136223846793005u + 1442695040888963407u;
     return (state >> 33) % bound;
   };
@@ -203,6 +207,7 @@ TEST_CASE("locks: random requests proceed exactly when no earlier request confli
     }
   };
   for (int round = 0; round < 3000; ++round) {
+    // Phases of 200 rounds alternate between a balanced load and a growing backlog.
     if (below(100) < (round / 200 % 2 == 0 ? 50u : 58u)) {
       requests.push_back({kChoices[below(std::size(kChoices))], below(3) == 0 ? "b" : "c",
                           std::string(1, char('k' + below(4)))});
@@ -220,7 +225,7 @@ TEST_CASE("locks: random requests proceed exactly when no earlier request confli
     harness.complete(harness.running().begin()->first);
   }
   check();
-  CHECK(requests.size() > 1000);
+  CHECK(requests.size() > 1000);  // about half of the rounds submit one
   CHECK(harness.locks().lock_count() == 0);
   CHECK(harness.locks().waiter_count() == 0);
 }

@@ -24,7 +24,8 @@ std::optional<std::string> common_end(std::span<const OwnerResponse> responses) 
   for (const OwnerResponse& response : responses) {
     if (!response.more || !response.state || response.state->entries.empty()) continue;
     std::string last = response.state->entries.back().subkey;
-    // A page of Redis members is complete through the position of its last entry.
+    // Redis members are ordered by a hash of their name, their position. A page is complete through
+    // the position of its last entry.
     if (!redis::is_header(last)) last = redis::position_end(last);
     if (!end || last < *end) end = last;
   }
@@ -66,6 +67,7 @@ struct EntryVersions {
   std::span<const OwnerResponse> responses;
   std::vector<SharedEntry> entries;
 
+  // Pairs an entry with its replica's base, which shows the writes that it has seen and removed.
   EntryWithBase filled(size_t i) const { return EntryWithBase{*entries[i], responses[i].base}; }
 
   SharedEntry merged() const {
@@ -92,6 +94,7 @@ struct EntryVersions {
     return true;
   }
 
+  // Whether owner `i` has seen every write that any other owner has.
   bool has_seen_all(size_t i) const {
     VersionVector mine = responses[i].base;
     mine.join(entries[i]->context);

@@ -1,4 +1,6 @@
-// Tests of quorum counting in OwnerSets.
+// Tests of quorum counting in OwnerSets, which lists the owners of a placement: a partition at one
+// replication factor. While the partition moves, a quorum is needed among both its current and its
+// next owners.
 #include "core/coordinator/state/owner_sets.h"
 
 #include <doctest/doctest.h>
@@ -10,7 +12,7 @@ using namespace vordb::coordinator;
 
 namespace {
 
-constexpr PlacementId kPlacement{3, 0};
+constexpr PlacementId kPlacement{3, 0};  // N = 3, partition 0
 
 Configuration cluster(std::vector<NodeNumber> owners, std::vector<NodeNumber> next = {}) {
   Configuration out;
@@ -21,7 +23,8 @@ Configuration cluster(std::vector<NodeNumber> owners, std::vector<NodeNumber> ne
     member.node = node;
     out.members.push_back(member);
   }
-  out.partitions.push_back(Partition{29, 0, std::move(owners), std::move(next), {}});
+  out.partitions.push_back(Partition{
+      /*partition_version=*/29, /*move_epoch=*/0, std::move(owners), std::move(next), {}});
   return out;
 }
 
@@ -55,8 +58,8 @@ TEST_CASE("owner sets: a move needs a quorum in both sets, and a remaining owner
 
 TEST_CASE("owner sets: removed members keep their positions and never count") {
   Configuration configuration = cluster({1, 2, 3});
-  configuration.members[1].status = MemberStatus::kRemoved;
-  configuration.members[2].status = MemberStatus::kDown;
+  configuration.members[1].status = MemberStatus::kRemoved;  // node 2
+  configuration.members[2].status = MemberStatus::kDown;     // node 3, which still counts
   const OwnerSets sets = OwnerSets::of(configuration, kPlacement);
   CHECK(sets.max_quorum() == 2);
   CHECK_FALSE(sets.has_quorum(of(sets, {1, 2}), 2));

@@ -4,7 +4,9 @@
 // An owner is a node that stores a replica of the key. A key is stored as entries, such as one per
 // set element, each identified by a subkey. To push entries is to send them from one owner to
 // another on the coordinator's request. merge_responses.h defines when an owner is "up to date".
-// Labels such as C16 refer to rules in docs/internals/membership.md.
+// To write back entries is to push them until W owners hold them. A partition has two owner sets
+// while it moves. The ByteBudget limits the total size of the large values in flight.
+// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include <algorithm>
@@ -176,11 +178,12 @@ struct ListingPart {
   // The remaining fields are used only with ListingState::wants_all_replicas.
   std::vector<NodeNumber> responders;
   std::vector<NodeNumber> failed_nodes;
-  uint8_t attempts = 0;
+  uint8_t attempts = 0;  // the number of times that the query was sent
   VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, retry_us, is_done, keys,
                stopped_after, skipped_keys, responders, failed_nodes, attempts)
 };
 
+// The state of any operation in flight. At most one of `quorum`, `listing` and `part` is set.
 struct RequestState {
   ClientId client = 0;
   LockRequest locks;  // held until the reply is sent
@@ -209,8 +212,9 @@ struct RequestState {
   uint64_t elapsed_us(const Turn& turn) const {
     return turn.env.clock.monotonic_us() + timeout_us(operation, turn) - deadline_us;
   }
-  // The time that a replica has to apply a mutation. The rest of the request's timeout is left for
-  // the response, so that the client of an overdue mutation learns that it was rejected.
+  // The time that a replica has to apply a mutation: 3/4 of the remaining timeout, and at least 1
+  // ms. The rest is left for the response, so that the client of an overdue mutation learns that it
+  // was rejected.
   uint32_t apply_timeout_ms(const Turn& turn) const {
     const uint64_t now_us = turn.env.clock.monotonic_us();
     const uint64_t left_ms = (std::max(deadline_us, now_us) - now_us) / 1000;

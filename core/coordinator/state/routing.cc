@@ -6,11 +6,12 @@ namespace vordb::coordinator {
 
 namespace {
 
-// Routing penalties. A replica that only mutates can do without one of its links. Within a read
-// quorum, a broken link prevents the write-back, which is worse than a slow member.
+// Routing penalties; the lowest total wins. A single replica that serves a request can do without
+// one of its links, so a broken link counts less than slowness. Within a read quorum, it counts
+// more, because it prevents the replicas from repairing each other before the reply (C15).
 constexpr int kBrokenLinkPenalty = 1;
-constexpr int kBrokenQuorumLinkPenalty = 101;
 constexpr int kSlowPenalty = 100;
+constexpr int kBrokenQuorumLinkPenalty = kSlowPenalty + 1;
 constexpr int kSuspectedPenalty = 1000;
 
 // Returns 0 for a healthy node that is connected to all replicas in `candidates`.
@@ -62,11 +63,12 @@ OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
   const OwnerSets& sets = quorum.sets;
   const OwnerMask suspected = suspected_replicas(sets, turn);
   OwnerMask preferred = sets.members & ~suspected;
+  // Drop the replica with the highest penalty for as long as the rest form a quorum.
   for (;;) {
     OwnerMask worst = 0;
     int worst_penalty = 0;
     for (const NodeNumber node : sets.nodes) {
-      if (node == quorum.mutator) continue;  // the others must be able to repair it
+      if (node == quorum.mutator) continue;  // it executes the mutation, so it always stays
       const int penalty = routing_penalty(node, sets, preferred, kBrokenQuorumLinkPenalty, turn);
       if (penalty <= worst_penalty || (sets.bit(node) & preferred) == 0) continue;
       worst = sets.bit(node);

@@ -1,5 +1,6 @@
-// Finds the owners of a key, and chooses among them by their health.
-// Rules such as C11 are in docs/internals/membership.md.
+// Finds the owners of a key, and chooses among them by their health. A placement is a partition at
+// one replication factor. While it moves, it has next owners too, and needs a quorum among both the
+// current and the next ones. Rules C1 to C38 are in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +25,7 @@ inline bool is_sole_owner(PlacementId placement, const Turn& turn) {
 }
 
 // Whether the local vnode alone forms a quorum of 1.
-inline bool is_owned_here(PlacementId placement, const Turn& turn) {
+inline bool is_local_quorum(PlacementId placement, const Turn& turn) {
   return turn.configuration.next_owners(placement).empty() &&
          contains(turn.configuration.owners(placement), turn.node);
 }
@@ -39,8 +40,9 @@ inline bool is_strict(const Bucket& bucket) {
 OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn);
 
 // Returns the best replica that is in `candidates` and not in `excluded`, or 0 if there is none.
-// The order of preference is this node (unless `self_last`), healthy nodes, slow or partly
-// connected nodes, and suspected nodes (C34).
+// The order of preference is this node, healthy nodes, partly connected nodes, slow nodes, and
+// nodes that are suspected to have failed (C34). With `self_last`, this node ranks with the
+// suspected ones. Ties go to the node that comes first in `sets`.
 NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
                           bool self_last, const Turn& turn);
 
@@ -52,7 +54,9 @@ OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn);
 // preferred for them.
 class LocalReplicas {
  public:
+  // Avoids the local vnode for `avoid_local_us`.
   void avoid(PlacementId placement, const Turn& turn);
+  // Also true for every placement while the local disk is stalled.
   bool should_avoid(PlacementId placement, const Turn& turn) const;
   bool are_all_usable() const { return avoid_until_us_.empty(); }
   void remove_expired(uint64_t now_us);

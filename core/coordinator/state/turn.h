@@ -27,23 +27,30 @@ struct Turn {
   Env& env;
   const Configuration& configuration;
   const NodeOptions& options;
-  const KeyCache& cache;          // the shard's key cache, used only for prefetching
-  std::vector<Envelope>& outbox;  // messages that the shard delivers after the call
-  NodeNumber node = 0;            // this node
-  const PeerHealth& peers;
-  ServiceLevel service = ServiceLevel::kNormal;
-  bool clock_ahead = false;  // the wall clock is too far ahead to accept mutations (C33)
-  LocalVnodes& vnodes;
+  const KeyCache& cache;                         // the shard's key cache, used only for prefetching
+  std::vector<Envelope>& outbox;                 // messages that the shard delivers after the call
+  NodeNumber node = 0;                           // this node
+  const PeerHealth& peers;                       // the failure detector's view of the other nodes
+  ServiceLevel service = ServiceLevel::kNormal;  // which requests this node may serve
+  bool clock_ahead = false;   // the wall clock is too far ahead to accept mutations (C33)
+  LocalVnodes& vnodes;        // serves cached reads without a message
   bool disk_stalled = false;  // the disk is stalled, so this node's vnodes reject requests
 };
 
-// Addresses `message` to the vnode of its placement on `node`.
+// Messages between the actors of one node carry node number 0, which stands for this node.
+inline NodeNumber node_or_self(NodeNumber node, const Turn& turn) {
+  return node == 0 ? turn.node : node;
+}
+
+// Addresses `message` to the vnode on `node` for its placement (partition and replication factor).
 template <typename M>
 Envelope to_owner(NodeNumber node, M message, const Turn& turn) {
   const ActorId to{ActorKind::kVnode, 0, message.placement};
   return Envelope{to, std::move(message), node == turn.node ? 0 : node};
 }
 
+// The total size of the large values that a shard may have in flight. A request reserves its part
+// of this budget before it sends or reads such a value.
 inline uint64_t shard_byte_budget(const Turn& turn) {
   return turn.options.max_bytes_in_flight / turn.options.shards;
 }
@@ -57,7 +64,8 @@ inline uint64_t timeout_us(Operation operation, const Turn& turn) {
                                     : turn.options.read_quorum_timeout_ms);
 }
 
-// The delay before retry number `round`, with exponential backoff.
+// The delay before retry number `round`, with exponential backoff. Capping the exponent
+// prevents an overflow.
 inline uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
   if (turn.env.buggify(CoordinatorFaultPoint::kRetryWithoutDelay)) return 0;
   return std::min(turn.env.knobs.coordinator.retry_us << std::min<uint8_t>(round, 8),

@@ -1,6 +1,7 @@
 // A test harness for one coordinator, in which the test acts as the vnodes. Every message that the
 // coordinator sends is queued until the test takes it, and the test constructs every response.
-// There is a single partition, so all keys have the same owners.
+// There is a single partition, so all keys have the same owners. The cluster has the members 1 to
+// 6, and the initial partition version is 20. That version changes whenever the owners do.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -27,14 +28,16 @@ class CoordinatorHarness {
   // "orswot 1,1 ttl". This is the TTL of the "ttl" buckets.
   static constexpr uint64_t kTtlSeconds = 60;
 
-  // By default, reads start without a slow start.
+  // Disables the slow start, which limits a bucket's concurrent reads until its first response.
   Knobs knobs{CoordinatorKnobs{.initial_reads = UINT64_MAX}};
 
+  // `self` is the node on which the coordinator runs.
   explicit CoordinatorHarness(std::vector<NodeNumber> owners, NodeNumber self = 1) : node_(self) {
     configuration_.epoch = 20;
     configuration_.ring_size = 1;
     for (NodeNumber node = 1; node <= 6; ++node) add_member(node);
-    configuration_.partitions.push_back(Partition{20, 0, std::move(owners), {}, {}});
+    configuration_.partitions.push_back(
+        Partition{/*partition_version=*/20, /*move_epoch=*/0, std::move(owners), {}, {}});
     BucketId id = 17;
     for (const BucketType type : {BucketType::kLww, BucketType::kOrswot, BucketType::kPnCounter}) {
       for (const auto& [w, r] : {std::pair{1, 1}, {2, 1}, {2, 2}, {3, 1}, {1, 3}}) {
@@ -89,6 +92,7 @@ class CoordinatorHarness {
   }
 
   // ---- messages sent by the coordinator
+  // Returns the number of queued messages of type M for node `to`, or for all nodes if it is 0.
   template <typename M>
   size_t count(NodeNumber to = 0) const {
     size_t found = 0;
@@ -113,13 +117,14 @@ class CoordinatorHarness {
   // All queued messages in order, with their destination nodes.
   std::deque<std::pair<NodeNumber, Message>>& sent_messages() { return sent_messages_; }
 
-  // ---- vnode responses
+  // ---- vnode responses. As in production, the coordinator's own node appears in them as node 0.
   template <typename M>
   void deliver(M message) {
     Turn current_turn = turn();
     coordinator_.step(std::move(message), current_turn);
     drain_outbox();
   }
+  // `counter` is the sequence number of the mutation's dot, or 0 for a no-op, which has none.
   KeyMutationReply mutation_reply(const KeyMutation& m, NodeNumber node, uint64_t counter = 1) {
     KeyMutationReply out;
     out.op = m.op;
@@ -135,9 +140,11 @@ class CoordinatorHarness {
     out.error = ClientError{code, Outcome::kRejected, "rejected", ""};
     return out;
   }
+  // Reports that `node` has stored the data that `source` sent to it.
   KeyAck ack(OpId op, NodeNumber node, NodeNumber source) {
-    return KeyAck{op, node == node_ ? 0 : node, source, false};
+    return KeyAck{op, node == node_ ? 0 : node, source, /*is_rejected=*/false};
   }
+  // The owner has seen `clock_dots`, and all earlier dots of the same replicas.
   KeyReadReply read_reply(const KeyRead& r, NodeNumber node,
                           std::shared_ptr<KeyState> state = nullptr,
                           const std::vector<crdt::Dot>& clock_dots = {}) {
@@ -164,7 +171,8 @@ class CoordinatorHarness {
     submit(Operation::kGet, bucket);
     respond_to_read(node_, std::make_shared<KeyState>());
   }
-  // Takes the push sent to `sender`, and acknowledges it for each target in `acks`.
+  // Takes the push (a request to send entries to other owners) that was sent to `sender`, and
+  // acknowledges it for each target in `acks`.
   KeyPush ack_push(NodeNumber sender, const std::vector<NodeNumber>& acks) {
     KeyPush push = take<KeyPush>(sender);
     for (const NodeNumber node : acks) deliver(ack(push.op, node, sender));
@@ -172,7 +180,7 @@ class CoordinatorHarness {
   }
 
   static crdt::Dot dot(NodeNumber node, uint64_t counter) {
-    return crdt::Dot{{node, 16, 1u << 16}, counter};
+    return crdt::Dot{{node, /*incarnation=*/16, /*generation=*/1u << 16}, counter};
   }
   static std::shared_ptr<KeyState> register_state(const std::string& text, const crdt::Dot& dot,
                                                   uint64_t ms) {
@@ -182,6 +190,7 @@ class CoordinatorHarness {
     state->set(crdt::kRegisterSubkey, std::make_shared<const crdt::Entry>(std::move(entry)));
     return state;
   }
+  // An expiration time is stored in a separate meta entry, which gets dot(1, 99).
   static std::shared_ptr<KeyState> set_state(
       const std::vector<std::pair<std::string, crdt::Dot>>& elements, uint64_t expiry_ms = 0) {
     auto state = std::make_shared<KeyState>();
@@ -227,6 +236,7 @@ class CoordinatorHarness {
   PeerHealth& peers() { return peer_health_; }
   void pause(bool paused) { service_ = paused ? ServiceLevel::kReadOnly : ServiceLevel::kNormal; }
   void set_clock_ahead(bool ahead) { clock_ahead_ = ahead; }
+  // Runs ticks of 50 ms, so `ms` is rounded up to a multiple of 50.
   void advance_ms(uint64_t ms) {
     for (uint64_t left = ms; left > 0; left -= std::min<uint64_t>(left, 50)) {
       clock_.wall += 50;
@@ -288,6 +298,8 @@ class CoordinatorHarness {
     return Turn{env_,  configuration_, options_, cache_,       outbox_,
                 node_, peer_health_,   service_, clock_ahead_, vnodes_};
   }
+  // Acts as the shard: runs the ready requests, confirms each Observation at once, and queues the
+  // messages for vnodes.
   void drain_outbox() {
     Turn current_turn = turn();
     coordinator_.release_completed_reads();
@@ -319,7 +331,7 @@ class CoordinatorHarness {
   bool clock_ahead_ = false;
   std::vector<Envelope> outbox_;
   std::deque<std::pair<NodeNumber, Message>> sent_messages_;
-  Coordinator coordinator_{0, 0};
+  Coordinator coordinator_{/*shard=*/0, /*first_op=*/0};
   ClientId last_client_ = 0;
 };
 
