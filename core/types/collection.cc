@@ -28,7 +28,8 @@ void attach_expiry(Edit& edit, const KeyState& state, Hlc hlc) {
 ClientReply Collection::read(const ReadQuery& query, const KeyState& state) const {
   const crdt::Entry* meta = state.find(crdt::meta_subkey());
   if (!meta) return read_entries(query, state.entries);
-  if (crdt::is_expired_at(*meta, query.now_ms)) return read_entries({query.operation}, {});
+  if (crdt::is_expired_at(*meta, query.now_ms))
+    return read_entries({query.operation}, /*entries=*/{});
   // The meta entry sorts first.
   ClientReply reply = read_entries(query, std::span<const KeyEntry>(state.entries).subspan(1));
   if (reply.kind != ClientReply::Kind::kNotFound && reply.kind != ClientReply::Kind::kContains)
@@ -36,7 +37,9 @@ ClientReply Collection::read(const ReadQuery& query, const KeyState& state) cons
   return reply;
 }
 
-// A causal context names the writes that the removal of elements cancels.
+// A mutation depends on earlier writes if it must know whether the key has expired, or what to
+// remove. The exception is a removal of elements with a causal context: the context lists the
+// writes that the client has seen, and only those are removed.
 bool Collection::depends_on_state(const KeyMutation& mutation, const Bucket& bucket) const {
   return bucket.has_expiry_entries() || mutation.operation == Operation::kDelete ||
          (is_removal(mutation.operation) && !mutation.causal_context);
@@ -48,6 +51,7 @@ LoadPlan Collection::plan_write(const KeyMutation& mutation, const PlanContext& 
   if (mutation.operation == Operation::kDelete) {
     plan.range = deletion_range_;
     plan.range_after = context.resume_after;
+    // The last entry of the previous step, which delete_page() attaches.
     if (context.resume_after) plan.subkeys.push_back(*context.resume_after);
   } else {
     plan_update(mutation, context, plan);
@@ -110,11 +114,13 @@ std::optional<Hlc> Collection::due_time(std::string_view subkey, const crdt::Ent
 std::optional<Hlc> Collection::entry_due_time(const crdt::Entry&) const { return std::nullopt; }
 
 LoadPlan Collection::plan_purge(const std::optional<std::string>& resume_after) const {
-  return {{crdt::meta_subkey()}, LoadPlan::Range::kPage, resume_after};
+  return {.subkeys = {crdt::meta_subkey()},
+          .range = LoadPlan::Range::kPage,
+          .range_after = resume_after};
 }
 
 Edit Collection::purge(const LoadedKey& key, const Stamp& stamp, Hlc) const {
-  Edit edit = remove_entries(key, nullptr, stamp);
+  Edit edit = remove_entries(key, /*seen=*/nullptr, stamp);
   if (!edit.changes.empty()) attach_expiry(edit, key.state, stamp.hlc);
   return edit;
 }

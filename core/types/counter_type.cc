@@ -1,4 +1,8 @@
-// The bucket type `pn_counter`: a counter with one entry per replica ID (core/crdt/counter.h).
+// The bucket type `pn_counter`: a counter with one entry per replica ID (core/crdt/counter.h). An
+// entry holds that replica's total increments (p) and decrements (n), which never decrease. A
+// deletion resets an entry by recording its totals as a baseline, which reads subtract. A reset
+// entry is dropped once all owners have merged the reset. Collection implements expiry, with an
+// additional "meta" entry.
 #include <utility>
 
 #include "core/crdt/counter.h"
@@ -14,7 +18,8 @@ Edit overflow(const char* message, const char* hint) {
 
 class CounterType final : public Collection {
  public:
-  constexpr CounterType() : Collection(LoadPlan::Range::kAll) {}
+  // A deletion takes one step, because a partly reset counter would show a value that it never had.
+  constexpr CounterType() : Collection(/*deletion_range=*/LoadPlan::Range::kAll) {}
 
   bool is_visible(std::string_view, const crdt::Entry& entry, uint64_t) const override {
     return crdt::is_counter_present(entry);
@@ -67,7 +72,8 @@ class CounterType final : public Collection {
     return edit;
   }
 
-  // Totals are cumulative, so the part that the client saw cannot be separated from a newer total.
+  // `seen` holds the writes that the client has seen. An entry with a newer write is kept whole:
+  // totals are cumulative, so the part that the client saw cannot be separated from the rest.
   std::optional<crdt::Entry> removal(const crdt::Entry& entry, const CausalToken* seen,
                                      Hlc hlc) const override {
     if (!crdt::is_counter_present(entry)) return std::nullopt;

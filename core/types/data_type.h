@@ -3,6 +3,10 @@
 // decides which entries a request needs, how a mutation changes them, what a read returns, and when
 // they are garbage. It has no state and performs no I/O.
 //
+// A subkey identifies an entry within its key. An Hlc is a hybrid logical clock timestamp. A causal
+// context lists the writes that a client has seen. The members of a Redis key are its set elements
+// or hash fields, and its header consists of its other entries.
+//
 // docs/internals/architecture.md explains how to add a type. Labels such as D11 refer to rules in
 // docs/internals/replication.md, and those such as C16 to rules in membership.md.
 #pragma once
@@ -111,10 +115,10 @@ struct ReadQuery {
   std::string_view page_begin = {};  // the subkey at which the page starts; empty: first page
 };
 
-// How far the merging of mutations has progressed (D10).
+// The stable times, which tell how far the merging of mutations has progressed (D10).
 struct Stability {
   Hlc local;   // this owner has merged all mutations up to this time
-  Hlc global;  // all owners have
+  Hlc global;  // all owners have merged all mutations up to this time
   // The vnode lacks a mutation that may be lost, and the owners have not agreed on that yet (D9).
   bool has_unsealed_gaps = false;
 };

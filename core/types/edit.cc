@@ -22,7 +22,9 @@ void Edit::replace(KeyState& state, std::string subkey, crdt::Entry entry) {
   state.set(change.subkey, change.after);
 }
 
-// Both sides of the merge use an empty base, because the delta lists the dots that it removes.
+// A stored entry omits the dots in the base (the gap-free prefix) of the vnode clock from the set
+// of dots that it has seen, its context (D6). This merge need not restore them and uses an empty
+// base, because the delta lists the dots that it removes.
 void Edit::merge(KeyState& state, std::string subkey, crdt::Entry delta,
                  const crdt::VnodeClock& clock) {
   static const crdt::VersionVector kEmptyBase;

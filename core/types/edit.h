@@ -1,5 +1,6 @@
 // An Edit is the effect of one step of a task on one key. A data type (data_type.h) builds it while
-// it changes the in-memory copy of the key, and the vnode commits it.
+// it changes the in-memory copy of the key, and the vnode commits it. A subkey identifies an
+// entry within its key, and an Hlc is a hybrid logical clock timestamp.
 // Labels such as D12 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -58,7 +59,7 @@ struct Edit {
   std::optional<ClientError> error;  // if set, the mutation is rejected, and nothing is stored
   std::string result;                // the data for the response, set by the first step
   Hlc highest_hlc;                   // the highest timestamp used, if the step needed several
-  uint64_t expanded_bytes = 0;       // the size of key and result, if DataType::may_expand()
+  uint64_t expanded_bytes = 0;       // key and result size, if they may far exceed the request
 };
 
 // Returns the entry at `subkey`, or an empty entry if it is absent.

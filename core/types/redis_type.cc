@@ -1,6 +1,11 @@
 // The bucket type `redis`. It connects the commands (redis/commands) and the representation of keys
-// (redis/data) to the DataType interface. A member is a set element or hash field, and the header
-// is the rest of the key. The summary is the header entry that counts the members.
+// (redis/data) to the DataType interface. A program is the list of commands in one request.
+//
+// A member is a set element or hash field. Members are sorted by a hash of their name, their
+// position. The header is the rest of the key: the string, the expiry entry that EXPIRE writes, the
+// summary that counts the members, and the string's subtotals, each of which holds one replica's
+// increments. Overwriting or expiring a key only hides its members. A purge removes them later, and
+// the header entries that hid them are dropped last.
 // Labels such as R5 refer to rules in docs/internals/redis.md, and C16 to one in membership.md.
 #include "core/types/redis_type.h"
 
@@ -24,6 +29,7 @@ using redis::KeyView;
 using redis::KeyWriter;
 using redis::Program;
 
+// Adds the member that the entry belongs to. The header is always loaded.
 void select_entry(std::string_view subkey, Selection& selection) {
   if (!redis::is_header(subkey)) selection.members.emplace_back(redis::member_of(subkey));
 }
@@ -37,10 +43,11 @@ void add_changes(KeyEditor& editor, Edit& edit) {
     added.before = change.before;
     added.after = state.share(change.subkey);
     added.is_local = change.subkey == crdt::kSummarySubkey;
+    // Only a plain string has no summary.
     added.is_whole_key = change.subkey == crdt::kStringSubkey && !state.find(crdt::kSummarySubkey);
   }
   edit.old_due_time = editor.previous_due_time();
-  edit.new_due_time = KeyView(state, 0).due_time();
+  edit.new_due_time = KeyView(state, /*now_ms=*/0).due_time();
 }
 
 Edit to_edit(KeyEditor& editor) {
@@ -49,10 +56,12 @@ Edit to_edit(KeyEditor& editor) {
   return edit;
 }
 
-// Whether this owner may have a member that the read quorum has removed (C16). A removal leaves no
-// entry, so the coordinator cannot push it for a member that it did not see. If the owner has all
-// dots of the quorum, a difference is due to concurrent commands. The digest of a key that is too
-// large for a recount omits its members, so a command that needs them all requires those dots.
+// Whether this owner may have a member that was removed according to the quorum read that preceded
+// the mutation (C16). A removal leaves no entry, so the coordinator cannot repair a member that it
+// did not see. It sends a hash of the members (the digest) and the quorum's dots (the causal
+// context) instead. If the owner has all those dots, a different digest is due to concurrent
+// commands. The digest of a large key omits its members, so a command that needs them all always
+// requires the dots.
 bool is_behind_quorum(const KeyMutation& mutation, const LoadedKey& key,
                       const CheckContext& context) {
   if (!mutation.causal_context) return false;
@@ -110,20 +119,22 @@ class RedisType final : public DataType {
     const Program program(query.commands);
     if (query.has_more && program.is_transaction())
       return ClientReply::from_error(redis::too_large_error());
-    // A merged page has already been extended to the end of its last position.
+    // A page ends after all members at its last position. If `last` is too short to name a member,
+    // the merge of the owners' pages has already extended it to that bound.
     const std::string_view last = query.last_subkey;
     std::string page_end;
     if (query.has_more)
       page_end = last.size() < crdt::kMemberPrefixBytes ? last : redis::position_end(last);
-    if (redis::position_of(page_end) == 0) page_end.clear();
-    ClientReply reply = redis::to_client_reply(program.run(
-        state, nullptr, {query.now_ms, query.is_resp3, query.seed, query.page_begin, page_end}));
+    if (redis::position_of(page_end) == 0) page_end.clear();  // no member can follow
+    ClientReply reply = redis::to_client_reply(
+        program.run(state, /*writer=*/nullptr,
+                    {query.now_ms, query.is_resp3, query.seed, query.page_begin, page_end}));
     if (!page_end.empty() && exists(state, query.now_ms)) reply.next = std::move(page_end);
     return reply;
   }
 
   std::vector<std::string> dependencies(const KeyMutation& mutation, const Bucket&) const override {
-    return Program(mutation.value).select({}, 0).members;
+    return Program(mutation.value).select(/*page_begin=*/{}, /*seed=*/0).members;
   }
 
   // ---- mutations
@@ -144,7 +155,7 @@ class RedisType final : public DataType {
     const Program program(mutation.value);
     if (!program.is_valid()) return plan;
     plan.seed = program.draw_seed(context.random);
-    selection = program.select({}, plan.seed);
+    selection = program.select(/*page_begin=*/{}, plan.seed);
     selection.is_blind_write &= context.allows_blind_writes;
     if (context.resume_after) {
       selection.begin = redis::position_end(*context.resume_after);
@@ -164,8 +175,9 @@ class RedisType final : public DataType {
     return std::nullopt;
   }
 
-  // The first step runs the commands. Further steps only continue the deletion of a large key, and
-  // are chained like those of Collection::delete_page().
+  // The first step runs the commands. Further steps only continue the deletion of a large key.
+  // Consecutive steps attach (replicate unchanged) a shared entry, so that an owner that
+  // acknowledges the last step has the earlier ones too.
   Edit apply(KeyMutation& mutation, const LoadedKey& key,
              const WriteContext& context) const override {
     const Program program(mutation.value);
@@ -185,6 +197,7 @@ class RedisType final : public DataType {
     } else {
       std::optional<std::string> result =
           program.run(key.state, &writer, {hlc.ms(), mutation.is_resp3, context.seed});
+      // Other commands were already split by the size of their arguments.
       const bool may_exceed_dot =
           (program.is_transaction() || key.selection->scan == MemberScan::kSample) &&
           key.member_bytes + mutation.value.size() > kMaxDotBytes;
@@ -218,6 +231,7 @@ class RedisType final : public DataType {
     return to_edit(editor);
   }
 
+  // Unused: listings call exists() for this type.
   bool is_visible(std::string_view, const crdt::Entry&, uint64_t) const override { return false; }
 
   bool exists(const KeyState& header, uint64_t now_ms) const override {
@@ -246,15 +260,17 @@ class RedisType final : public DataType {
   }
 
   std::optional<Hlc> key_due_time(const KeyState& header) const override {
-    return KeyView(header, 0).due_time();
+    return KeyView(header, /*now_ms=*/0).due_time();
   }
 
   LoadPlan plan_purge(const std::optional<std::string>& resume_after) const override {
-    return {.selection = Selection{
-                {}, MemberScan::kPurge, resume_after.value_or(std::string(redis::kMembersBegin))}};
+    return {.selection =
+                Selection{.scan = MemberScan::kPurge,
+                          .begin = resume_after.value_or(std::string(redis::kMembersBegin))}};
   }
 
-  // R5
+  // Removes the hidden entries in one page of the key (R5). `stable_time` is the timestamp up to
+  // which this owner has merged all mutations.
   Edit purge(const LoadedKey& key, const Stamp& stamp, Hlc stable_time) const override {
     const std::string_view end = key.has_more ? key.page_end : redis::kMembersEnd;
     KeyEditor editor(key.state);
@@ -266,10 +282,12 @@ class RedisType final : public DataType {
     return edit;
   }
 
-  // R6
+  // Drops the header entries that no longer hide anything, on this owner only (R6).
   Edit drop_header(KeyState& header, const crdt::VnodeClock& clock,
                    Hlc stable_time) const override {
     KeyEditor editor(header);
+    // Once an entry is dropped, only the base (the gap-free prefix) of the vnode clock keeps its
+    // write from returning.
     const auto is_under_base = [&](std::string_view subkey) {
       const crdt::Dot& dot = header.find(subkey)->live.back().dot;
       return dot.counter <= clock.base_of(dot.replica);
@@ -280,7 +298,8 @@ class RedisType final : public DataType {
       editor.put(subkey, std::move(rest));
     };
     const KeyView key = KeyView::at_stable_time(header, stable_time);
-    // Each of the two entries limits the other's horizon, so neither may go ahead of the other.
+    // Each of the two entries limits which data the other's expiration time applies to, so neither
+    // may be dropped ahead of the other.
     if ((key.can_drop_string() && !is_under_base(crdt::kStringSubkey)) ||
         (key.can_drop_expiry() && !is_under_base(crdt::kExpirySubkey)))
       return {};
@@ -288,6 +307,7 @@ class RedisType final : public DataType {
     if (key.can_drop_expiry()) {
       drop(crdt::kExpirySubkey);
     } else if (key.can_clear_cutoff()) {
+      // `instance` holds the cutoff, which hides all data that was created before it.
       crdt::Entry expiry = *header.find(crdt::kExpirySubkey);
       expiry.live.back().payload.instance = {};
       editor.put(crdt::kExpirySubkey, std::move(expiry));

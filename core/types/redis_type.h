@@ -1,4 +1,5 @@
-// The facts about Redis requests that code outside core/types needs besides DataType.
+// The facts about Redis requests that code outside core/types needs besides DataType. redis_type.cc
+// also implements the DataType of Redis keys.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,8 @@
-// The bucket type `lww`: a last-writer-wins register (core/crdt/register.h).
+// The bucket type `lww`: a last-writer-wins register (core/crdt/register.h). A key is one entry, in
+// which the write with the highest timestamp (HLC) wins. A deletion writes a tombstone. Tombstones
+// and expired values are dropped after the stable time has passed them, which is the timestamp up
+// to which this owner has merged all mutations.
+// Labels such as D4 refer to rules in docs/internals/replication.md.
 #include <algorithm>
 #include <utility>
 
@@ -28,8 +32,8 @@ class RegisterType final : public DataType {
     return reply;
   }
 
-  // A blind write leaves the old value's row in the garbage collection queue. The garbage collector
-  // deletes that row when it is due.
+  // A blind write does not load the old value. If that was a tombstone, its row stays in the
+  // garbage collection queue, and the garbage collector deletes the row when it is due.
   LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
     LoadPlan plan;
     const bool is_blind = context.allows_blind_writes && context.bucket.config.ttl_seconds == 0 &&
@@ -47,7 +51,7 @@ class RegisterType final : public DataType {
     const bool deletes = mutation.operation == Operation::kDelete;
     Edit edit;
     if (deletes && mutation.causal_context) {
-      // A client cannot delete a value that it has not seen.
+      // The causal context lists the writes that the client has seen. It cannot delete others.
       for (const crdt::LiveDot& live : current.live) {
         if (!mutation.causal_context->past.contains(live.dot)) return edit;
       }
@@ -72,8 +76,9 @@ class RegisterType final : public DataType {
     return std::max(payload.hlc, Hlc::from_ms(payload.expires_at_ms));
   }
 
-  // Once the entry is deleted, only the gap-free prefix of the vnode clock keeps older values from
-  // returning. The stable time implies that it covers them, unless they follow an unsealed gap.
+  // Once the entry is deleted, only the gap-free prefix of the vnode clock (the set of merged dots)
+  // keeps older values from returning. The stable time implies that the prefix covers them, unless
+  // they follow an unsealed gap: a missing dot that the owners have not yet declared lost (D9).
   bool can_drop(const crdt::Entry& entry, const Stability& stability) const override {
     return crdt::can_drop_register(entry, stability.local) && !stability.has_unsealed_gaps;
   }

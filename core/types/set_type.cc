@@ -1,4 +1,7 @@
-// The bucket type `orswot`: an observed-remove set with one entry per element (core/crdt/set.h).
+// The bucket type `orswot`: an observed-remove set with one entry per element (core/crdt/set.h). A
+// removal cancels only the additions that it has observed, so a concurrent addition survives. Those
+// are the additions in the client's causal context (`seen`) if it sent one, and otherwise all that
+// the owner has. Collection implements deletion and expiry, with an additional "meta" entry.
 #include <algorithm>
 #include <utility>
 
@@ -42,7 +45,7 @@ ClientReply list_elements(const ReadQuery& query, std::span<const KeyEntry> entr
 
 class SetType final : public Collection {
  public:
-  constexpr SetType() : Collection(LoadPlan::Range::kPage) {}
+  constexpr SetType() : Collection(/*deletion_range=*/LoadPlan::Range::kPage) {}
 
   uint64_t plan_read(const ClientRequest& request, Random&, KeyRead& read) const override {
     if (request.operation == Operation::kSetContains) {
@@ -51,7 +54,7 @@ class SetType final : public Collection {
       read.after = request.after;
       read.limit = request.limit;
     }
-    return 0;
+    return 0;  // no random seed is needed
   }
 
   std::optional<ClientError> validate(const ClientRequest& request) const override {
@@ -66,6 +69,7 @@ class SetType final : public Collection {
     return std::nullopt;
   }
 
+  // A deletion depends on the whole key, which an empty list denotes.
   std::vector<std::string> dependencies(const KeyMutation& mutation,
                                         const Bucket& bucket) const override {
     std::vector<std::string> subkeys;
@@ -95,6 +99,7 @@ class SetType final : public Collection {
 
   void plan_update(const KeyMutation& mutation, const PlanContext& context,
                    LoadPlan& plan) const override {
+    // A blind addition writes its elements without loading them.
     const bool is_blind = mutation.operation == Operation::kSetAdd && context.allows_blind_writes &&
                           !context.bucket.has_expiry_entries();
     if (!is_blind) append_element_subkeys(mutation, plan.subkeys);
@@ -117,8 +122,8 @@ class SetType final : public Collection {
       }
     }
     if (edit.changes.empty()) return edit;
-    // The response implies that these elements are absent, but only this owner may have removed
-    // them.
+    // The response implies that these elements are absent, but their earlier removal may not have
+    // reached the other owners. They are therefore replicated with this mutation.
     for (std::string& subkey : absent) edit.attach(state, std::move(subkey));
     return edit;
   }

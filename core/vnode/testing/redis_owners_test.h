@@ -1,4 +1,6 @@
-// Three owners of one Redis key, for the tests of docs/internals/redis.md.
+// A test fixture with three owners (nodes 1 to 3) of the Redis key "k". A test runs commands on one
+// owner, decides when the others receive them, and compares what the owners show. Commands are text
+// such as "SET k 1;EXPIRE k 5", and those of one call form a transaction.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -16,25 +18,26 @@
 namespace vordb::sim {
 
 struct RedisOwners {
-  // Owners purge expired data without the usual staggered delay. Each step of a deletion or purge
-  // covers `step_entries` entries.
+  // Owners purge (remove) expired data without waiting for each other. Each step of a deletion or
+  // purge covers `step_entries` entries.
   explicit RedisOwners(uint64_t step_entries = 1000) : knobs(knobs_for(step_entries)) {
     for (const uint32_t node : kNodes) harness.apply_configuration(node);
-    harness.quiesce(2);
+    harness.quiesce(/*rounds=*/2);
   }
 
-  // Commits the commands. The resulting replication messages stay undelivered.
+  // Commits the commands, 1 ms after the previous ones. The replication messages stay queued.
   void run(NodeNumber node, std::string_view commands) {
     harness.advance_time(1);
     const OpId op = harness.redis_write(node, bucket, commands);
     harness.run_until_idle(node);
     REQUIRE(harness.ack_timestamp(op) != 0);
   }
-  // Like run(), but returns the replication messages.
+  // Like run(), but removes all queued messages and returns them for a later deliver().
   std::vector<VnodeHarness::Packet> run_delayed(NodeNumber node, std::string_view commands) {
     run(node, commands);
     return std::exchange(harness.packets, {});
   }
+  // Like run(), but then delivers all queued messages.
   void run_everywhere(NodeNumber node, std::string_view commands) {
     run(node, commands);
     harness.deliver_all();
@@ -43,6 +46,7 @@ struct RedisOwners {
     harness.packets = std::move(packets);
     harness.deliver_all();
   }
+  // Runs garbage collection on one node.
   void sweep(NodeNumber node) {
     harness.sweep(node);
     harness.run_until_idle(node);
@@ -67,13 +71,13 @@ struct RedisOwners {
            (key.expires_at_ms() != 0 ? " expiring" : "");
   }
 
-  // Replicates and collects garbage for `rounds` times three seconds.
+  // Replicates and collects garbage. Each round takes 3 s, and 2 s follow: 14 s by default.
   void settle(int rounds = 4) {
     for (int round = 0; round < rounds; ++round) {
-      harness.quiesce(3);
+      harness.quiesce(/*rounds=*/3);
       harness.sweep_all();
     }
-    harness.quiesce(2);
+    harness.quiesce(/*rounds=*/2);
   }
   // Runs settle() and returns the converged shown() value. Checks that no collectable data is left.
   std::string outcome() {
@@ -82,6 +86,7 @@ struct RedisOwners {
     const KeyState state = harness.redis_entries(1, bucket);
     const redis::KeyView key(state, harness.now_ms(1));
     CHECK(describe_summary_mismatch(state) == "");
+    // No garbage collection is overdue, and an absent key has left no entries.
     CHECK(key.due_time().value_or(Hlc{Hlc::kMaxWord}).ms() > harness.now_ms(1));
     CHECK((key.exists() || state.entries.empty()));
     return shown(1);
@@ -95,7 +100,7 @@ struct RedisOwners {
   }
 
   Knobs knobs;
-  VnodeHarness harness{3, VnodeHarness::kCacheBytes, knobs};
+  VnodeHarness harness{/*nodes=*/3, VnodeHarness::kCacheBytes, knobs};
   BucketId bucket = harness.create_bucket(BucketType::kRedis);
 };
 

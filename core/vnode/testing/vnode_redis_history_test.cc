@@ -1,6 +1,11 @@
 // Random histories of one Redis key on three owners, with lost, late and duplicated messages,
-// crashes, lost disks, skewed clocks and repairs. The checks know which writes each command had
-// seen. VORDB_REDIS_HISTORIES sets the number of seeds, and VORDB_REDIS_SEED the first one.
+// crashes, lost disks, skewed clocks and repairs. The test records which writes each command had
+// seen, and checks that removed data never returns, that no other data is lost, and that the owners
+// converge. VORDB_REDIS_HISTORIES sets the number of seeds, and VORDB_REDIS_SEED the first one.
+//
+// A member is a set element or hash field, the summary is a local entry that counts them, and a
+// subtotal is an entry with one replica's increments. An instance is one lifetime of the key. It is
+// obsolete, and its entries are hidden, once it was overwritten or has expired.
 #include <cstdlib>
 #include <map>
 #include <random>
@@ -12,13 +17,13 @@
 namespace vordb::sim {
 namespace {
 
-// The effect of one command on one entry.
+// The effect of one command on one entry: the entry's subkey and the command's dot.
 using Effect = std::pair<std::string, crdt::Dot>;
 
 struct RedisWrite {
   std::string command;
   crdt::Dot dot;
-  crdt::VnodeClock seen;                  // before the command
+  crdt::VnodeClock seen;                  // the dots that its owner had merged before
   std::set<Effect> added;                 // values, members and increments
   std::set<Effect> superseded;            // the visible effects that it removed or replaced
   redis::Type type = redis::Type::kNone;  // of the key afterwards
@@ -26,7 +31,9 @@ struct RedisWrite {
 
 class RedisHistory {
  public:
-  explicit RedisHistory(uint64_t seed) : random_(seed), owners_(1 + seed % 3), expires_(seed % 2) {}
+  // Steps of 1 to 3 entries make even this small key take several steps to delete.
+  explicit RedisHistory(uint64_t seed)
+      : random_(seed), owners_(/*step_entries=*/1 + seed % 3), expires_(seed % 2 == 1) {}
 
   void run() {
     for (int step = 0; step < 120; ++step) {
@@ -34,8 +41,8 @@ class RedisHistory {
       for (const uint32_t node : kNodes) check_node(node);
     }
     harness().align_clocks();
-    harness().advance_time(20'000);
-    owners_.settle(3);
+    harness().advance_time(20'000);  // well past the short TTLs
+    owners_.settle(/*rounds=*/3);
     const std::string outcome = owners_.outcome();
     INFO("outcome: ", outcome);
     for (const uint32_t node : kNodes) check_node(node);
@@ -43,12 +50,13 @@ class RedisHistory {
   }
 
   std::string log;
-  uint64_t required_effects = 0;
+  uint64_t required_effects = 0;  // the number of effects that had to survive
 
  private:
   VnodeHarness& harness() { return owners_.harness; }
   uint64_t below(uint64_t bound) { return random_() % bound; }
 
+  // Performs one random action. The thresholds are cumulative percentages.
   void act(NodeNumber node) {
     const uint64_t choice = below(100);
     const size_t packets = harness().packets.size();
@@ -67,7 +75,8 @@ class RedisHistory {
       harness().sweep(node);
     } else if (choice < 88) {
       harness().run_rounds(
-          2, [&](const auto& packet, const auto&) { return packet.to != node || below(4) == 0; });
+          /*rounds=*/2,
+          [&](const auto& packet, const auto&) { return packet.to != node || below(4) == 0; });
     } else if (choice < 93) {
       repair(node);
     } else if (choice < 95) {
@@ -82,6 +91,7 @@ class RedisHistory {
     if (below(3) != 0) harness().run_until_idle(NodeNumber(1 + below(3)));
   }
 
+  // Sends one random entry to the next node, as a read repair does.
   void repair(NodeNumber from) {
     const NodeNumber to = from % 3 + 1;
     const KeyState state = harness().redis_entries(below(2) == 0 ? from : to, owners_.bucket);
@@ -91,6 +101,7 @@ class RedisHistory {
       harness().begin_push(from, to, redis::stored_key("k"), owners_.bucket, subkey);
   }
 
+  // A disk is lost only while every owner has a full copy.
   void lose_disk(NodeNumber node) {
     for (const uint32_t other : kNodes) {
       if (!harness().vnode(other).state().durable.status.is_complete) return;
@@ -133,6 +144,7 @@ class RedisHistory {
         "SADD k y",        "SADD k z",    "SREM k x",    "HSET k f 1", "HSET k g 1",
         "HDEL k f",        "HINCRBY k f", "HINCRBY k f", "PERSIST k",  "EXPIRE k 9999",
         "SET k 1 KEEPTTL", "EXPIRE k 2",  "SET k 1 EX 2"};
+    // The last two commands have short TTLs.
     std::string command = kCommands[below(std::size(kCommands) - (expires_ ? 0 : 2))];
     if (command.find("INCRBY") != std::string::npos)
       command += " " + std::to_string(uint64_t{1} << next_bit_++);
@@ -141,6 +153,7 @@ class RedisHistory {
 
   void write(NodeNumber node) {
     harness().run_until_idle(node);
+    // The limit on the bits keeps the sum of all increments far from overflow.
     if (next_bit_ > 50 || !harness().vnode(node).is_activated()) return;
     const vnode::Vnode& owner = harness().vnode(node);
     harness().advance_time(1);
@@ -149,13 +162,13 @@ class RedisHistory {
     harness().redis_write(node, owners_.bucket, write.command);
     harness().run_until_idle(node);
     write.dot = {owner.self(), owner.durable_clock().highest_of(owner.self())};
-    if (write.dot.counter == write.seen.highest_of(owner.self())) return;
+    if (write.dot.counter == write.seen.highest_of(owner.self())) return;  // no effect
     if (write.command.find("INCRBY") != std::string::npos) increments_[next_bit_ - 1] = write.dot;
     const std::set<Effect> after = visible(node);
     for (const Effect& effect : after) {
       if (effect.second == write.dot) write.added.insert(effect);
     }
-    // The key may have expired between the two views.
+    // If the key is now absent, it may have expired between the two views instead of being removed.
     if (write.command.starts_with("SET") || !expires_ || !after.empty() || write.command == "DEL k")
       std::set_difference(before.begin(), before.end(), after.begin(), after.end(),
                           std::inserter(write.superseded, write.superseded.end()));
@@ -174,6 +187,8 @@ class RedisHistory {
     return true;
   }
 
+  // Checks that the node shows no effect that it has already hidden for good, or whose removal it
+  // has merged. EXPIRE and PERSIST are exempt, because a concurrent one may override them.
   void check_node(NodeNumber node) {
     const KeyState state = harness().redis_entries(node, owners_.bucket);
     REQUIRE(describe_summary_mismatch(state) == "");
@@ -188,7 +203,7 @@ class RedisHistory {
         if (!changes_expiry && write.superseded.contains(effect)) REQUIRE(!has_merged(node, write));
       }
     }
-    const Hlc limit = redis::KeyView(state, 0).replaced_before();
+    const Hlc limit = redis::KeyView(state, /*now_ms=*/0).replaced_before();
     for (const KeyEntry& e : state.entries) {
       if (redis::is_header(e.subkey) || redis::is_subtotal(e.subkey)) continue;
       for (const crdt::LiveDot& live : e.entry->live) {
@@ -221,12 +236,12 @@ class RedisHistory {
 
   std::mt19937_64 random_;
   RedisOwners owners_;
-  const bool expires_;
+  const bool expires_;  // whether the history uses TTLs that are short enough to pass
   bool has_lost_disk_ = false;
   unsigned next_bit_ = 0;
-  std::map<unsigned, crdt::Dot> increments_;
+  std::map<unsigned, crdt::Dot> increments_;  // by the bit of their amount
   std::vector<RedisWrite> writes_;
-  std::map<NodeNumber, std::set<Effect>> replaced_;
+  std::map<NodeNumber, std::set<Effect>> replaced_;  // members that each node has hidden for good
 };
 
 uint64_t number_from_environment(const char* name, uint64_t otherwise) {
@@ -244,6 +259,7 @@ void check_histories(uint64_t default_count) {
     history.run();
     required_effects += history.required_effects;
   }
+  // Most effects are excused. This loose bound only shows that the check for losses checks some.
   CHECK(required_effects >= seeds / 10);
 }
 

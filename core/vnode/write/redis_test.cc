@@ -1,5 +1,18 @@
-// The outcomes of concurrent Redis commands, and the counterexamples to simpler rules than R1 to R8
-// (docs/internals/redis.md).
+// The outcomes of concurrent Redis commands on three owners of the key "k". The labels E1 to E17
+// number the counterexamples: each is a history that a design simpler than the rules R1 to R8 of
+// docs/internals/redis.md gets wrong. Tests with the same label are variants of one history.
+//
+// An instance is one lifetime of the key. SET and any write to an absent key start one, and other
+// writes join the instance that their node sees. Overwriting or expiring an instance only hides its
+// members (set elements or hash fields), and a purge, a garbage collection mutation, removes them
+// later. EXPIRE stores a deadline (the expiration time) and a cutoff, a timestamp below which
+// instances stay hidden whatever the deadline.
+//
+// run() leaves a command's replication messages queued, run_everywhere() delivers the queue, and
+// run_delayed() withholds it until deliver(). sweep() collects garbage on one node, and quiesce()
+// replicates for 6 s. shown() describes the key on one node now. outcome() does so after 14 s of
+// replication and garbage collection, so a TTL of 2 s ends as "absent", whereas a key with a
+// TTL of 1000 s is still "expiring".
 #include "core/vnode/testing/redis_owners_test.h"
 
 namespace vordb::sim {
@@ -7,18 +20,20 @@ namespace {
 
 TEST_CASE("redis conflicts: two nodes act at once") {
   struct Row {
-    const char* before;
-    const char* earlier;
-    const char* later;
+    const char* before;   // reaches all nodes first
+    const char* earlier;  // runs on one node
+    const char* later;    // runs 1 ms later on another node, which has not received `earlier`
     const char* outcome;
   };
   const Row rows[] = {
+      // The newest instance determines the type. A write to an existing key starts none.
       {"", "SET k v", "SADD k x", "{x}"},
       {"", "SADD k x", "SET k v", "v"},
       {"SADD k y", "SET k v", "SADD k x", "v"},
       {"", "SADD k x", "HSET k f a", "{f=a}"},
       {"", "HSET k f a", "INCR k", "1"},
       {"", "INCR k", "SADD k x", "{x}"},
+      // A removal affects only the writes that it has seen.
       {"SADD k y", "DEL k", "SADD k x", "{x}"},
       {"SADD k y", "SADD k x", "DEL k", "{x}"},
       {"SADD k y;EXPIRE k 1000", "DEL k", "SADD k x", "{x} expiring"},
@@ -26,6 +41,7 @@ TEST_CASE("redis conflicts: two nodes act at once") {
       {"SET k 5", "DEL k", "SET k v", "v"},
       {"SET k 5", "SET k v", "DEL k", "v"},
       {"SET k 5", "DEL k", "DEL k", "absent"},
+      // The later change of the deadline wins, and applies to concurrent members too.
       {"SET k 5", "EXPIRE k 2", "EXPIRE k 1000", "5 expiring"},
       {"SET k 5", "EXPIRE k 1000", "EXPIRE k 2", "absent"},
       {"SET k 5 EX 1000", "EXPIRE k 2", "PERSIST k", "5"},
@@ -34,6 +50,7 @@ TEST_CASE("redis conflicts: two nodes act at once") {
       {"SET k 5", "SET k v", "EXPIRE k 1000", "v expiring"},
       {"SADD k y", "EXPIRE k 1000", "SADD k x", "{x y} expiring"},
       {"SADD k y", "EXPIRE k 2", "SADD k x", "absent"},
+      // Increments add up, even beyond int64, but SET discards those of the instance it replaces.
       {"SET k 5", "INCR k", "INCR k", "7"},
       {"SET k 5", "INCRBY k 10", "DECRBY k 3", "12"},
       {"SET k 5", "SET k 10", "INCR k", "10"},
@@ -42,11 +59,13 @@ TEST_CASE("redis conflicts: two nodes act at once") {
       {"SET k 5;INCR k", "INCR k", "DEL k", "1"},
       {"SET k 9223372036854775806", "INCR k", "INCR k", "9223372036854775808"},
       {"", "INCRBY k 0", "INCRBY k 0", "0"},
+      // HSET and HDEL cancel only the increments that they have seen.
       {"HSET k f 5", "HINCRBY k f 1", "HINCRBY k f 1", "{f=7}"},
       {"HSET k f 5", "HINCRBY k f 1", "HSET k f 10", "{f=11}"},
       {"HSET k f 5", "HINCRBY k f 1", "HDEL k f", "{f=1}"},
       {"HSET k f 5", "HSET k f a", "HSET k f b", "{f=b}"},
       {"HSET k f 5", "HSET k f a", "HDEL k f", "{f=a}"},
+      // Both nodes create the key, which has expired or is absent.
       {"SET k 5 PX 1", "INCR k", "INCR k", "2"},
       {"SADD k z;PEXPIRE k 1", "SADD k x", "SADD k y", "{x y}"},
       {"", "SET k a", "SET k b", "b"},
@@ -61,6 +80,8 @@ TEST_CASE("redis conflicts: two nodes act at once") {
       {"", "HINCRBY k f 1", "HINCRBY k f 1", "{f=2}"},
       {"", "HINCRBY k f 1", "HSET k f 10", "{f=11}"},
       {"", "HSET k f 10", "HINCRBY k f 1", "{f=11}"},
+      // A deadline covers instances that are created concurrently, unless SET, DEL or PERSIST ends
+      // it. The deadline of SET EX does not cover sets and hashes.
       {"", "SADD k x;EXPIRE k 2", "SADD k y;EXPIRE k 1000", "{x y} expiring"},
       {"", "SADD k x;EXPIRE k 1000", "SADD k y;EXPIRE k 2", "absent"},
       {"", "SET k 5;EXPIRE k 2", "SET k v", "v"},
@@ -77,7 +98,7 @@ TEST_CASE("redis conflicts: two nodes act at once") {
       RedisOwners owners;
       if (*row.before != '\0') owners.run_everywhere(3, row.before);
       owners.run(first, row.earlier);
-      owners.run(3 - first, row.later);
+      owners.run(first == 1 ? 2 : 1, row.later);
       CHECK(owners.outcome() == row.outcome);
     }
   }
@@ -95,6 +116,7 @@ TEST_CASE("redis conflicts: a TTL applies to a key that another node creates at 
                       {"INCR k;EXPIRE k 100 NX", "INCR k", "2"},
                       {"SET k 0;EXPIRE k 100", "INCR k", "1"},
                       {"SET k 0 NX EX 100;INCR k", "INCR k", "2"}};
+  // Each prior history leaves the key absent, and its old TTL must have no effect.
   for (const char* before : {"", "INCR k;PEXPIRE k 1", "SADD k z;EXPIRE k 900;DEL k",
                              "SADD k z;EXPIRE k 900;SREM k z", "SET k 7 EX 900;DEL k"}) {
     for (const Row& row : rows) {
@@ -114,6 +136,8 @@ TEST_CASE("redis conflicts: a TTL applies to a key that another node creates at 
 TEST_CASE("redis: an owner does not run a command on a member that the read quorum has removed") {
   RedisOwners owners;
   VnodeHarness& harness = owners.harness;
+  // Runs a command on node 3 as if it followed a quorum read that had merged the dots in
+  // `quorum_clock` and found no members. An owner that disagrees and lacks those dots rejects it.
   const auto accepts = [&](const VnodeHarness::TokenPtr& quorum_clock) {
     const OpId op = harness.redis_write(3, owners.bucket, "HSETNX k f v", quorum_clock);
     harness.run_until_idle(3);
@@ -159,6 +183,7 @@ TEST_CASE("redis E2: a newer set does not revive the members that a SET replaced
 TEST_CASE("redis E3: a write that overtakes the reset of an increment does not show it") {
   RedisOwners string, hash;
   string.run_everywhere(1, "INCR k");
+  // The withheld write cancels the increment, so node 2 must not add it to the next value.
   string.run_delayed(1, "SET k abc");
   string.run_everywhere(1, "SET k 4");
   CHECK(string.shown(2) == "4");
@@ -243,6 +268,7 @@ TEST_CASE("redis E8: the repair of a dropped deadline does not revive the string
     owners.sweep(1);
   }
   REQUIRE(owners.harness.redis_entries(1, owners.bucket).entries.empty());
+  // A read repair sends node 1's expiry entry, which is now absent, to node 3.
   owners.harness.begin_push(1, 3, redis::stored_key("k"), owners.bucket,
                             std::string(crdt::kExpirySubkey));
   owners.harness.deliver_all();
@@ -252,6 +278,7 @@ TEST_CASE("redis E8: the repair of a dropped deadline does not revive the string
 TEST_CASE("redis E9: a purge is replicated with its reason") {
   RedisOwners owners;
   owners.run_everywhere(1, "SADD k x");
+  // The SET is never delivered, and node 1 then loses its disk. Only the purge of x can carry it.
   owners.run_delayed(1, "SET k v");
   owners.sweep(1);
   owners.harness.deliver_all();
@@ -275,7 +302,8 @@ TEST_CASE("redis E11: a tombstone is kept while a member that it hides may be in
   owners.run_delayed(1, "SADD k x");
   owners.run_everywhere(3, "SET k 5;DEL k");
   for (int round = 0; round < 4; ++round) {
-    owners.harness.run_rounds(2, [](const auto& packet, const pb::PeerMessage& message) {
+    // Node 1's data is dropped. Its announcements still tell the others that they lack a write.
+    owners.harness.run_rounds(/*rounds=*/2, [](const auto& packet, const pb::PeerMessage& message) {
       return packet.from != 1 || message.has_announcement();
     });
     owners.sweep(2);
@@ -302,7 +330,7 @@ TEST_CASE("redis E13: an increment goes to the current instance") {
   owners.run_everywhere(2, "INCR k");
   CHECK(owners.shown(3) == "3");
   owners.deliver(set);
-  CHECK(owners.outcome() == "2");
+  CHECK(owners.outcome() == "2");  // the SET replaces only the first increment, which is older
 }
 
 TEST_CASE("redis E14: a key that is created after a deletion or an expiry has no TTL") {
@@ -352,7 +380,7 @@ TEST_CASE("redis E15: a write that survives a deletion keeps the TTL that its in
     RedisOwners owners;
     owners.run(1, creation);
     owners.run_everywhere(2, "INCR k");
-    owners.run(2, "INCR k");
+    owners.run(2, "INCR k");  // the only increment that the DEL does not see
     owners.run(1, "DEL k");
     CHECK(owners.outcome() == "1 expiring");
   }
@@ -401,14 +429,16 @@ TEST_CASE("redis: small commands that write large values wait for earlier commit
   owners.harness.complete_reads(1);
   owners.harness.flush(1);
   while (owners.harness.ack_timestamp(ops[0]) == 0) owners.harness.make_one_durable(1);
+  // Each command rewrites the 7 MB string. The first three exhaust the 16 MiB that such commands
+  // may have uncommitted (ExpansionBudget), so the fourth is not acknowledged with the first.
   CHECK(owners.harness.ack_timestamp(ops[3]) == 0);
   owners.harness.run_until_idle(1);
   const KeyState state = owners.harness.redis_entries(1, owners.bucket);
-  CHECK(redis::KeyView(state, 0).string()->text().size() == 7'000'008);
+  CHECK(redis::KeyView(state, 0).string()->text().size() == 7'000'008);  // the offset + 8 times x
 }
 
 TEST_CASE("redis: a deletion that outlasts its timeout reports its progress") {
-  RedisOwners owners(2);
+  RedisOwners owners(/*step_entries=*/2);
   owners.run_everywhere(1, "SADD k a b c d e f g h i j k l");
   VnodeHarness& harness = owners.harness;
   harness.mutation_timeout_ms = 1000;
@@ -420,21 +450,25 @@ TEST_CASE("redis: a deletion that outlasts its timeout reports its progress") {
     harness.make_one_durable(1);
   }
   CHECK(harness.ack_timestamp(op) != 0);
+  // Twelve members take six steps, 300 ms apart. A step other than the last reports progress, which
+  // restarts the timeout, if a quarter of the timeout has passed. That holds for steps 2 to 5.
   CHECK(harness.progress_reports >= 4);
 }
 
 TEST_CASE("redis: a large key is deleted and purged in steps") {
   for (const char* removal : {"DEL k", "SET k v PX 1", "EXPIRE k 1"}) {
     INFO(std::string(removal));
-    RedisOwners owners(2);
+    RedisOwners owners(/*step_entries=*/2);
     owners.run_everywhere(1, "HSET k a 1 b 2 c 3 d 4 e 5 f 6 g 7;HINCRBY k c 1;HINCRBY k h 1");
     owners.run_everywhere(2, "HINCRBY k c 1");
-    const uint64_t dots =
-        owners.harness.vnode(1).durable_clock().highest_of(owners.harness.vnode(1).self());
+    const auto issued_dots = [&] {
+      return owners.harness.vnode(1).durable_clock().highest_of(owners.harness.vnode(1).self());
+    };
+    const uint64_t dots_before = issued_dots();
     owners.run_everywhere(1, removal);
     CHECK(owners.outcome() == "absent");
-    CHECK(owners.harness.vnode(1).durable_clock().highest_of(owners.harness.vnode(1).self()) >=
-          dots + 4);
+    // Each step takes a dot, and the eight fields need at least four steps of two.
+    CHECK(issued_dots() >= dots_before + 4);
   }
 }
 

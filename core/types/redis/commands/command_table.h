@@ -40,7 +40,7 @@ const char* to_string(CommandGroup group);
 // except its members, is always loaded. Argument 0 is the command name, and argument 1 is the key.
 enum class Needs : uint8_t {
   kHeader,      // only the header
-  kBlindWrite,  // a blind write: the old string is loaded only for options such as NX and GET
+  kBlindWrite,  // like kHeader, but the old string only for options such as NX and GET
   kOneMember,   // the member named by argument 2
   kEachMember,  // the members named by all arguments from 2 on
   kEachField,   // the members named by arguments 2, 4 and so on

@@ -4,7 +4,8 @@
 
 #include "core/types/redis/commands/command_table.h"
 
-// Commands that run on the data of one key.
+// Commands that run on the loaded data of one key. KeyFunction and Procedure are function types, so
+// each name below declares a function.
 namespace vordb::redis::on_key {
 
 // string_commands.cc
@@ -19,9 +20,10 @@ KeyFunction hset, hsetnx, hget, hmget, hstrlen, hincrby, hincrbyfloat;
 
 }  // namespace vordb::redis::on_key
 
-// Commands that run as coroutines, defined in core/redis/session/. sum_over_keys adds up the
-// replies for several keys. in_chunks and in_pages split a large write or read into several
-// requests.
+// Commands that run as coroutines on the node that the client is connected to, and may send any
+// number of single-key requests. They are defined in core/redis/. sum_over_keys adds up the replies
+// for several keys. in_chunks splits a command that names many members (set elements or hash
+// fields) into several requests, and in_pages does so for a read of a whole set or hash.
 namespace vordb::redis::procedure {
 
 // data_procedures.cc

@@ -25,6 +25,7 @@ bool take_class(std::string_view& pattern, char c) {
     if (first == '\\' && !pattern.empty()) {
       matches |= take_byte(pattern) == c;
     } else if (pattern.size() >= 2 && pattern[0] == '-') {
+      // As in Redis, a range compares signed bytes, and its ends may be in either order.
       const int8_t last = int8_t(pattern[1]);
       matches |=
           std::min(int8_t(first), last) <= int8_t(c) && int8_t(c) <= std::max(int8_t(first), last);
@@ -49,6 +50,8 @@ bool take_item(std::string_view& pattern, char c) {
 // Every item matches exactly one byte, so only the latest `*` ever needs to be retried.
 bool GlobMatcher::matches(std::string_view pattern, std::string_view text) {
   if (is_exhausted()) return false;
+  // A step is one byte of the pattern. A match earns 8 steps per byte of text, and pays for one
+  // pass over the pattern in advance.
   steps_left_ += 8 * int64_t(text.size()) - int64_t(pattern.size());
   const auto take_counted_item = [&] {
     const size_t before = pattern.size();

@@ -36,12 +36,12 @@ struct RunContext {
   std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
 };
 
-// The argument of a KeyFunction: one invocation of a command on one key.
+// One invocation of a command on one key; the argument of the function that implements it.
 struct KeyCall {
   const Command& command;
-  Arguments args;
-  const KeyView& key;
-  KeyWriter* writer;  // null unless the command writes
+  Arguments args;      // the command's name is at index 0
+  const KeyView& key;  // the type, value and expiration time before the command
+  KeyWriter* writer;   // null unless the command writes
   ReplyWriter& out;
   RunContext& context;
 
@@ -66,6 +66,7 @@ struct ScanOptions {
   std::optional<std::string_view> type;
   std::string_view error;  // empty if the options are valid
 };
+// `allows_type` permits the option TYPE, which only SCAN has.
 ScanOptions parse_scan_options(Arguments options, bool allows_type);
 std::optional<uint64_t> parse_cursor(std::string_view text);
 

@@ -1,4 +1,7 @@
-// Commands on keys of any type: deletion and expiry.
+// Redis commands on keys of any type, such as DEL and EXPIRE. Each function gets the arguments
+// (`call.args`, starting with the command's name) and a view of the key (`call.key`). It writes the
+// reply to `call.out`, and changes the key through `call.writer`.
+// An expiration time of 0 means that the key does not expire.
 #include <algorithm>
 
 #include "core/types/redis/commands/functions.h"
@@ -8,6 +11,8 @@ namespace vordb::redis::on_key {
 
 namespace {
 
+// The options of EXPIRE. It applies only if the key has no expiration time (NX) or has one (XX), or
+// if the new time is later (GT) or earlier (LT).
 struct ExpireConditions {
   bool nx = false, xx = false, gt = false, lt = false;
 
@@ -59,6 +64,7 @@ void exists(KeyCall& call) {
 
 void type(KeyCall& call) { call.out.status(to_string(call.key.type())); }
 
+// EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT. P means milliseconds, and AT means a Unix time.
 void expire(KeyCall& call) {
   const std::optional<ExpireConditions> conditions = parse_conditions(call);
   const std::optional<int64_t> time = conditions ? call.integer(2) : std::nullopt;
@@ -70,9 +76,12 @@ void expire(KeyCall& call) {
     return call.out.error(call.expire_time_error());
   const bool applies = call.key.exists() && conditions->allow(call.key.expires_at_ms(), time_ms);
   call.out.integer(applies ? 1 : 0);
+  // A time in the past is raised to at least 1, because 0 would remove the expiration time.
   if (applies) call.writer->set_expiry(call.key, uint64_t(std::max<int64_t>(time_ms, 1)));
 }
 
+// TTL, PTTL, EXPIRETIME and PEXPIRETIME. The reply is -1 for a key without an expiration time, and
+// -2 for an absent key. Seconds are rounded to the nearest.
 void ttl(KeyCall& call) {
   uint64_t time_ms = call.key.expires_at_ms();
   if (time_ms == 0) return call.out.integer(call.key.exists() ? -1 : -2);
@@ -83,10 +92,11 @@ void ttl(KeyCall& call) {
 void persist(KeyCall& call) {
   const bool expires = call.key.expires_at_ms() != 0;
   call.out.integer(expires ? 1 : 0);
-  if (expires) call.writer->set_expiry(call.key, 0);
+  if (expires) call.writer->set_expiry(call.key, /*expires_at_ms=*/0);
 }
 
-// The summary does not record the sizes of members, so each counts as one typical record.
+// MEMORY USAGE key [SAMPLES count]. The set elements or hash fields are not loaded, so each counts
+// as one typical record, as does the key itself. SAMPLES is validated and ignored.
 void memory_usage(KeyCall& call) {
   constexpr uint64_t kRecordBytes = 64;
   if (call.args.size() != 3 && (call.args.size() != 5 || !matches_keyword(call.args[3], "samples")))

@@ -1,4 +1,11 @@
-// Commands on sets and hashes. A set is treated as a hash without values.
+// Redis commands on sets and hashes. A set is treated as a hash without values. A member is a set
+// element or a hash field, and is identified in storage by a subkey that starts with a hash of its
+// name. That hash, its position, is the cursor of SSCAN and HSCAN.
+//
+// Each function gets the arguments (`call.args`: the command's name, the key, and the rest) and a
+// view of the key (`call.key`), in which only the members that the command needs are loaded. It
+// writes the reply to `call.out`, and changes the key through `call.writer`. Error messages and the
+// order of the checks follow Redis.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -36,7 +43,7 @@ std::vector<std::string_view> pick_members(KeyCall& call, uint64_t count) {
   return members;
 }
 
-// Returns the count of SRANDMEMBER or HRANDFIELD.
+// Parses `count [WITHVALUES]` of SRANDMEMBER or HRANDFIELD. A negative count allows repetitions.
 std::optional<int64_t> parse_sample_size(KeyCall& call) {
   const bool is_set = call.command.group == CommandGroup::kSet;
   if (is_set && call.args.size() > 3) {
@@ -64,14 +71,17 @@ std::optional<int64_t> parse_sample_size(KeyCall& call) {
 
 // ---- sets and hashes
 
+// SCARD and HLEN.
 void size(KeyCall& call) {
   if (check_member_type(call)) call.out.integer(int64_t(call.key.size()));
 }
 
+// SISMEMBER and HEXISTS.
 void contains(KeyCall& call) {
   if (check_member_type(call)) call.out.integer(call.key.member(subkey_at(call, 2)) ? 1 : 0);
 }
 
+// SREM and HDEL.
 void remove(KeyCall& call) {
   if (!check_member_type(call)) return;
   int64_t removed = 0;
@@ -84,6 +94,7 @@ void remove(KeyCall& call) {
   call.out.integer(removed);
 }
 
+// One page of SMEMBERS, HKEYS, HVALS or HGETALL.
 void list(KeyCall& call) {
   if (!check_member_type(call)) return;
   const std::vector<std::string_view> members = call.key.members(call.context.page_begin);
@@ -99,6 +110,7 @@ void list(KeyCall& call) {
   }
 }
 
+// SSCAN and HSCAN. The loaded members are one page.
 void scan(KeyCall& call) {
   const std::optional<uint64_t> cursor = parse_cursor(call.args[2]);
   if (!cursor) return call.out.error("ERR invalid cursor");
@@ -106,7 +118,7 @@ void scan(KeyCall& call) {
   std::vector<std::string_view> members;
   uint32_t next = 0;
   if (call.key.exists()) {
-    const ScanOptions options = parse_scan_options(call.args.subspan(3), false);
+    const ScanOptions options = parse_scan_options(call.args.subspan(3), /*allows_type=*/false);
     if (!options.error.empty()) return call.out.error(options.error);
     members = call.key.members(position_begin(call.key.type(), uint32_t(*cursor)));
     GlobMatcher glob;
@@ -126,6 +138,7 @@ void scan(KeyCall& call) {
   }
 }
 
+// SRANDMEMBER and HRANDFIELD. With values, RESP3 nests each pair in an array, and RESP2 does not.
 void random_members(KeyCall& call) {
   const bool has_count = call.args.size() > 2;
   const std::optional<int64_t> count = has_count ? parse_sample_size(call) : 1;
@@ -150,7 +163,7 @@ void random_members(KeyCall& call) {
 void sadd(KeyCall& call) {
   if (!check_member_type(call)) return;
   int64_t added = 0;
-  for (size_t i = 2; i < call.args.size(); ++i) added += put_member(call, i, {}) ? 1 : 0;
+  for (size_t i = 2; i < call.args.size(); ++i) added += put_member(call, i, /*value=*/{}) ? 1 : 0;
   call.out.integer(added);
 }
 
@@ -211,6 +224,7 @@ void hstrlen(KeyCall& call) {
   call.out.integer(value ? int64_t(value->text().size()) : 0);
 }
 
+// The amount is recorded instead of the sum, so that concurrent increments are all kept.
 void hincrby(KeyCall& call) {
   const std::optional<int64_t> amount = call.integer(3);
   if (!amount || !check_member_type(call)) return;

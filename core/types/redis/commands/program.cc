@@ -22,12 +22,14 @@ void for_each_named_member(const Command& command, Arguments arguments, Visit&& 
     visit(arguments[i]);
 }
 
-// An invalid count selects nothing; the command reports the error.
+// Returns the magnitude of the count of SPOP, SRANDMEMBER or HRANDFIELD. An invalid count selects
+// nothing; the command reports the error.
 uint64_t sample_size(Arguments arguments) {
   const int64_t count = arguments.size() > 2 ? parse_integer(arguments[2]).value_or(0) : 1;
   return std::min<uint64_t>(count < 0 ? 0 - uint64_t(count) : uint64_t(count), INT32_MAX);
 }
 
+// Whether the command is SET with one of the options `words`.
 bool has_set_option(const Command& command, Arguments arguments,
                     std::initializer_list<std::string_view> words) {
   if (arguments.size() <= 3 || command.name != "set") return false;
@@ -41,30 +43,30 @@ Selection scan_for(const Command& command, Arguments arguments, std::string_view
   const Type type = command.member_type();
   switch (command.needs) {
     case Needs::kAllMembers:
-      return {{},
-              MemberScan::kPage,
-              std::string(page_begin.empty() ? members_begin(type) : page_begin),
-              kMaxPageMembers};
+      return {.scan = MemberScan::kPage,
+              .begin = std::string(page_begin.empty() ? members_begin(type) : page_begin),
+              .limit = kMaxPageMembers};
     case Needs::kPage: {
-      const uint64_t count = parse_scan_options(arguments.subspan(3), false).count;
-      return {{},
-              MemberScan::kPage,
-              position_begin(type, uint32_t(parse_cursor(arguments[2]).value_or(0))),
-              uint32_t(std::min<uint64_t>(count, kMaxPageMembers))};
+      const uint64_t count = parse_scan_options(arguments.subspan(3), /*allows_type=*/false).count;
+      return {.scan = MemberScan::kPage,
+              .begin = position_begin(type, uint32_t(parse_cursor(arguments[2]).value_or(0))),
+              .limit = uint32_t(std::min<uint64_t>(count, kMaxPageMembers))};
     }
     case Needs::kSample:
-      return {{},
-              MemberScan::kSample,
-              position_begin(type, uint32_t(seed)),
-              uint32_t(sample_size(arguments)) + kSampleSlack};
+      // Members are sorted by a hash, so those that follow a random hash are a random sample.
+      return {.scan = MemberScan::kSample,
+              .begin = position_begin(type, uint32_t(seed)),
+              .limit = uint32_t(sample_size(arguments)) + kSampleSlack};
     case Needs::kDeletion:
-      return {{}, MemberScan::kDeletion, std::string(kMembersBegin), 0};
+      // The limit 0 allows the deletion to take several steps.
+      return {.scan = MemberScan::kDeletion, .begin = std::string(kMembersBegin), .limit = 0};
     default:
       return {};
   }
 }
 
-// Extends the scan of a transaction so that it also serves the scan `next`.
+// Extends the scan of a transaction so that it also serves the scan `next`. Samples from the same
+// start add up. Any other scan makes the transaction load all members.
 void add_scan(Selection& all, const Selection& next) {
   if (next.scan == MemberScan::kNone || all.scan == MemberScan::kDeletion) return;
   const bool is_first = all.scan == MemberScan::kNone;
@@ -142,7 +144,9 @@ bool has_one_key(const Command& command, Arguments arguments) {
 Program::Program(std::string_view encoded) {
   size_t members = 0;
   std::string error;
+  // kMaxKeyBytes is the lowest size limit, so the arguments of a smaller program need no check.
   const bool is_large = encoded.size() > kMaxKeyBytes;
+  // This leaves room for the largest value with the longest field name and key.
   if (encoded.size() > kMaxValueBytes + 2 * kMaxMemberBytes) return;
   while (!encoded.empty()) {
     Step& step = steps_.emplace_back();
@@ -168,6 +172,7 @@ size_t Program::distinct_members() const {
                           [&](std::string_view name) { names.push_back(name); });
     if (names.size() == before && needs != Needs::kHeader && needs != Needs::kBlindWrite)
       unnamed += member_count(*step.command, step.arguments);
+    // So many names are not worth sorting, and make the program invalid.
     if (names.size() > kMaxProgramCommands) return names.size();
   }
   sort_unique(names);

@@ -2,6 +2,9 @@
 // one key. The commands' arguments determine which of the key's members (set elements or hash
 // fields) must be loaded. The program then runs without interruption. It runs on one of the key's
 // replicas if it writes, and on the coordinator otherwise.
+//
+// The key's other entries, its header, are always loaded. A Selection lists the members to load by
+// subkey, their identifier in storage, and may add one scan over consecutive members.
 #pragma once
 
 #include <cstddef>

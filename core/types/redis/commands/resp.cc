@@ -48,6 +48,7 @@ std::optional<std::string> take_word(std::string_view& line) {
       if (!line.empty() && !absl::ascii_isspace(uint8_t(line[0]))) return std::nullopt;
       return word;
     } else {
+      // In single quotes, only the quote itself can be escaped.
       const bool escapes = c == '\\' && !line.empty() && (quote == '"' || line[0] == '\'');
       word.push_back(escapes ? take_escape(line) : c);
     }
@@ -58,7 +59,7 @@ std::optional<std::string> take_word(std::string_view& line) {
 }  // namespace
 
 void append_command(Arguments arguments, std::string* out) {
-  ReplyWriter writer(out, false);
+  ReplyWriter writer(out, /*is_resp3=*/false);
   writer.array(arguments.size());
   for (const std::string_view argument : arguments) writer.bulk(argument);
 }
@@ -85,7 +86,7 @@ bool take_command(std::string_view& input, ArgumentList* arguments) {
 // ---- replies
 
 void ReplyWriter::header(char type, int64_t number) {
-  char line[24] = {type};
+  char line[24] = {type};  // the type, up to 20 characters of the number, and CRLF
   char* end = std::to_chars(line + 1, line + sizeof line - 2, number).ptr;
   *end++ = '\r';
   *end++ = '\n';
@@ -101,7 +102,7 @@ void ReplyWriter::error(std::string_view text) {
 }
 
 void ReplyWriter::bulk(std::string_view bytes) {
-  if (out_->empty()) out_->reserve(bytes.size() + 12);
+  if (out_->empty()) out_->reserve(bytes.size() + 12);  // "$", 7 digits and two CRLFs
   header('$', int64_t(bytes.size()));
   out_->append(bytes);
   out_->append("\r\n");
@@ -131,6 +132,8 @@ std::string_view take_bulk(std::string_view& reply) {
 
 std::string_view take_reply(std::string_view& replies) {
   const std::string_view all = replies;
+  // `missing` counts the values left to skip. An array (*), set (~) or map (%) adds its elements. A
+  // bulk ($) or verbatim (=) string has content after its first line, except for the null "$-1".
   for (int64_t missing = 1; missing > 0 && !replies.empty(); --missing) {
     const char type = replies[0];
     if (type == '*' || type == '~' || type == '%') {

@@ -1,5 +1,6 @@
 // RESP, the Redis serialization protocol, in versions 2 and 3
-// (https://redis.io/docs/latest/develop/reference/protocol-spec/).
+// (https://redis.io/docs/latest/develop/reference/protocol-spec/). A value starts with a line that
+// consists of a type byte, usually a number, and CRLF. The constant 2 in offsets is that CRLF.
 #pragma once
 
 #include <cstddef>
@@ -66,7 +67,8 @@ std::string_view take_bulk(std::string_view& reply);
 // Removes a whole reply of any type from `replies`, and returns its encoding.
 std::string_view take_reply(std::string_view& replies);
 
-// Parses the requests of a connection incrementally: arrays of bulk strings, and inline commands.
+// Parses the requests of a connection incrementally: arrays of bulk (length-prefixed) strings, and
+// inline commands, which are lines of words as typed in telnet.
 class RequestParser {
  public:
   static constexpr size_t kMaxInlineBytes = 64 << 10;
@@ -76,7 +78,7 @@ class RequestParser {
 
   // Parses the request at the start of `input`. After kIncomplete, call it again with the extended
   // input; only the new bytes are parsed. A request larger than `max_bytes` is an error.
-  // `is_unauthenticated` only selects the error message.
+  // As in Redis, `is_unauthenticated` limits an array to 10 arguments and changes the messages.
   Status parse(std::string_view input, size_t max_bytes, bool is_unauthenticated = false);
 
   // The results after kComplete. They are valid until the next parse() or a change of the input.

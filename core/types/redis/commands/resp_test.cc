@@ -1,3 +1,4 @@
+// Tests the incremental parser of requests in RESP, the Redis protocol.
 #include "core/types/redis/commands/resp.h"
 
 #include <doctest/doctest.h>
@@ -28,6 +29,8 @@ std::string parse_in_pieces(std::string_view input, size_t step, size_t max_byte
   return transcript;
 }
 
+// An array with an empty and a binary argument, an inline command with quotes and an escape, an
+// empty array, and an inline command that ends without CR.
 const std::string kRequests =
     "*3\r\n$3\r\nSET\r\n$0\r\n\r\n$4\r\na\r\nb\r\nECHO \"x\\x41 y\" 'z'\r\n*0\r\nPING\n";
 
@@ -37,6 +40,7 @@ TEST_CASE("resp: requests are parsed however the input is split") {
 }
 
 TEST_CASE("resp: an oversized request is rejected before its content arrives") {
+  // Both exceed the default `max_bytes` of 1000.
   CHECK(parse_in_pieces("*1\r\n$2000\r\n", 1).starts_with("ERR Protocol error"));
   CHECK(parse_in_pieces(std::string(1001, 'x'), 100).starts_with("ERR Protocol error"));
 }
@@ -48,6 +52,7 @@ TEST_CASE("resp: the result for corrupt input does not depend on how it is split
     std::string input = kRequests;
     for (size_t edit = 0; edit < 3; ++edit) {
       const size_t position = random() % input.size();
+      // Alternately inserts and overwrites one byte.
       input.replace(position, edit % 2, 1, kBytes[random() % kBytes.size()]);
     }
     CAPTURE(input);

@@ -1,5 +1,7 @@
-// Commands on strings and counters. The order of the checks determines which error a client gets,
-// and follows Redis.
+// Redis commands on strings and counters. Each function gets the arguments (`call.args`: the
+// command's name, the key, and the rest) and a view of the key (`call.key`). It writes the reply to
+// `call.out`, and changes the key through `call.writer`. An expiration time of 0 means none. The
+// order of the checks determines which error a client gets, and follows Redis.
 #include <algorithm>
 
 #include "core/types/redis/commands/functions.h"
@@ -51,7 +53,8 @@ std::optional<StringOptions> parse_options(KeyCall& call, bool is_set) {
   return options;
 }
 
-// Returns the Unix time in milliseconds, or 0 if the options have no time.
+// Returns the Unix time in milliseconds, 0 if the options have no time, or nullopt after an error
+// reply. The prefix "p" of the option selects milliseconds, and the suffix "at" an absolute time.
 std::optional<uint64_t> parse_expiry(KeyCall& call, const StringOptions& options) {
   if (options.time_index == 0) return 0;
   const std::optional<int64_t> time = call.integer(options.time_index);
@@ -66,6 +69,7 @@ std::optional<uint64_t> parse_expiry(KeyCall& call, const StringOptions& options
 void set_with_options(KeyCall& call, std::string_view value, const StringOptions& options) {
   const std::optional<uint64_t> expires_at_ms = parse_expiry(call, options);
   if (!expires_at_ms) return;
+  // NX fails if the key exists, and XX if it does not.
   const bool applies = options.condition != (call.key.exists() ? "nx" : "xx");
   if (!options.returns_old_value) {
     applies ? call.out.ok() : call.out.null();
@@ -90,20 +94,21 @@ void get(KeyCall& call) {
 }
 
 void set(KeyCall& call) {
-  if (const auto options = parse_options(call, true))
+  if (const auto options = parse_options(call, /*is_set=*/true))
     set_with_options(call, call.args[2], *options);
 }
 
 void setnx(KeyCall& call) {
   call.out.integer(call.key.exists() ? 0 : 1);
-  if (!call.key.exists()) call.writer->set_string(call.args[2], 0);
+  if (!call.key.exists()) call.writer->set_string(call.args[2], /*expires_at_ms=*/0);
 }
 
 void setex(KeyCall& call) {
-  set_with_options(call, call.args[3], {"", call.command.name == "setex" ? "ex" : "px", 2, false});
+  set_with_options(call, call.args[3],
+                   {.expiry = call.command.name == "setex" ? "ex" : "px", .time_index = 2});
 }
 
-void getset(KeyCall& call) { set_with_options(call, call.args[2], {"", "", 0, true}); }
+void getset(KeyCall& call) { set_with_options(call, call.args[2], {.returns_old_value = true}); }
 
 void getdel(KeyCall& call) {
   get(call);
@@ -111,7 +116,7 @@ void getdel(KeyCall& call) {
 }
 
 void getex(KeyCall& call) {
-  const std::optional<StringOptions> options = parse_options(call, false);
+  const std::optional<StringOptions> options = parse_options(call, /*is_set=*/false);
   if (!options || !call.check_type(Type::kString)) return;
   if (!call.key.exists()) return call.out.null();
   const std::optional<uint64_t> expires_at_ms = parse_expiry(call, *options);
@@ -133,7 +138,7 @@ void mset(KeyCall& call) {
   const bool is_conditional = call.command.name == "msetnx";
   const bool applies = !is_conditional || !call.key.exists();
   is_conditional ? call.out.integer(applies ? 1 : 0) : call.out.ok();
-  if (applies) call.writer->set_string(call.args.back(), 0);
+  if (applies) call.writer->set_string(call.args.back(), /*expires_at_ms=*/0);
 }
 
 void strlen(KeyCall& call) {
@@ -148,6 +153,7 @@ void append(KeyCall& call) {
   call.out.integer(int64_t(value.size()));
 }
 
+// Both indexes are inclusive, and a negative one counts from the end.
 void getrange(KeyCall& call) {
   const std::optional<int64_t> start = call.integer(2);
   const std::optional<int64_t> end = start ? call.integer(3) : std::nullopt;
@@ -179,6 +185,8 @@ void setrange(KeyCall& call) {
   call.out.integer(int64_t(value.size()));
 }
 
+// INCR, DECR, INCRBY and DECRBY. The amount is added to this replica's own total (its subtotal)
+// instead of the string, so that concurrent increments are all kept.
 void incr(KeyCall& call) {
   std::optional<int64_t> amount = call.args.size() > 2 ? call.integer(2) : 1;
   if (!amount) return;

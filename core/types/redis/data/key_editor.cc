@@ -11,7 +11,7 @@ namespace vordb::redis {
 using crdt::Entry;
 
 KeyEditor::KeyEditor(KeyState& state) : state_(state) {
-  const KeyView view(state, 0);
+  const KeyView view(state, /*now_ms=*/0);
   summary_ = view.summary();
   previous_due_time_ = view.due_time();
 }
@@ -59,7 +59,8 @@ uint64_t KeyWriter::clamp_expiry_to_now(uint64_t time_ms) const {
   return time_ms == 0 ? 0 : std::max(time_ms, hlc_.ms());
 }
 
-// Returns an entry that has seen, and does not hold, the live dots of the current one.
+// The context of the result lists the live dots of the current entry, so that a merge removes them.
+// It omits those in the gap-free prefix (the base) of the vnode clock, which are implied.
 Entry KeyWriter::make_superseding_entry(std::string_view subkey) const {
   Entry entry;
   const Entry* current = state().find(subkey);
@@ -97,7 +98,7 @@ void KeyWriter::set_expiry(const KeyView& key, uint64_t expires_at_ms) {
   crdt::Payload payload;
   payload.hlc = hlc_;
   payload.expires_at_ms = clamp_expiry_to_now(expires_at_ms);
-  payload.instance = key.next_cutoff();
+  payload.instance = key.next_cutoff();  // keeps obsolete instances from being revived
   replace(crdt::kExpirySubkey, std::move(payload));
   // Another owner may still hold an expired string that this one has dropped. The new expiry
   // would revive it there.
@@ -132,8 +133,8 @@ void KeyWriter::remove_member(std::string_view member) {
   reset_subtotals(member);
 }
 
-// Subtotals that are already reset are attached too. Otherwise this write could overtake their
-// reset, and an owner would add them to the new value.
+// A reset cancels the increments seen so far. Subtotals that are already reset are attached too, or
+// this write could overtake their reset, and an owner would add them to the new value.
 void KeyWriter::reset_subtotals(std::string_view field) {
   const std::span<const KeyEntry> entries = entries_with_prefix(state(), field);
   for (const KeyEntry& e : std::vector(entries.begin(), entries.end())) {
@@ -146,9 +147,11 @@ void KeyWriter::reset_subtotals(std::string_view field) {
 bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t amount) {
   const Type type = prefix == kStringSubtotalPrefix ? Type::kString : Type::kHash;
   const Hlc instance = instance_for(key);
-  std::string subkey = subtotal_subkey(prefix, dot_.replica, 0);
+  std::string subkey = subtotal_subkey(prefix, dot_.replica, /*index=*/0);
   const Entry* continued = nullptr;
-  // The first own subtotal that is absent, reset or obsolete, unless one belongs to this instance.
+  // This replica's subtotals differ in the last byte of the subkey, their index. Continue the one
+  // of this instance. If there is none, start anew at the first index that is absent, reset or
+  // obsolete. If all 256 are in use, continue the last.
   unsigned index = 0;
   const std::string_view own(subkey.data(), subkey.size() - 1);
   for (const KeyEntry& e : entries_with_prefix(state(), own)) {
@@ -166,13 +169,14 @@ bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t a
   subkey.back() = char(index);
   Entry entry = make_superseding_entry(subkey);
   crdt::Payload totals;
-  totals.counter_epoch = dot_.counter;
+  totals.counter_epoch = dot_.counter;  // a new series of totals, which old resets do not affect
   totals.instance = instance;
   if (continued) {
     totals = continued->live.back().payload;
     entry.baseline = continued->baseline;
   }
-  // An increment of 0 must still create the key.
+  // `p` sums the increments and `n` the decrements. An increment of 0 adds 1 to both, because it
+  // must still create the key. The negation is unsigned, so that INT64_MIN does not overflow.
   totals.p += amount == 0 ? 1 : uint64_t(std::max<int64_t>(amount, 0));
   totals.n += amount == 0 ? 1 : 0 - uint64_t(std::min<int64_t>(amount, 0));
   if (totals.p > crdt::kMaxCounterTotal || totals.n > crdt::kMaxCounterTotal) return false;
@@ -230,8 +234,9 @@ void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable,
   editor_.put(e.subkey, std::move(kept));
 }
 
-// The purge is replicated with its reasons. Otherwise they could be lost with this owner's disk,
-// and the other owners would have removed data for no reason.
+// The purge is replicated with its reasons: the string, the expiry entry and, in a type conflict,
+// one entry of the type that has won. Otherwise they could be lost with this owner's disk, and the
+// other owners would have removed data for no reason.
 void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_view begin,
                       std::string_view end) {
   const auto instance_of = [](const KeyEntry& e) {
@@ -250,7 +255,8 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
     const Type type = type_of(e.subkey);
     if (type == Type::kNone || (!is_header(e.subkey) && (e.subkey < begin || e.subkey >= end)))
       continue;
-    purge_entry(e, stable, winner && type != now.type() && !now.is_obsolete(type, instance_of(e)));
+    const bool is_hidden = winner && type != now.type() && !now.is_obsolete(type, instance_of(e));
+    purge_entry(e, stable, is_hidden);
   }
   if (stable.is_expiry_abandoned()) delete_expiry();
   if (!editor_.has_changes()) return;

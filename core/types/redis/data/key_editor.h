@@ -1,10 +1,12 @@
 // Applies Redis writes to the in-memory copy of a key (R4, R5, R8). A key is stored as several
 // entries, each identified by a subkey. KeyWriter translates an operation such as "set this field"
 // into new entries. KeyEditor puts them into the key, records the changes for the replica to store,
-// and keeps the key's element counts (summary.h) up to date.
+// and keeps the summary, an entry that counts the members, up to date.
 //
 // A member is a set element or a hash field, and the header is the rest of the key. A subtotal
-// holds one replica's increments of a value. See key_layout.h for details.
+// holds one replica's increments of a value. An instance is one lifetime of the key, identified by
+// its creation timestamp, and is obsolete once it was overwritten or has expired. The expiry entry
+// holds the time that EXPIRE sets. An entry's live dots are the writes that are in effect in it.
 // Labels such as R4 refer to rules in docs/internals/redis.md.
 #pragma once
 
@@ -86,9 +88,9 @@ class KeyWriter {
   void delete_with_tombstones() { uses_tombstones_ = true; }
 
   // Garbage-collects the header and the members in [begin, end), which must be fully loaded (R5).
-  // `now` is the current view of the key, and `stable` comes from KeyView::at_stable_time().
-  // Removes the entries that are overwritten or expired in `stable`, and those that are hidden in
-  // `now` because a concurrent write gave the key another type.
+  // `now` is the current view of the key, and `stable` is the view at the time up to which this
+  // owner has merged all mutations. Removes the entries that are obsolete in `stable`, and those
+  // that are hidden in `now` because a concurrent write gave the key another type.
   void purge(const KeyView& now, const KeyView& stable, std::string_view begin,
              std::string_view end);
 

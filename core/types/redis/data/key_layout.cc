@@ -40,7 +40,7 @@ const char* to_string(Type type) {
 std::string stored_key(std::string_view key) {
   std::string stored;
   stored.reserve(kKeyPrefixBytes + key.size());
-  append_big_endian(stored, uint32_t(name_hash(key) >> 40));
+  append_big_endian(stored, uint32_t(name_hash(key) >> 40));  // 24 bits, so the first byte is 0
   stored.append(key);
   return stored;
 }
@@ -97,6 +97,20 @@ std::string subtotal_subkey(std::string_view prefix, const crdt::ReplicaId& repl
   return subkey;
 }
 
+bool is_subtotal(std::string_view subkey) {
+  return is_header(subkey) ? subkey.starts_with(kStringSubtotalPrefix)
+                           : member_of(subkey).size() != subkey.size();
+}
+
+std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix) {
+  const auto& entries = state.entries;
+  const auto first = std::partition_point(entries.begin(), entries.end(),
+                                          [&](const KeyEntry& e) { return e.subkey < prefix; });
+  const auto last = std::partition_point(
+      first, entries.end(), [&](const KeyEntry& e) { return e.subkey.starts_with(prefix); });
+  return {first, last};
+}
+
 std::string position_begin(Type type, uint32_t position) {
   std::string bound(members_begin(type));
   append_big_endian(bound, position);
@@ -107,7 +121,7 @@ std::string position_end(std::string_view subkey) {
   return vnode::prefix_end(std::string(subkey.substr(0, kPositionBytes)));
 }
 
-// position_end() omits trailing zero bytes.
+// The padding restores the trailing zero bytes that position_end() omits.
 uint32_t position_of(std::string_view bound) {
   std::string padded(bound);
   padded.resize(kPositionBytes);

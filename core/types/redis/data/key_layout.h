@@ -1,5 +1,5 @@
 // The storage layout of Redis keys (docs/internals/redis.md). A key is stored as several entries,
-// each identified by a subkey. The code in core/redis/ uses these terms:
+// each identified by a subkey. The Redis code uses these terms:
 //
 //   member    a set element or a hash field
 //   subtotal  an entry with one replica's increments of a string or hash field (INCR, HINCRBY)
@@ -15,10 +15,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "core/crdt/dot.h"
+#include "core/crdt/key_state.h"
 
 namespace vordb::redis {
 
@@ -26,7 +28,7 @@ inline constexpr size_t kMaxKeyBytes = 65'000;
 inline constexpr size_t kMaxMemberBytes = 1'000'000;  // set elements and hash field names
 inline constexpr size_t kMaxValueBytes = 8'000'000;
 
-// If instances of different types have the same timestamp, the higher enumerator wins (R3).
+// If instances of different types have the same timestamp, the higher enumerator wins.
 enum class Type : uint8_t { kNone, kHash, kSet, kString };
 // Returns the name that the TYPE command reports.
 const char* to_string(Type type);
@@ -40,12 +42,15 @@ std::string_view client_key(std::string_view stored);
 
 // Returns the Redis Cluster slot, from 0 to 16383: the CRC-16 of the key or of its `{hash tag}`.
 uint16_t slot_of(std::string_view key);
+// Each partition has a range of slots, so keys with the same hash tag share a partition.
 inline uint16_t partition_of(std::string_view stored, uint32_t ring_size) {
   return uint16_t(uint32_t{slot_of(client_key(stored))} * ring_size / 16384);
 }
 
 // ---- subkeys
 
+// A subkey starts with a tag byte: 2 to 5 for the header, 6 for a set element and 7 for a hash
+// field. A member's tag is followed by its name's hash and length (4 bytes each) and the name.
 inline constexpr std::string_view kMembersBegin = "\x06";
 inline constexpr std::string_view kMembersEnd = "\x08";
 inline bool is_header(std::string_view subkey) { return subkey < kMembersBegin; }
@@ -69,6 +74,10 @@ std::string member_end(std::string_view member);
 inline constexpr std::string_view kStringSubtotalPrefix = "\x05";
 // Returns a subtotal's subkey. A replica can have several per value, numbered by `index`.
 std::string subtotal_subkey(std::string_view prefix, const crdt::ReplicaId& replica, uint8_t index);
+// Whether the subkey identifies a subtotal of a string or hash field.
+bool is_subtotal(std::string_view subkey);
+// Returns the entries of `state` whose subkeys start with `prefix`, such as those of one member.
+std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix);
 
 // A position is the 32-bit hash of a member's name, and serves as the cursor of SSCAN and HSCAN.
 // Members with the same position are always on the same page. Returns the inclusive lower bound of

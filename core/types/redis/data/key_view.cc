@@ -18,6 +18,9 @@ Hlc horizon_of(const crdt::Payload& payload) {
                   payload.is_tombstone ? std::min(expiry, payload.deleted_at) : expiry);
 }
 
+// Horizons and cutoffs are exclusive bounds. Returns the lowest one that includes `instance`.
+Hlc just_after(Hlc instance) { return Hlc{instance.word + 1}; }
+
 }  // namespace
 
 Value::Value(__int128 sum) : sum_(format_integer(sum)) {}
@@ -35,9 +38,13 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
     if (e.entry->live.empty()) continue;
     const crdt::Payload& payload = e.entry->live.back().payload;
     if (e.subkey == crdt::kStringSubkey) {
-      string_ = {true, !payload.is_tombstone, payload.hlc,
-                 std::max(horizon_of(payload), Hlc{payload.hlc.word + 1}), payload.expires_at_ms};
-      if (string_.has_value) instances_.push_back({Type::kString, payload.hlc, true});
+      string_ = {.exists = true,
+                 .has_value = !payload.is_tombstone,
+                 .hlc = payload.hlc,
+                 .horizon = std::max(horizon_of(payload), just_after(payload.hlc)),
+                 .expires_at_ms = payload.expires_at_ms};
+      if (string_.has_value)
+        instances_.push_back({Type::kString, payload.hlc, /*is_string_value=*/true});
     } else if (e.subkey == crdt::kExpirySubkey) {
       // Of the string and the expiry entry, only the later one applies to later instances.
       const bool is_later = string_.hlc < payload.hlc;
@@ -47,12 +54,13 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
                  .horizon = is_later ? horizon_of(payload) : payload.hlc,
                  .cutoff = payload.instance,
                  .expires_at_ms = payload.expires_at_ms};
-      if (is_later) string_.horizon = Hlc{string_.hlc.word + 1};
+      if (is_later) string_.horizon = just_after(string_.hlc);
     } else if (is_subtotal(e.subkey) && crdt::is_counter_present(*e.entry)) {
       instances_.push_back({Type::kString, payload.instance});
     }
   }
   for (const Summary::Row& row : summary_.rows) instances_.push_back({row.type, row.instance});
+  // The newest instance that is not obsolete determines the type (R3).
   for (const Instance& each : instances_) {
     if (is_obsolete(each.type, each.created) ||
         std::tie(each.created, each.type) < std::tie(instance_, type_))
@@ -83,12 +91,13 @@ bool KeyView::has_members_since(Type type, Hlc instance) const {
 
 Hlc KeyView::next_cutoff() const {
   if (!string_.exists || !is_obsolete(Type::kString, string_.hlc)) return obsolete_before();
-  Hlc cutoff = std::max(obsolete_before(), Hlc{string_.hlc.word + 1});
+  // The string is obsolete, and the new expiration time must not revive it or its subtotals.
+  Hlc cutoff = std::max(obsolete_before(), just_after(string_.hlc));
   // The string's expiration time does not apply to sets and hashes, so those are spared.
   Hlc expired_before = has_passed(string_.expires_at_ms) ? string_.horizon : Hlc{};
   for (const Instance& each : instances_) {
     if (is_obsolete(each.type, each.created)) {
-      cutoff = std::max(cutoff, Hlc{each.created.word + 1});
+      cutoff = std::max(cutoff, just_after(each.created));
     } else {
       expired_before = std::min(expired_before, each.created);
     }
@@ -121,6 +130,7 @@ std::optional<Value> KeyView::add_subtotals(Type type, const std::string* text,
     has_subtotals = true;
   }
   if (!text) return has_subtotals ? std::optional(Value(sum)) : std::nullopt;
+  // Increments do not apply to a value that is not an integer.
   const std::optional<int64_t> base = has_subtotals ? parse_integer(*text) : std::nullopt;
   return base ? Value(sum + *base) : Value(*text);
 }
@@ -194,7 +204,7 @@ bool KeyView::can_drop_expiry() const {
   return is_expiry_unused() && (!expiry_.is_open || has_passed(expiry_.expires_at_ms));
 }
 
-// Before the entry is stable, the data that it was written for may still be in transit.
+// Until the stable time has passed the entry, the data that it was written for may be in transit.
 bool KeyView::is_expiry_abandoned() const {
   return is_expiry_unused() && !can_drop_expiry() && has_passed(expiry_.hlc.ms());
 }
@@ -214,6 +224,7 @@ std::optional<Hlc> KeyView::due_time() const {
     }
     if (const uint64_t expiry_ms = expiry_of(each.type, each.created); expiry_ms != 0)
       lower_to(Hlc::from_ms(expiry_ms));
+    // Of two types, one is hidden from the creation of the later instance.
     if (previous && previous->type != each.type)
       lower_to(std::max(previous->created, each.created));
     previous = &each;

@@ -1,6 +1,7 @@
 // Computes the type, value and expiration time of a Redis key from its stored entries and the time
 // (R1 to R3), and determines which entries can be garbage-collected (R5, R6). A member is a set
-// element or a hash field, and the header is the rest of the key (key_layout.h).
+// element or a hash field, and the header is the rest of the key (key_layout.h), including the
+// summary that counts the members. A subtotal holds one replica's increments of a value.
 //
 // Overwriting or expiring a large set does not rewrite its members. Instead, each lifetime of a key
 // is an instance, identified by its creation timestamp, and every entry records its instance. An
@@ -103,14 +104,14 @@ class KeyView {
  private:
   struct StringEntry {
     bool exists = false;
-    bool has_value = false;
+    bool has_value = false;  // false for a tombstone
     Hlc hlc;
     Hlc horizon;  // `expires_at_ms` applies to the string instances from `hlc` up to this one
     uint64_t expires_at_ms = 0;
   };
   struct ExpiryEntry {
     bool exists = false;
-    bool is_open = false;  // `horizon` is the expiration time
+    bool is_open = false;  // the expiration time is in force, and applies to new instances too
     Hlc hlc;
     Hlc horizon;  // `expires_at_ms` applies to the instances before this one
     Hlc cutoff;
@@ -119,7 +120,7 @@ class KeyView {
   struct Instance {
     Type type = Type::kNone;
     Hlc created;
-    bool is_string_value = false;
+    bool is_string_value = false;  // from the string entry, not from a subtotal
   };
 
   uint64_t expiry_of(Type type, Hlc instance) const;

@@ -15,7 +15,7 @@ namespace vordb::redis {
 
 namespace {
 
-// Enough for the largest finite value without an exponent.
+// Enough for the largest finite value without an exponent, which has 4,933 digits.
 constexpr size_t kMaxFloatBytes = 5 * 1024;
 
 std::optional<long double> parse_float(std::string_view text) {

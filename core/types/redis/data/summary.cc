@@ -13,19 +13,11 @@ namespace vordb::redis {
 
 namespace {
 
-// The encoding is `field_subtotals`, followed by the fields of each row.
+// The encoding is `field_subtotals` in 8 bytes, followed by the rows. A row is the tag byte that
+// starts the subkeys of its type, and then `instance`, `members` and `dots` in 8 bytes each.
 constexpr size_t kSummaryRowBytes = 1 + 3 * 8;
 
 }  // namespace
-
-std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix) {
-  const auto& entries = state.entries;
-  const auto first = std::partition_point(entries.begin(), entries.end(),
-                                          [&](const KeyEntry& e) { return e.subkey < prefix; });
-  const auto last = std::partition_point(
-      first, entries.end(), [&](const KeyEntry& e) { return e.subkey.starts_with(prefix); });
-  return {first, last};
-}
 
 uint64_t member_digest(const Summary& summary, const KeyState& state,
                        std::span<const std::string> members, bool digest_covers_all_members) {
@@ -47,11 +39,6 @@ uint64_t member_digest(const Summary& summary, const KeyState& state,
     }
   }
   return fingerprint.digest().first;
-}
-
-bool is_subtotal(std::string_view subkey) {
-  return is_header(subkey) ? subkey.starts_with(kStringSubtotalPrefix)
-                           : member_of(subkey).size() != subkey.size();
 }
 
 SharedEntry summary_entry(std::string encoded) {
@@ -133,14 +120,15 @@ Summary::Row& Summary::row(Type type, Hlc instance) {
   return *rows.insert(at, Row{type, instance, 0, 0});
 }
 
-// `step` is 1 or -1, modulo 2^64.
-void Summary::count(std::span<const KeyEntry> member, uint64_t step) {
+void Summary::count(std::span<const KeyEntry> member, int delta) {
   if (member.empty()) return;
+  const uint64_t step = uint64_t(delta);  // unsigned addition wraps, so -1 subtracts
   const Type type = type_of(member[0].subkey);
   std::optional<Hlc> latest;
   for (const KeyEntry& e : member) {
     if (is_subtotal(e.subkey)) {
       field_subtotals += step;
+      // A subtotal that was reset does not make its field exist.
       if (!crdt::is_counter_present(*e.entry)) continue;
     }
     for (const crdt::LiveDot& live : e.entry->live) {
